@@ -44,6 +44,7 @@ spec:
     liveness-depends-on-others: audit
     readiness-ignores-sync: audit
     termination-grace-short: audit
+    password-mismatch: warn
     governing-service-missing: warn
     governing-service-not-headless: {action: warn, severities: {high: {action: mutate, otherwise: warn}}}
     governing-service-selects-others: warn
@@ -76,6 +77,7 @@ spec:
     no-promotable-replica: warn
     renamed-command-breaks-failover: warn
     sentinel-monitors-service: warn
+    sentinel-monitors-pod-ip: warn
     sentinel-identity-lost: audit
     no-handover-on-stop: audit
     storage-ephemeral: warn
@@ -95,6 +97,8 @@ spec:
     server-leaves-container: deny
     sentinel-config-read-only: deny
     root-cannot-start: warn
+    pod-cannot-start: warn
+    file-missing: warn
     stop-signal-lost: warn
     modules-not-loaded: warn
     config-file-not-read: warn
@@ -112,6 +116,7 @@ spec:
     alerts-missing: audit
     client-bypasses-sentinel: audit
     client-single-node-of-cluster: audit
+    client-misses-server: warn
     helm-value-ignored: warn
     password-regenerated: warn
     flux-variable-undefined: warn

@@ -363,6 +363,9 @@ spec:
                   termination-grace-short:
                     description: The grace period ends before the server has stopped
                     x-kubernetes-preserve-unknown-fields: true
+                  password-mismatch:
+                    description: The server gets another password than its probe sends
+                    x-kubernetes-preserve-unknown-fields: true
                   governing-service-missing:
                     description: A StatefulSet has no governing Service
                     x-kubernetes-preserve-unknown-fields: true
@@ -459,6 +462,9 @@ spec:
                   sentinel-monitors-service:
                     description: Sentinel monitors a Service that leads to several Pods
                     x-kubernetes-preserve-unknown-fields: true
+                  sentinel-monitors-pod-ip:
+                    description: Sentinel monitors the IP address of a Pod
+                    x-kubernetes-preserve-unknown-fields: true
                   sentinel-identity-lost:
                     description: Each new Pod is a new Sentinel to the others
                     x-kubernetes-preserve-unknown-fields: true
@@ -516,6 +522,12 @@ spec:
                   root-cannot-start:
                     description: The image starts as root, and the security context stops it
                     x-kubernetes-preserve-unknown-fields: true
+                  pod-cannot-start:
+                    description: Kubernetes does not start the Pod
+                    x-kubernetes-preserve-unknown-fields: true
+                  file-missing:
+                    description: A program, file or folder that the server needs is not there
+                    x-kubernetes-preserve-unknown-fields: true
                   stop-signal-lost:
                     description: The stop signal does not reach the server
                     x-kubernetes-preserve-unknown-fields: true
@@ -566,6 +578,9 @@ spec:
                     x-kubernetes-preserve-unknown-fields: true
                   client-single-node-of-cluster:
                     description: A client knows only one node of a Cluster
+                    x-kubernetes-preserve-unknown-fields: true
+                  client-misses-server:
+                    description: A client has a wrong Service name, port or Secret key
                     x-kubernetes-preserve-unknown-fields: true
                   helm-value-ignored:
                     description: A Helm value has no effect

@@ -12,6 +12,8 @@ pub(crate) struct RenderingFacts {
     /// The keys whose values Argo CD replaces whenever it renders the chart.
     pub(crate) random_keys: Vec<SecretKey>,
     pub(crate) undefined_variables: Vec<UndefinedVariable>,
+    /// True if Flux may fill in a `${NAME}` from a Secret, or from a source that is not at hand.
+    pub(crate) has_hidden_variables: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]

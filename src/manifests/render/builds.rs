@@ -137,6 +137,7 @@ impl Builder<'_> {
         let built = overlay.build(self.tools)?;
         let mut set = ManifestSet::of_rendering(&built.text, overlay.origin(), self.namespace);
         set.facts.undefined_variables = built.undefined;
+        set.facts.has_hidden_variables = built.has_hidden_variables;
         let assumptions: Vec<String> =
             overlay.scan.copy.charts.values().flat_map(|chart| chart.list_assumptions(self.tools)).collect();
         Caveats { has_stand_in: !assumptions.is_empty(), assumptions, notes: Vec::new() }.add_to(

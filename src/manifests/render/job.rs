@@ -84,6 +84,7 @@ pub(super) fn read_releases(
     let is_templated = set.origin().is_some_and(|origin| origin.chart.is_some());
     for mut release in releases {
         release.installer = Some(installer.object.clone());
+        release.has_hidden_variables = set.facts.has_hidden_variables;
         for variable in set.facts.undefined_variables.iter().filter(|variable| variable.is_in(&document.name)) {
             release.undefined_variables.push(UndefinedVariable { name: variable.name.clone(), object: None });
         }

@@ -160,7 +160,7 @@ impl Overlay {
         let text = tools.kustomize(&build).map_err(|obstacle| obstacle.rename(root.path(), ""))?;
         match self.deployer.as_ref().and_then(Deployer::variables) {
             Some(variables) => variables.substitute(&text),
-            None => Ok(Substituted { text, undefined: Vec::new() }),
+            None => Ok(Substituted { text, undefined: Vec::new(), has_hidden_variables: false }),
         }
     }
 

@@ -391,6 +391,7 @@ impl Run<'_> {
         }
         caveats.add_to(&mut set, &job.title, &job.location);
         set.facts.undefined_variables.clone_from(&job.release.undefined_variables);
+        set.facts.has_hidden_variables = job.release.has_hidden_variables;
         if let Some(installer) = &job.release.installer
             && may_have_random_password(&installer.value, &set)
             && let Ok(second) = plan.render(&self.tools)

@@ -30,6 +30,7 @@ pub(super) struct Release {
     pub(super) installer: Option<Layer>,
     /// Those in that object.
     pub(super) undefined_variables: Vec<UndefinedVariable>,
+    pub(super) has_hidden_variables: bool,
 }
 
 impl Release {
@@ -58,6 +59,7 @@ impl Release {
             plan,
             installer: None,
             undefined_variables: Vec::new(),
+            has_hidden_variables: false,
         }
     }
 

@@ -29,6 +29,7 @@ pub(super) struct Substituted {
     pub(super) text: String,
     /// These stay in the text: some versions of Flux empty them, and others refuse the build.
     pub(super) undefined: Vec<UndefinedVariable>,
+    pub(super) has_hidden_variables: bool,
 }
 
 impl Variables {
@@ -86,7 +87,8 @@ impl Variables {
                 );
             }
         }
-        Ok(Substituted { text: filled, undefined })
+        let has_hidden_variables = self.is_open || self.may_inherit || self.values.values().any(Option::is_none);
+        Ok(Substituted { text: filled, undefined, has_hidden_variables })
     }
 
     /// Returns the name at the start of an expression, if it certainly has neither a value nor a default.

@@ -1,8 +1,10 @@
 //! Rules on configurations that a server misreads or cannot start with.
 
 mod config_file_not_read;
+mod file_missing;
 mod image_cannot_read_data;
 mod modules_not_loaded;
+mod pod_cannot_start;
 mod purpose_not_readable;
 mod rename_hides_aof_command;
 mod root_cannot_start;
@@ -19,6 +21,8 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::with_scene::<server_leaves_container::ServerLeavesContainer>().leads_to(Harm::FailedStart),
     Entry::with_scene::<sentinel_config_read_only::SentinelConfigReadOnly>().leads_to(Harm::FailedStart),
     Entry::with_scene::<root_cannot_start::RootCannotStart>().leads_to(Harm::FailedStart),
+    Entry::with_scene::<pod_cannot_start::PodCannotStart>().leads_to(Harm::FailedStart),
+    Entry::with_scene::<file_missing::FileMissing>().leads_to(Harm::FailedStart),
     Entry::with_scene::<stop_signal_lost::StopSignalLost>().about_durability(),
     Entry::with_scene::<modules_not_loaded::ModulesNotLoaded>(),
     Entry::with_scene::<config_file_not_read::ConfigFileNotRead>(),

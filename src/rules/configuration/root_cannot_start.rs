@@ -1,16 +1,15 @@
 //! An image that starts as root, under a security context that ends it there.
 
-use serde_json::Value;
-
-use crate::kubernetes::{ObjectRef, json, list, text};
+use crate::kubernetes::{list, text};
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
+use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{Scene, mount_at};
 use crate::rules::violation::{Message, Violation};
-use crate::workload::{Container, changes_user_blindly, keeps_capability, starts_as_root};
+use crate::workload::{Container, changes_user_blindly, is_busybox, keeps_capability, starts_as_root};
 
 rule! {
     /// The image starts as root, and the security context stops it
@@ -20,6 +19,9 @@ rule! {
     /// - it has `runAsNonRoot`;
     /// - it drops the capability SETUID or SETGID, or CHOWN with a volume at `/data`, and runs the image's entrypoint.
     ///   The entrypoint of Redis 8 tests for the capabilities, and passes.
+    ///
+    /// From ruleset 0.4, `runAsNonRoot` is checked for init containers and sidecars too, and also for the images `busybox` and
+    /// `alpine`, and for `runAsUser: 0` with any image.
     ///
     /// ## Why it matters
     /// These images name no user. Their entrypoint takes over `/data` as root and then becomes user 999, which fails after
@@ -59,9 +61,10 @@ rule! {
 impl SceneRule for RootCannotStart {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
+        findings.extend(find_other_root(scene));
         for redis in workload.redis_containers() {
             let Some(why) = find_fault(scene, redis) else { continue };
-            if scene.operator_kind().is_some() || is_given_user(scene) {
+            if scene.operator_kind().is_some() || scene.is_given_security_context() {
                 return;
             }
             let message = Message::of_container(&redis.name, format!("starts as root, but {why}: it never runs"));
@@ -76,11 +79,12 @@ impl SceneRule for RootCannotStart {
 
 fn find_fault(scene: &Scene, redis: &Container) -> Option<String> {
     let container = scene.container(redis);
-    let is_root = setting(scene, container, "runAsUser").is_none_or(|user| user == 0);
+    let user = scene.security_setting(container, "runAsUser");
+    let is_root = user.is_null() || *user == 0;
     if !is_root || !starts_as_root(text(container, "/image")) {
         return None;
     }
-    if setting(scene, container, "runAsNonRoot") == Some(&Value::Bool(true)) {
+    if *scene.security_setting(container, "runAsNonRoot") == true {
         return Some("runAsNonRoot forbids that".to_owned());
     }
     if !changes_user_blindly(container) || container["securityContext"]["privileged"] == true {
@@ -93,19 +97,29 @@ fn find_fault(scene: &Scene, redis: &Container) -> Option<String> {
     Some(format!("the image's entrypoint fails without the capability {dropped}"))
 }
 
-/// Returns a field of the container's security context, or else of the Pod's.
-fn setting<'a>(scene: &Scene<'a>, container: &'a Value, name: &str) -> Option<&'a Value> {
-    [container, scene.pod_spec()]
-        .into_iter()
-        .map(|holder| &holder["securityContext"][name])
-        .find(|value| !value.is_null())
-}
-
-/// Returns true if OpenShift assigns the Pods a user, or if they are known to run.
-fn is_given_user(scene: &Scene) -> bool {
-    let name = ObjectRef::new("v1", "Namespace", "", &scene.workload().object.namespace);
-    let namespace = scene.inventory().object(&name).found();
-    let is_running = json::at(scene.object(), "/status/readyReplicas").and_then(Value::as_u64) > Some(0);
-    (is_running && scene.is_whole_cluster())
-        || namespace.into_iter().chain([scene.object()]).any(|object| object.to_string().contains("openshift.io/"))
+/// Reports any other container of the Pod that the kubelet refuses to run as root.
+fn find_other_root(scene: &Scene) -> Option<Violation> {
+    let workload = scene.workload();
+    for (at, container) in scene.placed_containers() {
+        let image = text(container, "/image");
+        let user = scene.security_setting(container, "runAsUser");
+        let is_root = *user == 0 || (user.is_null() && (starts_as_root(image) || is_busybox(image)));
+        if !is_root || *scene.security_setting(container, "runAsNonRoot") != true {
+            continue;
+        }
+        if starts_as_root(image) && workload.redis_containers().any(|redis| redis.at == at) {
+            continue;
+        }
+        if scene.operator_kind().is_some() || (user.is_null() && scene.is_given_security_context()) {
+            return None;
+        }
+        let name = text(container, "/name");
+        let kind = if at.is_within(&scene.pod_pointer("spec/initContainers")) { "init container" } else { "container" };
+        let message = format!("{kind} {name} starts as root, but runAsNonRoot forbids that: the Pod never gets ready");
+        let fix = Fix::display("give it a runAsUser other than 0, or `runAsNonRoot: false` if it needs root");
+        return Some(
+            RootCannotStart::finding(workload, name, workload.place(at), message).since(Ruleset::V0_4).fix(fix),
+        );
+    }
+    None
 }

@@ -26,6 +26,9 @@ rule! {
     /// From ruleset 0.3, `bind` also covers the IP family of a single-stack Service: `0.0.0.0` and `*` are IPv4 only, `::` is
     /// IPv6 only.
     ///
+    /// From ruleset 0.4, a Service's port for Redis does not lead to the exporter, and a Service that is named or labelled for the
+    /// workload selects some Pod. Labels that controllers add, and labels for a role such as `role: master`, count as present.
+    ///
     /// ## Why it matters
     /// Probes with `redis-cli` connect from inside the Pod and pass, so the Pod is ready while each client gets "Connection
     /// refused" or `DENIED`. The redis.conf that ships with Redis has both `bind 127.0.0.1` and `protected-mode yes`.
@@ -68,7 +71,47 @@ impl SceneRule for UnreachableByClients {
             let finding = find_local_server(scene, redis).or_else(|| find_wrong_target(scene, redis));
             findings.extend(finding.or_else(|| find_wrong_family(scene, redis)));
         }
+        findings.extend(find_exporter_target(scene));
+        findings.extend(find_empty_service(scene));
     }
+}
+
+fn find_empty_service(scene: &Scene) -> Option<Violation> {
+    let stray = scene.find_stray_service()?;
+    let place = Place::new(ObjectRef::of(stray.service), Pointer::new("/spec/selector"));
+    let message = format!(
+        "Service {} selects no Pod, so it reaches no server: the Pods don't match its label {}",
+        place.object.name, stray.label
+    );
+    // Clients may use the Service that works.
+    let severity =
+        if scene.services().iter().all(|service| is_headless(service)) { Severity::High } else { Severity::Medium };
+    let finding = UnreachableByClients::finding(scene.workload(), "selector", place, message).severity(severity);
+    Some(finding.since(Ruleset::V0_4).fix(Fix::display("select only labels that the Pod template has")))
+}
+
+fn find_exporter_target(scene: &Scene) -> Option<Violation> {
+    let workload = scene.workload();
+    let exporter = workload.containers.iter().find(|container| container.role == Role::Exporter)?;
+    let port = scene.auth(workload.servers().next()?).ports().next()?;
+    for service in scene.services().iter().filter(|service| !is_headless(service)) {
+        let name = text(service, "/metadata/name");
+        for (index, entry) in list(service, "/spec/ports").iter().enumerate() {
+            let Some(target) = scene.target_port(entry) else { continue };
+            let is_for_metrics =
+                ["metrics", "exporter"].iter().any(|word| name.ends_with(word) || text(entry, "/name").contains(word));
+            let is_for_redis = (entry["port"] == 6379 || entry["port"] == port) && !is_for_metrics;
+            if !is_for_redis || !declares(scene, exporter, target) || scene.redis_ports().contains(&target) {
+                continue;
+            }
+            let place = Place::new(ObjectRef::of(service), Pointer::new("/spec/ports").key(index));
+            let message = format!("port {} of Service {name} leads to the exporter, not to the server", entry["port"]);
+            let finding =
+                UnreachableByClients::finding(workload, &format!("{}/targetPort", exporter.name), place, message);
+            return Some(finding.since(Ruleset::V0_4).fix(Fix::display(&format!("set targetPort to {port}"))));
+        }
+    }
+    None
 }
 
 fn find_wrong_family(scene: &Scene, redis: &Container) -> Option<Violation> {

@@ -2,6 +2,7 @@
 
 mod liveness_depends_on_others;
 mod liveness_fails_while_loading;
+mod password_mismatch;
 mod probe_cannot_pass;
 pub(crate) mod probe_delay_short;
 mod probe_missing;
@@ -32,4 +33,5 @@ pub(crate) const RULES: &[Entry] = &[
         .with_values(liveness_depends_on_others::in_values),
     Entry::with_scene::<readiness_ignores_sync::ReadinessIgnoresSync>().with_values(readiness_ignores_sync::in_values),
     Entry::with_scene::<termination_grace_short::TerminationGraceShort>().about_durability(),
+    Entry::with_scene::<password_mismatch::PasswordMismatch>().leads_to(Harm::FailedStart),
 ];

@@ -224,10 +224,7 @@ fn may_have_password(scene: &Scene, redis: &Container, script: &ProbeScript) -> 
     scene.variable(container, "REDISCLI_AUTH") != Variable::Unset
         || (is_valkey && scene.variable(container, "VALKEYCLI_AUTH") != Variable::Unset)
         || script.mentions("cli_auth")
-        // Another webhook may add variables to the Pod.
-        || json::at(scene.object(), scene.pod_pointer("metadata/annotations").as_str())
-            .and_then(Value::as_object)
-            .is_some_and(|annotations| annotations.keys().any(|key| key.contains("inject") && !key.contains("istio")))
+        || scene.is_injected()
 }
 
 /// Returns the reason and the fix.

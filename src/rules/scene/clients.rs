@@ -19,6 +19,21 @@ impl<'a> Scene<'a> {
         self.connections_among(&self.list_clients(), &[role])
     }
 
+    /// Returns the applications that name a Service of the namespace, whether or not it exists.
+    pub(crate) fn connections_to(&self, service: &str) -> Vec<Connection> {
+        let namespace = &self.workload().object.namespace;
+        let mut connections = Vec::new();
+        for summary in self.list_in(&Kind::CLIENTS, &service_key(namespace, service)).unwrap_or_default() {
+            let from = NamedClient::read(summary);
+            let mut mentions = from.client.mentions.clone();
+            mentions.retain(|Mention { host, role, .. }| {
+                *role == ClientRole::Application && host.namespace == *namespace && host.service == service
+            });
+            connections.push(Connection { from, mentions });
+        }
+        connections
+    }
+
     /// Names the Services that select the Pods.
     pub(crate) fn service_names(&self) -> Vec<&'a str> {
         self.services().iter().map(|service| text(service, "/metadata/name")).collect()

@@ -3,6 +3,7 @@
 //! A fact that the model lacks gets a small reader here, one file a topic. Readers run only when a rule asks.
 
 mod added;
+mod addresses;
 mod answers;
 mod auth;
 mod auth_variables;
@@ -29,6 +30,7 @@ mod mounts;
 mod network_policies;
 mod peers;
 mod pod;
+mod pod_security;
 mod ports;
 mod probes;
 mod purpose;
@@ -37,15 +39,19 @@ mod replication;
 mod resource;
 mod routes;
 mod scripts;
+mod service_names;
 mod services;
 mod state_files;
+mod stray_services;
 mod threads;
 mod variables;
 mod ways;
 
+pub(crate) use self::addresses::Address;
 pub(crate) use self::answers::{Answer, Auth, Port};
 pub(crate) use self::autoscalers::MemoryScaler;
 pub(crate) use self::budgets::DisruptionBudget;
+pub(crate) use self::clients::Connection;
 pub(crate) use self::commands::runs_bitnami_script;
 pub(crate) use self::cpu::Millicores;
 pub(crate) use self::data_fate::{DataFate, Succession};
@@ -65,6 +71,7 @@ pub(crate) use self::reach::{IpFamily, LocalOnly};
 pub(crate) use self::replication::{StartsAs, keeps_nothing};
 pub(crate) use self::routes::Obstacle;
 pub(crate) use self::scripts::{Commands, Scripts};
+pub(crate) use self::service_names::{base_of_name, list_other_names};
 pub(crate) use self::services::{exposes, is_headless, is_internal_balancer, service_selects};
 pub(crate) use self::threads::Threads;
 pub(crate) use self::variables::Variable;

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::lists::Scene;
-use crate::kubernetes::{Lookup, ObjectRef, Place, Pointer, field, json, list, text};
+use crate::kubernetes::{Keys, Lookup, ObjectRef, Place, Pointer, field, json, list, text};
 use crate::rules::info::Door;
 
 /// A file from a ConfigMap or a Secret.
@@ -35,10 +35,19 @@ impl<'a> MountedFile<'a> {
 impl<'a> Scene<'a> {
     /// Returns a ConfigMap of the namespace. Admission has only those that the start reads.
     pub(crate) fn config_map(&self, name: &str) -> Option<&'a Value> {
+        self.config_map_in(&self.workload().object.namespace, name)
+    }
+
+    /// Returns the keys of a `ConfigMap` or `Secret` of the namespace. No rule that runs at admission may ask.
+    pub(crate) fn keys_of(&self, kind: &str, name: &str) -> Option<Keys<'a>> {
+        Keys::find(self.inventory(), kind, &self.workload().object.namespace, name)
+    }
+
+    pub(super) fn config_map_in(&self, namespace: &str, name: &str) -> Option<&'a Value> {
         if name.is_empty() {
             return None;
         }
-        let lookup = Lookup::Object(ObjectRef::new("v1", "ConfigMap", &self.workload().object.namespace, name));
+        let lookup = Lookup::Object(ObjectRef::new("v1", "ConfigMap", namespace, name));
         if self.context().door == Door::Admission && !self.workload().references.contains(&lookup) {
             return None;
         }

@@ -32,6 +32,29 @@ impl<'a> Scene<'a> {
         container.at.find(self.object()).unwrap_or(&Value::Null)
     }
 
+    /// Lists the init containers and containers as they are written, with their places.
+    pub(crate) fn placed_containers(&self) -> Vec<(Pointer, &'a Value)> {
+        let mut containers = Vec::new();
+        for field in ["initContainers", "containers"] {
+            for (index, container) in self.pod_spec()[field].as_array().into_iter().flatten().enumerate() {
+                containers.push((self.pod_pointer("spec").key(field).key(index), container));
+            }
+        }
+        containers
+    }
+
+    /// Returns false if an operator adds to the Pod, and for a template without labels, which only a patch has.
+    pub(crate) fn has_whole_pod(&self) -> bool {
+        self.operator_kind().is_none() && (self.pod_labels().is_some() || self.workload().object.kind == "Pod")
+    }
+
+    /// Returns true if an annotation asks another webhook to add variables or volumes to the Pod.
+    pub(crate) fn is_injected(&self) -> bool {
+        let annotations = self.in_template("/metadata/annotations").and_then(Value::as_object);
+        annotations
+            .is_some_and(|annotations| annotations.keys().any(|key| key.contains("inject") && !key.contains("istio")))
+    }
+
     fn in_template(&self, pointer: &str) -> Option<&'a Value> {
         json::at(self.workload().template.find(self.object())?, pointer)
     }

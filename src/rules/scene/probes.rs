@@ -32,7 +32,6 @@ pub(crate) struct ProbeScript {
 }
 
 /// One run of `redis-cli`.
-#[derive(Debug)]
 pub(crate) struct ClientCall {
     step: usize,
     pub(crate) host: Host,
@@ -42,6 +41,8 @@ pub(crate) struct ClientCall {
     pub(crate) uses_tls: Option<bool>,
     /// True if an option gives a password, or may.
     pub(crate) may_authenticate: bool,
+    /// The value of `-a`, as the script writes it or the container declares it.
+    pub(crate) password: Option<String>,
     /// Whether it shows a certificate, by `--cert`.
     has_certificate: Answer,
     /// The user that it logs in as; `None` if a variable may name one.
@@ -110,6 +111,7 @@ impl<'a> Scene<'a> {
             port: Some(6379),
             uses_tls: Some(false),
             may_authenticate: false,
+            password: None,
             has_certificate: Answer::No,
             user: Some(String::from_utf8_lossy(DEFAULT_USER).into_owned()),
             fails_on_error: false,
@@ -123,7 +125,11 @@ impl<'a> Scene<'a> {
                 "-h" => call.host = self.classify_host(value),
                 "-p" => call.port = value.parse().ok(),
                 "-s" => has_socket = true,
-                "-a" | "--pass" | "--askpass" => call.may_authenticate = true,
+                "-a" | "--pass" => {
+                    call.may_authenticate = true;
+                    call.password = Some(value.to_owned());
+                }
+                "--askpass" => call.may_authenticate = true,
                 "-e" => call.fails_on_error = true,
                 "--tls" => call.uses_tls = Some(true),
                 "--cert" => call.has_certificate = Answer::Yes,
@@ -180,8 +186,12 @@ impl ProbeScript {
 
     /// Returns true if every program in it is known, so that nothing else can ask the server.
     pub(crate) fn is_understood(&self) -> bool {
-        self.steps.iter().map(program).all(|name| {
-            CLIENTS.contains(&name) || TESTS.contains(&name) || PLAIN_TOOLS.contains(&name) || self.defines(name)
+        self.unknown_programs().next().is_none()
+    }
+
+    pub(crate) fn unknown_programs(&self) -> impl Iterator<Item = &str> {
+        self.steps.iter().map(program).filter(|name| {
+            !(CLIENTS.contains(name) || TESTS.contains(name) || PLAIN_TOOLS.contains(name) || self.defines(name))
         })
     }
 
@@ -240,6 +250,14 @@ impl ProbeScript {
         self.steps
             .iter()
             .any(|step| matches!(step.words.as_slice(), [key, defined] if key == "function" && defined == name))
+    }
+
+    /// Returns the last value that the script gives a variable.
+    pub(crate) fn assigned(&self, name: &str) -> Option<&str> {
+        self.steps.iter().rev().find_map(|step| match step.words.as_slice() {
+            [sign, variable, value] if sign == "=" && variable == name => Some(value.as_str()),
+            _ => None,
+        })
     }
 
     fn assigns(&self, name: &str) -> bool {

@@ -27,12 +27,17 @@ impl<'a> Variable<'a> {
 impl<'a> Scene<'a> {
     /// Returns a variable of a container as it is written: `env` wins over `envFrom`, and a later entry over an earlier one.
     pub(crate) fn variable(&self, container: &'a Value, name: &str) -> Variable<'a> {
+        self.variable_in(&self.workload().object.namespace, container, name)
+    }
+
+    /// Returns the same for a container of any namespace.
+    pub(super) fn variable_in(&self, namespace: &str, container: &'a Value, name: &str) -> Variable<'a> {
         if let Some(entry) = list(container, "/env").iter().rfind(|entry| text(entry, "/name") == name) {
-            return self.read_entry(entry);
+            return self.read_entry(namespace, entry);
         }
         for source in list(container, "/envFrom").iter().rev() {
             let Some(key) = name.strip_prefix(text(source, "/prefix")) else { continue };
-            let Some(config_map) = self.config_map(text(source, "/configMapRef/name")) else {
+            let Some(config_map) = self.config_map_in(namespace, text(source, "/configMapRef/name")) else {
                 return Variable::Unknown;
             };
             if let Some(value) = field(config_map, "/data", key) {
@@ -62,7 +67,7 @@ impl<'a> Scene<'a> {
         list(self.pod_spec(), "/containers").iter().chain(list(self.pod_spec(), "/initContainers"))
     }
 
-    fn read_entry(&self, entry: &'a Value) -> Variable<'a> {
+    fn read_entry(&self, namespace: &str, entry: &'a Value) -> Variable<'a> {
         let Some(from) = json::at(entry, "/valueFrom").filter(|from| !from.is_null()) else {
             return match json::at(entry, "/value") {
                 None | Some(Value::Null) => Variable::Unset,
@@ -76,7 +81,7 @@ impl<'a> Scene<'a> {
         if let Some(path) = json::at(from, "/fieldRef/fieldPath").and_then(Value::as_str) {
             return Variable::Field(path);
         }
-        let config_map = self.config_map(text(from, "/configMapKeyRef/name"));
+        let config_map = self.config_map_in(namespace, text(from, "/configMapKeyRef/name"));
         let value = config_map.and_then(|map| field(map, "/data", text(from, "/configMapKeyRef/key")));
         value.map_or(Variable::Unknown, Variable::of_text)
     }

@@ -16,6 +16,7 @@ pub(crate) mod quorum_not_majority;
 pub(crate) mod renamed_command_breaks_failover;
 pub(crate) mod replication_cannot_authenticate;
 pub(crate) mod sentinel_identity_lost;
+mod sentinel_monitors_pod_ip;
 pub(crate) mod sentinel_monitors_service;
 pub(crate) mod servers_share_claim;
 pub(crate) mod servers_split_data;
@@ -61,6 +62,7 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::with_scene::<no_promotable_replica::NoPromotableReplica>().with_values(no_promotable_replica::in_values),
     Entry::with_scene::<renamed_command_breaks_failover::RenamedCommandBreaksFailover>(),
     Entry::with_scene::<sentinel_monitors_service::SentinelMonitorsService>(),
+    Entry::with_scene::<sentinel_monitors_pod_ip::SentinelMonitorsPodIp>(),
     Entry::with_scene::<sentinel_identity_lost::SentinelIdentityLost>(),
     Entry::with_scene::<no_handover_on_stop::NoHandoverOnStop>(),
 ];

@@ -1,6 +1,7 @@
 //! What the rules say: each on its own example, all of them on whole releases, and the files that are written from them.
 
 mod dated_facts;
+pub(crate) mod down;
 mod dragonfly;
 mod examples;
 mod expected;

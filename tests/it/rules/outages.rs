@@ -12,7 +12,7 @@ const UNREACHABLE: &str = "master-unreachable";
 
 /// Reads an outage, and replaces texts in it.
 #[track_caller]
-fn outage(name: &str, edits: &[(&str, &str)]) -> String {
+pub(super) fn outage(name: &str, edits: &[(&str, &str)]) -> String {
     let mut text = fs::read_to_string(root().join("tests/fixtures/outages").join(name).with_extension("yaml")).unwrap();
     for (old, new) in edits {
         assert!(text.contains(old), "{name} lacks {old}");

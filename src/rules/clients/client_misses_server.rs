@@ -1,0 +1,246 @@
+//! A client whose host, port or password does not fit its server.
+
+use serde_json::Value;
+
+use crate::kubernetes::{ClientRole, Keys, Kind, Place, Seen, json, list, text};
+use crate::rules::finding::{Fix, Severity};
+use crate::rules::info::{Doors, FixSafety};
+use crate::rules::profile::{Profiles, WARN};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
+use crate::rules::scene::{Address, Answer, Connection, Scene, StartsAs, base_of_name, is_headless, list_other_names};
+use crate::rules::violation::Violation;
+
+rule! {
+    /// A client has a wrong Service name, port or Secret key
+    ///
+    /// ## What it checks
+    /// - A client asks a Service of this Redis for a port that it has. The port is read from the address, or from the setting
+    ///   beside the host: `REDIS_PORT` for `REDIS_HOST`, `--redis-port` for `--redis-host`.
+    /// - The key from which it reads the password is in the [Secret among the files](../check.md#secrets).
+    /// - It does not name a Service that is missing, and whose name differs from this server's only by words such as `master`,
+    ///   `primary`, `redis` and `valkey`. That is medium. In files, the client must also share a Secret or a release with the
+    ///   server, unless only the role differs and neither uses a Secret.
+    ///
+    /// Any other host may be defined elsewhere, and is no finding. An audit of a cluster reads only addresses that have a port.
+    ///
+    /// ## Why it matters
+    /// The server looks healthy while the application can't connect or log in. This often follows the move to another chart,
+    /// which names its Services and keys otherwise.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// ports: [{containerPort: 6379}]
+    /// ---
+    /// apiVersion: v1
+    /// kind: Service
+    /// metadata: {name: cache, namespace: shop}
+    /// spec: {selector: {app: cache}, ports: [{port: 6379}]}
+    /// ---
+    /// apiVersion: apps/v1
+    /// kind: Deployment
+    /// metadata: {name: web, namespace: shop}
+    /// spec:
+    ///   selector: {matchLabels: {app: web}}
+    ///   template:
+    ///     metadata: {labels: {app: web}}
+    ///     spec:
+    ///       containers:
+    ///         - name: web
+    ///           image: shop/web:1
+    ///           env: [{name: REDIS_URL, value: "redis://cache:6380"}]
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// ports: [{containerPort: 6379}]
+    /// ---
+    /// apiVersion: v1
+    /// kind: Service
+    /// metadata: {name: cache, namespace: shop}
+    /// spec: {selector: {app: cache}, ports: [{port: 6379}]}
+    /// ---
+    /// apiVersion: apps/v1
+    /// kind: Deployment
+    /// metadata: {name: web, namespace: shop}
+    /// spec:
+    ///   selector: {matchLabels: {app: web}}
+    ///   template:
+    ///     metadata: {labels: {app: web}}
+    ///     spec:
+    ///       containers:
+    ///         - name: web
+    ///           image: shop/web:1
+    ///           env: [{name: REDIS_URL, value: "redis://cache:6379"}]
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Manual fix: decide whether the client or the server is wrong.
+    ///
+    /// ## Sources
+    /// The manifests alone: no client is run.
+    pub(crate) struct ClientMissesServer = RuleInfo {
+        id: "client-misses-server",
+        group: "clients",
+        severity: Severity::High,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN),
+        doors: Doors::FILES_AND_CLUSTER,
+        needs: &["Service"],
+        since: (0, 4),
+    }
+}
+
+impl SceneRule for ClientMissesServer {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+        // An operator may make more Services and ports than are known here.
+        let knows_services = scene.operator_kind().is_none();
+        for connection in scene.connections(ClientRole::Application) {
+            let addresses = scene.addresses_of(&connection);
+            // A client with one address that works may not use the others.
+            let faults: Option<Vec<_>> =
+                addresses.iter().map(|address| find_wrong_port(scene, &connection, address)).collect();
+            if knows_services {
+                findings.extend(faults.into_iter().flatten().next());
+            }
+            findings.extend(addresses.iter().find_map(|address| find_missing_key(scene, &connection, address)));
+        }
+        if knows_services
+            && scene.workload().servers().next().is_some()
+            && !matches!(scene.starts_as(), Some(StartsAs::Replica(_)))
+        {
+            add_old_names(scene, findings);
+        }
+    }
+}
+
+fn report(scene: &Scene, connection: &Connection, part: &str, at: Place, fault: &str) -> Violation {
+    let client = &connection.from.name;
+    ClientMissesServer::finding(scene.workload(), &format!("{client}/{part}"), at, format!("{client} {fault}"))
+}
+
+fn find_wrong_port(scene: &Scene, connection: &Connection, address: &Address) -> Option<Violation> {
+    let port = address.port?;
+    let mut right_port = None;
+    // Files may define a Service once for each stage.
+    for service in
+        scene.list(&Kind::SERVICE)?.iter().filter(|service| text(service, "/metadata/name") == address.service)
+    {
+        // A headless Service leads to every port of the Pods.
+        let has_others =
+            scene.workload().containers.iter().any(|container| scene.auth(container).ports().next().is_none());
+        if is_headless(service) && (has_others || scene.redis_ports().contains(&port)) {
+            return None;
+        }
+        for entry in list(service, "/spec/ports") {
+            let target = scene.target_port(entry);
+            let offered = if is_headless(service) { u64::from(target?) } else { entry["port"].as_u64()? };
+            if offered == u64::from(port) {
+                return None;
+            }
+            if target.is_some_and(|target| scene.redis_ports().contains(&target)) {
+                right_port.get_or_insert(offered);
+            }
+        }
+    }
+    let fault = format!("can't connect: it asks Service {} for port {port}, which leads nowhere", address.service);
+    let fix = Fix::display(&format!("give the client port {}", right_port?));
+    Some(report(scene, connection, "port", address.at.clone(), &fault).fix(fix))
+}
+
+fn find_missing_key(scene: &Scene, connection: &Connection, address: &Address) -> Option<Violation> {
+    let (at, container) = address.container.as_ref()?;
+    let client = &connection.from.name;
+    let mut missing = None;
+    for (index, entry) in list(container, "/env").iter().enumerate() {
+        let variable = text(entry, "/name").to_ascii_lowercase();
+        let source = &entry["valueFrom"]["secretKeyRef"];
+        let secret = text(source, "/name");
+        let key = text(source, "/key");
+        let names_server =
+            ["redis", "valkey", &address.service].iter().any(|word| variable.contains(word) || key.contains(word));
+        let is_password = ["pass", "auth"].iter().any(|word| variable.contains(word)) && !variable.contains("sentinel");
+        if !is_password || !(names_server || secret == scene.workload().object.name) {
+            continue;
+        }
+        // The client may make do with any other of these variables.
+        if !Keys::find(scene.inventory(), "Secret", &client.namespace, secret)?.lack(key) {
+            return None;
+        }
+        let outcome = if source["optional"] != true {
+            "can't start"
+        } else if scene.workload().servers().any(|server| scene.auth(server).password == Answer::Yes) {
+            "starts without a password and gets NOAUTH"
+        } else {
+            continue;
+        };
+        let place = Place::new(client.clone(), at.key("env").key(index));
+        let severity = if source["optional"] == true { Severity::Medium } else { Severity::High };
+        let finding = report(scene, connection, "key", place, &format!("{outcome}: Secret {secret} has no key {key}"));
+        missing = Some(finding.severity(severity).fix(Fix::display("give the client the key that the server reads")));
+    }
+    missing
+}
+
+fn add_old_names(scene: &Scene, findings: &mut Vec<Violation>) {
+    let ports = scene.redis_ports();
+    let services = scene.services().iter().filter(|service| ports.iter().any(|port| scene.leads_to(service, *port)));
+    let Some(service) = services.min_by_key(|service| is_headless(service)) else { return };
+    let name = text(service, "/metadata/name");
+    let mut reported = Vec::new();
+    for old in list_other_names(name) {
+        for connection in scene.connections_to(&old) {
+            if scene.inventory().service(&scene.workload().object.namespace, &old) != Seen::Absent
+                || scene.may_be_made_elsewhere(&old)
+            {
+                break;
+            }
+            let Some(address) = scene.addresses_of(&connection).into_iter().find(|address| address.is_of_redis) else {
+                continue;
+            };
+            if reported.contains(&connection.from.name) || !belongs_to_server(scene, &connection, &address, name) {
+                continue;
+            }
+            let fault = format!("connects to {old}, but no Service here has that name: this Redis is behind {name}");
+            let fix = Fix::display(&format!("give the client the host {name}"));
+            findings.push(report(scene, &connection, "host", address.at, &fault).severity(Severity::Medium).fix(fix));
+            reported.push(connection.from.name);
+        }
+    }
+}
+
+/// Returns true if more than the likeness of two names says that a client means this server.
+fn belongs_to_server(scene: &Scene, connection: &Connection, address: &Address, service: &str) -> bool {
+    let Some(client) = scene.inventory().object(&connection.from.name).found() else { return false };
+    let uses_both = connection.from.client.mentions.iter().any(|mention| mention.host.service == service);
+    if uses_both || json::holds(&client["spec"]["template"]["spec"]["hostAliases"], &address.service) {
+        return false;
+    }
+    if scene.is_whole_cluster() {
+        return true;
+    }
+    let Some((_, container)) = &address.container else { return false };
+    let mut own_secrets: Vec<&str> = scene.all_containers().flat_map(list_secrets).collect();
+    own_secrets
+        .extend(list(scene.pod_spec(), "/volumes").iter().filter_map(|volume| volume["secret"]["secretName"].as_str()));
+    let secrets = list_secrets(container);
+    if secrets.iter().any(|secret| own_secrets.contains(secret)) {
+        return true;
+    }
+    let release = "/metadata/labels/app.kubernetes.io~1instance";
+    if !text(client, release).is_empty() && text(client, release) == text(scene.object(), release) {
+        return true;
+    }
+    let differs_in_role =
+        ["redis", "valkey"].iter().all(|word| service.contains(word) == address.service.contains(word));
+    differs_in_role && !base_of_name(service).is_empty() && secrets.is_empty() && own_secrets.is_empty()
+}
+
+fn list_secrets(container: &Value) -> Vec<&str> {
+    let keys = list(container, "/env").iter().map(|entry| &entry["valueFrom"]["secretKeyRef"]);
+    let whole = list(container, "/envFrom").iter().map(|source| &source["secretRef"]);
+    keys.chain(whole).filter_map(|source| source["name"].as_str()).collect()
+}

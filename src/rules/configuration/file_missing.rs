@@ -1,0 +1,113 @@
+//! A program, file or folder that a container needs and does not have.
+
+use crate::rules::finding::{Fix, Severity};
+use crate::rules::info::{Doors, FixSafety};
+use crate::rules::profile::{Profiles, WARN};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
+use crate::rules::scene::Scene;
+use crate::rules::violation::{Message, Violation};
+use crate::workload::{Absence, MissingFile, NeededBy, find_missing_files};
+
+rule! {
+    /// A program, file or folder that the server needs is not there
+    ///
+    /// ## What it checks
+    /// - The command of each container and init container, and of a server's probes, names a program that can be run. A whole
+    ///   command line in one word is none, and neither is `bash` on Alpine, or a ConfigMap's script without `defaultMode`.
+    /// - A command that only runs a script or copies a file finds it.
+    /// - The configuration file exists, and so do those of `include`, `loadmodule`, `aclfile` and TLS.
+    /// - The folders of `dir`, `logfile` and `unixsocket` exist.
+    /// - A start script of Bitnami's charts finds the files under `/opt/bitnami/scripts` that it uses.
+    ///
+    /// A file counts as missing only from a ConfigMap or Secret at hand, from an emptyDir that no other container mounts, or
+    /// from the images `redis` and `valkey/valkey`. The rule is silent about claims and other images, about files that a script
+    /// or hook may make, and about Pods that an operator or an injecting webhook completes.
+    ///
+    /// ## Why it matters
+    /// The container exits at once, or never gets ready. Such paths usually come along from a host or from another image.
+    /// If a `subPath` names no key, the kubelet mounts an empty folder, and the server runs without the file's settings.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--logfile, /var/log/redis/server.log]
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--logfile, ""]
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Manual fix: decide whether the path, the mount or the image is wrong.
+    ///
+    /// ## Sources
+    /// The exits were tried on real Redis and Valkey servers. The contents of the images are from the Dockerfiles of
+    /// redis/docker-library-redis and valkey-io/valkey-container; the images were not run.
+    pub(crate) struct FileMissing = RuleInfo {
+        id: "file-missing",
+        group: "configuration",
+        severity: Severity::High,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN),
+        doors: Doors::FILES_AND_CLUSTER,
+        since: (0, 4),
+    }
+}
+
+impl SceneRule for FileMissing {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+        if !scene.has_whole_pod() {
+            return;
+        }
+        let workload = scene.workload();
+        for file in find_missing_files(workload, scene.object(), scene.inventory()) {
+            let message = Message::in_container(&file.container, describe(&file));
+            let fix = Fix::display(advise(&file));
+            let quoted = Some(file.path).filter(|path| path.starts_with('/'));
+            findings.push(Self::finding(workload, &file.container, file.at, message).quoting(quoted).fix(fix));
+        }
+    }
+}
+
+fn describe(file: &MissingFile) -> String {
+    let path = &file.path;
+    let cause = match &file.absence {
+        Absence::NotInImage => format!("neither the image nor a volume has {path}"),
+        Absence::NotInVolume(volume) => format!("{path} is not in volume {volume}"),
+        Absence::WrongSubPath(volume) => {
+            format!("{path} is an empty folder, since its subPath is not in volume {volume}")
+        }
+        Absence::NoProgramName => "the first item is taken for the name of a program, and no shell reads it".to_owned(),
+        Absence::NotExecutable => format!("{path} is not executable"),
+    };
+    match file.needed_by {
+        NeededBy::Command => format!("its command always fails: {cause}"),
+        NeededBy::BitnamiScript => format!("its start script works only in Bitnami's image: {cause}"),
+        NeededBy::Probe(probe) => format!("{probe} can never pass: {cause}"),
+        NeededBy::Configuration if matches!(file.absence, Absence::WrongSubPath(_)) => {
+            format!("the server does not get its configuration: {cause}")
+        }
+        NeededBy::Configuration => format!("the server can't open its configuration, and exits: {cause}"),
+        NeededBy::Directive(directive) => format!("the server exits at `{directive}`: {cause}"),
+    }
+}
+
+fn advise(file: &MissingFile) -> &'static str {
+    match (&file.absence, file.needed_by) {
+        (Absence::NoProgramName, _) => "write the program and each argument as items of their own, or use `sh -c`",
+        (Absence::NotExecutable, _) => "set `defaultMode: 0755` on the volume",
+        (Absence::WrongSubPath(_), _) => "set subPath to a key of the ConfigMap or Secret",
+        (_, NeededBy::BitnamiScript) => "use Bitnami's image, or a chart that is made for this one",
+        (_, NeededBy::Directive("logfile")) => "write `logfile \"\"` to log to the container's output",
+        (Absence::NotInVolume(_), _) => "correct the path, or add it to the volume",
+        (_, NeededBy::Command | NeededBy::Probe(_)) => {
+            "use a program that the image has, or an image that has this one"
+        }
+        (_, NeededBy::Directive("loadmodule")) => "remove the line, or use an image that has the module at this path",
+        _ => "correct the path, or mount a volume there",
+    }
+}

@@ -1,0 +1,178 @@
+//! A Pod that the API server refuses, or whose containers the kubelet does not create.
+
+use serde_json::Value;
+
+use crate::kubernetes::{Pointer, command_line, list, text};
+use crate::redis::has_placeholder;
+use crate::rules::finding::{Fix, Severity};
+use crate::rules::info::{Doors, FixSafety};
+use crate::rules::profile::{Profiles, WARN};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
+use crate::rules::scene::{Scene, mount_at};
+use crate::rules::violation::{Message, Violation};
+use crate::workload::is_busybox;
+
+rule! {
+    /// Kubernetes does not start the Pod
+    ///
+    /// ## What it checks
+    /// - Each mount names a volume or a claim template.
+    /// - Each key that a variable or a volume's `items` takes from a ConfigMap or Secret is there, unless it is `optional`.
+    /// - An init container of `busybox` or `alpine` that only runs `sysctl -w` is privileged.
+    /// - The Pod meets the Pod Security level that its Namespace enforces. The controls on AppArmor, SELinux and `/proc` are
+    ///   not checked.
+    ///
+    /// The rule is silent about an object that is not at hand, and about one that a controller may fill.
+    /// [Secrets](../check.md#secrets) count only among files.
+    ///
+    /// ## Why it matters
+    /// The workload makes no Pod, or its Pod waits in `CreateContainerConfigError` or `ContainerCreating`. When a StatefulSet is
+    /// updated, the old Pod is gone by then.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// volumeMounts: [{name: storage, mountPath: /data}]
+    /// pod: {volumes: [{name: data, emptyDir: {}}]}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// volumeMounts: [{name: data, mountPath: /data}]
+    /// pod: {volumes: [{name: data, emptyDir: {}}]}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Manual fix. Pod Security is not judged on OpenShift, or where the Pods are known to run. Ignore that finding if another
+    /// webhook hardens your Pods.
+    ///
+    /// ## Sources
+    /// The mounts and both Pod Security levels are compared with a real API server.
+    pub(crate) struct PodCannotStart = RuleInfo {
+        id: "pod-cannot-start",
+        group: "configuration",
+        severity: Severity::High,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN),
+        doors: Doors::FILES_AND_CLUSTER,
+        since: (0, 4),
+    }
+}
+
+impl SceneRule for PodCannotStart {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+        for (at, container) in scene.placed_containers() {
+            findings.extend(find_missing_variable(scene, &at, container));
+        }
+        if scene.has_whole_pod() {
+            findings.extend(find_missing_volume(scene));
+            findings.extend(find_missing_item(scene));
+            findings.extend(find_failing_sysctl(scene));
+            findings.extend(find_refusal(scene));
+        }
+    }
+}
+
+fn report(scene: &Scene, subject: &str, at: Pointer, message: impl Into<Message>, fix: &str) -> Violation {
+    PodCannotStart::finding(scene.workload(), subject, scene.workload().place(at), message).fix(Fix::display(fix))
+}
+
+fn find_missing_variable(scene: &Scene, at: &Pointer, container: &Value) -> Option<Violation> {
+    for (index, entry) in list(container, "/env").iter().enumerate() {
+        for (field, kind) in [("secretKeyRef", "Secret"), ("configMapKeyRef", "ConfigMap")] {
+            let source = &entry["valueFrom"][field];
+            let Some(fault) = describe_missing_key(scene, kind, source, text(source, "/key")) else { continue };
+            let name = text(container, "/name");
+            let message = Message::of_container(name, format!("can't start: {fault}"));
+            let fix = format!("name a key that the {kind} has, or add this one");
+            return Some(report(scene, &format!("{name}/env"), at.key("env").key(index), message, &fix));
+        }
+    }
+    None
+}
+
+fn find_missing_item(scene: &Scene) -> Option<Violation> {
+    let mounts: Vec<&Value> = scene.all_containers().flat_map(|container| list(container, "/volumeMounts")).collect();
+    for (index, volume) in list(scene.pod_spec(), "/volumes").iter().enumerate() {
+        // The kubelet does not set up a volume that nobody mounts.
+        if !mounts.iter().any(|mount| mount["name"] == volume["name"]) {
+            continue;
+        }
+        for holder in list(volume, "/projected/sources").iter().chain([volume]) {
+            for (source, kind) in [(&holder["secret"], "Secret"), (&holder["configMap"], "ConfigMap")] {
+                let mut keys = list(source, "/items").iter().map(|item| text(item, "/key"));
+                let Some(fault) = keys.find_map(|key| describe_missing_key(scene, kind, source, key)) else { continue };
+                let message =
+                    format!("volume {} can't be mounted, so the Pod never starts: {fault}", text(volume, "/name"));
+                let fix = format!("name a key that the {kind} has, or add this one");
+                return Some(report(scene, "items", scene.pod_pointer("spec/volumes").key(index), message, &fix));
+            }
+        }
+    }
+    None
+}
+
+fn describe_missing_key(scene: &Scene, kind: &str, source: &Value, key: &str) -> Option<String> {
+    let name = source["name"].as_str().or(source["secretName"].as_str())?;
+    if source["optional"] == true || !scene.keys_of(kind, name)?.lack(key) {
+        return None;
+    }
+    Some(format!("{kind} {name} has no key {key}"))
+}
+
+fn find_missing_volume(scene: &Scene) -> Option<Violation> {
+    let claims = list(scene.object(), "/spec/volumeClaimTemplates").iter().map(|claim| text(claim, "/metadata/name"));
+    let volumes: Vec<&str> =
+        list(scene.pod_spec(), "/volumes").iter().map(|volume| text(volume, "/name")).chain(claims).collect();
+    if scene.is_injected() || volumes.iter().any(|volume| has_placeholder(volume.as_bytes())) {
+        return None;
+    }
+    for (at, container) in scene.placed_containers() {
+        for (index, mount) in list(container, "/volumeMounts").iter().enumerate() {
+            let volume = text(mount, "/name");
+            if volume.is_empty() || volumes.contains(&volume) || has_placeholder(volume.as_bytes()) {
+                continue;
+            }
+            let fault =
+                format!("mounts {volume}, but no volume or claim template has that name: Kubernetes refuses the Pod");
+            let message = Message::of_container(text(container, "/name"), fault);
+            let fix = "give the mount the name of its volume, or add the volume";
+            return Some(report(scene, "volumeMounts", at.key("volumeMounts").key(index), message, fix));
+        }
+    }
+    None
+}
+
+/// Guides to Redis recommend such an init container. Other builds of sysctl than that of `busybox` may ignore the error.
+fn find_failing_sysctl(scene: &Scene) -> Option<Violation> {
+    for (index, container) in list(scene.pod_spec(), "/initContainers").iter().enumerate() {
+        let line = command_line(container);
+        let command = line.trim_start_matches("/bin/").trim_start_matches("sh -c ").trim();
+        let always_fails = command.starts_with("sysctl -w ")
+            && !command.contains([';', '|', '\n'])
+            && is_busybox(text(container, "/image"))
+            && container["securityContext"]["privileged"] != true
+            && container["securityContext"]["procMount"] != "Unmasked"
+            && mount_at(container, "/proc/sys").is_none();
+        if always_fails {
+            let name = text(container, "/name");
+            let message =
+                format!("init container {name} is not privileged, so `sysctl -w` fails and the Pod never starts");
+            let fix = "set the value on the node and remove the init container, or make it privileged";
+            return Some(report(scene, "sysctl", scene.pod_pointer("spec/initContainers").key(index), message, fix));
+        }
+    }
+    None
+}
+
+fn find_refusal(scene: &Scene) -> Option<Violation> {
+    let refusal = scene.pod_security_refusal()?;
+    let message = format!(
+        "the namespace enforces the Pod Security level {}, which the Pod breaks, so no Pod is created",
+        refusal.level
+    );
+    Some(report(scene, "podSecurity", scene.pod_pointer("spec"), message, &refusal.remedies.join("; ")))
+}

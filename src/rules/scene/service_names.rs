@@ -1,0 +1,55 @@
+//! The names that charts and people give the Services of one Redis.
+
+use super::lists::Scene;
+use crate::kubernetes::{Kind, ObjectRef, text};
+
+const PRODUCTS: [&str; 3] = ["", "redis", "valkey"];
+const ENDINGS: [&str; 6] = ["", "master", "primary", "headless", "service", "svc"];
+
+/// Returns a name without its last words for the product and the role: `cart` of `cart-redis-master`, nothing of `redis`.
+pub(crate) fn base_of_name(mut name: &str) -> &str {
+    while !name.is_empty() {
+        let (rest, last) = name.rsplit_once('-').unwrap_or(("", name));
+        if !PRODUCTS.contains(&last) && !ENDINGS.contains(&last) && last != "deployment" {
+            break;
+        }
+        name = rest;
+    }
+    name
+}
+
+/// Lists the names that a Service may have had under another chart.
+pub(crate) fn list_other_names(service: &str) -> Vec<String> {
+    let mut names = Vec::new();
+    for product in PRODUCTS {
+        for ending in ENDINGS {
+            let words: Vec<&str> =
+                [base_of_name(service), product, ending].into_iter().filter(|word| !word.is_empty()).collect();
+            names.push(words.join("-"));
+        }
+    }
+    names.retain(|name| name != service && !ENDINGS.contains(&name.as_str()));
+    names
+}
+
+impl Scene<'_> {
+    /// Returns true if an operator's resource or a Flux release at hand may make a Service of this name, or its Pods.
+    pub(crate) fn may_be_made_elsewhere(&self, service: &str) -> bool {
+        let kinds = Kind::all().iter().filter(|kind| kind.is_operator_resource());
+        let mut resources = kinds.flat_map(|kind| self.list(kind).unwrap_or_default());
+        if resources.any(|resource| service.contains(text(resource, "/metadata/name"))) {
+            return true;
+        }
+        let beginnings = service.match_indices('-').filter_map(|(end, _)| service.get(..end));
+        for name in beginnings.chain([service]) {
+            for version in ["v2", "v2beta2", "v2beta1"] {
+                let version = format!("helm.toolkit.fluxcd.io/{version}");
+                let release = ObjectRef::new(&version, "HelmRelease", &self.workload().object.namespace, name);
+                if self.inventory().object(&release).found().is_some() {
+                    return true;
+                }
+            }
+        }
+        false
+    }
+}

@@ -1,0 +1,91 @@
+//! The Services that are meant for a workload, and select no Pod.
+
+use serde_json::Value;
+
+use super::hosts::pod_labels_of;
+use super::lists::Scene;
+use super::scripts::Commands;
+use super::service_names::base_of_name;
+use crate::kubernetes::{Kind, ObjectRef, list, plain, text};
+use crate::redis::has_placeholder;
+use crate::rules::info::Door;
+
+/// Words in the keys of labels that controllers add to Pods.
+const ADDED_LABELS: [&str; 5] = ["/pod-", "-hash", "topology.kubernetes.io/", "kruise.io/", "deploymentconfig"];
+/// Words in labels that a sidecar or controller may move at a failover.
+const ROLE_WORDS: [&str; 7] = ["role", "master", "primary", "leader", "replica", "slave", "active"];
+
+/// A Service without endpoints.
+pub(crate) struct StrayService<'a> {
+    pub(crate) service: &'a Value,
+    /// The key of a label that it asks for in vain.
+    pub(crate) label: &'a str,
+}
+
+impl<'a> Scene<'a> {
+    /// Finds a Service that is meant for this workload, and selects neither it nor any other. Admission finds none.
+    pub(crate) fn find_stray_service(&self) -> Option<StrayService<'a>> {
+        if !self.has_whole_pod() || !self.knows_partners() {
+            return None;
+        }
+        for service in self.list(&Kind::SERVICE)?.iter().filter(|service| self.is_meant_for_pods(service)) {
+            let Some(label) = find_unmatched_label(service, self.object()) else { continue };
+            let name = ObjectRef::of(service);
+            if self.inventory().object(&name).found() == Some(&**service)
+                && !self.may_select_any_pod(service)
+                && !self.may_be_made_elsewhere(&name.name)
+                && !["kubectl", "/pods/"].iter().any(|word| self.scripts(Commands::All).mentions(word))
+            {
+                return Some(StrayService { service, label });
+            }
+        }
+        None
+    }
+
+    /// Returns true if a Service may select any workload of the namespace, such as a proxy.
+    fn may_select_any_pod(&self, service: &Value) -> bool {
+        let mut workloads = Kind::workloads().flat_map(|kind| self.list(kind).unwrap_or_default());
+        workloads.any(|workload| find_unmatched_label(service, workload).is_none())
+    }
+
+    fn is_meant_for_pods(&self, service: &Value) -> bool {
+        let name = text(service, "/metadata/name");
+        let own = self.workload().object.name.as_str();
+        let shares_label = || {
+            let mut selector = service["spec"]["selector"].as_object().into_iter().flatten();
+            selector.any(|(key, value)| self.pod_labels().and_then(|labels| labels.get(key)) == Some(value))
+        };
+        let is_related = if self.services().is_empty() {
+            base_of_name(name) == base_of_name(own) || (self.workloads_at_hand().len() == 1 && shares_label())
+        } else if name == text(self.object(), "/spec/serviceName") {
+            false // Clients have another Service, and the governing one has a rule of its own.
+        } else if self.context().door == Door::Cluster {
+            name == own // An audit does not keep the labels of other workloads.
+        } else {
+            name == own || (name.strip_prefix(own).is_some_and(|rest| rest.starts_with('-')) && shares_label())
+        };
+        is_related
+            && text(service, "/spec/type") != "ExternalName"
+            && list(service, "/metadata/ownerReferences").is_empty()
+            && self.redis_ports().iter().any(|port| self.leads_to(service, *port))
+    }
+}
+
+/// Returns the key of a label in a Service's selector that a workload's Pods will never have.
+fn find_unmatched_label<'a>(service: &'a Value, workload: &Value) -> Option<&'a str> {
+    for (key, wanted) in service["spec"]["selector"].as_object()? {
+        let written = pod_labels_of(workload).and_then(|labels| labels.get(key));
+        if written == Some(wanted) || wanted.is_null() {
+            continue;
+        }
+        let wanted = plain(wanted);
+        let is_open = has_placeholder(format!("{key} {wanted} {}", written.map(plain).unwrap_or_default()).as_bytes());
+        let is_role = ROLE_WORDS
+            .iter()
+            .any(|word| key.to_ascii_lowercase().contains(word) || (written.is_none() && wanted == *word));
+        if !is_open && !is_role && !ADDED_LABELS.iter().any(|word| key.contains(word)) {
+            return Some(key);
+        }
+    }
+    None
+}

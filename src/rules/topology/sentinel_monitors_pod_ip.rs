@@ -1,0 +1,151 @@
+//! Sentinels that know their master only by its Pod's IP address.
+
+use std::net::Ipv4Addr;
+
+use crate::kubernetes::{Kind, json};
+use crate::rules::finding::{Fix, Severity};
+use crate::rules::info::{Doors, FixSafety};
+use crate::rules::profile::{Profiles, WARN};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
+use crate::rules::scene::{Commands, Scene, Scripts, is_headless};
+use crate::rules::violation::{Message, Violation};
+use crate::workload::Role;
+
+rule! {
+    /// Sentinel monitors the IP address of a Pod
+    ///
+    /// ## What it checks
+    /// The host in `sentinel monitor` is not an address in 10.244.0.0/16, 10.42.0.0/16 or 10.233.64.0/18, the usual Pod networks of
+    /// Flannel, k3s and Kubespray, unless a Service has it. Any other address may be that of a machine or a Service elsewhere.
+    ///
+    /// Sentinels in Pods of their own also do not look up the name of a server's Pod or headless Service, with `getent`, `dig` or
+    /// `nslookup`, and monitor the answer.
+    ///
+    /// ## Why it matters
+    /// A Pod that is replaced gets a new address. Once all servers have moved, the Sentinels keep the dead addresses, hand them to
+    /// clients, and never fail over.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// command: [sh, -c]
+    /// args:
+    ///   - |
+    ///     printf 'sentinel monitor main 10.244.1.17 6379 2\n' > /tmp/s.conf
+    ///     exec redis-sentinel /tmp/s.conf
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// command: [sh, -c]
+    /// args:
+    ///   - |
+    ///     printf 'sentinel resolve-hostnames yes\nsentinel monitor main cart-0.cart 6379 2\n' > /tmp/s.conf
+    ///     exec redis-sentinel /tmp/s.conf
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Manual fix: running Sentinels keep the old address until they are restarted without their file. Names need Redis 6.2.
+    ///
+    /// ## Sources
+    /// Tried with a real Sentinel whose master moved to another address.
+    pub(crate) struct SentinelMonitorsPodIp = RuleInfo {
+        id: "sentinel-monitors-pod-ip",
+        group: "topology",
+        severity: Severity::Medium,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN),
+        doors: Doors::FILES_AND_CLUSTER,
+        needs: &["Service"],
+        since: (0, 4),
+    }
+}
+
+const LOOKUPS: [&str; 3] = ["getent ", "nslookup ", "dig "];
+
+impl SceneRule for SentinelMonitorsPodIp {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+        let workload = scene.workload();
+        let Some(sentinel) = workload.containers.iter().find(|container| container.role == Role::Sentinel) else {
+            return;
+        };
+        if scene.operator_kind().is_some() {
+            return;
+        }
+        let links = scene.links(sentinel);
+        let cause =
+            if !links.is_empty() && links.iter().all(|link| link.host.is_some_and(|host| is_pod_ip(scene, host))) {
+                "the Sentinels monitor a Pod's IP address"
+            } else if workload.servers().next().is_none() && monitors_looked_up_pod(scene) {
+                "the start script turns the master's name into its Pod's IP address"
+            } else {
+                return;
+            };
+        let message = Message::in_container(
+            &sentinel.name,
+            format!("{cause}, so no master is found once the servers' Pods are replaced"),
+        );
+        let at = links.first().map_or_else(|| workload.place(sentinel.at.clone()), |link| link.at.clone());
+        let fix = Fix::display(
+            "monitor the Pod's name, with `sentinel resolve-hostnames yes` and `sentinel announce-hostnames yes`, \
+             and set each server's `replica-announce-ip` to its name",
+        );
+        findings.push(Self::finding(workload, &sentinel.name, at, message).fix(fix));
+    }
+}
+
+fn is_pod_ip(scene: &Scene, host: &str) -> bool {
+    let Ok(address) = host.parse::<Ipv4Addr>() else { return false };
+    // Some network plugins pin a Pod's address by an annotation.
+    let is_pinned =
+        scene.workloads_at_hand().iter().any(|other| json::mentions(&other["spec"]["template"]["metadata"], host));
+    matches!(address.octets(), [10, 244 | 42, _, _] | [10, 233, 64..=127, _])
+        && !is_pinned
+        && !scene.list(&Kind::SERVICE).unwrap_or_default().iter().any(|service| json::holds(service, host))
+}
+
+fn monitors_looked_up_pod(scene: &Scene) -> bool {
+    let scripts = scene.scripts(Commands::All);
+    // A script that tells running Sentinels of a new master mends the address.
+    if scripts.mentions("sentinel remove") {
+        return false;
+    }
+    for line in scripts.lines() {
+        let Some((_, host)) = line.split_once("sentinel monitor ").and_then(|(_, rest)| rest.split_once(' ')) else {
+            continue;
+        };
+        let commands = if host.starts_with("$(") { vec![host] } else { list_values(&scripts, host) };
+        for command in commands {
+            let command = command.trim_start_matches(['$', '(', '`', ' ']);
+            let Some(operands) = LOOKUPS.iter().find_map(|program| command.strip_prefix(program)) else { continue };
+            let mut names: Vec<&str> =
+                operands.split(['|', ')', '`']).next().unwrap_or_default().split_whitespace().collect();
+            let values: Vec<&str> = names.iter().flat_map(|name| list_values(&scripts, name)).collect();
+            names.extend(values);
+            if names.iter().any(|name| resolves_to_pod(scene, name.trim())) {
+                return true;
+            }
+        }
+    }
+    false
+}
+
+/// Lists the texts that are assigned to the variable with which `words` begin, each to the end of its line.
+fn list_values<'a>(scripts: &'a Scripts, words: &str) -> Vec<&'a str> {
+    let Some(reference) = words.strip_prefix('$') else { return Vec::new() };
+    let assignment = format!("{}=", reference.trim_start_matches('{').split([' ', '}']).next().unwrap_or_default());
+    let parts = scripts.lines().filter_map(|line| line.split_once(&assignment));
+    parts.filter(|(before, _)| before.is_empty() || before.ends_with(' ')).map(|(_, value)| value).collect()
+}
+
+fn resolves_to_pod(scene: &Scene, name: &str) -> bool {
+    let is_direct = match scene.resolve_host(name).service {
+        Some(service) => is_headless(service),
+        None => name.split_once('.').is_some_and(|(pod, _)| pod.ends_with(|last: char| last.is_ascii_digit())),
+    };
+    is_direct
+        && scene.workloads_behind(name).iter().any(|servers| servers["spec"]["template"]["spec"]["hostNetwork"] != true)
+}
