@@ -39,6 +39,7 @@ mod quotas;
 mod ratchet;
 mod reach;
 mod receivers;
+mod refused_pods;
 mod registration;
 mod released;
 mod releases;

@@ -14,7 +14,7 @@ use crate::support::left_out::left_out;
 use crate::support::redis::{Redis, redis_cli};
 
 /// Lists the servers from 7.0 on, each with the image of its version.
-fn images_and_servers(test: &str) -> Vec<(String, PathBuf)> {
+pub(super) fn images_and_servers(test: &str) -> Vec<(String, PathBuf)> {
     let servers = servers_at_hand(test).into_iter().filter(|(name, _)| !name.starts_with("redis-6"));
     servers.map(|(name, path)| (name.replace("redis-", "redis:").replace("valkey-", "valkey/valkey:"), path)).collect()
 }
@@ -48,12 +48,12 @@ fn lines(directives: &str, files: &str) -> String {
 }
 
 /// A container that starts a server with these lines as its file.
-fn container(image: &str, conf: &str, option: &str) -> Value {
+pub(super) fn container(image: &str, conf: &str, option: &str) -> Value {
     let script = format!("cat > /tmp/r.conf <<'EOF'\n{conf}\nEOF\nexec redis-server /tmp/r.conf {option}");
     json!({"image": image, "command": ["sh", "-c", script]})
 }
 
-fn starts(program: &Path, conf: &str) -> bool {
+pub(super) fn starts(program: &Path, conf: &str) -> bool {
     let folder = run_folder("outage-start");
     fs::write(folder.join("r.conf"), format!("bind 127.0.0.1\ndir {}\n{conf}", folder.display())).unwrap();
     let mut server = Server::start("redis", Command::new(program).arg(folder.join("r.conf")), &folder).unwrap();
