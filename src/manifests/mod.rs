@@ -49,7 +49,7 @@ pub(crate) use self::read::{Manifests, STDIN};
 pub(crate) use self::read_bounded::{read_file, read_head, read_stdin, set_max_file_size};
 pub(crate) use self::render::add_deployed_purposes;
 pub(crate) use self::render::{
-    Address, DeployedIgnores, Drafts, Form, Hop, Overlay, Overlays, PatchList, Piece, Pieces, is_deployer,
+    Address, DeployedIgnores, Downloads, Drafts, Form, Hop, Overlay, Overlays, PatchList, Piece, Pieces, is_deployer,
     is_in_kustomization,
 };
 pub(crate) use self::render::{

@@ -25,9 +25,19 @@ pub(crate) fn map_in_parallel<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -
 
 /// The same, with a thread taking `size` items at once: 1 for slow work.
 pub(crate) fn map_in_batches<T: Sync, R: Send>(items: &[T], size: usize, work: impl Fn(&T) -> R + Sync) -> Vec<R> {
+    map_on_threads(items, size, thread::available_parallelism().map_or(1, usize::from), work)
+}
+
+/// The same on a given number of threads, for work that mostly waits.
+pub(super) fn map_on_threads<T: Sync, R: Send>(
+    items: &[T],
+    size: usize,
+    threads: usize,
+    work: impl Fn(&T) -> R + Sync,
+) -> Vec<R> {
     TAKEN.fetch_add(items.len(), Ordering::Relaxed);
     let next = AtomicUsize::new(0);
-    let threads = thread::available_parallelism().map_or(1, usize::from).min(items.len().div_ceil(size));
+    let threads = threads.min(items.len().div_ceil(size));
     let mut batches: Vec<(usize, Vec<R>)> = thread::scope(|scope| {
         let mut workers = Vec::new();
         for _ in 0..threads {

@@ -5,6 +5,7 @@ use std::env;
 use std::fs;
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use clap::Args;
 
@@ -17,8 +18,8 @@ use super::text_file;
 use crate::cli::failure::Failure;
 use crate::cli::progress;
 use crate::manifests::{
-    BaseCheckout, Boundary, Capabilities, ChartStore, ChartValues, DeployedIgnores, Excludes, Manifests, Project,
-    RenderOptions, Sources, Survey, find_deployed, find_sources, folder_of, is_in_kustomization, list_sources,
+    BaseCheckout, Boundary, Capabilities, ChartStore, ChartValues, DeployedIgnores, Downloads, Excludes, Manifests,
+    Project, RenderOptions, Sources, Survey, find_deployed, find_sources, folder_of, is_in_kustomization, list_sources,
     name_undeployed,
 };
 use crate::policy::Policies;
@@ -55,6 +56,10 @@ pub(crate) struct ProjectArgs {
     /// Charts are kept in `~/.cache/plimsoll/charts`, where later runs find them without this option.
     #[arg(long)]
     allow_download: bool,
+    /// The time after which the download of a chart is given up.
+    #[arg(long, value_name = "SECONDS", default_value_t = Downloads::DEFAULT_SECONDS)]
+    #[arg(value_parser = clap::value_parser!(u64).range(1..))]
+    download_timeout: u64,
     /// Run neither Kustomize nor Helm: read every file as it is.
     #[arg(long, conflicts_with_all = ["values", "set", "release_name", "charts", "allow_download"])]
     no_render: bool,
@@ -148,6 +153,10 @@ impl ProjectArgs {
             namespace: namespace.clone().or_else(|| settings.file.namespace.clone()),
             boundary: Boundary::around(paths.iter().chain(&project)),
             allows_download: self.allow_download,
+            downloads: Downloads {
+                timeout: Duration::from_secs(self.download_timeout),
+                report: |line| print_diagnostics(&[Diagnostic { message: line.to_owned(), ..Diagnostic::default() }]),
+            },
             store,
             vendored,
             is_off,

@@ -12,6 +12,7 @@ use serde_json::Value;
 
 use super::built::{Built, Overlays, explain, name_unapplied};
 use super::caveats::Caveats;
+use super::chart::ChartSource;
 use super::deployer::{Deployer, mentions_deployer, read_deployers};
 use super::kustomization::Role;
 use super::layer::Layer;
@@ -123,6 +124,8 @@ impl Builder<'_> {
         if !is_last && due.iter().any(|(_, unit)| choice.comes_first(unit)) {
             due.retain(|(_, unit)| choice.comes_first(unit));
         }
+        let scans = due.iter().map(|(_, unit)| &unit.overlay.scan).filter(|scan| scan.refusal.is_none());
+        self.tools.prefetch(scans.flat_map(|scan| scan.copy.charts.values()).flat_map(ChartSource::list_remote));
         let results = map_in_batches(&due, 1, |(key, unit)| ((*key).clone(), self.build_one(&unit.overlay)));
         let has_built = !results.is_empty();
         for (key, result) in results {

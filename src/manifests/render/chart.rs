@@ -60,6 +60,14 @@ impl ChartSource {
         if let Self::Remote(chart) = self { Some(chart) } else { None }
     }
 
+    /// Lists the chart if it is remote, or else its remote dependencies.
+    pub(super) fn list_remote(&self) -> Vec<RemoteChart> {
+        match self {
+            Self::Remote(chart) => vec![chart.clone()],
+            Self::Local(chart) => chart.remote_dependencies().cloned().collect(),
+        }
+    }
+
     /// Lists the assumptions about the charts that stand in for this one and for its dependencies.
     pub(super) fn list_assumptions(&self, tools: &Tools) -> Vec<String> {
         let (mut assumptions, mut seen, mut waiting) = (Vec::new(), BTreeSet::new(), vec![self.clone()]);

@@ -26,11 +26,7 @@ pub(super) struct Job {
 }
 
 pub(super) fn list_remote_charts(job: &Job) -> Vec<RemoteChart> {
-    match &job.release.chart {
-        Some(ChartSource::Remote(chart)) => vec![chart.clone()],
-        Some(ChartSource::Local(chart)) => chart.remote_dependencies().cloned().collect(),
-        None => Vec::new(),
-    }
+    job.release.chart.as_ref().map(ChartSource::list_remote).unwrap_or_default()
 }
 
 /// Adds to an error of Helm the option that mends it.

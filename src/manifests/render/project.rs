@@ -9,6 +9,7 @@ use super::builds::{Builder, Found};
 use super::built::{Built, Overlays};
 use super::capabilities::Capabilities;
 use super::chart::{Chart, ChartSource};
+use super::download::Downloads;
 use super::job::{
     CHART_TITLE, Job, advise, folder_of_job, is_external, list_remote_charts, may_install, read_releases,
 };
@@ -55,6 +56,7 @@ pub(crate) struct RenderOptions {
     pub(crate) namespace: Option<String>,
     pub(crate) boundary: Boundary,
     pub(crate) allows_download: bool,
+    pub(crate) downloads: Downloads,
     pub(crate) store: ChartStore,
     /// The canonical folders whose charts are only there for releases and dependencies.
     pub(crate) vendored: Vec<PathBuf>,
@@ -71,8 +73,8 @@ pub(crate) struct RenderOptions {
 }
 
 impl RenderOptions {
-    pub(super) fn tools(&self) -> Tools {
-        Tools::new(self.allows_download, self.store.clone(), self.typed.capabilities.clone())
+    fn tools(&self) -> Tools {
+        Tools::new(self.allows_download, self.downloads, self.store.clone(), self.typed.capabilities.clone())
     }
 
     /// Returns true if a file, or anything in a folder, counts as changed.
@@ -298,6 +300,7 @@ impl Run<'_> {
 
     fn render(&mut self, mut jobs: Vec<Job>) {
         self.inputs.extend(jobs.iter().filter_map(|job| job.release.plan.as_ref().ok()).flat_map(Plan::inputs));
+        self.tools.prefetch(jobs.iter().filter(|job| job.release.plan.is_ok()).flat_map(list_remote_charts));
         self.add_signs_of_remote_charts(&mut jobs);
         for job in jobs.extract_if(.., |job| job.release.sign == Sign::Absent) {
             self.releases.extend(HelmRelease::new(&job.title, &job.location, &job.release, None));

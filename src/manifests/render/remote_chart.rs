@@ -43,6 +43,12 @@ impl RemoteChart {
         last.split(['@', ':']).next().unwrap_or_default()
     }
 
+    /// Returns the server in its address, without credentials.
+    pub(super) fn host(&self) -> &str {
+        let address = self.repository.split_once("://").map_or(self.repository.as_str(), |(_, rest)| rest);
+        address.split('/').next().and_then(|server| server.rsplit('@').next()).unwrap_or_default()
+    }
+
     pub(super) fn has_digest(&self) -> bool {
         self.repository.contains("@sha256:")
     }

@@ -1,7 +1,7 @@
 //! Runs `kustomize`, `kubectl` and `helm`: without plugins, without input, for a limited time, and offline unless they
 //! are to download.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::env;
 use std::ffi::OsString;
 use std::fs::{self, File};
@@ -12,23 +12,30 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use serde_json::Value;
 use tempfile::TempDir;
 
 use super::archive;
 use super::capabilities::Capabilities;
 use super::confine::{find_program, spawn_offline};
+use super::download::{Downloads, PARALLEL_DOWNLOADS};
 use super::helm_guard::{CAPABILITIES, GUARD, TEMPLATE};
 use super::obstacle::{Obstacle, summarize};
 use super::paths::Named;
 use super::remote_chart::RemoteChart;
 use super::store::{ChartStore, Choice, Fit, StoredChart, describe_bad_archive, list_archives};
 use super::version::Range;
+use crate::kubernetes::text;
 use crate::manifests::boundary::Boundary;
+use crate::manifests::parallel::map_on_threads;
 
 /// Long enough to clone a large remote base.
 const TIME_LIMIT: Duration = Duration::from_mins(5);
 const POLL: Duration = Duration::from_millis(5);
 const MAX_OUTPUT: u64 = 256 << 20;
+
+/// The variable that keeps Helm from changing the user's own copies of indexes.
+const INDEX_FOLDER: &str = "HELM_REPOSITORY_CACHE";
 
 /// A remote chart on this machine.
 #[derive(Debug, Clone)]
@@ -64,17 +71,29 @@ pub(super) struct Build<'a> {
 #[derive(Default)]
 pub(super) struct Tools {
     pub(super) allows_download: bool,
+    downloads: Downloads,
     store: ChartStore,
     /// For every chart, unless its release says otherwise.
     capabilities: Capabilities,
     scratch: OnceLock<io::Result<TempDir>>,
     pulled: Once<RemoteChart, Pulled>,
     unpacked: Once<PathBuf, Named>,
+    /// By the arguments of `helm pull`, since an address has several spellings.
+    downloaded: Once<Vec<String>, StoredChart>,
+    /// The user's name for a repository, by its address.
+    aliases: Once<String, Option<String>>,
+    /// The servers that ran out of time. They are not asked again.
+    silent_hosts: Mutex<BTreeSet<String>>,
 }
 
 impl Tools {
-    pub(super) fn new(allows_download: bool, store: ChartStore, capabilities: Capabilities) -> Self {
-        Self { allows_download, store, capabilities, ..Self::default() }
+    pub(super) fn new(
+        allows_download: bool,
+        downloads: Downloads,
+        store: ChartStore,
+        capabilities: Capabilities,
+    ) -> Self {
+        Self { allows_download, downloads, store, capabilities, ..Self::default() }
     }
 
     /// Returns the canonical folder of all temporary files, which only this user can read.
@@ -108,14 +127,22 @@ impl Tools {
             command.args(["--enable-helm", "--helm-command"]).arg(guard).env(GUARD, self.scratch()?);
             command.env(CAPABILITIES, self.capabilities.arguments().join("\n"));
         }
-        self.run(&mut command, build.access, &others)
+        self.run(&mut command, build.access, &others, TIME_LIMIT)
     }
 
     /// Runs `helm template` with these arguments.
     pub(super) fn helm_template(&self, arguments: &[OsString]) -> Result<String, Obstacle> {
         let mut command = Command::new(find_helm()?);
         command.args(TEMPLATE).arg("--skip-tests").args(self.capabilities.arguments()).args(arguments);
-        self.run(&mut command, Access::Offline, &[])
+        self.run(&mut command, Access::Offline, &[], TIME_LIMIT)
+    }
+
+    /// Downloads charts side by side, if that is allowed. [`Self::pull`] has the results.
+    pub(super) fn prefetch(&self, charts: impl Iterator<Item = RemoteChart>) {
+        if self.allows_download {
+            let distinct = Vec::from_iter(charts.collect::<BTreeSet<_>>());
+            map_on_threads(&distinct, 1, PARALLEL_DOWNLOADS, |chart| self.pull(chart));
+        }
     }
 
     /// Finds a chart among those at hand, or downloads it; once in a run.
@@ -160,16 +187,72 @@ impl Tools {
     }
 
     fn download(&self, wanted: &RemoteChart) -> Result<StoredChart, Obstacle> {
-        let folder = self.new_folder()?.keep();
-        let mut command = Command::new(find_helm()?);
-        command.args(["pull", "--destination"]).arg(&folder).args(wanted.arguments());
-        self.run(&mut command, Access::Download, &[])?;
-        let found = list_archives(&folder).pop();
-        let chart = found
-            .ok_or_else(|| Obstacle::Failed(format!("helm: the download of {} holds no chart", wanted.title())))?;
+        let chart = make_once(&self.downloaded, wanted.arguments(), || {
+            self.downloads.announce(wanted);
+            self.helm_pull(wanted).map_err(|obstacle| self.downloads.explain(wanted, obstacle, self.is_silent(wanted)))
+        })?;
         self.unpack(&chart.place)?;
         let _ = self.store.keep(wanted, &chart); // A run needs no cache, and a home may be read-only.
         Ok(chart)
+    }
+
+    fn helm_pull(&self, wanted: &RemoteChart) -> Result<StoredChart, Obstacle> {
+        let folder = self.new_folder()?.keep();
+        let mut command = Command::new(find_helm()?);
+        command.args(["pull", "--destination"]).arg(&folder);
+        match self.find_alias(wanted)? {
+            Some(alias) => {
+                let added = RemoteChart { repository: format!("@{alias}"), ..wanted.clone() };
+                command.env(INDEX_FOLDER, self.scratch()?).args(added.arguments())
+            }
+            None => command.args(wanted.arguments()),
+        };
+        self.ask_server(&mut command, wanted)?;
+        list_archives(&folder).pop().ok_or_else(|| Obstacle::Failed("the download holds no chart".to_owned()))
+    }
+
+    /// Finds the name that `helm repo add` gave a repository, and fetches its index. Helm logs in only under that name.
+    fn find_alias(&self, wanted: &RemoteChart) -> Result<Option<String>, Obstacle> {
+        let address = wanted.repository.trim_end_matches('/');
+        if !address.starts_with("http") || wanted.name.is_empty() {
+            return Ok(None);
+        }
+        make_once(&self.aliases, address.to_owned(), || {
+            // Helm fails if the user has added none.
+            let listed = self.run(
+                Command::new(find_helm()?).args(["repo", "list", "--output=json"]),
+                Access::Download,
+                &[],
+                TIME_LIMIT,
+            );
+            let added: Vec<Value> = serde_json::from_str(&listed.unwrap_or_default()).unwrap_or_default();
+            let Some(entry) = added.iter().find(|entry| text(entry, "/url").trim_end_matches('/') == address) else {
+                return Ok(None);
+            };
+            let alias = text(entry, "/name");
+            let mut command = Command::new(find_helm()?);
+            command.env(INDEX_FOLDER, self.scratch()?).args(["repo", "update", "--", alias]);
+            // `helm pull` gives a clearer cause, such as a refused login.
+            let has_index = self.ask_server(&mut command, wanted).is_ok()
+                && self.scratch()?.join(format!("{alias}-index.yaml")).is_file();
+            Ok(if has_index { Some(alias.to_owned()) } else { None })
+        })
+    }
+
+    fn ask_server(&self, command: &mut Command, wanted: &RemoteChart) -> Result<String, Obstacle> {
+        if self.is_silent(wanted) {
+            return Err(Obstacle::Failed("the server does not answer".to_owned()));
+        }
+        let start = Instant::now();
+        let result = self.run(command, Access::Download, &[], self.downloads.timeout);
+        if result.is_err() && start.elapsed() >= self.downloads.timeout {
+            self.silent_hosts.lock().unwrap_or_else(PoisonError::into_inner).insert(wanted.host().to_owned());
+        }
+        result
+    }
+
+    fn is_silent(&self, wanted: &RemoteChart) -> bool {
+        self.silent_hosts.lock().unwrap_or_else(PoisonError::into_inner).contains(wanted.host())
     }
 
     /// Returns the folder of a chart that may be packaged.
@@ -187,7 +270,13 @@ impl Tools {
     }
 
     /// Returns the output of a command. `others` are the programs that it will start itself.
-    fn run(&self, command: &mut Command, access: Access, others: &[PathBuf]) -> Result<String, Obstacle> {
+    fn run(
+        &self,
+        command: &mut Command,
+        access: Access,
+        others: &[PathBuf],
+        limit: Duration,
+    ) -> Result<String, Obstacle> {
         let program = Path::new(command.get_program()).file_stem().unwrap_or_default().display().to_string();
         // Files need no reader threads, and can't fill up as pipes do.
         let (stdout, stderr) = (tempfile::tempfile()?, tempfile::tempfile()?);
@@ -199,7 +288,8 @@ impl Tools {
             Access::Download => command.env("GIT_TERMINAL_PROMPT", "0").env_remove("HELM_DEBUG").spawn(),
         };
         let mut child = started.map_err(|error| Obstacle::Failed(format!("{program} can't be started: {error}")))?;
-        let status = wait(&mut child, &stdout).map_err(|error| Obstacle::Failed(format!("{program} {error}")))?;
+        let status =
+            wait(&mut child, &stdout, limit).map_err(|error| Obstacle::Failed(format!("{program} {error}")))?;
         if status.success() {
             return Ok(read_back(stdout)?);
         }
@@ -235,14 +325,14 @@ fn make_once<K: Ord, V: Clone>(
 }
 
 /// Waits for a program, and ends it if it runs too long or prints too much.
-fn wait(child: &mut Child, stdout: &File) -> io::Result<ExitStatus> {
+fn wait(child: &mut Child, stdout: &File, limit: Duration) -> io::Result<ExitStatus> {
     let start = Instant::now();
     let why = loop {
         if let Some(status) = child.try_wait()? {
             return Ok(status);
         }
-        if start.elapsed() > TIME_LIMIT {
-            break format!("did not finish in {} seconds", TIME_LIMIT.as_secs());
+        if start.elapsed() > limit {
+            break format!("did not finish in {} seconds", limit.as_secs());
         }
         if stdout.metadata()?.len() > MAX_OUTPUT {
             break format!("printed more than {} MiB", MAX_OUTPUT >> 20);

@@ -10,6 +10,7 @@ mod costs;
 mod custom_fields;
 mod deployed;
 mod difference;
+mod downloads;
 mod excerpts;
 mod explain;
 mod forecast;

@@ -43,7 +43,7 @@ struct Definition {
 }
 
 pub(super) fn name_charts(inventory: &Inventory) -> Vec<Diagnostic> {
-    let (options, tools) = (inventory.options, inventory.options.tools());
+    let options = inventory.options;
     let mut found = Vec::new();
     for chart in inventory.charts.iter().filter(|chart| !chart.is_library && options.is_changed(&chart.folder.real)) {
         // Whoever gives values has said what is deployed.
@@ -52,7 +52,7 @@ pub(super) fn name_charts(inventory: &Inventory) -> Vec<Diagnostic> {
             || options.charts.iter().any(|(folder, _)| *folder == chart.folder.real);
         let is_vendored = options.vendored.iter().any(|folder| chart.folder.real.starts_with(folder));
         if !has_values && !is_vendored && !inventory.project.gaps.names(&chart.file().label()) {
-            found.extend(name_chart(inventory, &tools, chart));
+            found.extend(name_chart(inventory, &inventory.project.releases.tools, chart));
         }
     }
     found
