@@ -4,12 +4,13 @@ use std::path::Path;
 use std::sync::Arc;
 
 use serde_json::Value;
+use sha2::{Digest as _, Sha256};
 
 use super::chart::ChartSource;
 use super::layer::{Layer, find};
 use super::obstacle::Obstacle;
 use super::paths::Named;
-use super::plan::{Plan, Values};
+use super::plan::{MAX_RELEASE_NAME, Plan, Values};
 use super::release::{Installer, Release};
 use super::remote_chart::RemoteChart;
 
@@ -45,7 +46,7 @@ fn plan_release(installer: &Installer, chart: ChartSource, template: &Layer) -> 
         _ => format!("{target}-{name}"),
     };
     let namespace = if target.is_empty() { &installer.name.namespace } else { &target };
-    let mut plan = Plan::new(chart, &release, namespace);
+    let mut plan = Plan::new(chart, &shorten(release), namespace);
     let is_optional = template.text("ignoreMissingValuesFiles") == "true";
     for file in template.below("valuesFile").into_iter().chain(template.items("valuesFiles")) {
         plan.replaces_defaults = true;
@@ -54,14 +55,13 @@ fn plan_release(installer: &Installer, chart: ChartSource, template: &Layer) -> 
         let local = plan.local_chart().and_then(|_| installer.find_path(path));
         plan.values.push(local.map_or_else(|| Values::InChart(path.to_owned(), is_optional), Values::File));
     }
+    let first_reference = plan.values.len();
     for reference in object.items("spec/valuesFrom") {
         add_values_from(&mut plan, installer, &reference)?;
     }
     plan.values.extend(object.below("spec/values").map(Values::Inline));
-    drop_overridden(&mut plan.values);
-    if object.below("spec/commonMetadata").is_some() {
-        plan.caveats.notes.push("its `commonMetadata` is not applied".to_owned());
-    }
+    drop_overridden(&mut plan.values, first_reference, &object.value["spec"]["values"]);
+    plan.common_metadata = object.below("spec/commonMetadata");
     for renderer in object.items("spec/postRenderers") {
         // Anything else could name a file to fetch.
         let is_inline = renderer.items("kustomize/patches").iter().all(is_inline_patch);
@@ -74,6 +74,15 @@ fn plan_release(installer: &Installer, chart: ChartSource, template: &Layer) -> 
         plan.post_renderers.extend(renderer.below("kustomize"));
     }
     Ok(plan)
+}
+
+/// Replaces the end of a long release name with its hash, as Flux does.
+fn shorten(name: String) -> String {
+    if name.len() <= MAX_RELEASE_NAME {
+        return name;
+    }
+    let hash: Vec<String> = Sha256::digest(&name).iter().take(6).map(|byte| format!("{byte:02x}")).collect();
+    format!("{name:.40}-{}", hash.concat())
 }
 
 fn is_inline_patch(patch: &Layer) -> bool {
@@ -130,9 +139,9 @@ fn add_values_from(plan: &mut Plan, installer: &Installer, reference: &Layer) ->
     let is_optional = reference.text("optional") == "true";
     let values = match (config_map.as_ref().and_then(|found| found.below_keys(&["data".to_owned(), key])), generated) {
         (Some(values), _) if target.is_empty() => Values::Inline(values),
-        (Some(value), _) => assign(&target, value),
+        (Some(value), _) => assign(reference, value),
         (None, Some(file)) if target.is_empty() => Values::File(file),
-        (None, Some(file)) => assign(&target, unwritten(file.read().unwrap_or_default().trim_end())),
+        (None, Some(file)) => assign(reference, unwritten(file.read().unwrap_or_default().trim_end())),
         (None, None) if is_optional && config_map.is_some() => return Ok(()),
         (None, None) if !target.is_empty() => Values::assignment(&target, unwritten(PLACEHOLDER), true),
         (None, None) if is_optional && !is_among_files(installer, &kind, &name) => {
@@ -156,8 +165,13 @@ fn is_among_files(installer: &Installer, kind: &str, name: &str) -> bool {
 }
 
 /// Makes the assignment of a `targetPath`. Flux takes the quotes off a value, which is then a string.
-fn assign(target: &str, value: Layer) -> Values {
+fn assign(reference: &Layer, value: Layer) -> Values {
+    let target = &reference.text("targetPath");
     let text = value.value.as_str().unwrap_or_default();
+    if reference.text("literal") == "true" {
+        let escaped = text.replace('\\', "\\\\").replace(',', "\\,").replace('{', "\\{");
+        return Values::Set(format!("{target}={escaped}"), true, value.assigned_to(target, '.'));
+    }
     match ['\'', '"'].into_iter().find_map(|quote| text.strip_prefix(quote)?.strip_suffix(quote)) {
         Some(bare) => Values::assignment(target, value.with_value(Value::from(bare)), true),
         None => Values::assignment(target, value, false),
@@ -165,18 +179,35 @@ fn assign(target: &str, value: Layer) -> Values {
 }
 
 /// Removes the assignments that later values replace. Helm would let them win over every file.
-fn drop_overridden(values: &mut Vec<Values>) {
+///
+/// Flux merges the `inline` values before its first assignment and again at the end. That assignment survives if it goes
+/// into a map that no earlier reference has, since Flux then changes the inline values' own map.
+fn drop_overridden(values: &mut Vec<Values>, first_reference: usize, inline: &Value) {
+    let Some(first) = values.iter().position(|source| matches!(source, Values::Set(..))) else { return };
+    let earlier: Vec<Layer> = values.iter().take(first).skip(first_reference).flat_map(read_maps).collect();
+    let is_only_inline = |keys: &[String]| {
+        find(inline, keys).is_some_and(Value::is_object)
+            && earlier.iter().all(|layer| find(&layer.value, keys).is_none())
+    };
     let mut later: Vec<Layer> = Vec::new();
-    let has_assignments = values.iter().any(|one| matches!(one, Values::Set(..)));
-    for index in (0..values.len()).rev().filter(|_| has_assignments) {
-        match values.get(index) {
-            Some(Values::Set(_, _, set)) if later.iter().any(|layer| find(&layer.value, &set.target).is_some()) => {
-                values.remove(index);
-            }
-            Some(Values::Inline(layer)) => later.extend(layer.embedded().into_iter().chain([layer.clone()])),
-            Some(Values::File(file)) => later.extend(Layer::of_file(file)),
-            _ => {}
+    for index in (first..values.len()).rev() {
+        let Some(Values::Set(_, _, set)) = values.get(index) else {
+            later.extend(values.get(index).into_iter().flat_map(read_maps));
+            continue;
+        };
+        let mut parents = (1..set.target.len()).filter_map(|depth| set.target.get(..depth));
+        let survives = index == first && parents.any(is_only_inline);
+        if !survives && later.iter().any(|layer| find(&layer.value, &set.target).is_some()) {
+            values.remove(index);
         }
+    }
+}
+
+fn read_maps(values: &Values) -> Vec<Layer> {
+    match values {
+        Values::Inline(layer) => [layer.embedded(), vec![layer.clone()]].concat(),
+        Values::File(file) => Layer::of_file(file),
+        Values::InChart(..) | Values::Set(..) => Vec::new(),
     }
 }
 

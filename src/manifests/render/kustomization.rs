@@ -122,7 +122,7 @@ impl Scan {
         let scope = Scope { folder, namespace: "", plugins_of: None, depth: 0 };
         if added.contains_key("resources") {
             let namespace = added.get("namespace").and_then(scalar).unwrap_or_default();
-            scan.add_kustomization(added, Scope { namespace: &namespace, depth: 1, ..scope });
+            scan.add_kustomization(merge(Map::new(), added), Scope { namespace: &namespace, depth: 1, ..scope });
         } else {
             scan.add_folder(scope, added);
         }

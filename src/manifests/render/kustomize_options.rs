@@ -4,6 +4,9 @@ use serde_json::{Map, Value, json};
 
 use super::layer::scalar;
 
+/// Stands for the part of an image that the kustomization sets itself, as in `kustomize edit set image`.
+const KEPT: &str = "*";
+
 /// The options of Flux that change the objects.
 pub(super) const FLUX_OPTIONS: [&str; 10] = [
     "patches",
@@ -67,7 +70,8 @@ pub(super) fn list_unknown<'a>(options: &'a Value, known: &[&str]) -> Vec<&'a st
 }
 
 pub(super) fn translate_flux(spec: &Value) -> Map<String, Value> {
-    let mut fields = copy(spec, &["components", "images", "namePrefix", "nameSuffix"]);
+    let mut fields = copy(spec, &["components", "namePrefix", "nameSuffix"]);
+    fields.insert("images".to_owned(), items(spec, "images").iter().map(translate_flux_image).collect());
     fields.insert("namespace".to_owned(), spec["targetNamespace"].clone());
     let mut patches: Vec<Value> =
         items(spec, "patchesStrategicMerge").iter().map(|patch| json!({"patch": patch.to_string()})).collect();
@@ -85,6 +89,16 @@ pub(super) fn translate_flux(spec: &Value) -> Map<String, Value> {
     fields.insert("patches".to_owned(), patches.into());
     fields.retain(|_, value| is_set(value));
     fields
+}
+
+/// Flux replaces the name and the version of a kustomization's image separately.
+fn translate_flux_image(image: &Value) -> Value {
+    let mut entry = copy(image, &["name", "newName", "newTag", "digest"]);
+    entry.entry("newName").or_insert(KEPT.into());
+    if !entry.contains_key("newTag") && !entry.contains_key("digest") {
+        entry.extend(["newTag", "digest"].map(|key| (key.to_owned(), KEPT.into())));
+    }
+    entry.into()
 }
 
 pub(super) fn translate_argo(options: &Value) -> Map<String, Value> {
@@ -142,8 +156,12 @@ fn is_set(value: &Value) -> bool {
 
 /// Adds translated options to a kustomization. Images and replicas replace those of the same name.
 pub(super) fn merge(mut fields: Map<String, Value>, added: Map<String, Value>) -> Map<String, Value> {
-    for (key, new) in added {
-        let merged = match (take(&mut fields, &key), new) {
+    for (key, mut new) in added {
+        let old = take(&mut fields, &key);
+        if key == "images" {
+            keep_image_parts(&mut new, old.as_ref());
+        }
+        let merged = match (old, new) {
             (Some(Value::Array(mut old)), Value::Array(new)) => {
                 old.retain(|old| old.get("name").is_none_or(|name| new.iter().all(|new| new["name"] != *name)));
                 old.into_iter().chain(new).collect()
@@ -154,6 +172,17 @@ pub(super) fn merge(mut fields: Map<String, Value>, added: Map<String, Value>) -
         fields.insert(key, merged);
     }
     fields
+}
+
+fn keep_image_parts(images: &mut Value, written: Option<&Value>) {
+    for image in images.as_array_mut().into_iter().flatten().filter_map(Value::as_object_mut) {
+        let old =
+            written.and_then(Value::as_array).into_iter().flatten().find(|old| old.get("name") == image.get("name"));
+        for (key, value) in image.iter_mut().filter(|(_, value)| **value == KEPT) {
+            *value = old.map(|old| old[key].clone()).unwrap_or_default();
+        }
+        image.retain(|_, value| !value.is_null());
+    }
 }
 
 /// Removes a field in every spelling of its name, and returns its last value.

@@ -19,10 +19,11 @@ use super::paths::Named;
 use super::signs::Sign;
 use super::tools::{Access, Build, Tools};
 use super::vetted_copy::Copier;
+use crate::manifests::set::ManifestSet;
 use crate::yaml::Location;
 
 /// Helm's limit.
-const MAX_RELEASE_NAME: usize = 53;
+pub(super) const MAX_RELEASE_NAME: usize = 53;
 
 /// One source of values.
 #[derive(Clone)]
@@ -45,6 +46,8 @@ pub(super) struct Plan {
     pub(super) values: Vec<Values>,
     /// Flux's post-renderers: each is the `patches` and `images` of a kustomization.
     pub(super) post_renderers: Vec<Layer>,
+    /// Flux's labels and annotations for every object.
+    pub(super) common_metadata: Option<Layer>,
     /// True if the values files take the place of the chart's `values.yaml`, as Flux's do.
     pub(super) replaces_defaults: bool,
     pub(super) capabilities: Capabilities,
@@ -67,6 +70,7 @@ impl Plan {
             namespace,
             values: Vec::new(),
             post_renderers: Vec::new(),
+            common_metadata: None,
             replaces_defaults: false,
             capabilities: Capabilities::default(),
             placeholders: BTreeMap::new(),
@@ -217,6 +221,23 @@ impl Plan {
             })?;
         }
         Ok(text)
+    }
+
+    /// Reads its rendering.
+    pub(super) fn read(&self, text: &str, origin: Origin) -> ManifestSet {
+        let mut set = ManifestSet::of_rendering(text, origin, Some(&self.namespace));
+        let Some(common) = &self.common_metadata else { return set };
+        let mut metadata = common.value.as_object().cloned().unwrap_or_default();
+        metadata.retain(|key, value| (key == "labels" || key == "annotations") && value.is_object());
+        let patch = json!({"metadata": metadata});
+        let documents = set.candidates().chain(set.documents_of_kind("Service"));
+        let objects: Vec<_> =
+            documents.filter_map(|document| Some((set.id_of(document)?, Value::clone(document.value())))).collect();
+        for (id, mut object) in objects {
+            json_patch::merge(&mut object, &patch);
+            set.replace(id, Arc::new(object));
+        }
+        set
     }
 
     /// Blames an error of Helm on the part that was not the real one, if there is such a part.

@@ -373,7 +373,7 @@ impl Run<'_> {
         let mut origin = plan.origin(job.location.clone());
         origin.ignored = job.release.list_ignored();
         origin.purpose = job.release.purpose();
-        let mut set = ManifestSet::of_rendering(text, origin, Some(&plan.namespace));
+        let mut set = plan.read(text, origin);
         let mut caveats = plan.list_caveats(&self.tools, text);
         let left_out = LeftOut::list(text);
         if let Some(first) = left_out.first() {

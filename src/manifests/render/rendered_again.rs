@@ -276,7 +276,7 @@ impl HelmReleases {
             let mut origin = Origin::new(release.anchor.clone());
             origin.ignored = release.origin.iter().flat_map(|first| &first.ignored).cloned().collect();
             origin.purpose = release.origin.as_ref().and_then(|first| first.purpose);
-            let mut set = ManifestSet::of_rendering(&text, origin, Some(&plan.namespace));
+            let mut set = plan.read(&text, origin);
             set.has_stand_in = !plan.chart.list_assumptions(&self.tools).is_empty();
             Ok(set)
         })

@@ -195,3 +195,32 @@ fn try_renders_as_check_does() {
     let told = answer(repository.command(env!("CARGO_BIN_EXE_plimsoll")).args(["try", "."]));
     assert!(told.code == 0 && told.out.contains("pod/a ") && told.out.contains("2gb"), "{}{}", told.out, told.err);
 }
+
+#[test]
+fn a_target_path_wins_over_inline_values_where_it_does_in_flux() {
+    let Some(repository) = Repository::with_tools("release_values::target", &CHART) else { return };
+    repository.write("chart/templates/pod.yaml", &POD.replace(".Values.size", "(.Values.redis).size"));
+    repository.write("maps.yaml", &MAPS.replace("maxmemory: 5gb", "redis: {a: b}"));
+    let target = |path: &str| format!("{{kind: ConfigMap, name: one, valuesKey: size, targetPath: {path}}}");
+    for (references, values, size) in [
+        (target("redis.size"), "redis: {size: 2gb}", "4gb"),
+        (target("maxmemory"), "maxmemory: 2gb", "2gb"),
+        (format!("{{kind: ConfigMap, name: all}}, {}", target("redis.size")), "redis: {size: 2gb}", "2gb"),
+    ] {
+        repository.write("release.yaml", &flux("", &format!("valuesFrom: [{references}]\n  values: {{{values}}}")));
+        assert_eq!(judge(&repository, "."), [format!("shop/a {size}")], "{references}");
+    }
+    repository.write("maps.yaml", &MAPS.replace("'4gb'", "{a,b,c}"));
+    repository.write("chart/templates/pod.yaml", &POD.replace(".Values.size", "printf \"%dgb\" (len .Values.size)"));
+    repository.write("release.yaml", &flux("", &format!("valuesFrom: [{}]", target("size, literal: true"))));
+    assert_eq!(judge(&repository, "."), ["shop/a 7gb"]);
+}
+
+#[test]
+fn flux_shortens_a_release_name_and_adds_common_metadata() {
+    let Some(repository) = Repository::with_tools("release_values::metadata", &CHART) else { return };
+    repository.write("release.yaml", &flux("", &format!("targetNamespace: {}", "a".repeat(60))));
+    assert!(judge(&repository, ".")[0].ends_with("aaa-d6c0c4d92e03 1gb"));
+    repository.write("release.yaml", &flux("", "commonMetadata: {annotations: {plimsoll.dev/ignore: '*'}}"));
+    assert_eq!(repository.check(". --require-workloads").code, 0);
+}

@@ -121,3 +121,17 @@ fn options_that_lead_out_of_the_repository_are_named_and_not_applied() {
         }
     }
 }
+
+#[test]
+fn an_image_option_keeps_the_tag_that_it_does_not_set() {
+    let Some(repository) = Repository::with_tools("deployers::images", &BASE) else { return };
+    repository.write("base/kustomization.yaml", "resources: [cache.yaml]\nimages: [{name: redis, newTag: 7.4.2}]\n");
+    for deployer in [
+        flux("app", "path: base, images: [{name: redis, newName: docker.io/library/redis}]"),
+        argo("base", "images: ['redis=docker.io/library/redis:*']"),
+    ] {
+        repository.write("sync.yaml", &deployer);
+        let answer = repository.check(". --all");
+        assert!(answer.out.contains("7.4.2") && !answer.err.contains("options"), "{}{}", answer.out, answer.err);
+    }
+}
