@@ -45,6 +45,8 @@ pub(crate) struct ManifestSet {
     pub(crate) assuming: Option<String>,
     /// True if it was rendered with another chart than the one that is deployed.
     pub(crate) has_stand_in: bool,
+    /// True for a rendering that release 0.3 did not make, so that it fails no run before ruleset 0.4.
+    pub(super) is_newly_judged: bool,
     /// Those that hold for all its workloads.
     pub(super) facts: RenderingFacts,
     /// By the message of a note on the rendering, its words without the name of the release.
@@ -113,6 +115,7 @@ impl ManifestSet {
             absent,
             assuming: None,
             has_stand_in: false,
+            is_newly_judged: false,
             facts: RenderingFacts::default(),
             caveats: BTreeMap::new(),
             documents,

@@ -23,6 +23,8 @@ pub(crate) struct Provenance<'a> {
     /// The top keys of the values that may be meant for a server, and reach none.
     pub(crate) unread_keys: &'a [&'static str],
     pub(crate) rendering: Option<&'a RenderingFacts>,
+    /// True if its findings fail no run before the ruleset that follows deployments.
+    pub(crate) is_newly_judged: bool,
 }
 
 impl Provenance<'_> {

@@ -20,7 +20,7 @@ use crate::kubernetes::{Inventory, ObjectRef};
 use crate::patch;
 use crate::patch::resource::write_fields;
 use crate::policy::{Action, Policies, Target};
-use crate::rules::{Applicability, Edit, Fix, Remark};
+use crate::rules::{Applicability, Edit, Fix, Remark, Ruleset, ruleset};
 use crate::workload::Workload;
 
 /// Judges a workload that nobody is applying: a manifest as its CREATE would be, an object that a cluster has stored
@@ -91,7 +91,10 @@ pub(super) fn judge_first(assessor: &Assessor, resource: Resource, provenance: &
         }
         let action = provenance.cap(action);
         let assumed = AssumedFault::of(&one.finding);
-        let weight = Weight::of(policies, &one, &part.model, action);
+        let mut weight = Weight::of(policies, &one, &part.model, action);
+        if provenance.is_newly_judged && !ruleset::follows_deployments(one.policy.ruleset) {
+            weight.ruleset_to_count = Some(Ruleset::first_with(ruleset::follows_deployments));
+        }
         let judged = Judged { patches, unapplied, ..Judged::new(one.into_finding(), action, suppressed_by) };
         decisions.push(Decision { judged: judged.warn_of_no_room(), weight, assumed });
     }

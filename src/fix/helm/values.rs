@@ -149,7 +149,9 @@ fn find_new_place(files: &SourceFiles, release: &HelmRelease) -> Option<Pointer>
         _ => return None,
     };
     let mut source = spec.key("source");
-    if let Some(sources) = find(&object, &spec.key("sources")).and_then(Value::as_array) {
+    if find(&object, &spec.key("sourceHydrator")).is_some() {
+        source = spec.join("sourceHydrator/drySource");
+    } else if let Some(sources) = find(&object, &spec.key("sources")).and_then(Value::as_array) {
         let mut own = sources.iter().enumerate().filter(|(_, source)| match release.remote_name() {
             Some(name) => source["chart"] == name,
             None => source["path"].is_string(),

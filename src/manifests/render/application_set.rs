@@ -5,8 +5,10 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::argo::{find_values_path, list_sources, read_application};
+use super::expressions::{Parameters, fill, map_expressions, name_of, split_expression};
+use super::fields::list_source_paths;
 use super::file_pattern::{Wanted, find_matching, split_pattern};
-use super::generators::{Parameters, generate};
+use super::generators::{Generated, generate};
 use super::layer::{Layer, scalar};
 use super::obstacle::Obstacle;
 use super::release::{Installer, Release};
@@ -35,11 +37,14 @@ pub(super) fn read_application_set(installer: &Installer) -> Vec<Release> {
         let sources = list_sources(&shared.with_value(template.clone()));
         let searches_files = sources.iter().any(|it| it.below("helm").is_some() || it.below("chart").is_some());
         let first = releases.len();
-        for parameters in generate(installer, generator, searches_files) {
+        for Generated { parameters, is_newly_judged, .. } in generate(installer, generator, searches_files) {
             let application = shared.with_value(fill(&template, &parameters));
             let hint = if parameters.is_empty() { (*generator.value).clone() } else { Value::Object(parameters) };
             for application in fill_from_files(installer, application) {
-                releases.extend(read_filled(installer, &application, &hint));
+                for mut release in read_filled(installer, &application, &hint) {
+                    release.is_newly_judged |= is_newly_judged;
+                    releases.push(release);
+                }
             }
         }
         // One ApplicationSet for many charts would be the place of all their findings.
@@ -57,11 +62,10 @@ fn read_filled(installer: &Installer, application: &Layer, hint: &Value) -> Vec<
     let is_go = installer.object.text("spec/goTemplate") == "true";
     let mut open = OpenParts { is_go, ..OpenParts::default() };
     let mut value = (*application.value).clone();
-    if let Some(source) = value.pointer_mut("/spec/source") {
-        open.replace_in_source(source);
-    }
-    for source in value.pointer_mut("/spec/sources").and_then(Value::as_array_mut).into_iter().flatten() {
-        open.replace_in_source(source);
+    for path in list_source_paths(&application.value) {
+        if let Some(source) = value.pointer_mut(&format!("/{path}")) {
+            open.replace_in_source(source);
+        }
     }
     let sources = list_sources(application);
     let names_chart = !sources.iter().any(|source| (source.text("chart") + &source.text("path")).contains("{{"));
@@ -185,53 +189,4 @@ fn sign_of_parameters(value: &Value) -> Sign {
         Value::Object(fields) => fields.values().map(sign_of_parameters).max().unwrap_or_default(),
         _ => Sign::Absent,
     }
-}
-
-/// Replaces `{{name}}` and `{{ .name }}` by the parameters of one Application. Other expressions stay.
-fn fill(template: &Value, parameters: &Parameters) -> Value {
-    map_expressions(template, &mut |expression| {
-        let name = name_of(expression);
-        let nested = || {
-            let (first, rest) = name.split_once('.')?;
-            parameters.get(first)?.pointer(&format!("/{}", rest.replace('.', "/")))
-        };
-        parameters.get(name).or_else(nested).and_then(scalar)
-    })
-}
-
-fn name_of(expression: &str) -> &str {
-    expression.trim_start_matches('.')
-}
-
-/// Replaces the expressions in all strings; one stays if `replace` returns `None`.
-fn map_expressions(value: &Value, replace: &mut dyn FnMut(&str) -> Option<String>) -> Value {
-    match value {
-        Value::String(text) => {
-            let (mut filled, mut text) = (String::new(), text.as_str());
-            while let Some((before, expression, after)) = split_expression(text) {
-                match replace(expression) {
-                    Some(value) => filled.extend([before, &value]),
-                    None => filled.push_str(text.strip_suffix(after).unwrap_or(text)),
-                }
-                text = after;
-            }
-            Value::String(filled + text)
-        }
-        Value::Array(items) => items.iter().map(|item| map_expressions(item, replace)).collect(),
-        Value::Object(fields) => {
-            fields.iter().map(|(key, value)| (key.clone(), map_expressions(value, replace))).collect()
-        }
-        other => other.clone(),
-    }
-}
-
-/// Returns the text before the first expression, the expression without its braces, and the text after it.
-fn split_expression(text: &str) -> Option<(&str, &str, &str)> {
-    let (before, rest) = text.split_once("{{")?;
-    let rest = rest.trim_start_matches([' ', '-']);
-    // Braces in a quoted text end nothing.
-    let quote = rest.chars().next().filter(|first| ['`', '"'].contains(first));
-    let quoted = quote.and_then(|quote| Some(rest.get(1..)?.find(quote)? + 1)).unwrap_or(0);
-    let (expression, after) = rest.split_at(quoted + rest.get(quoted..)?.find("}}")?);
-    Some((before, expression.trim_end_matches([' ', '-']), after.strip_prefix("}}")?))
 }

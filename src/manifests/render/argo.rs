@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use super::chart::ChartSource;
+use super::fields::{has_hydrator, list_source_paths};
 use super::file_pattern::{Wanted, find_matching, split_pattern};
 use super::layer::{Layer, scalar};
 use super::obstacle::Obstacle;
@@ -32,15 +33,14 @@ pub(super) fn read_application(installer: &Installer, application: &Layer) -> Ve
         let values: Vec<Layer> = inline_values(&source).into_iter().collect();
         let chart = find_chart(installer, &source);
         let plan = chart.clone().and_then(|chart| plan_source(installer, application, &source, chart));
-        releases.push(Release::new(&name, &values, plan).with_chart(chart.ok()));
+        let release = Release::new(&name, &values, plan).with_chart(chart.ok());
+        releases.push(Release { is_newly_judged: has_hydrator(&application.value), ..release });
     }
     releases
 }
 
-/// `sources` replaces `source`.
 pub(super) fn list_sources(application: &Layer) -> Vec<Layer> {
-    let sources = application.items("spec/sources");
-    if sources.is_empty() { application.below("spec/source").into_iter().collect() } else { sources }
+    list_source_paths(&application.value).iter().filter_map(|path| application.below(path)).collect()
 }
 
 /// `valuesObject` replaces `values`.

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::built::{Built, Overlays, explain, name_unapplied};
+use super::built::{Built, Overlays, explain};
 use super::caveats::Caveats;
 use super::chart::ChartSource;
 use super::deployer::{Deployer, mentions_deployer, read_deployers};
@@ -322,9 +322,6 @@ impl Choice {
             match (result, deployed) {
                 (Some(Ok(set)), deployed) => {
                     overlays.applied.extend(deployed);
-                    overlays
-                        .notes
-                        .extend(overlay.deployer.as_ref().and_then(|deployer| name_unapplied(deployer, &set)));
                     overlays.rendered.extend(set.origin().map(|origin| (Arc::clone(&overlay), Arc::clone(origin))));
                     built.push(Built { overlay, sign, result: Ok(set) });
                 }

@@ -88,12 +88,6 @@ impl Overlays {
     }
 }
 
-pub(super) fn name_unapplied(deployer: &Deployer, set: &ManifestSet) -> Option<Diagnostic> {
-    let fields = deployer.list_unapplied();
-    let is_wanted = !fields.is_empty() && !set.workloads().is_empty();
-    is_wanted.then(|| remark(deployer, &format!("these fields are not applied: {}", fields.join(", "))))
-}
-
 pub(super) fn explain(deployer: &Deployer, obstacle: &Obstacle) -> Option<Diagnostic> {
     let why = match obstacle {
         Obstacle::Failed(why) | Obstacle::Unsupported(why) => why.clone(),

@@ -4,8 +4,9 @@ use std::path::{Path, PathBuf};
 
 use serde_json::{Map, Value};
 
+use super::fields::list_source_paths;
 use super::kustomization::Drafts;
-use super::kustomize_options::{ARGO_OPTIONS, FLUX_OPTIONS, list_unknown, translate_argo, translate_flux};
+use super::kustomize_options::{translate_argo, translate_flux};
 use super::layer::{Layer, find};
 use super::origin::layer_of;
 use super::paths::Named;
@@ -56,12 +57,10 @@ pub(super) fn read_deployers(set: &ManifestSet, sets: &[&ManifestSet], boundary:
         .any(|parent| json::mentions(&parent["spec"]["patches"], "substituteFrom"));
     let documents = set.documents_of_kind("Kustomization").chain(set.documents_of_kind("Application"));
     for document in documents.filter(|document| is_deployer(&document.name)) {
-        let object = layer_of(document, set.origin());
-        let count = object.items("spec/sources").len();
-        let sources = match count {
-            _ if document.name.group() == FLUX_GROUP => vec!["spec".to_owned()],
-            0 => vec!["spec/source".to_owned()],
-            _ => (0..count).map(|index| format!("spec/sources/{index}")).collect(),
+        let sources = if document.name.group() == FLUX_GROUP {
+            vec!["spec".to_owned()]
+        } else {
+            list_source_paths(document.value())
         };
         for source in sources {
             let Some(mut deployer) = Deployer::read(document, set, &source, boundary) else { continue };
@@ -165,12 +164,6 @@ impl Deployer {
         variables.set_all(&self.options.value.get("postBuild").filter(|_| self.is_flux())?["substitute"]);
         let is_forced = self.options.text("postBuild/substituteStrategy") == "Always";
         if variables.is_empty() && !is_forced { None } else { Some(variables) }
-    }
-
-    /// Lists the options that are set, and are not applied.
-    pub(super) fn list_unapplied(&self) -> Vec<&str> {
-        let known: &[&str] = if self.is_flux() { &FLUX_OPTIONS } else { &ARGO_OPTIONS };
-        list_unknown(&self.options.value, known)
     }
 
     /// Finds the owner in the text of its file, and returns its index there with its options.

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use ignore::gitignore::GitignoreBuilder;
+use regex::Regex;
 
 use super::paths::Named;
 
@@ -31,7 +32,9 @@ pub(super) fn find_matching(folder: &Named, pattern: &str, wanted: Wanted) -> Ve
     let depth = if pattern.contains("**") { usize::MAX } else { pattern.matches('/').count() };
     let (mut found, mut waiting, mut entries) = (Vec::new(), vec![(String::new(), folder.clone())], 0);
     while let Some((above, folder)) = waiting.pop().filter(|_| entries < MAX_ENTRIES) {
-        for entry in fs::read_dir(&folder.real).into_iter().flatten().flatten() {
+        for entry in
+            fs::read_dir(&folder.real).into_iter().flatten().flatten().filter(|entry| entry.file_name() != ".git")
+        {
             entries += 1;
             let path = format!("{above}{}", entry.file_name().to_string_lossy());
             let Some(below) = folder.join(entry.file_name()) else { continue };
@@ -46,4 +49,16 @@ pub(super) fn find_matching(folder: &Named, pattern: &str, wanted: Wanted) -> Ve
     }
     found.sort_by(|(one, _), (other, _)| Path::new(one).cmp(Path::new(other)));
     found
+}
+
+/// Lists the files that `git ls-files` finds for a pattern: its wildcards also match `/`.
+pub(super) fn find_by_pathspec(folder: &Named, pattern: &str) -> Vec<(String, Named)> {
+    let mut expression = regex::escape(pattern);
+    for (wildcard, meaning) in [(r"\*", ".*"), (r"\?", "."), (r"\[!", "[^"), (r"\[", "["), (r"\]", "]"), (r"\-", "-")] {
+        expression = expression.replace(wildcard, meaning);
+    }
+    let Ok(matcher) = Regex::new(&format!("^{expression}$")) else { return Vec::new() };
+    let mut files = find_matching(folder, "**/*", Wanted::Files);
+    files.retain(|(path, _)| matcher.is_match(path));
+    files
 }

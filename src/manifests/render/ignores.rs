@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use serde_json::Value;
 
 use super::deployer::FLUX_GROUP;
+use super::fields::list_source_paths;
 use super::layer::Layer;
 use super::origin::layer_of;
 use super::paths::Named;
@@ -66,13 +67,15 @@ pub(super) fn list_deployed_folders(
     boundary: &Boundary,
 ) -> Vec<PathBuf> {
     let Some(beside) = Named::new(&folder_of(Path::new(file)), boundary) else { return Vec::new() };
-    let mut sources = object.items("spec/sources");
-    if sources.is_empty() {
-        sources.extend(object.below(if document.name.group() == FLUX_GROUP { "spec" } else { "spec/source" }));
-    }
+    let sources =
+        if document.name.group() == FLUX_GROUP { vec!["spec".to_owned()] } else { list_source_paths(&object.value) };
     let mut paths = Vec::new();
     // Every repository has a top, so that path says nothing about which one is meant.
-    for path in sources.iter().map(|source| source.text("path")).filter(|it| !it.trim_matches(['.', '/']).is_empty()) {
+    for path in sources
+        .iter()
+        .map(|source| object.text(&format!("{source}/path")))
+        .filter(|it| !it.trim_matches(['.', '/']).is_empty())
+    {
         let folder = beside.find_in_repository(&path).filter(|folder| !folder.real.join(CHART).is_file());
         paths.extend(folder.map(|folder| folder.real));
     }

@@ -81,6 +81,7 @@ pub(super) fn read_releases(
     for mut release in releases {
         release.installer = Some(installer.object.clone());
         release.has_hidden_variables = set.facts.has_hidden_variables;
+        release.is_newly_judged |= set.is_newly_judged;
         for variable in set.facts.undefined_variables.iter().filter(|variable| variable.is_in(&document.name)) {
             release.undefined_variables.push(UndefinedVariable { name: variable.name.clone(), object: None });
         }

@@ -32,41 +32,10 @@ pub(super) const ARGO_OPTIONS: [&str; 9] = [
     "commonLabels",
     "commonAnnotations",
 ];
-/// The fields that change no object, or only say how another option is applied.
-const OTHER_FIELDS: [&str; 22] = [
-    "decryption",
-    "deletionPolicy",
-    "dependsOn",
-    "force",
-    "forceCommonAnnotations",
-    "forceCommonLabels",
-    "healthCheckExprs",
-    "healthChecks",
-    "ignoreMissingComponents",
-    "interval",
-    "kubeConfig",
-    "labelIncludeTemplates",
-    "labelWithoutSelector",
-    "path",
-    "prune",
-    "retryInterval",
-    "serviceAccountName",
-    "sourceRef",
-    "suspend",
-    "timeout",
-    "version",
-    "wait",
-];
-
 /// Lists the options that are set, and are not empty.
 pub(super) fn list_set(options: &Value) -> impl Iterator<Item = &str> {
     let members = options.as_object().into_iter().flatten();
     members.filter(|(_, value)| is_set(value)).map(|(key, _)| key.as_str())
-}
-
-/// Lists the options that are set, and that no translation knows.
-pub(super) fn list_unknown<'a>(options: &'a Value, known: &[&str]) -> Vec<&'a str> {
-    list_set(options).filter(|key| !known.contains(key) && !OTHER_FIELDS.contains(key)).collect()
 }
 
 pub(super) fn translate_flux(spec: &Value) -> Map<String, Value> {

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use regex::Regex;
 
+use super::fields::list_source_paths;
 use super::kustomize_options::{ARGO_OPTIONS, FLUX_OPTIONS, list_set};
 use super::layer::Layer;
 use super::paths::Named;
@@ -130,7 +131,7 @@ fn read_folders(document: &Document, applied: &Applied, boundary: &Boundary) -> 
         }
         "argoproj.io" => {
             let application = object.below("spec/template").unwrap_or(object);
-            for source in application.items("spec/sources").into_iter().chain(application.below("spec/source")) {
+            for source in list_source_paths(&application.value).iter().filter_map(|path| application.below(path)) {
                 let Some(fields) = source.below("kustomize") else { continue };
                 folders.extend(PatchedFolder::read(document, &source.text("path"), &fields, applied, boundary));
             }

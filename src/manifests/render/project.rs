@@ -10,6 +10,7 @@ use super::built::{Built, Overlays};
 use super::capabilities::Capabilities;
 use super::chart::{Chart, ChartSource};
 use super::download::Downloads;
+use super::fields::has_hydrator;
 use super::job::{
     CHART_TITLE, Job, advise, folder_of_job, is_external, list_remote_charts, may_install, read_releases,
 };
@@ -28,12 +29,14 @@ use super::signs::Sign;
 use super::sources::Sources;
 use super::store::ChartStore;
 use super::tools::Tools;
+use super::unapplied::{name_deployers, name_release};
 use super::unrendered::{Gaps, Unrendered};
 use crate::kubernetes::ObjectRef;
 use crate::manifests::boundary::Boundary;
 use crate::manifests::document::Document;
 use crate::manifests::parallel::map_in_batches;
 use crate::manifests::set::ManifestSet;
+use crate::yaml::Diagnostic;
 
 /// The levels of releases that other releases install, as in Argo CD's app of apps.
 const MAX_NESTING: usize = 4;
@@ -119,6 +122,8 @@ impl Project {
             plain,
             renderings: Vec::new(),
             unrendered: Vec::new(),
+            newly_unrendered: Vec::new(),
+            unapplied: Vec::new(),
             releases: Vec::new(),
             installed: BTreeSet::new(),
             installers: HashSet::new(),
@@ -136,9 +141,10 @@ impl Project {
         run.render_nested(next);
         let sets = std::iter::once(&run.plain).chain(run.renderings.iter().map(|(set, _)| set));
         let patches = Patches::read(sets, &overlays.applied, &options.boundary);
+        let mut gaps = run.take_gaps();
         let affected = run.renderings.into_iter().filter(|(_, is_affected)| *is_affected);
         let renderings = affected.map(|(set, _)| set).collect();
-        let mut gaps = Gaps::new(&run.unrendered);
+
         links_out.retain(|link| link.file.as_deref().is_some_and(|file| options.is_changed(Path::new(file))));
         gaps.errors.extend(links_out);
         let releases = HelmReleases { tools: run.tools, all: run.releases, vendored: options.vendored.clone() };
@@ -173,6 +179,10 @@ struct Run<'a> {
     /// Each with whether a changed file affects it.
     renderings: Vec<(ManifestSet, bool)>,
     unrendered: Vec<Unrendered>,
+    /// Those that release 0.3 did not see.
+    newly_unrendered: Vec<Unrendered>,
+    /// The releases that are rendered without some of their fields.
+    unapplied: Vec<Diagnostic>,
     releases: Vec<HelmRelease>,
     /// The folders of the charts that releases install.
     installed: BTreeSet<PathBuf>,
@@ -186,6 +196,24 @@ struct Run<'a> {
 }
 
 impl Run<'_> {
+    fn take_gaps(&mut self) -> Gaps {
+        let mut gaps = Gaps::new(&self.unrendered);
+        gaps.add_newly_unrendered(&self.newly_unrendered);
+        for (set, _) in self.renderings.iter_mut().filter(|(set, is_affected)| set.is_newly_judged && *is_affected) {
+            gaps.take_from(set);
+        }
+        let affected = self.renderings.iter().filter(|(_, is_affected)| *is_affected).map(|(set, _)| set);
+        let sets: Vec<&ManifestSet> = affected.chain([&self.plain]).collect();
+        let mut deployers = name_deployers(&sets, &self.options.boundary);
+        deployers.retain(|gap| gap.file.as_deref().is_some_and(|file| self.options.is_changed(Path::new(file))));
+        for gap in self.unapplied.drain(..).chain(deployers) {
+            if !gaps.newly_named.contains(&gap) {
+                gaps.newly_named.push(gap);
+            }
+        }
+        gaps
+    }
+
     fn add_overlays(&mut self, built: Vec<Built>) {
         for Built { overlay, sign, result } in built {
             let is_affected = overlay.list_inputs().any(|input| self.options.is_changed(input));
@@ -223,8 +251,11 @@ impl Run<'_> {
                     std::iter::once(*set).chain(sets.iter().map(|(set, _)| *set)).collect();
                 names.push(document.name.clone());
                 for job in self.read_releases(document, set, &nearest) {
-                    let chart = job.release.chart.as_ref().and_then(ChartSource::local);
-                    self.installed.extend(chart.map(|chart| chart.folder.real.clone()));
+                    // Before ruleset 0.4 their findings fail no run, so those on the chart's defaults must stay.
+                    let is_unseen = set.is_newly_judged || has_hydrator(document.value());
+                    if self.options.follows_deployments || !is_unseen {
+                        self.installed.extend(folder_of_job(&job).cloned());
+                    }
                     if *is_affected || is_changed(self.options, &job) {
                         jobs.push(job);
                     }
@@ -312,6 +343,7 @@ impl Run<'_> {
             self.releases.extend(HelmRelease::new(&job.title, &job.location, &job.release, result.as_ref().ok()));
             let obstacle = match result {
                 Ok(set) => {
+                    self.unapplied.extend(name_release(&job, &set));
                     self.renderings.push((set, true));
                     // The rest is judged, but a dependency that was left out may be a Redis too.
                     let left_out = self.text_of(&job).map(|text| LeftOut::list(text)).unwrap_or_default();
@@ -322,8 +354,9 @@ impl Run<'_> {
                 Err(obstacle) => advise(obstacle, &job),
             };
             let is_client = sign == Sign::Mention && job.release.is_client();
+            let gaps = if job.release.is_newly_judged { &mut self.newly_unrendered } else { &mut self.unrendered };
             let Job { title, location, .. } = job;
-            self.unrendered.push(Unrendered { title, location, sign, obstacle, is_external, is_client });
+            gaps.push(Unrendered { title, location, sign, obstacle, is_external, is_client });
         }
     }
 
@@ -374,6 +407,7 @@ impl Run<'_> {
         origin.ignored = job.release.list_ignored();
         origin.purpose = job.release.purpose();
         let mut set = plan.read(text, origin);
+        set.is_newly_judged = job.release.is_newly_judged;
         let mut caveats = plan.list_caveats(&self.tools, text);
         let left_out = LeftOut::list(text);
         if let Some(first) = left_out.first() {

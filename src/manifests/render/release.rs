@@ -26,6 +26,8 @@ pub(super) struct Release {
     pub(super) plan: Result<Plan, Obstacle>,
     /// Known also if the values are not.
     pub(super) chart: Option<ChartSource>,
+    /// True if release 0.3 did not see it, so that it fails no run before ruleset 0.4.
+    pub(super) is_newly_judged: bool,
     /// The object that installs it, if there is one.
     pub(super) installer: Option<Layer>,
     /// Those in that object.
@@ -58,6 +60,7 @@ impl Release {
             chart: plan.as_ref().ok().map(|plan| plan.chart.clone()),
             plan,
             installer: None,
+            is_newly_judged: false,
             undefined_variables: Vec::new(),
             has_hidden_variables: false,
         }

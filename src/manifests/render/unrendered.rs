@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::obstacle::Obstacle;
 use super::signs::Sign;
+use crate::manifests::set::ManifestSet;
 use crate::yaml::{Diagnostic, Location};
 
 /// One of them.
@@ -84,6 +85,24 @@ impl Gaps {
             _ => &mut self.skipped,
         };
         list.push(diagnostic);
+    }
+
+    /// Adds the releases that release 0.3 did not see.
+    pub(super) fn add_newly_unrendered(&mut self, unrendered: &[Unrendered]) {
+        let added = Self::new(unrendered);
+        self.newly_named.extend(added.errors.into_iter().chain(added.warnings));
+        self.notes.extend(added.notes);
+        self.clients.extend(added.clients);
+        self.skipped.extend(added.skipped);
+        self.downloads += added.downloads;
+    }
+
+    /// Takes over the gaps in a rendering that release 0.3 did not make.
+    pub(super) fn take_from(&mut self, set: &mut ManifestSet) {
+        self.newly_named.extend(set.list_passed_over());
+        set.unjudged.retain(|object| !object.is_passed_over());
+        self.newly_named.extend(set.diagnostics.drain(..std::mem::take(&mut set.unread_redis)));
+        set.notes.append(&mut set.diagnostics);
     }
 
     /// Adds servers that no rendering would hold.

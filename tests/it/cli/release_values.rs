@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 
 use crate::support::control_plane::tool;
-use crate::support::repository::{Repository, answer};
+use crate::support::repository::{REDIS, Repository, answer};
 
 const POD: &str = "\
 apiVersion: v1
@@ -223,4 +223,64 @@ fn flux_shortens_a_release_name_and_adds_common_metadata() {
     assert!(judge(&repository, ".")[0].ends_with("aaa-d6c0c4d92e03 1gb"));
     repository.write("release.yaml", &flux("", "commonMetadata: {annotations: {plimsoll.dev/ignore: '*'}}"));
     assert_eq!(repository.check(". --require-workloads").code, 0);
+}
+
+#[test]
+fn generators_give_the_applications_that_argo_cd_makes() {
+    let Some(repository) = Repository::with_tools("release_values::generators", &CHART) else { return };
+    repository.write("sites/a.yaml", "{name: a, size: 2gb}");
+    repository.write("sites/eu/b.yaml", "{name: b, size: 3gb}");
+    let files = "git: {files: [{path: sites/*.yaml}]}";
+    let by_region = "{list: {elements: [{region: eu}]}}, {git: {files: [{path: 'sites/{{ .region }}/*'}]}}";
+    let larger = "{list: {elementsYaml: '[{name: b, size: 4gb}, {name: c}]'}}";
+    for (generator, expected) in [
+        (files.to_owned(), "shop/a 2gb, shop/b 3gb"),
+        (format!("{files}, selector: {{matchLabels: {{path.basename: eu}}}}"), "shop/b 3gb"),
+        (
+            format!("{files}, selector: {{matchExpressions: [{{key: name, operator: NotIn, values: [b]}}]}}"),
+            "shop/a 2gb",
+        ),
+        (format!("matrix: {{generators: [{by_region}]}}"), "shop/b 3gb"),
+        (format!("merge: {{mergeKeys: [name], generators: [{{{files}}}, {larger}]}}"), "shop/a 2gb, shop/b 4gb"),
+    ] {
+        repository.write("release.yaml", &argo_set(&format!("{{{generator}}}"), "values: 'size: {{ .size }}'"));
+        assert_eq!(judge(&repository, ".").join(", "), expected, "{generator}");
+    }
+    let clusters = "{clusters: {values: {size: 5gb}}, selector: {matchLabels: {name: a}}}";
+    repository.write("release.yaml", &argo_set(clusters, "values: 'size: {{ .values.size }}'"));
+    assert_eq!(judge(&repository, "."), ["shop/all 5gb"]);
+}
+
+#[test]
+fn a_hydrators_release_fails_a_run_only_from_ruleset_0_4() {
+    let Some(repository) = Repository::with_tools("release_values::hydrator", &CHART) else { return };
+    for (helm, code) in [("valueFiles: [absent.yaml]}", 1), ("valueFiles: [envs/a.yaml]}", 14)] {
+        repository.write("release.yaml", &argo(helm).replace("source:", "sourceHydrator: {drySource:"));
+        assert_eq!(repository.check("release.yaml --ruleset 0.3 --strict").code, 0);
+        assert_eq!(repository.check("release.yaml --ruleset 0.4").code, code);
+    }
+    assert_eq!(judge(&repository, ". --ruleset 0.4"), ["shop/a 2gb"]);
+}
+
+#[test]
+fn a_field_that_is_not_applied_gets_its_object_named() {
+    let Some(repository) = Repository::with_tools("release_values::fields", &CHART) else { return };
+    repository.write("plain/cache.yaml", REDIS);
+    let sync = "{apiVersion: kustomize.toolkit.fluxcd.io/v1, kind: Kustomization, metadata: {name: a}, \
+                spec: {path: plain, interval: 1h, postBuild: {new: 1}}}";
+    for (object, field) in [
+        (flux("", "upgrade: {force: true, preserveValues: true}"), "spec.upgrade.preserveValues"),
+        (argo("skipCrds: true, valuesFiles: [a]"), "spec.source.helm.valuesFiles"),
+        (argo_set("{matrix: {generators: [{clusters: {}}, {oci: {a: b}}]}}", ""), "generators.oci"),
+        (
+            argo_set("{clusters: {}}", "images: [a]").replace("chart, helm", "plain, kustomize"),
+            "spec.source.kustomize.images",
+        ),
+        (sync.to_owned(), "spec.postBuild.new"),
+    ] {
+        repository.write("release.yaml", &object);
+        let answer = repository.check(". --ruleset 0.4");
+        assert!(answer.code == 1 && answer.err.contains(&format!("not applied: {field};")), "{field}: {}", answer.err);
+        assert_eq!(repository.check(". --ruleset 0.3").code, 14, "{field}");
+    }
 }

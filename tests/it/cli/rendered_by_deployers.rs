@@ -60,7 +60,7 @@ fn options_are_applied_and_findings_point_at_them() {
     assert_eq!(repository.places(".", TOO_HIGH), ["b/x-cache large/kustomization.yaml:3"]);
     let answer = repository.check(".");
     assert!(
-        answer.out.contains("7.4.1") && answer.err.contains("not applied: kubeVersion"),
+        answer.out.contains("7.4.1") && answer.err.contains("not applied: spec.source.kustomize.kubeVersion"),
         "{}{}",
         answer.out,
         answer.err
