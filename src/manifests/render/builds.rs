@@ -126,7 +126,7 @@ impl Builder<'_> {
         }
         let scans = due.iter().map(|(_, unit)| &unit.overlay.scan).filter(|scan| scan.refusal.is_none());
         self.tools.prefetch(scans.flat_map(|scan| scan.copy.charts.values()).flat_map(ChartSource::list_remote));
-        let results = map_in_batches(&due, 1, |(key, unit)| ((*key).clone(), self.build_one(&unit.overlay)));
+        let results = map_in_batches(&due, 1, |(key, unit)| ((*key).clone(), self.build_one(unit)));
         let has_built = !results.is_empty();
         for (key, result) in results {
             if let Some(Some(unit)) = choice.units.get_mut(&key) {
@@ -136,14 +136,19 @@ impl Builder<'_> {
         has_built
     }
 
-    fn build_one(&self, overlay: &Overlay) -> Result<ManifestSet, Obstacle> {
+    fn build_one(&self, Unit { overlay, sign, .. }: &Unit) -> Result<ManifestSet, Obstacle> {
         let built = overlay.build(self.tools)?;
         let mut set = ManifestSet::of_rendering(&built.text, overlay.origin(), self.namespace);
         set.facts.undefined_variables = built.undefined;
         set.facts.has_hidden_variables = built.has_hidden_variables;
         let assumptions: Vec<String> =
             overlay.scan.copy.charts.values().flat_map(|chart| chart.list_assumptions(self.tools)).collect();
-        Caveats { has_stand_in: !assumptions.is_empty(), assumptions, notes: Vec::new() }.add_to(
+        let plugins = &overlay.scan.secret_plugins;
+        let notes =
+            plugins.iter().map(|kind| format!("it is built without the Secrets of the plugin {kind}")).collect();
+        // With a clear sign of a server, such an overlay has always failed the run.
+        set.is_newly_judged = !plugins.is_empty() && *sign < Sign::Server;
+        Caveats { has_stand_in: !assumptions.is_empty(), assumptions, notes }.add_to(
             &mut set,
             "the overlay",
             &overlay.anchor,

@@ -1,12 +1,14 @@
 //! A chart to render, for a release or on its own.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use super::chart::{Chart, ChartSource};
+use super::environment::Environment;
 use super::obstacle::{CHART_REFUSES, Obstacle};
 use super::origin::layer_of;
 use super::paths::Named;
-use super::plan::Plan;
+use super::plan::{Plan, Values};
 use super::release::{Installer, Release};
 use super::remote_chart::RemoteChart;
 use super::{application_set, argo, flux};
@@ -14,7 +16,7 @@ use crate::manifests::boundary::Boundary;
 use crate::manifests::document::Document;
 use crate::manifests::set::ManifestSet;
 use crate::workload::UndefinedVariable;
-use crate::yaml::{Location, Position, Span};
+use crate::yaml::{Diagnostic, Location, Position, Span};
 
 /// The title of a job that no release asks for.
 pub(super) const CHART_TITLE: &str = "the chart";
@@ -23,6 +25,57 @@ pub(super) struct Job {
     pub(super) title: String,
     pub(super) location: Location,
     pub(super) release: Release,
+    /// The guess that it follows from.
+    pub(super) environment: Option<Environment>,
+}
+
+impl Job {
+    /// Makes a job for each environment of a chart that has no values.
+    pub(super) fn list_environments(&self, keeps_defaults: bool) -> Vec<Self> {
+        let Ok(plan) = &self.release.plan else { return Vec::new() };
+        let mut jobs = Vec::new();
+        for environment in plan.local_chart().into_iter().flat_map(|chart| Environment::list(chart, keeps_defaults)) {
+            let values = environment.files.iter().cloned().map(Values::File).collect();
+            let mut release = Release::new("", &[], Ok(Plan { values, ..plan.clone() }));
+            release.is_newly_judged = !environment.files.is_empty();
+            let location = environment.files.last().map_or_else(|| self.location.clone(), Named::start);
+            jobs.push(Self { title: self.title.clone(), location, release, environment: Some(environment) });
+        }
+        jobs
+    }
+
+    /// Says that a chart of Applications has made nothing.
+    pub(super) fn note_empty(&self) -> Option<Diagnostic> {
+        if self.title != CHART_TITLE {
+            return None;
+        }
+        let note = Diagnostic::of_file(&self.location.file, "the chart makes no release with these values".to_owned());
+        Some(note.with_help(self.environment.as_ref()?.advise()))
+    }
+
+    /// Returns true if it follows from a chart's defaults, and `other` is the same release in an environment.
+    pub(super) fn is_replaced_by(&self, other: &Self) -> bool {
+        let (Some(own), Some(others)) = (&self.environment, &other.environment) else { return false };
+        let is_same =
+            self.title == other.title || folder_of_job(self).is_some_and(|folder| folder_of_job(other) == Some(folder));
+        is_same && own.chart.real == others.chart.real && own.files.is_empty() && !others.files.is_empty()
+    }
+}
+
+/// Keeps one of the releases that are the same in several environments.
+pub(super) fn drop_repeats(jobs: &mut Vec<Job>) {
+    let mut indices = BTreeMap::new();
+    for job in std::mem::take(jobs) {
+        let index = match (&job.environment, &job.release.plan) {
+            (Some(_), Ok(plan)) => *indices.entry((job.title.clone(), plan.identify())).or_insert(jobs.len()),
+            _ => jobs.len(),
+        };
+        match jobs.get_mut(index) {
+            // The first may follow from the defaults, but an environment deploys it too.
+            Some(first) => first.environment = job.environment,
+            None => jobs.push(job),
+        }
+    }
 }
 
 pub(super) fn list_remote_charts(job: &Job) -> Vec<RemoteChart> {
@@ -34,7 +87,8 @@ pub(super) fn advise(obstacle: Obstacle, job: &Job) -> Obstacle {
     let Obstacle::Failed(error) = &obstacle else { return obstacle };
     let advice = if error.contains("requires kubeVersion") {
         "name your cluster's version with --kube-version"
-    } else if !error.contains(CHART_REFUSES) && !error.contains("nil pointer evaluating") {
+    } else if job.environment.is_some() || (!error.contains(CHART_REFUSES) && !error.contains("nil pointer evaluating"))
+    {
         return obstacle;
     } else if job.title == CHART_TITLE {
         "give it values with --set KEY=VALUE, --values FILE or [[chart]] in plimsoll.toml, and APIs with --api-versions"
@@ -89,7 +143,8 @@ pub(super) fn read_releases(
         if is_templated && let Ok(plan) = &mut release.plan {
             plan.anchor = plan.local_chart().map(|chart| chart.file().start());
         }
-        jobs.push(Job { title: document.name.to_string(), location: installer.location.clone(), release });
+        let environment = set.origin().and_then(|origin| origin.environment.clone());
+        jobs.push(Job { title: document.name.to_string(), location: installer.location.clone(), release, environment });
     }
     jobs
 }

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use serde_json::{Map, Value, json};
 
 use super::chart::{Chart, ChartSource};
+use super::fields::is_secret_plugin;
 use super::kustomize_options::{merge, take};
 use super::layer::{Layer, scalar};
 use super::obstacle::{Obstacle, hide_quoted};
@@ -91,6 +92,8 @@ pub(super) struct Scan {
     pub(super) remote: Vec<String>,
     /// The resources that don't exist.
     pub(super) missing: Vec<String>,
+    /// The kinds of the plugins for Secrets, which the build goes without.
+    pub(super) secret_plugins: BTreeSet<String>,
     /// The first reason not to run Kustomize at all.
     pub(super) refusal: Option<Obstacle>,
     /// True if objects may come from a place that was not read.
@@ -312,6 +315,10 @@ impl Scan {
             let kind = configuration["kind"].as_str().unwrap_or_default().to_owned();
             let is_plain = kind.ends_with("Transformer")
                 || matches!(&*kind, "ConfigMapGenerator" | "SecretGenerator" | "IAMPolicyGenerator");
+            if configuration["apiVersion"] != "builtin" && is_secret_plugin(&kind) {
+                self.secret_plugins.insert(kind);
+                continue;
+            }
             if configuration["apiVersion"] != "builtin" || !is_plain {
                 self.refuse(Obstacle::Unsupported(format!("it uses the plugin {kind}, and plugins are never run")));
                 continue;

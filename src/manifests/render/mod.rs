@@ -19,6 +19,7 @@ mod compared;
 mod confine;
 mod deployer;
 mod download;
+mod environment;
 mod expressions;
 mod fields;
 mod file_pattern;

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use serde_json::{Value, json};
 
 use super::actions::{MASK, may_print};
+use super::environment::Environment;
 use super::layer::{Layer, Line, Written, child, find, scalar};
 use super::matching::{Sought, find_value, find_value_at};
 use super::paths::Named;
@@ -34,6 +35,8 @@ pub(crate) struct Origin {
     pub(super) chart_name: String,
     /// The number of `values`, from the last, that are its defaults.
     pub(super) defaults: usize,
+    /// The guess that the rendering follows from.
+    pub(super) environment: Option<Environment>,
     /// The files of ConfigMap generators.
     pub(super) texts: Vec<Named>,
     /// The folder of a chart that is the user's own.
@@ -63,6 +66,7 @@ impl Origin {
             has_one_chart: false,
             chart_name: String::new(),
             defaults: 0,
+            environment: None,
             texts: Vec::new(),
             chart: None,
             dependencies: BTreeMap::new(),

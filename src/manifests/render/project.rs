@@ -10,9 +10,10 @@ use super::built::{Built, Overlays};
 use super::capabilities::Capabilities;
 use super::chart::{Chart, ChartSource};
 use super::download::Downloads;
+use super::environment::Environment;
 use super::fields::has_hydrator;
 use super::job::{
-    CHART_TITLE, Job, advise, folder_of_job, is_external, list_remote_charts, may_install, read_releases,
+    CHART_TITLE, Job, advise, drop_repeats, folder_of_job, is_external, list_remote_charts, may_install, read_releases,
 };
 use super::kustomization::{Drafts, Role};
 use super::left_out::LeftOut;
@@ -222,7 +223,15 @@ impl Run<'_> {
                 Err(obstacle) if is_affected => {
                     let (title, location) = ("the overlay".to_owned(), overlay.anchor.clone());
                     let is_client = sign == Sign::Mention;
-                    self.unrendered.push(Unrendered { title, location, sign, obstacle, is_external: false, is_client });
+                    self.unrendered.push(Unrendered {
+                        title,
+                        location,
+                        sign,
+                        advice: None,
+                        obstacle,
+                        is_external: false,
+                        is_client,
+                    });
                 }
                 Err(_) => {}
             }
@@ -287,7 +296,16 @@ impl Run<'_> {
             let wanted: Vec<PathBuf> = self.list_jobs(charts).iter().filter_map(folder_of_job).cloned().collect();
             jobs.retain(|job| folder_of_job(job).is_some_and(|folder| wanted.contains(folder)));
         }
-        self.render(jobs);
+        let mut all = Vec::new();
+        for job in jobs {
+            let is_in_settings = self.options.charts.iter().any(|(folder, _)| folder_of_job(&job) == Some(folder));
+            if is_in_settings || job.release.plan.as_ref().is_ok_and(|plan| !plan.values.is_empty()) {
+                all.push(job);
+            } else {
+                all.extend(job.list_environments(!self.options.follows_deployments));
+            }
+        }
+        self.render(all);
     }
 
     fn list_jobs(&self, charts: &[Chart]) -> Vec<Job> {
@@ -302,7 +320,12 @@ impl Run<'_> {
                 plan.values.extend(values.set.iter().map(|assignment| Values::of_flag(assignment)));
                 plan.capabilities = values.capabilities;
                 let release = Release::new("", &[], Ok(plan));
-                jobs.push(Job { title: CHART_TITLE.to_owned(), location: chart.file().start(), release });
+                jobs.push(Job {
+                    title: CHART_TITLE.to_owned(),
+                    location: chart.file().start(),
+                    release,
+                    environment: None,
+                });
             }
         }
         jobs.retain(|job| is_changed(self.options, job));
@@ -330,6 +353,7 @@ impl Run<'_> {
     }
 
     fn render(&mut self, mut jobs: Vec<Job>) {
+        drop_repeats(&mut jobs);
         self.inputs.extend(jobs.iter().filter_map(|job| job.release.plan.as_ref().ok()).flat_map(Plan::inputs));
         self.tools.prefetch(jobs.iter().filter(|job| job.release.plan.is_ok()).flat_map(list_remote_charts));
         self.add_signs_of_remote_charts(&mut jobs);
@@ -338,25 +362,42 @@ impl Run<'_> {
         }
         self.run_helm(&jobs);
         let rendered = map_in_batches(&jobs, 1, |job| self.read_rendering(job));
-        for (job, result) in jobs.into_iter().zip(rendered) {
-            let (is_external, mut sign) = (self.options.is_off || is_external(&job), job.release.sign);
+        for (job, result) in jobs.iter().zip(rendered) {
+            // Defaults that can't be rendered are not deployed.
+            if matches!(result, Err(Obstacle::Failed(_) | Obstacle::Unsupported(_)))
+                && jobs.iter().any(|other| job.is_replaced_by(other))
+            {
+                continue;
+            }
+            let (is_external, mut sign) = (self.options.is_off || is_external(job), job.release.sign);
             self.releases.extend(HelmRelease::new(&job.title, &job.location, &job.release, result.as_ref().ok()));
             let obstacle = match result {
-                Ok(set) => {
-                    self.unapplied.extend(name_release(&job, &set));
+                Ok(mut set) => {
+                    if set.objects == 0 && !jobs.iter().any(|other| job.is_replaced_by(other)) {
+                        set.notes.extend(job.note_empty());
+                    }
+                    self.unapplied.extend(name_release(job, &set));
                     self.renderings.push((set, true));
                     // The rest is judged, but a dependency that was left out may be a Redis too.
-                    let left_out = self.text_of(&job).map(|text| LeftOut::list(text)).unwrap_or_default();
+                    let left_out = self.text_of(job).map(|text| LeftOut::list(text)).unwrap_or_default();
                     let Some(first) = left_out.first().filter(|first| first.sign == Sign::Server) else { continue };
                     sign = first.sign;
                     Obstacle::Download(format!("chart {}", first.title))
                 }
-                Err(obstacle) => advise(obstacle, &job),
+                Err(obstacle) => advise(obstacle, job),
             };
             let is_client = sign == Sign::Mention && job.release.is_client();
             let gaps = if job.release.is_newly_judged { &mut self.newly_unrendered } else { &mut self.unrendered };
-            let Job { title, location, .. } = job;
-            gaps.push(Unrendered { title, location, sign, obstacle, is_external, is_client });
+            let advice = job.environment.as_ref().map(Environment::advise);
+            gaps.push(Unrendered {
+                title: job.title.clone(),
+                location: job.location.clone(),
+                sign,
+                advice,
+                obstacle,
+                is_external,
+                is_client,
+            });
         }
     }
 
@@ -406,6 +447,7 @@ impl Run<'_> {
         let mut origin = plan.origin(job.location.clone());
         origin.ignored = job.release.list_ignored();
         origin.purpose = job.release.purpose();
+        origin.environment.clone_from(&job.environment);
         let mut set = plan.read(text, origin);
         set.is_newly_judged = job.release.is_newly_judged;
         let mut caveats = plan.list_caveats(&self.tools, text);

@@ -14,6 +14,8 @@ pub(super) struct Unrendered {
     pub(super) location: Location,
     pub(super) sign: Sign,
     pub(super) obstacle: Obstacle,
+    /// The advice for a failure that other values may mend.
+    pub(super) advice: Option<String>,
     /// True for a release whose chart is not in the repository.
     pub(super) is_external: bool,
     /// True if it only mentions Redis as a client does.
@@ -177,8 +179,10 @@ impl Unrendered {
                 format!("{what} leads out of the repository"),
                 Some("name that folder on the command line too; without git, name the top of the project"),
             ),
-            Obstacle::Unsupported(why) => (why.clone(), Some("pipe its rendering to `plimsoll check -`")),
-            Obstacle::Failed(why) => (why.clone(), None),
+            Obstacle::Unsupported(why) => {
+                (why.clone(), self.advice.as_deref().or(Some("pipe its rendering to `plimsoll check -`")))
+            }
+            Obstacle::Failed(why) => (why.clone(), self.advice.as_deref()),
         };
         let more = if others == 0 { String::new() } else { format!(" (and {others} more)") };
         let verdict = match self.sign {

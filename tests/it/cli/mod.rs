@@ -11,6 +11,7 @@ mod custom_fields;
 mod deployed;
 mod difference;
 mod downloads;
+mod environments;
 mod excerpts;
 mod explain;
 mod forecast;

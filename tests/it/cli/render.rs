@@ -193,9 +193,9 @@ fn a_broken_kustomization_is_not_replaced_by_its_base() {
 fn a_plugin_is_never_run() {
     let Some(repository) = Repository::with_tools("render::plugin", &BASE) else { return };
     repository.write("base/kustomization.yaml", "resources: [cache.yaml]\ngenerators: [plugin.yaml]\n");
-    repository.write("base/plugin.yaml", "apiVersion: viaduct.ai/v1\nkind: ksops\nmetadata: {name: a}\n");
+    repository.write("base/plugin.yaml", "apiVersion: example.com/v1\nkind: Sidecars\nmetadata: {name: a}\n");
     let answer = repository.check(". --allow-download");
-    assert!(answer.code == 1 && answer.err.contains("it uses the plugin ksops"), "{}", answer.err);
+    assert!(answer.code == 1 && answer.err.contains("it uses the plugin Sidecars"), "{}", answer.err);
 }
 
 #[test]

@@ -60,7 +60,9 @@ pub(super) fn name_charts(inventory: &Inventory) -> Vec<Diagnostic> {
 
 fn name_chart(inventory: &Inventory, tools: &Tools, chart: &Chart) -> Option<Diagnostic> {
     let renderings = inventory.list_renderings(chart);
-    if renderings.iter().copied().any(holds_redis) {
+    // Without a rendering nothing shows that it is off, and its release is named already.
+    let is_unrendered = renderings.is_empty() && chart.sign() == Sign::Server;
+    if is_unrendered || renderings.iter().copied().any(holds_redis) {
         return None;
     }
     let (location, definition) = (chart.file().start(), Definition::read(chart));

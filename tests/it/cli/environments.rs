@@ -1,0 +1,72 @@
+//! Charts of Applications with a values file for each environment, and overlays whose Secrets come from a plugin.
+
+use super::render::TOO_HIGH;
+use crate::support::repository::{REDIS, Repository, answer};
+
+const APPLICATION: &str = "\
+apiVersion: argoproj.io/v1alpha1
+kind: Application
+metadata: {name: login}
+spec:
+  destination: {namespace: '{{ .Values.team }}{{ .Values.name }}'}
+  source: {path: login, helm: {valueFiles: ['values-{{ .Values.name }}.yaml']}}
+";
+
+fn repository(test: &str) -> Option<Repository> {
+    Repository::with_tools(
+        test,
+        &[
+            ("root/Chart.yaml", "apiVersion: v2\nname: root\nversion: 1.0.0\n"),
+            ("root/values.yaml", "name: ''\n"),
+            ("root/templates/login.yaml", APPLICATION),
+            ("login/Chart.yaml", "apiVersion: v2\nname: login\nversion: 1.0.0\n"),
+            ("login/templates/redis.yaml", &REDIS.replace("192mb", "{{ .Values.size }}")),
+            ("login/values-dev.yaml", "size: 2gb\n"),
+            ("login/values-prod.yaml", "size: 4gb\n"),
+        ],
+    )
+}
+
+#[test]
+fn each_environment_is_judged_and_counts_from_ruleset_0_4() {
+    let Some(repository) = repository("environments::files") else { return };
+    repository.write("root/values-common.yaml", "team: a-\n");
+    repository.write("root/values-dev.yaml", "name: dev\n");
+    repository.write("root/envs/prod.yaml", "name: prod\n");
+    for (arguments, code) in [(". --ruleset 0.3", 0), (". --ruleset 0.4", 14)] {
+        let expected = ["a-dev/cache login/values-dev.yaml:1", "a-prod/cache login/values-prod.yaml:1"];
+        assert_eq!(repository.places(arguments, TOO_HIGH), expected);
+        let answer = repository.check(arguments);
+        assert!(answer.code == code && !answer.err.contains("not judged"), "{}", answer.err);
+    }
+}
+
+#[test]
+fn the_printed_entry_judges_an_environment_that_is_elsewhere() {
+    let Some(repository) = repository("environments::entry") else { return };
+    repository.write("sites/a.yaml", "name: prod\n");
+    let said = repository.check(".").err;
+    assert!(!said.contains("off by default"), "{said}");
+    let lines: Vec<&str> = said.split_once("with the lines").unwrap().1.split('`').skip(1).step_by(2).take(3).collect();
+    repository.write("plimsoll.toml", &lines.join("\n").replace("FILE", "sites/a.yaml"));
+    assert_eq!(repository.places(".", TOO_HIGH), ["prod/cache login/values-prod.yaml:1"]);
+}
+
+#[test]
+fn an_overlay_is_judged_and_fixed_without_its_plugin_for_secrets() {
+    let cache = REDIS.replace(", --maxmemory, 192mb", "");
+    let files = [
+        ("kustomization.yaml", "resources: [cache.yaml]\ngenerators: [secrets.yaml]\n"),
+        ("secrets.yaml", "{apiVersion: viaduct.ai/v1, kind: ksops, metadata: {name: a}, files: [a.enc.yaml]}"),
+        ("cache.yaml", &cache),
+    ];
+    let Some(repository) = Repository::with_tools("environments::plugin", &files) else { return };
+    let checked = repository.check(".");
+    assert!(
+        checked.out.contains("maxmemory-missing") && checked.err.contains("without the Secrets of the plugin ksops"),
+        "{}",
+        checked.err
+    );
+    answer(repository.command(env!("CARGO_BIN_EXE_plimsoll")).args(["fix", "."]));
+    assert!(std::fs::read_to_string(repository.root().join("cache.yaml")).unwrap().contains("192mb"));
+}
