@@ -10,7 +10,7 @@ use super::job::Job;
 use super::origin::layer_of;
 use super::paths::Named;
 use crate::kubernetes::{list, text};
-use crate::manifests::boundary::Boundary;
+use crate::manifests::boundary::{Boundary, find_repository};
 use crate::manifests::document::Document;
 use crate::manifests::files::{CHART, folder_of};
 use crate::manifests::set::ManifestSet;
@@ -46,6 +46,7 @@ pub(super) fn name_deployers(sets: &[&ManifestSet], boundary: &Boundary) -> Vec<
             let mut folders =
                 list_deployed_folders(document, &layer_of(document, set.origin()), &document.file, boundary);
             folders.extend(list_generated_folders(document, boundary));
+            folders.extend(find_deployed_top(document));
             let files = server_files.get_or_insert_with(|| list_server_files(sets));
             if files.iter().any(|file| folders.iter().any(|folder| file.starts_with(folder))) {
                 named.push(document.diagnostic(describe(&document.name.to_string(), &fields)).with_help(HELP));
@@ -80,6 +81,15 @@ fn list_late_options(document: &Document, set: &ManifestSet) -> Vec<String> {
         );
     }
     fields
+}
+
+/// Returns the top of the repository if a Flux Kustomization deploys all of it.
+fn find_deployed_top(document: &Document) -> Option<PathBuf> {
+    let spec = &document.value()["spec"];
+    if text(spec, "/sourceRef/name") != "flux-system" || !text(spec, "/path").trim_matches(['.', '/']).is_empty() {
+        return None;
+    }
+    find_repository(&fs::canonicalize(&*document.file).ok()?).map(Path::to_owned)
 }
 
 /// Lists the canonical folders that an ApplicationSet may deploy, except charts.

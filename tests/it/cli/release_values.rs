@@ -277,6 +277,7 @@ fn a_field_that_is_not_applied_gets_its_object_named() {
             "spec.source.kustomize.images",
         ),
         (sync.to_owned(), "spec.postBuild.new"),
+        (sync.replace("path: plain", "sourceRef: {name: flux-system}"), "spec.postBuild.new"),
     ] {
         repository.write("release.yaml", &object);
         let answer = repository.check(". --ruleset 0.4");
