@@ -30,6 +30,11 @@ pub(super) struct Job {
 }
 
 impl Job {
+    pub(super) fn of_chart(chart: &Chart, plan: Plan) -> Self {
+        let release = Release::new("", &[], Ok(plan));
+        Self { title: CHART_TITLE.to_owned(), location: chart.file().start(), release, environment: None }
+    }
+
     /// Makes a job for each environment of a chart that has no values.
     pub(super) fn list_environments(&self, keeps_defaults: bool) -> Vec<Self> {
         let Ok(plan) = &self.release.plan else { return Vec::new() };

@@ -13,7 +13,7 @@ use super::download::Downloads;
 use super::environment::Environment;
 use super::fields::has_hydrator;
 use super::job::{
-    CHART_TITLE, Job, advise, drop_repeats, folder_of_job, is_external, list_remote_charts, may_install, read_releases,
+    Job, advise, drop_repeats, folder_of_job, is_external, list_remote_charts, may_install, read_releases,
 };
 use super::kustomization::{Drafts, Role};
 use super::left_out::LeftOut;
@@ -23,7 +23,6 @@ use super::patches::Patches;
 use super::paths::Named;
 use super::plan::{Plan, Values};
 use super::random_keys::{add_random_keys_of_overlays, list_random_keys, may_have_random_password};
-use super::release::Release;
 use super::remote_chart::RemoteChart;
 use super::rendered_again::{HelmRelease, HelmReleases};
 use super::signs::Sign;
@@ -127,6 +126,7 @@ impl Project {
             unapplied: Vec::new(),
             releases: Vec::new(),
             installed: BTreeSet::new(),
+            failed: BTreeSet::new(),
             installers: HashSet::new(),
             unbuilt: list_kustomizations(overlays.skipped.iter().map(|overlay| &**overlay)),
             texts: BTreeMap::new(),
@@ -136,8 +136,10 @@ impl Project {
         // Releases come first: a chart that one installs is not rendered with its defaults too.
         let next = run.render_nested(0);
         let (installing, others): (Vec<Chart>, Vec<Chart>) = charts.into_iter().partition(Chart::may_install);
+        let written = run.installers.clone();
         run.render_installing(&installing);
         let next = run.render_nested(next);
+        let next = run.render_unreached(&installing, written, next);
         run.render(run.list_jobs(&others));
         run.render_nested(next);
         let sets = std::iter::once(&run.plain).chain(run.renderings.iter().map(|(set, _)| set));
@@ -187,6 +189,8 @@ struct Run<'a> {
     releases: Vec<HelmRelease>,
     /// The folders of the charts that releases install.
     installed: BTreeSet<PathBuf>,
+    /// Those of them with a release that can't be rendered.
+    failed: BTreeSet<PathBuf>,
     /// The releases of earlier levels: an app of apps may list itself.
     installers: HashSet<ObjectRef>,
     /// The kustomizations that are not built, and may still generate the values of a release.
@@ -308,6 +312,25 @@ impl Run<'_> {
         self.render(all);
     }
 
+    /// Renders the environments of the charts whose releases all failed, as when a script gives a bootstrap chart its values.
+    /// Only the `written` releases keep others of their names from being rendered. Returns the number of the next set.
+    fn render_unreached(&mut self, charts: &[Chart], written: HashSet<ObjectRef>, next: usize) -> usize {
+        let mut jobs = Vec::new();
+        for chart in charts.iter().filter(|chart| self.failed.contains(&chart.folder.real)) {
+            let mut rendered = self.renderings.iter().filter_map(|(set, _)| set.origin()?.chart.as_ref());
+            if rendered.all(|folder| folder.real != chart.folder.real) {
+                let plan = Plan::new(ChartSource::Local(chart.clone()), &chart.name, "");
+                jobs.extend(Job::of_chart(chart, plan).list_environments(false));
+            }
+        }
+        jobs.retain(|job| job.release.is_newly_judged);
+        let guessed = std::mem::replace(&mut self.installers, written);
+        self.render(jobs);
+        let next = self.render_nested(next);
+        self.installers = guessed;
+        next
+    }
+
     fn list_jobs(&self, charts: &[Chart]) -> Vec<Job> {
         let mut jobs = Vec::new();
         for chart in charts.iter().filter(|chart| !chart.is_library) {
@@ -319,13 +342,7 @@ impl Run<'_> {
                 plan.values.extend(files.map(Values::File));
                 plan.values.extend(values.set.iter().map(|assignment| Values::of_flag(assignment)));
                 plan.capabilities = values.capabilities;
-                let release = Release::new("", &[], Ok(plan));
-                jobs.push(Job {
-                    title: CHART_TITLE.to_owned(),
-                    location: chart.file().start(),
-                    release,
-                    environment: None,
-                });
+                jobs.push(Job::of_chart(chart, plan));
             }
         }
         jobs.retain(|job| is_changed(self.options, job));
@@ -386,6 +403,9 @@ impl Run<'_> {
                 }
                 Err(obstacle) => advise(obstacle, job),
             };
+            if job.release.installer.is_some() {
+                self.failed.extend(folder_of_job(job).cloned());
+            }
             let is_client = sign == Sign::Mention && job.release.is_client();
             let gaps = if job.release.is_newly_judged { &mut self.newly_unrendered } else { &mut self.unrendered };
             let advice = job.environment.as_ref().map(Environment::advise);

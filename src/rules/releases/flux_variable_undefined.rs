@@ -84,7 +84,8 @@ impl SceneRule for FluxVariableUndefined {
         }
         let Some(place) = first_place else { return };
         let message = format!(
-            "Flux has no value for {}: it writes an empty text there, even for a password, or refuses to apply the folder",
+            "Flux has no value for {}: it writes an empty text there, even for a password, or refuses to apply \
+             the folder",
             names.join(", ")
         );
         let fix =

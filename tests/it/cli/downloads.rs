@@ -87,7 +87,8 @@ fn publish() -> BTreeMap<String, Vec<u8>> {
         let entry = json!({"apiVersion": "v2", "name": "redis", "version": version, "urls": [name]});
         let mut add_blob = |kind: &str, bytes: &[u8]| {
             files.insert(format!("/v2/redis/blobs/{}", digest(bytes)), bytes.to_vec());
-            json!({"mediaType": format!("application/vnd.cncf.helm.{kind}"), "digest": digest(bytes), "size": bytes.len()})
+            let media_type = format!("application/vnd.cncf.helm.{kind}");
+            json!({"mediaType": media_type, "digest": digest(bytes), "size": bytes.len()})
         };
         let config = add_blob("config.v1+json", entry.to_string().as_bytes());
         let layer = add_blob("chart.content.v1.tar+gzip", &archive);

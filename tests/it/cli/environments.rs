@@ -42,6 +42,15 @@ fn each_environment_is_judged_and_counts_from_ruleset_0_4() {
 }
 
 #[test]
+fn environments_are_followed_behind_a_bootstrap_chart_without_values() {
+    let Some(repository) = repository("environments::bootstrap") else { return };
+    repository.write("root/values-prod.yaml", "name: prod\n");
+    repository.write("bootstrap/Chart.yaml", "apiVersion: v2\nname: bootstrap\nversion: 1.0.0\n");
+    repository.write("bootstrap/templates/root.yaml", &APPLICATION.replace("login", "root"));
+    assert_eq!(repository.places(".", TOO_HIGH), ["prod/cache login/values-prod.yaml:1"]);
+}
+
+#[test]
 fn the_printed_entry_judges_an_environment_that_is_elsewhere() {
     let Some(repository) = repository("environments::entry") else { return };
     repository.write("sites/a.yaml", "name: prod\n");
