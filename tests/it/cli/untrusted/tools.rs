@@ -30,11 +30,11 @@ fn a_release_name_is_never_an_option_of_helm() {
 fn a_release_of_argo_cd_gives_helm_no_option() {
     let option = "'--post-renderer=REPOSITORY/mark.sh'";
     let application = format!(
-        "apiVersion: argoproj.io/v1alpha1\nkind: Application\nmetadata: {{name: a}}\nspec:\n  source:\n    repoURL: x\n    \
+        "apiVersion: argoproj.io/v1alpha1\nkind: Application\nmetadata: {{name: a}}\nspec:\n  source:\n    \
          path: c\n    helm: {{releaseName: {option}, parameters: [{{name: --post-renderer, value: REPOSITORY/mark.sh}}]}}\n  \
          destination: {{namespace: {option}}}\n"
     );
-    Case::new(&[("app.yaml", &application.replace("repoURL", "repo"))]).chart("c").is_judged(".", 1);
+    Case::new(&[("app.yaml", &application)]).chart("c").is_judged(".", 1);
 }
 
 #[test]
