@@ -77,9 +77,12 @@ impl<'a> Sought<'a> {
             let lines = candidate.as_str()?.lines().enumerate();
             return lines.filter(|(_, line)| line.trim() == self.text).last().map(|(index, _)| index + 1);
         }
+        if self.text.contains('\n') {
+            return None;
+        }
         let is_word = self.text.split([' ', '=', ':', '"', '\'', '(', ')']).skip(1).any(|word| word == written);
         let is_phrase = written.contains(' ') && self.text.contains(written);
-        (!self.text.contains('\n') && (is_word || is_phrase)).then_some(0)
+        (is_word || is_phrase).then_some(0)
     }
 
     /// Rates the keys of a candidate; `None` if they make a coincidence likely.

@@ -40,14 +40,15 @@ impl Release {
     pub(super) fn new(chart: &str, values: &[Layer], plan: Result<Plan, Obstacle>) -> Self {
         let last = chart.trim_end_matches('/').rsplit('/').next().unwrap_or_default();
         let mut sign = Sign::of_name(last);
-        for layer in values.iter().flat_map(Layer::embedded).chain(values.iter().cloned()) {
+        let written: Vec<Layer> = values.iter().flat_map(Layer::embedded).chain(values.iter().cloned()).collect();
+        for layer in &written {
             sign = sign.max(Sign::of_values(&layer.value));
         }
         if let Ok(plan) = &plan {
             sign = sign.max(plan.sign());
         }
         let mut layers = plan.as_ref().map(Plan::list_layers).unwrap_or_default();
-        layers.extend(values.iter().flat_map(Layer::embedded).chain(values.iter().cloned()));
+        layers.extend(written);
         let is_bundled = match plan.as_ref().ok().and_then(Plan::local_chart) {
             Some(local) => depends_on_bundle(local, &layers),
             None => bundles_server(chart, &layers),
