@@ -8,7 +8,6 @@ mod dragonfly_maxmemory_near_limit;
 mod dragonfly_password_in_plain_text;
 mod dragonfly_probe_unfit;
 mod dragonfly_request_below_limit;
-mod exits;
 
 use super::harm::Harm;
 use super::registry::Entry;

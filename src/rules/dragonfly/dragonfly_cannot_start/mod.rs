@@ -1,6 +1,8 @@
 //! A Dragonfly that exits at its start.
 
-use super::exits::find_exits;
+mod exits;
+
+use self::exits::find_exits;
 use crate::kubernetes::Place;
 use crate::rules::finding::Severity;
 use crate::rules::gap::share;
