@@ -96,11 +96,21 @@ impl SceneRule for HelmValueIgnored {
         };
         let message = format!("{chart} ignores {}, so the server has {}", enumerate(&keys), enumerate(&effects));
         let at = first.key.split('.').fold(Pointer::root().key(HELM_VALUES), |at, key| at.key(key));
+        let mut advice = advise(&ignored);
+        if let Some(switch) = release.claim_switch().map(|key| format!("{}{key}", values.prefix))
+            && !scene.may_have_lasting_volume()
+            && ignored.iter().any(|value| {
+                matches!(value.intent, Intent::ClaimSize(_) | Intent::StorageClass(_) | Intent::ExistingClaim(_))
+            })
+            && ignored.iter().all(|value| value.home.as_ref() != Some(&switch))
+        {
+            advice = format!("{advice}; also set {switch} to true");
+        }
         findings.push(
             Self::finding(workload, "values", workload.place(at), message)
                 .severity(if is_high { Severity::High } else { Severity::Medium })
                 .gap(f64::from(u32::try_from(ignored.len()).unwrap_or(u32::MAX)))
-                .fix(Fix::display(&advise(&ignored))),
+                .fix(Fix::display(&advice)),
         );
     }
 }

@@ -96,6 +96,11 @@ impl ChartRelease {
         search.foreign
     }
 
+    /// Returns the key that turns the server's claim on.
+    pub(crate) fn claim_switch(self) -> Option<&'static str> {
+        self.server.persistence_switches().next()
+    }
+
     /// Returns true if a section's values are for this workload. Those for all servers count once, for the master.
     fn is_meant_by(self, section: &str) -> bool {
         let is_of_replicas = |key: &str| key.starts_with("replica.") || key.starts_with("slave.");
@@ -115,7 +120,7 @@ struct Search<'a> {
 impl<'a> Search<'a> {
     fn add_claim(&mut self, section: &str) {
         let server = self.chart.server;
-        let switch = server.persistence_switches().next();
+        let switch = self.chart.claim_switch();
         let Some((own_map, own_size)) = server.claim_size.and_then(|key| key.rsplit_once('.')) else { return };
         let (class, existing) = match (own_size, server.selector) {
             ("requestedSize", _) => (Some("className"), Some("persistentVolumeClaimName")),

@@ -47,6 +47,7 @@ fn a_foreign_value_is_named_only_if_the_server_lacks_what_it_asks_for() {
     let Some(repository) = repository("releases::foreign") else { return };
     for (values, expected) in [
         ("{persistence: {size: 8Gi}}", "high chart valkey ignores `persistence.size`, so the server has no claim"),
+        ("{master: {persistence: {size: 8Gi}}}", "also set dataStorage.enabled to true"),
         ("{auth: {existingSecret: a}}", "use auth.usersExistingSecret for `auth.existingSecret`"),
         ("{commonConfiguration: appendonly yes}", "medium chart valkey ignores `commonConfiguration`"),
         ("{master: {resources: {limits: {memory: 1Gi}}}}", "use resources for `master.resources`"),
