@@ -1,6 +1,7 @@
 //! A second checkout of the repository, such as the base branch of a pull request. The files that configure a run are
 //! read from there, so that a change can't loosen its own gate.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -13,6 +14,8 @@ pub(crate) struct BaseCheckout {
     /// The top of the repository that is checked.
     checked: PathBuf,
     pub(super) folder: PathBuf,
+    /// The files that have another name here, by their names in the checked repository. Both start at the top.
+    pub(crate) former_names: BTreeMap<PathBuf, PathBuf>,
 }
 
 impl BaseCheckout {
@@ -22,7 +25,7 @@ impl BaseCheckout {
         let working = fs::canonicalize(".")?;
         let real = fs::canonicalize(checked).unwrap_or_else(|_| working.clone());
         let checked = find_repository(&real).map_or(working, Path::to_owned);
-        Ok(Self { checked, folder: fs::canonicalize(folder)? })
+        Ok(Self { checked, folder: fs::canonicalize(folder)?, former_names: BTreeMap::new() })
     }
 
     /// Takes `folder` for a checkout of the repository if it holds one of `paths`, and else for a copy of the only path.
@@ -42,9 +45,27 @@ impl BaseCheckout {
 
     /// Finds this checkout's version of a path; `None` if there is none, or if a link leads it out of the checkout.
     pub(crate) fn find(&self, path: &Path) -> Option<PathBuf> {
-        let version = self.redirect(path);
+        let mut version = self.redirect(path);
+        if !version.exists() {
+            version = self.folder.join(self.find_former_name(version.strip_prefix(&self.folder).ok()?)?);
+        }
         let real = fs::canonicalize(&version).ok()?;
         if version == path || real.starts_with(&self.folder) { Some(version) } else { None }
+    }
+
+    /// Finds the name of a file or folder before it was moved. A folder had the name that its files moved away from.
+    fn find_former_name(&self, path: &Path) -> Option<&Path> {
+        for (name, former) in &self.former_names {
+            if let Ok(below) = name.strip_prefix(path)
+                && former.ends_with(below)
+            {
+                return former
+                    .ancestors()
+                    .nth(below.components().count())
+                    .filter(|folder| !self.checked.join(folder).exists());
+            }
+        }
+        None
     }
 
     /// Returns the name that a file of this checkout has in the checked one; `None` for any other file.

@@ -95,7 +95,8 @@ impl EarlierState {
         detail: Detail,
     ) -> Result<Report, Failure> {
         progress::stage("Reading the earlier state");
-        let checkout = self.checkout.as_ref();
+        let checkout = self.follow_moves(present.input);
+        let checkout = checkout.as_ref();
         let mut input = match checkout {
             Some(checkout) => present.input.in_checkout(checkout),
             None => present.input.of_other_path(Path::new(&self.name)),
@@ -133,6 +134,28 @@ impl EarlierState {
             name_removed_files(&mut report, checkout);
         }
         Ok(report)
+    }
+
+    /// Returns the checkout with the former names of the inputs that it lacks, and says which it still lacks.
+    fn follow_moves(&self, input: &Input) -> Option<BaseCheckout> {
+        let mut checkout = self.checkout.clone()?;
+        let typed_values = &input.options.typed.files;
+        let of_settings = input.options.charts.iter().flat_map(|(chart, values)| values.files.iter().chain([chart]));
+        let mut named = input.paths().iter().chain(typed_values).chain(of_settings);
+        if let Some(revision) = &self.revision
+            && named.any(|path| checkout.find(path).is_none())
+        {
+            checkout.former_names = revision.list_former_names();
+        }
+        for (paths, effect) in
+            [(input.paths(), "its servers count as created"), (typed_values.as_slice(), "both states get these values")]
+        {
+            for path in paths.iter().filter(|path| path.exists() && checkout.find(path).is_none()) {
+                let message = format!("it is not in {}, so {effect}", self.name);
+                print_diagnostics(&[Diagnostic::of_file(&path.display().to_string(), message)]);
+            }
+        }
+        Some(checkout)
     }
 
     /// Returns the policies of the present state, with their paths leading into the earlier one.

@@ -1,5 +1,6 @@
 //! Writes the files of a git revision into a temporary folder. The working tree, its index and its refs stay as they are.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -39,6 +40,14 @@ impl Revision {
 
     pub(super) fn folder(&self) -> PathBuf {
         self.scratch.path().join("files")
+    }
+
+    /// Maps the files that git sees as moved since the commit to their former names.
+    pub(super) fn list_former_names(&self) -> BTreeMap<PathBuf, PathBuf> {
+        let arguments = ["diff-index", "-z", "--name-status", "--find-renames=30%", "--diff-filter=R", &self.commit];
+        let listed = ask_git(&self.repository, &arguments).unwrap_or_default();
+        let fields: Vec<&str> = listed.split('\0').collect();
+        fields.as_chunks().0.iter().map(|[_, former, name]| (PathBuf::from(name), PathBuf::from(former))).collect()
     }
 
     /// Writes the files. Of a sparse checkout it writes the same part as the working tree has.

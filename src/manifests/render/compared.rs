@@ -44,7 +44,7 @@ impl RenderOptions {
             *folder = checkout.redirect(folder);
         }
         for (chart, values) in &mut options.charts {
-            *chart = checkout.redirect(chart);
+            *chart = checkout.find(chart).unwrap_or_else(|| checkout.redirect(chart));
             values.files = values.files.iter().filter_map(|file| checkout.find(file)).collect();
         }
         // Values on the command line may be in a file that git does not hold.

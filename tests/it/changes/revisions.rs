@@ -58,6 +58,15 @@ fn the_repository_is_not_touched_and_no_hook_runs() {
 }
 
 #[test]
+fn a_named_folder_is_followed_to_its_former_name() {
+    let repository = committed_queue();
+    shell(&repository, "git mv apps deploy && cp -r deploy more");
+    repository.write("deploy/redis.yaml", &edited(QUEUE, &[("7.4.11", "7.2.16")]));
+    Compared::of(&repository.check("deploy --before main -o json")).fails_for("high image-cannot-read-data", "");
+    assert!(repository.check("more --before main").err.contains("more: it is not in main"));
+}
+
+#[test]
 fn the_settings_hold_for_both_states() {
     let files = [("apps/redis.yaml", QUEUE), ("drafts/redis.yaml", QUEUE), ("plimsoll.toml", "exclude = ['/drafts']")];
     let repository = commit(Repository::new(&files));
