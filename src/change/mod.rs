@@ -13,7 +13,7 @@ use self::pairing::{Pair, pair_workloads};
 pub(crate) use self::side::Side;
 use crate::engine::{Decision, judge_change};
 use crate::manifests::{ManifestWorkload, judge_workloads, map_in_parallel};
-use crate::report::{Change, ChangeKind, Comparison};
+use crate::report::{Change, ChangeKind, Comparison, DataOutcome};
 use crate::rules::Before;
 
 /// The result of a comparison.
@@ -58,6 +58,9 @@ pub(crate) fn compare<'a>(name: &str, old: Side<'a>, new: Side<'a>) -> Compared<
                     &old_workload.workload,
                     &new_workload.workload,
                 );
+                if change.as_ref().is_some_and(|change| change.data == Some(DataOutcome::Loaded)) {
+                    new_findings::drop_fresh_volume(own, &old_workload.workload, &new_workload.workload);
+                }
                 new_findings::add_harms(own, harms);
                 if let Some(gap) = side::find_stand_in(old_workload, new_workload) {
                     comparison.add_gap(&gap);

@@ -1,11 +1,11 @@
 //! Keeps the findings that a change brings or makes worse.
 
-use std::cmp::Reverse;
-
 use crate::engine::Decision;
-use crate::rules::{self, Finding, IGNORE_UNUSED, Ruleset, Severity};
-use crate::workload::{Container, Workload};
+use crate::rules::{self, Finding, Harm, IGNORE_UNUSED, Ruleset, Severity, Urgency};
+use crate::workload::{Container, Fact, Obstacle, Storage, Workload};
 
+/// The user of the official images.
+const IMAGE_USER: i64 = 999;
 /// Gaps that differ by less are the same.
 const TOLERANCE: f64 = 1e-7;
 
@@ -59,6 +59,30 @@ fn is_pinned_to(old: &str, new: &str) -> bool {
     old != new && new.starts_with(&start)
 }
 
+/// Drops the doubt whether a new tag's entrypoint takes over a fresh volume. Call it for a server that keeps its old one.
+pub(super) fn drop_fresh_volume(decisions: &mut Vec<Decision>, old: &Workload, new: &Workload) {
+    for (old, new) in old.servers().zip(new.servers()) {
+        let Some(Storage {
+            obstacle: Some(Obstacle::OwnedByRoot { user: IMAGE_USER }), volume: Fact::Set(volume), ..
+        }) = &new.storage
+        else {
+            continue;
+        };
+        if old.image == new.image || old.image.split(':').next() != new.image.split(':').next() {
+            continue;
+        }
+        decisions.retain(|Decision { judged, .. }| {
+            judged.finding.at.at != volume.mount
+                || judged.finding.severity == Severity::High
+                || harm_of(&judged.finding) != Some(Harm::FailedStart)
+        });
+    }
+}
+
+fn harm_of(finding: &Finding) -> Option<Harm> {
+    rules::entry(&finding.rule)?.harm
+}
+
 /// Returns true if a limit rises, no request falls and no maxmemory changes. Gaps to the limit then grow, but no risk does.
 fn has_only_more_memory(old: &Workload, new: &Workload) -> bool {
     let maxmemory = |server: &Container| Some(server.config.as_ref()?.maxmemory.value()?.value);
@@ -70,14 +94,23 @@ fn has_only_more_memory(old: &Workload, new: &Workload) -> bool {
     })
 }
 
-/// Puts the harms of the change first among the findings of their severity, and lets all count for the exit code.
+/// Puts the harms of the change first among the findings of their urgency, and lets all count for the exit code.
 pub(super) fn add_harms(decisions: &mut Vec<Decision>, harms: Vec<Decision>) {
     decisions.retain(|Decision { judged, .. }| {
         judged.finding.rule != IGNORE_UNUSED
             || harms.iter().all(|harm| harm.judged.finding.rule != *judged.finding.subject)
     });
+    // The rules on the new state would name the same clients again.
+    let cuts_off = |Decision { judged, .. }: &Decision| {
+        judged.finding.severity == Severity::High
+            && judged.suppressed_by.is_none()
+            && harm_of(&judged.finding) == Some(Harm::Unreachable)
+    };
+    if harms.iter().any(cuts_off) {
+        decisions.retain(|decision| !cuts_off(decision));
+    }
     decisions.splice(..0, harms);
-    decisions.sort_by_key(|decision| Reverse(decision.judged.finding.severity));
+    decisions.sort_by_key(|Decision { judged, .. }| Urgency::of(&judged.finding.rule, judged.finding.severity));
     for decision in decisions {
         decision.weight.ruleset_to_count.take_if(|ruleset| *ruleset <= Ruleset::OF_CHANGES);
     }

@@ -144,9 +144,11 @@ fn rank_replacement(old: &Candidate, new: &Candidate) -> Option<SamePlace> {
         words_of_path: count_shared_words(&old.file, &new.file),
         words_of_name: count_shared_words(&old_name.name, &new_name.name),
     };
+    // A file that is dropped from its kustomization is read as a plain manifest.
+    let is_left_over = old.workload.is_rendered() && !new.workload.is_rendered();
     let is_near = is_same_namespace(&old_name.namespace, &new_name.namespace)
         || Path::new(&old.file).parent() == Path::new(&new.file).parent()
-        || rank.name_or_service;
+        || (rank.name_or_service && !is_left_over);
     if is_near && find_duty(old.workload) == find_duty(new.workload) { Some(rank) } else { None }
 }
 

@@ -98,7 +98,7 @@ impl Check {
         };
         report.find_excluded(&policies, &Reach::default());
         add_gaps(&mut report, &project, &input.options);
-        report.unjudged.fails = earlier.is_some() || fails_on_unjudged(policies.newest_ruleset());
+        report.unjudged.fails = fails_on_unjudged(policies.newest_ruleset());
         report.add_unread(&refused, 0);
         let mut threshold = self.threshold.with_settings(&settings);
         threshold.may_be_empty = self.changed || earlier.is_some() || project.has_sources;

@@ -138,10 +138,10 @@ impl Change {
         }
         let mut clauses = vec![start];
         if self.kind == ChangeKind::NotCompared {
-            clauses.push("its other side can't be rendered".to_owned());
+            clauses.push("only one of its states can be rendered".to_owned());
         }
         if self.refused {
-            clauses.push("the API server refuses this change".to_owned());
+            clauses.push("but the API server refuses to apply this".to_owned());
         }
         for waiting in &self.not_in_effect {
             clauses.push(format!("the change of {waiting} is not in effect until the Pods restart"));

@@ -256,7 +256,9 @@ impl Page<'_> {
         if let Some(why) = describe_unread_redis(report.unread_redis) {
             writeln!(self.out, "{0}Failed: {why}.{0:#}", color(Severity::High))?;
         }
-        self.unjudged(&report.unjudged)?;
+        if report.comparison.as_ref().is_none_or(Comparison::is_complete) {
+            self.unjudged(&report.unjudged)?;
+        }
         if report.workloads.is_empty() && report.namespace.is_some() {
             writeln!(self.out, "{DIM}`-n NAMESPACE` audits another namespace, `-A` all of them.{DIM:#}")?;
         }

@@ -6,7 +6,7 @@ use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{AddressLoss, Answer, LostAddress, Port, Scene};
+use crate::rules::scene::{AddressLoss, Answer, LostAddress, Port, Scene, Way, Written};
 use crate::rules::violation::Violation;
 
 rule! {
@@ -18,7 +18,7 @@ rule! {
     /// - A Service or its port is gone, or the Service no longer leads to a Pod. This is high if a client among the files still uses
     ///   it, and passes if all its clients have moved. If no client is among the files, it is medium, or low if another Service stays.
     /// - The NetworkPolicies no longer admit anybody, or no longer admit a client among the files.
-    /// - The server begins to demand a password or TLS, and a client among the files does not change. This is medium, because the
+    /// - The server begins to demand a new password or TLS, and a client among the files does not change. This is medium, because the
     ///   client's settings may be in a Secret.
     ///
     /// ## Why it matters
@@ -120,6 +120,7 @@ fn check_address(scene: &Scene, lost: &LostAddress) -> Option<Violation> {
     };
     let place = match scene.find_counterpart(&lost.service) {
         Some(service) if !scene.is_switched_off() => Place::new(ObjectRef::of(service), Pointer::new("/spec")),
+        _ if scene.is_switched_off() && !scene.is_removed() => scene.workload().place(Pointer::new("/spec/replicas")),
         _ => scene.workload().place(Pointer::new("/metadata/name")),
     };
     let violation = ClientsCutOff::finding(scene.workload(), &format!("Service/{name}"), place, message);
@@ -151,10 +152,15 @@ fn check_policies<'a>(scene: &Scene<'a>, old_scene: &Scene<'a>) -> Option<Violat
 
 fn check_login<'a>(scene: &Scene<'a>, old_scene: &Scene<'a>) -> Option<Violation> {
     let server = scene.workload().servers().next()?;
-    let old = old_scene.auth(scene.predecessor(server)?);
+    let predecessor = scene.predecessor(server)?;
+    let old = old_scene.auth(predecessor);
+    let passwords = [predecessor, server].map(|side| Way::all(side).next().map(|way| way.value("requirepass")));
     let new = scene.auth(server);
     let demand = if old.password == Answer::No && new.password == Answer::Yes {
         "a password"
+    } else if matches!(passwords, [Some(Written::Text(old)), Some(Written::Text(new))] if old != new && !new.is_empty())
+    {
+        "another password"
     } else if old.tls == Answer::No && new.tls == Answer::Yes && new.port == Port::Closed {
         "TLS"
     } else {

@@ -45,7 +45,9 @@ fn a_network_policy_has_to_admit_the_clients() {
 }
 
 #[test]
-fn a_first_password_needs_a_change_of_the_clients() {
+fn a_new_password_needs_a_change_of_the_clients() {
+    let literal = edited(&application(), &[("$(PASSWORD)", "first")]);
+    change(&literal, &[("first", "second")]).fails_for("medium clients-cut-off", "another password");
     let open = edited(&application(), &[("--requirepass, $(PASSWORD), ", "")]);
     compare(&open, &application()).fails_for("medium clients-cut-off", "demand a password");
     compare(&open, &edited(&application(), &[("redis://", "redis://:$(PASSWORD)@")])).passes_as(&["restarted"]);

@@ -72,6 +72,13 @@ fn a_server_of_an_unknown_image_is_judged_by_its_objects() {
 }
 
 #[test]
+fn an_upgrade_needs_no_fs_group_for_a_claim_that_is_in_use() {
+    let without_group = edited(QUEUE, &[("runAsUser: 999, fsGroup: 999", "")]);
+    change(&without_group, &[("7.4.11", "8.2.9")]).passes_as(&["restarted"]);
+    assert!(change(&without_group, &[("7.4.11", "8.2.9"), ("queue", "jobs")]).has("save-cannot-write"));
+}
+
+#[test]
 fn a_cache_may_lose_its_data() {
     let cache = annotated(&deployment(), "plimsoll.dev/purpose: cache");
     change(&cache, &[("data-queue-0", "other")]).passes_as(&["restarted"]);
