@@ -1,4 +1,4 @@
-//! The fields of Flux's and Argo CD's objects, from their CustomResourceDefinitions.
+//! The fields of Flux's and Argo CD's objects, from their own schemas.
 //!
 //! A listed field is applied, changes no rendered object, or is refused where it is read. Any other gets its object named.
 

@@ -25,7 +25,7 @@ rule! {
     ///
     /// ## Fails
     /// ```yaml
-    /// # apps/cache starts Redis with `--maxmemory ${MAXMEMORY}`.
+    /// # apps/cache starts Redis with --maxmemory ${MAXMEMORY}.
     /// apiVersion: kustomize.toolkit.fluxcd.io/v1
     /// kind: Kustomization
     /// metadata: {name: cache, namespace: shop}
@@ -38,7 +38,7 @@ rule! {
     ///
     /// ## Fixed
     /// ```yaml
-    /// # apps/cache starts Redis with `--maxmemory ${MAXMEMORY}`.
+    /// # apps/cache starts Redis with --maxmemory ${MAXMEMORY}.
     /// apiVersion: kustomize.toolkit.fluxcd.io/v1
     /// kind: Kustomization
     /// metadata: {name: cache, namespace: shop}
@@ -126,9 +126,7 @@ fn locate(scene: &Scene, variable: &UndefinedVariable) -> Option<Place> {
 
 fn find_use(value: &Value, at: &Pointer, name: &str) -> Option<Pointer> {
     match value {
-        Value::Array(items) => {
-            items.iter().enumerate().find_map(|(index, item)| find_use(item, &at.key(&index.to_string()), name))
-        }
+        Value::Array(items) => items.iter().enumerate().find_map(|(index, item)| find_use(item, &at.key(index), name)),
         Value::Object(fields) => fields.iter().find_map(|(key, field)| find_use(field, &at.key(key), name)),
         Value::String(text) => {
             let mut names = text

@@ -22,7 +22,7 @@ pub(crate) struct DataHome {
 
 #[derive(Debug, Clone)]
 pub(crate) enum LastingVolume {
-    /// For a claim template, the claim of the first Pod. `bound_to` is empty unless it names its PersistentVolume.
+    /// For a claim template, the claim of the first Pod. `bound_to` is empty unless it names its volume.
     Claim {
         claim: ObjectRef,
         bound_to: String,

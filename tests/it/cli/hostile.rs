@@ -172,7 +172,7 @@ fn bytes_of_all_kinds() {
     survives("zeros", &vec![0; 100_000]);
     survives("separators", "---\n".repeat(200_000).as_bytes());
     let answer = survives("templates", "---\na: {{ b }}\n".repeat(10_000).as_bytes());
-    assert!(answer.err.ends_with("and 9980 more like these\n"), "{}", answer.err);
+    assert!(answer.err.lines().count() == 1 && answer.err.contains("likewise in 9999 more places"), "{}", answer.err);
     survives("one endless key", "a".repeat(1 << 20).as_bytes());
     survives("anchors", "&a ".repeat(100_000).as_bytes());
     survives("comments", "# x\n".repeat(200_000).as_bytes());
