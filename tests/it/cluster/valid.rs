@@ -127,13 +127,14 @@ fn what_we_patch_passes_the_validation_of_the_api_server() {
 #[test]
 fn the_api_server_takes_the_examples_of_the_rule_pages() {
     /// The kinds whose definitions a cluster does not have by itself.
-    const CUSTOM: [&str; 4] = ["monitoring.coreos.com", "autoscaling.k8s.io", "opstreelabs.in", "spotahome.com"];
+    const CUSTOM: [&str; 6] =
+        ["fluxcd.io", "argoproj.io", "monitoring.coreos.com", "autoscaling.k8s.io", "opstreelabs.in", "spotahome.com"];
     let Some(cluster) = shared("the_api_server_takes_the_examples_of_the_rule_pages") else { return };
     let mut objects = Vec::new();
     for rule in plimsoll::rules::all() {
         let page = std::fs::read_to_string(root().join(format!("docs/rules/{}.md", rule.id))).unwrap();
-        // The failing example of this rule is a quantity that the API server refuses.
-        let skipped = if rule.id == "memory-quantity-invalid" { 2 } else { 1 };
+        // The failing examples of these rules show what the API server refuses.
+        let skipped = if matches!(rule.id, "memory-quantity-invalid" | "pod-cannot-start") { 2 } else { 1 };
         for block in page.split("```yaml\n").skip(skipped) {
             for mut object in documents(block.split("```").next().unwrap()) {
                 if CUSTOM.iter().any(|group| object["apiVersion"].as_str().unwrap().contains(group)) {
