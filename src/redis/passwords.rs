@@ -48,6 +48,12 @@ impl Applied {
         self.password_bytes() == Some(password.as_bytes())
     }
 
+    /// Returns true if both lines write out a password, and the two differ.
+    pub(crate) fn has_other_password_than(&self, other: &Self) -> bool {
+        let (Some(own), Some(other)) = (self.password_bytes(), other.password_bytes()) else { return false };
+        own != other && [own, other].iter().all(|password| !password.is_empty() && !has_placeholder(password))
+    }
+
     /// Returns true if this is a `sentinel` line with this second word.
     pub(crate) fn is_sentinel(&self, directive: &str) -> bool {
         self.name == "sentinel" && self.words.first().is_some_and(|word| is_word(word, directive))

@@ -6,7 +6,7 @@ use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{AddressLoss, Answer, LostAddress, Port, Scene, Way, Written};
+use crate::rules::scene::{AddressLoss, Answer, LostAddress, Port, Scene, Way};
 use crate::rules::violation::Violation;
 
 rule! {
@@ -154,12 +154,11 @@ fn check_login<'a>(scene: &Scene<'a>, old_scene: &Scene<'a>) -> Option<Violation
     let server = scene.workload().servers().next()?;
     let predecessor = scene.predecessor(server)?;
     let old = old_scene.auth(predecessor);
-    let passwords = [predecessor, server].map(|side| Way::all(side).next().map(|way| way.value("requirepass")));
+    let passwords = [predecessor, server].map(|side| Way::all(side).next()?.lines("requirepass")?.last());
     let new = scene.auth(server);
     let demand = if old.password == Answer::No && new.password == Answer::Yes {
         "a password"
-    } else if matches!(passwords, [Some(Written::Text(old)), Some(Written::Text(new))] if old != new && !new.is_empty())
-    {
+    } else if matches!(passwords, [Some(old), Some(new)] if old.has_other_password_than(new)) {
         "another password"
     } else if old.tls == Answer::No && new.tls == Answer::Yes && new.port == Port::Closed {
         "TLS"
