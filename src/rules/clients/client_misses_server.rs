@@ -17,7 +17,7 @@ rule! {
     /// ## What it checks
     /// - A client asks a Service of this Redis for a port that it has. The port is read from the address, or from the setting
     ///   beside the host: `REDIS_PORT` for `REDIS_HOST`, `--redis-port` for `--redis-host`.
-    /// - The key from which it reads the password is in the [Secret among the files](../check.md#secrets).
+    /// - The key from which it reads the password is in the [Secret among the files](../reference/input.md#secrets).
     /// - It does not name a Service that is missing, and whose name differs from this server's only by words such as `master`,
     ///   `primary`, `redis` and `valkey`. That is medium. In files, the client must also share a Secret or a release with the
     ///   server, unless only the role differs and neither uses a Secret.

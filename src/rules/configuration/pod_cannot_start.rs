@@ -24,7 +24,7 @@ rule! {
     ///   not checked.
     ///
     /// The rule is silent about an object that is not at hand, and about one that a controller may fill.
-    /// [Secrets](../check.md#secrets) count only among files.
+    /// [Secrets](../reference/input.md#secrets) count only among files.
     ///
     /// ## Why it matters
     /// The workload makes no Pod, or its Pod waits in `CreateContainerConfigError` or `ContainerCreating`. When a StatefulSet is

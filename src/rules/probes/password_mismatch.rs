@@ -21,7 +21,7 @@ rule! {
     ///   `command`, `args` and `env`; nothing expands redis.conf. This is medium unless it makes a probe fail.
     /// - A probe that demands PONG sends the server's password. It does not if both are written out and differ, if the server's is
     ///   an undeclared `$(NAME)`, or if the probe takes a Secret's variable as `$(NAME)`, which the kubelet does not fill in for probes.
-    /// - If a [Secret among the files](../check.md#secrets) ends in a line break, the server and the probe both keep it or both drop
+    /// - If a [Secret among the files](../reference/input.md#secrets) ends in a line break, the server and the probe both keep it or both drop
     ///   it. A shell drops it from a variable without quotes.
     ///
     /// Servers with ACL users are skipped, and so are images whose entrypoint sets the password.
