@@ -35,7 +35,7 @@ runs:
   using: composite
   steps:
     - id: find
-      name: Look for plimsoll on PATH
+      name: Look for plimsoll on PATH or in the release
       shell: bash
       run: '"$GITHUB_ACTION_PATH/action/run.sh" find'
     - name: Restore the build

@@ -4,9 +4,46 @@ set -euo pipefail
 source_folder=$(cd "$(dirname "$0")/.." && pwd)
 install_folder=$RUNNER_TEMP/plimsoll
 
-# Sets a cache key unless plimsoll is installed. The key is the hash of the sources, since a branch name can move.
+# Installs the release's binary if the action is used at a release's tag. Installs nothing if there is none for this platform.
+install_release() {
+    local version repository name url expected actual
+    version=$(sed -n '/^version = /{s/^version = "\(.*\)"/\1/p;q;}' "$source_folder/Cargo.toml")
+    # The runner's folder names the repository and the ref. Inside another action, `github.action_ref` is that action's.
+    [[ ${GITHUB_ACTION_PATH:-} =~ /_actions/([^/]+/[^/]+)/v"$version"/?$ ]] || return 0
+    repository=${BASH_REMATCH[1]}
+    case $RUNNER_OS-$RUNNER_ARCH in
+        Linux-X64) name=plimsoll-$version-linux-amd64 ;;
+        Linux-ARM64) name=plimsoll-$version-linux-arm64 ;;
+        macOS-X64) name=plimsoll-$version-darwin-amd64 ;;
+        macOS-ARM64) name=plimsoll-$version-darwin-arm64 ;;
+        *) return 0 ;;
+    esac
+    url=$GITHUB_SERVER_URL/$repository/releases/download/v$version/$name
+    local download=(curl --fail --silent --show-error --location --retry 2 --max-time 120 --output)
+    local digests=$RUNNER_TEMP/$name.sha256 tarball=$RUNNER_TEMP/$name.tar.gz
+    # A server may answer with its login page, which has no digest.
+    if ! "${download[@]}" "$digests" "$url.sha256" || ! expected=$(grep -E "^[0-9a-f]{64}  $name.tar.gz$" "$digests") ||
+        ! "${download[@]}" "$tarball" "$url.tar.gz"; then
+        echo "::notice::$url.tar.gz or its digest can't be downloaded, so plimsoll is built from its sources"
+        return
+    fi
+    if command -v sha256sum >/dev/null; then actual=$(sha256sum <"$tarball"); else actual=$(shasum -a 256 <"$tarball"); fi
+    if [ "${actual%% *}" != "${expected%% *}" ]; then
+        echo "::error::$url.tar.gz has the digest ${actual%% *}, but the release lists ${expected%% *};" \
+            "run the job again, or use the action at a commit, which builds plimsoll"
+        exit 1
+    fi
+    mkdir -p "$install_folder/bin"
+    tar -xzf "$tarball" -C "$install_folder/bin" --strip-components=1 "$name/plimsoll"
+}
+
+# Sets a cache key if plimsoll has to be built. The key is the hash of the sources, since a branch name can move.
 find_plimsoll() {
     if command -v plimsoll >/dev/null; then return; fi
+    # An earlier step of the job may have used another version of the action.
+    rm -rf "$install_folder"
+    install_release
+    if [ -x "$install_folder/bin/plimsoll" ]; then return; fi
     local hash
     hash=$(cd "$source_folder" && find Cargo.toml Cargo.lock src policies deploy docs/schemas -type f -print0 | LC_ALL=C sort -z |
         xargs -0 cksum | git hash-object --stdin)

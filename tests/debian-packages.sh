@@ -14,6 +14,7 @@ need busybox busybox-static
 need ip iproute2
 need setpriv util-linux
 need openssl openssl
+need curl curl
 need chromium chromium
 need groff groff-base
 need envsubst gettext-base

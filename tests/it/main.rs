@@ -1,6 +1,7 @@
 //! The integration tests, in one binary: those against a real control plane and a real node share their servers.
 #![expect(clippy::unwrap_used, clippy::unwrap_in_result, clippy::panic, reason = "a helper of tests fails its test")]
 
+mod action;
 mod admission;
 mod architecture;
 mod cases;
