@@ -142,7 +142,7 @@ def set_up(binary: Path, profile: str, load: Load, limit_mib: int) -> Setup:
         if one["rule"] == WARNING_RULE and one["action"] == "warn":
             warning += " " + one["message"]
     # The master comes first.
-    rate = re.search(r"bears about ([\d,]+) writes/s", " ".join(model.split()))
+    rate = re.search(r"(?:above about|room for) ([\d,]+) writes/s", " ".join(model.split()))
     arguments = master["spec"]["template"]["spec"]["containers"][0]["args"]
     return Setup(arguments, warning, int(rate[1].replace(",", "")) if rate else None)
 

@@ -53,6 +53,6 @@ impl<'a> SnapshotView<'a> {
 
 impl fmt::Display for SnapshotView<'_> {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "bears {}{}", BorneRate(self.writes_per_second), self.conditions)
+        write!(formatter, "{}{}", BorneRate(self.writes_per_second), self.conditions)
     }
 }

@@ -80,7 +80,7 @@ impl fmt::Display for Remark {
                     write!(formatter, "{all} more to schedule over {pods} replicas")
                 }
             },
-            Self::WriteRate(rate) => write!(formatter, "a snapshot bears {rate}"),
+            Self::WriteRate(rate) => rate.fmt(formatter),
             Self::Cost(cost) => cost.fmt(formatter),
             Self::Assumption(text)
             | Self::Detail(text)

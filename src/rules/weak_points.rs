@@ -110,8 +110,7 @@ impl<'a, 's> FullServer<'a, 's> {
             WeakPoint::Snapshot { rate, borne, is_measured } => {
                 // A measurement would change a continuous audit's report at every round.
                 let load = if is_measured { "the measured rate".to_owned() } else { format!("{rate} writes/s") };
-                let cause =
-                    format!("a snapshot bears {borne}{}, so {load} can kill it", self.demand.speed().describe_limit());
+                let cause = format!("{borne}{}, so {load} can kill it", self.demand.speed().describe_limit());
                 (cause, self.cure_snapshot(rate), if is_measured { 0.0 } else { share(rate - borne.0, rate) })
             }
             WeakPoint::Buffer { reader, bytes } => {

@@ -169,7 +169,7 @@ fn offer_resilient(sizes: &Sizes) -> Option<String> {
 pub(super) fn list_notes(sizes: &Sizes) -> Vec<String> {
     let load = &sizes.load;
     let mut notes = load.notes.clone();
-    notes.extend(sizes.borne_rate.map(|borne| format!("At these sizes a snapshot bears {borne} on each server.")));
+    notes.extend(sizes.borne_rate.map(|borne| format!("At these sizes {borne} on each server.")));
     if load.profile() == Profile::Resilient {
         notes.push(format!("These sizes need `client-output-buffer-limit {}`.", sizes.buffer_limits()));
     } else {

@@ -111,19 +111,18 @@ impl Page<'_> {
         Ok(())
     }
 
-    /// Counts the workloads that a rollout leaves without maxmemory, and advises the annotation where it would help.
+    /// Counts the workloads that a rollout leaves without maxmemory, and advises `adopt` where it would help.
     fn without_maxmemory(&mut self, report: &Report) -> io::Result<()> {
         let without = report.rollouts.iter().filter(|rollout| rollout.stays_without_maxmemory);
         let (adoptable, others): (Vec<_>, Vec<_>) = without.partition(|rollout| {
             report.adoptable.get(&rollout.workload).into_iter().flatten().any(|rule| adds_maxmemory(rule))
         });
         if !adoptable.is_empty() {
-            let what = format!(
-                "{} without maxmemory, which existing data may not fit into: the annotation `plimsoll.dev/adopt` or \
-                 spec.maxmemory.existing of the policy lets a rollout set it; `plimsoll adopt` measures the data first",
-                count_staying(adoptable.len())
-            );
-            self.wrapped(&what, 2)?;
+            let fate = match adoptable.len() {
+                1 => "1 running workload gets no maxmemory, because its data may not fit".to_owned(),
+                count => format!("{count} running workloads get no maxmemory, because their data may not fit"),
+            };
+            self.wrapped(&format!("{fate}; `plimsoll adopt` measures it"), 2)?;
         }
         if !others.is_empty() {
             let names: Vec<String> = others.iter().take(MAX_NAMED).map(|one| one.workload.to_string()).collect();

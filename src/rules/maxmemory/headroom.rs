@@ -71,7 +71,7 @@ pub struct Peak {
     pub replica_buffer: u64,
 }
 
-/// The writes a second above which a snapshot takes a full server over its limit. It displays as `about 4000 writes/s`.
+/// The writes a second above which a snapshot takes a full server over its limit. It displays as a whole clause.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct BorneRate(pub(crate) u64);
 
@@ -207,8 +207,11 @@ impl BorneRate {
 
 impl fmt::Display for BorneRate {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let more = if self.0 >= HIGHEST_STATED_RATE { " or more" } else { "" };
-        write!(formatter, "about {} writes/s{more}", self.stated())
+        match self.0 {
+            0 => formatter.write_str("a save risks an OOM kill at any write rate"),
+            HIGHEST_STATED_RATE.. => write!(formatter, "a save has room for {HIGHEST_STATED_RATE} writes/s or more"),
+            rate => write!(formatter, "a save risks an OOM kill above about {rate} writes/s"),
+        }
     }
 }
 
@@ -317,7 +320,7 @@ mod tests {
         assert_eq!(rate(Demand { speed: Speed::under(Some(100)), ..usual }, M), 400);
         assert_eq!(rate(Demand::standalone(Some(Writes::default())), M), 270);
         assert_eq!(Demand::standalone(None).borne_rate(M, 2 * M), None);
-        assert_eq!(usual.borne_rate(M, 3 * M).unwrap().to_string(), "about 40000 writes/s or more");
+        assert_eq!(usual.borne_rate(M, 3 * M).unwrap().to_string(), "a save has room for 40000 writes/s or more");
         assert_eq!(usual.borne_rate(M, M / 2), Some(BorneRate(0)));
     }
 

@@ -134,6 +134,9 @@ mod tests {
             format!("{}\n---\n{{live: cache-0, info: {info}}}", server("1Gi", "--maxmemory, 768mb"))
         };
         passes::<Rule>(&running(390_000));
-        finds::<Rule>(&running(600_000), "a snapshot bears about 4000 writes/s, so the measured rate can kill it");
+        finds::<Rule>(
+            &running(600_000),
+            "a save risks an OOM kill above about 4000 writes/s, so the measured rate can kill it",
+        );
     }
 }

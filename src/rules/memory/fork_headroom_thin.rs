@@ -41,7 +41,7 @@ rule! {
     ///
     /// The finding is info while the write rate is only assumed (200 a second), and yields to `burst-exceeds-headroom`. It is
     /// medium if the policy says `derive: headroom`, or gives `spec.maxmemory.writesPerSecond` and the server has replicas or
-    /// bears fewer writes. A maxmemory above the ratio is left to `maxmemory-above-ratio`.
+    /// has room for fewer writes. A maxmemory above the ratio is left to `maxmemory-above-ratio`.
     ///
     /// ## Why it matters
     /// The guide's 75% suffice under light writes. A snapshot's child process keeps the old copy of every page that is

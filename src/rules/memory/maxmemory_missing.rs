@@ -27,7 +27,7 @@ rule! {
     /// Without maxmemory Redis never evicts and never refuses a write: it grows into its memory limit and is killed
     /// (OOMKilled), and what was not saved is gone.
     ///
-    /// maxmemory ends that growth, and no other risk. The fix says how many writes a second a snapshot then bears, within a
+    /// maxmemory ends that growth, and no other risk. The fix says at which write rate a save can run out of memory, within a
     /// factor of two. Slow readers are left to `burst-exceeds-headroom`, and no rule foresees fragmentation.
     ///
     /// ## Fails

@@ -73,18 +73,21 @@ impl SceneRule for SnapshotNotKept {
         let workload = scene.workload();
         for server in workload.servers().filter(|server| saves_by_default(server) && !may_copy_snapshot(scene)) {
             let volume = server.storage.as_ref().and_then(|storage| storage.volume.value());
-            let (lost_with, severity, fix) = if is_on_no_volume(server) {
+            let (fault, severity, fix) = if is_on_no_volume(server) {
                 let proposal = turn_off(scene, server);
                 let severity =
                     if proposal.fix.applicability == Applicability::Safe { Severity::Low } else { Severity::Info };
-                ("no volume keeps them", severity, proposal)
+                ("it saves to no volume: that costs memory, and a restart still loses all data", severity, proposal)
             } else if volume.is_some_and(|it| matches!(it.source, VolumeSource::EmptyDir | VolumeSource::Memory)) {
-                ("their emptyDir ends with the Pod", Severity::Low, by_hand(scene, server))
+                (
+                    "it saves to an emptyDir: that costs memory, and a new Pod still starts empty",
+                    Severity::Low,
+                    by_hand(scene, server),
+                )
             } else {
                 continue;
             };
-            let message =
-                Message::in_container(&server.name, format!("it forks for default snapshots, and {lost_with}"));
+            let message = Message::in_container(&server.name, fault);
             let finding = Self::finding(workload, &server.name, workload.place(server.at.clone()), message);
             let is_queue = scene.deciding_purpose().is_some_and(|purpose| purpose.value == Purpose::Queue);
             findings.push(finding.severity(severity).fix(fix).waived_if(is_queue));

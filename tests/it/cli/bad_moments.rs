@@ -45,7 +45,7 @@ fn assert_has(text: &impl ToString, words: &str) {
 
 #[test]
 fn the_borne_rate_is_a_fact_in_every_command() {
-    const FACT: &str = "bears about 4000 writes/s";
+    const FACT: &str = "OOM kill above about 4000 writes/s";
     let report = check(&read("saves-by-default"), &["--profile", "production", "--ruleset", "0.3"]);
     let [missing] = found(&report, "store", &MEMORY_RULES)[..] else { panic!("{report}") };
     assert_has(&missing["fix"], FACT);
@@ -58,7 +58,7 @@ fn the_borne_rate_is_a_fact_in_every_command() {
     let sizes = plimsoll(&["size", "--data", "768Mi", "--growth", "0"]).out;
     assert_has(&sizes, FACT);
     assert_has(&sizes, "Fragmentation is not counted");
-    assert!(!plimsoll(&["inspect", &path("subscriber-buffer")]).out.contains("bears"), "nothing forks");
+    assert!(!plimsoll(&["inspect", &path("subscriber-buffer")]).out.contains("a save "), "nothing forks");
 }
 
 #[test]
@@ -71,7 +71,7 @@ fn the_policys_rate_is_a_finding_only_above_the_borne_one() {
         let findings = found(&report, "store", &MEMORY_RULES);
         assert_eq!(findings.len(), count, "{report}");
         for finding in findings {
-            assert_has(finding, "bears about 4000 writes/s, so 4100 writes/s can kill it");
+            assert_has(finding, "OOM kill above about 4000 writes/s, so 4100 writes/s can kill it");
             assert_eq!(finding["action"], "warn");
         }
     }

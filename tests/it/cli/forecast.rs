@@ -153,7 +153,8 @@ fn nothing_is_patched_where_the_webhook_is_off() {
     assert!(text.contains("namespace paused: nothing changes, as it is labelled plimsoll.dev/mode=off"), "{text}");
     assert_eq!(audit(&json!(objects), "html").out.matches(">webhook off<").count(), 3);
     let off = json!([running("paused"), objects[4]]);
-    assert!(!audit(&off, "text").out.contains("plimsoll.dev/adopt"));
+    let text = audit(&off, "text").out;
+    assert!(!text.contains("plimsoll.dev/adopt") && !text.contains("`plimsoll adopt`"), "{text}");
 }
 
 #[test]
@@ -232,5 +233,8 @@ fn a_server_that_adopt_would_not_help_is_named() {
     unlimited["spec"]["template"]["spec"]["containers"][0]["resources"] = json!({});
     let text = audit(&json!([unlimited]), "text").out;
     assert!(text.contains("without maxmemory until you set it: StatefulSet shop/cart"), "{text}");
-    assert!(!text.contains("plimsoll.dev/adopt"), "{text}");
+    assert!(!text.contains("plimsoll.dev/adopt") && !text.contains("`plimsoll adopt`"), "{text}");
+    let text = audit(&json!([running("shop"), running("web")]), "text").out;
+    let advice = "2 running workloads get no maxmemory, because their data may not fit; `plimsoll adopt` measures it";
+    assert!(text.contains(advice), "{text}");
 }

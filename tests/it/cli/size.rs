@@ -174,7 +174,7 @@ fn the_policys_write_rate_counts_for_the_page_and_the_rule() {
     let report = check_guides_share(&[], busy, "json").json();
     assert_eq!(report["findings"][0]["severity"], "high");
     assert!(
-        report["findings"][0]["message"].as_str().unwrap().contains("bears about 4000 writes/s, so 5000"),
+        report["findings"][0]["message"].as_str().unwrap().contains("OOM kill above about 4000 writes/s, so 5000"),
         "{report}"
     );
     assert!(check_guides_share(&[], busy, "html").out.contains("counted with 5000 writes a second"));

@@ -163,7 +163,7 @@ pub(super) fn legend(server: &SavedServer, borne: Option<BorneRate>) -> Markup {
         @if peak.fork_bytes > 0 {
             p.facts {
                 "A snapshot is counted with " (peak.writes_per_second) " writes a second for " (peak.snapshot_seconds) " s."
-                @if let Some(borne) = borne { " Under this limit a snapshot bears " (borne.to_string()) "." }
+                @if let Some(borne) = borne { " Under this limit " (borne.to_string()) "." }
             }
         }
     }

@@ -18,7 +18,9 @@ fn spotahome_gets_options_in_its_command() {
     assert_eq!(created.at("/spec/sentinel/resources/requests/memory"), "128Mi");
     assert_eq!(created.at("/spec/redis/customReadinessProbe/timeoutSeconds"), 5);
     assert!(created.at("/spec/redis/customConfig").is_null() && created.at("/metadata/labels").is_null());
-    created.warns("; fixed: add `--maxmemory 768mb` to spec.redis.command (0.75 of the limit 1Gi; a snapshot bears");
+    created.warns(
+        "; fixed: add `--maxmemory 768mb` to spec.redis.command (0.75 of the limit 1Gi; a save risks an OOM kill above",
+    );
     let mark: Value = serde_json::from_str(created.mark().as_str().unwrap()).unwrap();
     assert_eq!((&mark["v"], &mark["spec.sentinel/resources.requests.memory"]["was"]), (&json!(1), &json!("64Mi")));
 }
@@ -63,7 +65,7 @@ fn opstree_gets_dynamic_config_with_its_condition_and_a_hidden_mark() {
     assert_eq!(*created.at("/spec/livenessProbe"), json!({"timeoutSeconds": 5, "initialDelaySeconds": 5}));
     assert_eq!(*created.at("/spec/kubernetesConfig/ignoreAnnotations"), json!(["example.com/owner", MARK_ANNOTATION]));
     created.warns("), but operators before v0.26.0 ignore it");
-    created.warns("a snapshot bears about 4000 writes/s");
+    created.warns("a save risks an OOM kill above about 4000 writes/s");
 }
 
 #[test]

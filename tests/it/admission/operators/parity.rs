@@ -148,9 +148,8 @@ async fn run(subject: &Subject, case: &Case) -> String {
 fn classify(warnings: &[String], denial: &str) -> String {
     let mut kinds = BTreeSet::new();
     // The write rate and the cost of a fix are lines of their own where the field's name is long.
-    let warnings = warnings
-        .iter()
-        .filter(|line| !line.contains("with that maxmemory a snapshot bears") && !line.contains(": cost: "));
+    let warnings =
+        warnings.iter().filter(|line| !line.contains("with that maxmemory a save ") && !line.contains(": cost: "));
     let warned = warnings.map(|line| (if line.contains("; fixed: ") { "fix" } else { "warn" }, line.as_str()));
     for (action, line) in warned.chain(denial.lines().map(|line| ("deny", line))) {
         let mut found: Vec<String> =
