@@ -92,6 +92,14 @@ impl ChartStore {
         self.charts = search.charts.into();
     }
 
+    /// Lists the folder of each unpacked chart's newest version.
+    pub(super) fn list_newest_folders(&self) -> Vec<Named> {
+        let mut charts: Vec<&StoredChart> = self.charts.iter().filter(|chart| !is_archive(&chart.place)).collect();
+        charts.sort_by_key(|&chart| (&chart.name, &chart.publishers, Reverse(&chart.version)));
+        charts.dedup_by(|older, newer| older.name == newer.name && older.publishers == newer.publishers);
+        charts.into_iter().map(|chart| chart.place.clone()).collect()
+    }
+
     /// Chooses the newest chart in the wanted range, or else the nearest.
     pub(super) fn choose(&self, wanted: &RemoteChart) -> Option<Choice> {
         let range = Range::parse(&wanted.version);

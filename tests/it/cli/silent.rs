@@ -199,7 +199,7 @@ fn a_lone_values_file_is_named_but_a_clients_settings_are_not() {
         ("config/application.yml", "redis: {enabled: true}\n", false),
         ("redis/compose.override.yaml", "services: {redis: {image: 'redis:8', command: --maxmemory 1gb}}\n", false),
     ] {
-        let (place, command) = (format!("{file}:1"), format!("helm template CHART -f {file} | plimsoll check -"));
+        let (place, command) = (format!("{file}:1"), format!("plimsoll check CHART --values {file}"));
         let expected = is_named.then_some((place.as_str(), command.as_str()));
         names(&Repository::new(&[NAMESPACE, (file, text)]), expected.as_slice());
     }
@@ -304,4 +304,29 @@ fn a_library_does_not_make_a_chart_mention_redis() {
     names(&repository, &[]);
     repository.write("shop/values.yaml", "url: redis://cache\n");
     names(&repository, &[("shop/Chart.yaml:1", "mentions Redis")]);
+}
+
+#[test]
+fn lone_values_get_the_command_with_the_one_chart_at_hand_that_fits() {
+    let Some(repository) = Repository::with_tools("silent::lone", &[("redis-values.yaml", "auth: {}\n")]) else {
+        return;
+    };
+    let add_chart = |name: &str, version: &str, defaults: &str| {
+        let folder = format!("store/{name}-{version}");
+        repository
+            .write(&format!("{folder}/Chart.yaml"), &format!("apiVersion: v2\nname: {name}\nversion: {version}\n"));
+        repository.write(&format!("{folder}/values.yaml"), defaults);
+        repository.write(&format!("{folder}/templates/redis.yaml"), REDIS);
+    };
+    add_chart("redis", "9.0.0", "auth: {}\n");
+    add_chart("redis", "10.0.0", "auth: {}\n");
+    add_chart("web", "1.0.0", "ingress: {}\n");
+    let advised = "store/redis-10.0.0 --values redis-values.yaml";
+    let err = repository.check("redis-values.yaml --charts store").err;
+    assert!(err.contains(&format!("`plimsoll check {advised}`")), "{err}");
+    assert!(repository.check(advised).out.contains("1 Redis workload in"));
+
+    add_chart("valkey", "1.0.0", "auth: {}\n");
+    let err = repository.check("redis-values.yaml --charts store").err;
+    assert!(err.contains("`plimsoll check CHART --values redis-values.yaml`"), "{err}");
 }

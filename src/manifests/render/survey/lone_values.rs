@@ -4,10 +4,11 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use super::command::{PIPE, describe, quote};
+use super::command::{describe, quote};
 use super::inventory::{Inventory, parse_values};
 use crate::manifests::files::CHART;
 use crate::manifests::render::bundled::{bundles_server, read_defaults};
+use crate::manifests::render::chart::Chart;
 use crate::manifests::render::layer::Layer;
 use crate::manifests::render::paths::Named;
 use crate::manifests::render::signs::{Sign, is_server};
@@ -58,9 +59,7 @@ pub(super) fn name_files(inventory: &Inventory) -> Vec<Diagnostic> {
             continue;
         }
         if is_of_server_chart(&values.value, &names, &text) || (is_named_values && turns_on_server(&values, &names)) {
-            let message =
-                "these Helm values may run Redis and are not judged: no Redis release among the files uses them";
-            found.push(describe(&file.start(), message.to_owned(), &write_command(inventory, file, &values.value)));
+            found.push(ask_for_chart(inventory, file, &values.value));
         }
     }
     found
@@ -96,16 +95,33 @@ fn turns_on_server(values: &Layer, names: &[String]) -> bool {
     bundles_server(if is_argo && chart == "argocd" { "argo-cd" } else { &chart }, std::slice::from_ref(values))
 }
 
-/// Names the chart if exactly one of the repository has all the file's top keys.
-fn write_command(inventory: &Inventory, file: &Named, values: &Value) -> String {
-    let mut charts = inventory.charts.iter().filter(|chart| {
+fn ask_for_chart(inventory: &Inventory, file: &Named, values: &Value) -> Diagnostic {
+    let (chart, missing) = match find_chart(inventory, values) {
+        Some(folder) => (quote(&folder.label()), "their chart"),
+        None => ("CHART".to_owned(), "their chart's folder (helm pull --untar makes one)"),
+    };
+    let message = format!("these Helm values may run Redis and are not judged until you name {missing}");
+    describe(&file.start(), message, &format!("plimsoll check {chart} --values {}", quote(&file.label())))
+}
+
+/// Finds the only chart that has all top keys of the values: in the repository, or else in the folders of `--charts`.
+fn find_chart(inventory: &Inventory, values: &Value) -> Option<Named> {
+    let mut folders = list_fitting(inventory.charts, values);
+    if folders.is_empty() {
+        let stored: Vec<Chart> = inventory.options.store.list_newest_folders().into_iter().map(Chart::read).collect();
+        folders = list_fitting(&stored, values);
+    }
+    if folders.len() == 1 { folders.pop() } else { None }
+}
+
+fn list_fitting(charts: &[Chart], values: &Value) -> Vec<Named> {
+    let mut folders = Vec::new();
+    for chart in charts {
         let defaults = read_defaults(chart);
         let mut keys = values.as_object().into_iter().flat_map(|map| map.keys());
-        keys.all(|key| defaults.iter().any(|layer| layer.value.get(key).is_some()))
-    });
-    let file = quote(&file.label());
-    match (charts.next(), charts.next()) {
-        (Some(chart), None) => format!("plimsoll check {} --values {file}", quote(&chart.folder.label())),
-        _ => format!("helm template CHART -f {file} {PIPE}"),
+        if keys.all(|key| defaults.iter().any(|layer| layer.value.get(key).is_some())) {
+            folders.push(chart.folder.clone());
+        }
     }
+    folders
 }
