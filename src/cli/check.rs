@@ -15,6 +15,7 @@ use super::args::threshold::ThresholdArgs;
 use super::baseline::Baseline;
 use super::before::{EarlierState, Present};
 use super::failure::Failure;
+use super::ignores::{add_ignores, note_missed_ignores};
 use super::judged::{Detail, places, report_workloads, with_locations};
 use super::next_commands::{preview_fixes, write_download_command};
 use super::progress::{self, Progress};
@@ -63,7 +64,7 @@ impl Check {
         progress::stage("Reading manifests");
         let mut settings = if self.changed { self.input.load_settings_here()? } else { self.input.load_settings()? };
         let policy_args = self.policies.with_settings(&settings)?;
-        let policies = policy_args.load()?.with_ignored(&settings.file.ignored);
+        let policies = add_ignores(policy_args.load()?, &settings.file.ignored);
         let baseline_file = self.baseline.as_ref().or(settings.file.baseline.as_ref());
         let baseline = self.read_baseline(baseline_file, &settings)?;
         let mut input = if self.changed {
@@ -111,6 +112,7 @@ impl Check {
         if let Some(baseline) = &baseline {
             baseline.apply(&mut report);
         }
+        note_missed_ignores(&report, &settings.file.ignored);
         report.put_fatal_first();
         outputs.write_findings(&report, threshold.gate())?;
         let code = threshold.code(&report, is_whole);

@@ -12,6 +12,7 @@ use super::args::policies::PolicyArgs;
 use super::args::project::{Input, ProjectArgs};
 use super::args::settings::Settings;
 use super::failure::Failure;
+use super::ignores::add_ignores;
 use super::output::{print, print_bytes};
 use super::progress::{self, Progress};
 use super::purposes::add_purposes;
@@ -58,7 +59,7 @@ impl Fix {
             Selection { rules, allows_unsafe: self.allows_unsafe, memory: self.memory, ..Selection::default() };
         let mut settings = self.input.load_settings()?;
         settings.excludes.skips_test_data = true;
-        let mut policies = self.policies.with_settings(&settings)?.load()?.with_ignored(&settings.file.ignored);
+        let mut policies = add_ignores(self.policies.with_settings(&settings)?.load()?, &settings.file.ignored);
         if let Some(bytes) = self.memory {
             policies = policies.with_first_limit(bytes);
         }

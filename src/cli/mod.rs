@@ -15,6 +15,7 @@ mod failure;
 mod fix;
 mod forecast;
 mod generate;
+mod ignores;
 mod inspect;
 mod installed;
 mod judged;

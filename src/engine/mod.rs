@@ -48,7 +48,9 @@ pub(crate) use self::judge::decision::{AssumedFault, Decision};
 pub use self::judge::exceptions::exception_findings;
 pub(crate) use self::judge::fixable::{Fixable, find_fixable, find_fixable_in_service};
 pub use self::judge::ignore::{IGNORE, suppress, unknown_words};
-pub(crate) use self::judge::ignore::{IGNORE_REASON, is_rule_id, read_ignored_ids, read_reason, shorten_reason};
+pub(crate) use self::judge::ignore::{
+    IGNORE_REASON, is_rule_id, names_rule, read_ignored_ids, read_reason, shorten_reason,
+};
 pub(crate) use self::judge::provenance::Provenance;
 pub(crate) use self::judge::resource::{ResourcePart, is_of_running_server, judge_component, merge_unused_ignores};
 pub use self::judge::workload::judge;

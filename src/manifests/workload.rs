@@ -20,7 +20,7 @@ use super::subchart::RenderedChart;
 use crate::engine::{
     self, Decision, Fixable, IGNORE, IGNORE_REASON, Judged, Provenance, ResourcePart, Standing, as_its_maker_leaves_it,
 };
-use crate::kubernetes::{Inventory, Lookup, ObjectRef, Place};
+use crate::kubernetes::{Inventory, Lookup, ObjectRef, Place, Pointer};
 use crate::operators::{Component, Note};
 use crate::policy::{Ignored, Policies, labels_of};
 use crate::purpose::KnownPurpose;
@@ -280,7 +280,14 @@ impl<'a> ManifestWorkload<'a> {
             standing: self.standing,
             provenance: Provenance { rendering: Some(&rendering), ..self.provenance(&ignored, &chart) },
         };
-        judge(policies, part)
+        let mut decisions = judge(policies, part);
+        for Decision { judged, .. } in &mut decisions {
+            if judged.suppressed_by.is_none() {
+                let ignored = self.find_ignored_at(policies, &judged.finding.rule, &judged.finding.at);
+                judged.suppressed_by = ignored.map(|ignored| ignored.by.clone());
+            }
+        }
+        decisions
     }
 
     pub(crate) fn set(&self) -> &'a ManifestSet {
@@ -334,11 +341,28 @@ impl<'a> ManifestWorkload<'a> {
         let has_paths = policies.ignored.iter().any(|ignored| !ignored.paths.is_empty());
         let real = if has_paths { fs::canonicalize(file).unwrap_or_default() } else { PathBuf::new() };
         for ignored in policies.ignored.iter() {
-            if ignored.paths.is_empty() || ignored.paths.iter().any(|path| real.starts_with(path)) {
+            if ignored.paths.is_empty() || ignored.lists(&real) {
                 all.push(ignored);
             }
         }
         all
+    }
+
+    /// Finds the setting that switches a rule off in the file in which a place is written.
+    fn find_ignored_at<'p>(&self, policies: &'p Policies, rule: &str, place: &Place) -> Option<&'p Ignored> {
+        let is_of_rule = |ignored: &&Ignored| ignored.matches_findings && engine::names_rule(&ignored.rule, rule);
+        let mut candidates = policies.ignored.iter().filter(is_of_rule).peekable();
+        candidates.peek()?;
+        let document = self.inventory.find(&place.object)?;
+        let file = match self.set().origin() {
+            Some(origin) if place.at == Pointer::root() => {
+                origin.trace(document, &Place::new(place.object.clone(), place.at.key("kind"))).file
+            }
+            Some(origin) => origin.trace(document, place).file,
+            None => Arc::clone(&document.file),
+        };
+        let file = fs::canonicalize(&*file).ok()?;
+        candidates.find(|ignored| ignored.lists(&file))
     }
 
     /// Lists the findings that an edit would fix. The first component of a resource has those of all.
@@ -349,13 +373,15 @@ impl<'a> ManifestWorkload<'a> {
         let policies = &*self.add_evidence(policies);
         let ignored = self.list_ignored(policies);
         let chart = self.find_chart();
-        engine::find_fixable(
+        let mut fixables = engine::find_fixable(
             policies,
             &self.workload,
             self.resource(),
             &self.inventory,
             &self.provenance(&ignored, &chart),
-        )
+        );
+        fixables.retain(|Fixable { finding, .. }| self.find_ignored_at(policies, &finding.rule, &finding.at).is_none());
+        fixables
     }
 
     /// The words in its annotation that are not rule ids.

@@ -52,6 +52,16 @@ pub(crate) fn follows_links(named: Option<Ruleset>) -> bool {
     named >= Some(Ruleset::V0_4)
 }
 
+/// Returns true if the paths of `[[ignore]]` also match the file that a finding points at, such as a base.
+pub(crate) fn ignores_by_file_of_finding(named: Option<Ruleset>) -> bool {
+    named >= Some(Ruleset::V0_4)
+}
+
+/// Returns true if `check` and `audit` print findings in short, unless details are asked for.
+pub(crate) fn prints_briefly(named: Option<Ruleset>) -> bool {
+    named >= Some(Ruleset::V0_4)
+}
+
 /// Returns true if the CPU limit of a small server, and a memory request that an autoscaler sets, are low findings.
 pub(crate) fn lowers_minor_resources(named: Option<Ruleset>) -> bool {
     named >= Some(Ruleset::V0_4)

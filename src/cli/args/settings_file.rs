@@ -239,7 +239,7 @@ fn check_ignore(written: &WrittenIgnore, reach: &Reach) -> Result<Ignored, Mista
         }
         paths = canonicalize_listed(listed.get_ref(), reach)?;
     }
-    Ok(Ignored { rule: rule.to_owned(), by: format!("plimsoll.toml: {reason}"), paths })
+    Ok(Ignored { rule: rule.to_owned(), by: format!("plimsoll.toml: {reason}"), paths, matches_findings: false })
 }
 
 fn check_purpose(written: &WrittenPurpose, reach: &Reach) -> Result<Declaration, Mistake> {

@@ -90,7 +90,9 @@ pub(super) fn read_ignored(object: &Value) -> Vec<Ignored> {
     }
     let by = format!("annotation {IGNORE} of {}: {reason}", ObjectRef::of(object));
     let rules = engine::read_ignored_ids(object);
-    rules.map(|rule| Ignored { rule: rule.to_owned(), by: by.clone(), paths: Vec::new() }).collect()
+    rules
+        .map(|rule| Ignored { rule: rule.to_owned(), by: by.clone(), paths: Vec::new(), matches_findings: false })
+        .collect()
 }
 
 fn list_mistakes(object: &Value) -> Vec<String> {

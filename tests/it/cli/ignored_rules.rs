@@ -103,3 +103,41 @@ fn the_annotation_of_an_application_holds_for_its_folder() {
     repository.write("apps.yaml", &(argo("a", "a", ANNOTATIONS) + &argo("b", "b", "")));
     assert_eq!(counted(&repository), ["b"]);
 }
+
+#[test]
+fn a_path_matches_the_file_that_a_finding_points_at() {
+    let base = faulty("base").replace(", --maxmemory, 192mb", "");
+    let patch = base.replace("64Mi", "128Mi");
+    let template = faulty("chart").replace("64Mi", "'{{ .Values.request }}'");
+    let files = [
+        ("base/redis.yaml", base.as_str()),
+        ("base/kustomization.yaml", "resources: [redis.yaml]\n"),
+        ("dev/kustomization.yaml", "namespace: dev\nresources: [../base]\n"),
+        ("prod/kustomization.yaml", "namespace: prod\nresources: [../base]\npatches: [{path: memory.yaml}]\n"),
+        ("prod/memory.yaml", patch.as_str()),
+        CHART,
+        ("chart/templates/redis.yaml", template.as_str()),
+        ("chart/values.yaml", "request: 96Mi\n"),
+    ];
+    for (file, namespace) in [("base/redis.yaml", "dev"), ("prod/memory.yaml", "prod"), ("chart/values.yaml", "chart")]
+    {
+        let Some(repository) = Repository::with_tools("ignored_rules::file_of_finding", &files) else { return };
+        let entry = format!("{ENTRY}paths = ['{file}']\n");
+        repository.write("plimsoll.toml", &format!("ruleset = '0.3'\n{entry}"));
+        let older = repository.check(". -o json");
+        assert_eq!(older.json()["summary"]["byRule"][RULE], 3);
+        assert!(
+            older.err.contains(&format!("does not silence {RULE} in ./{file}; add ./{namespace}/")),
+            "{}",
+            older.err
+        );
+
+        repository.write("plimsoll.toml", &format!("ruleset = '0.4'\n{entry}"));
+        let left = counted(&repository);
+        assert!(left.len() == 2 && !left.contains(&namespace.to_owned()), "{file}: {left:?}");
+        let fixed = answer(repository.command(env!("CARGO_BIN_EXE_plimsoll")).args(["fix", "."]));
+        assert_eq!(fixed.code, 0, "{}{}", fixed.out, fixed.err);
+        let unfixed = repository.places(". --no-config", RULE);
+        assert!(unfixed.len() == 1 && unfixed[0].contains(file), "{unfixed:?}\n{}", fixed.out);
+    }
+}

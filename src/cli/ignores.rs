@@ -1,0 +1,43 @@
+//! The `[[ignore]]` entries of plimsoll.toml, whose reach depends on the ruleset.
+
+use std::fs;
+
+use super::args::diagnostics::print_diagnostics;
+use crate::engine::names_rule;
+use crate::policy::{Ignored, Policies};
+use crate::report::Report;
+use crate::rules::ruleset::{Ruleset, ignores_by_file_of_finding};
+use crate::yaml::Diagnostic;
+
+pub(super) fn add_ignores(policies: Policies, entries: &[Ignored]) -> Policies {
+    let mut entries = entries.to_vec();
+    for entry in &mut entries {
+        entry.matches_findings = ignores_by_file_of_finding(policies.newest_ruleset());
+    }
+    policies.with_ignored(&entries)
+}
+
+/// Names the findings that still count under an older ruleset, although an entry lists their file.
+pub(super) fn note_missed_ignores(report: &Report, entries: &[Ignored]) {
+    let ruleset = Ruleset::first_with(ignores_by_file_of_finding);
+    let mut notes = Vec::new();
+    for reported in &report.workloads {
+        for located in reported.findings.iter().filter(|located| located.counts()) {
+            let (Some(heading), Some(spot)) = (&reported.spot, &located.spot) else { continue };
+            let rule = &located.judged.finding.rule;
+            let mut of_rule = entries.iter().filter(|entry| names_rule(&entry.rule, rule));
+            if !of_rule.any(|entry| fs::canonicalize(&*spot.file).is_ok_and(|file| entry.lists(&file))) {
+                continue;
+            }
+            let message = format!(
+                "[[ignore]] does not silence {rule} in {}; add {} to its paths, or name ruleset {ruleset}",
+                spot.file, heading.file
+            );
+            let note = Diagnostic::of_file("plimsoll.toml", message);
+            if !notes.contains(&note) {
+                notes.push(note);
+            }
+        }
+    }
+    print_diagnostics(&notes);
+}
