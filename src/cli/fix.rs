@@ -15,7 +15,7 @@ use super::failure::Failure;
 use super::ignores::add_ignores;
 use super::output::{print, print_bytes};
 use super::progress::{self, Progress};
-use super::purposes::add_purposes;
+use super::purposes::{add_purposes, note_ignored_purposes};
 use crate::fix::{
     Outcome, Selection, Tense, find_waiting, fix_manifests, fix_project, fix_releases, write_diff, write_summary,
 };
@@ -120,6 +120,7 @@ fn fix_stream(
     print_notes(&set);
     let policies = policies.with_namespaces(set.namespaces());
     let policies = add_purposes(policies, &[&set], &settings.file.purposes, &input.options.boundary);
+    note_ignored_purposes(&[&set], &policies);
     let waiting = find_waiting([&set], &policies, selection);
     let mut outcome = fix_manifests(&mut set, &policies, selection, bytes);
     outcome.waiting = waiting;
@@ -143,6 +144,7 @@ fn fix_paths(
     let policies = input.add_ignored(&project, policies);
     let sets: Vec<&ManifestSet> = project.sets().collect();
     let policies = add_purposes(policies, &sets, &settings.file.purposes, &input.options.boundary);
+    note_ignored_purposes(&sets, &policies);
     let has_unread = !project.gaps.errors.is_empty() || project.sets().any(|set| set.unread_redis > 0);
     progress::stage("Finding fixes");
     let waiting = find_waiting(project.sets(), &policies, selection);

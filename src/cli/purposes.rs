@@ -2,7 +2,7 @@
 
 use super::args::diagnostics::print_diagnostics;
 use crate::manifests::{Boundary, ManifestSet, add_clients, add_deployed_purposes, is_declared_in};
-use crate::policy::{Declaration, Policies, RepositoryPurposes};
+use crate::policy::{Declaration, Policies, RepositoryPurposes, Target};
 use crate::rules::ruleset::{self, Ruleset};
 use crate::yaml::Diagnostic;
 
@@ -46,6 +46,19 @@ pub(super) fn note_unmatched(sets: &[&ManifestSet], declarations: &[Declaration]
             if !sets.iter().any(|set| is_declared_in(&single, set)) {
                 print_note(format!("plimsoll.toml: [[purpose]] names `{name}`, and no Redis of that name was read"));
             }
+        }
+    }
+}
+
+/// Says so if the ruleset ignores the purpose of one of these servers.
+pub(super) fn note_ignored_purposes(sets: &[&ManifestSet], policies: &Policies) {
+    if !policies.any(|policy| !ruleset::follows_purposes(policy.ruleset)) {
+        return;
+    }
+    for workload in sets.iter().flat_map(|set| set.workloads_under(Some(policies))) {
+        let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
+        if !ruleset::follows_purposes(policy.ruleset) && workload.purpose(policies).is_some() {
+            return note_older_ruleset();
         }
     }
 }

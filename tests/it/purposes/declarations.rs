@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::{PURPOSE, check, declared, finding, purposes, run, run_in, server, to_yaml};
 use crate::support::policy::{only, policy_file};
-use crate::support::repository::Repository;
+use crate::support::repository::{REDIS, Repository};
 use crate::support::statefulset::statefulset;
 
 const QUEUES: &str = "ruleset = '0.4'\n[[purpose]]\nvalue = 'queue'\n";
@@ -132,4 +132,16 @@ fn the_purpose_of_one_overlay_stays_out_of_its_base() {
     assert_eq!(read("base/redis.yaml"), base, "{}", fixed.out);
     let patch = read("dev/redis-patch.yaml");
     assert!(patch.contains("allkeys-lru") && patch.contains("/metadata/annotations/plimsoll.dev~1purpose"), "{patch}");
+}
+
+#[test]
+fn fix_says_when_the_ruleset_ignores_a_purpose() {
+    const NOTE: &str = "a declared purpose decides no value until you name ruleset 0.4";
+    let queue = [declared("queue", server(""))];
+    assert!(run("fix -", &queue).err.contains(NOTE));
+    assert!(!run("fix - --ruleset 0.4", &queue).err.contains(NOTE));
+    assert!(!run("fix -", &[server("")]).err.contains(NOTE));
+    let repository = Repository::new(&[("redis.yaml", REDIS), ("plimsoll.toml", &QUEUES.replace("0.4", "0.3"))]);
+    let err = run_in(&repository, "fix .").err;
+    assert_eq!(err.matches(NOTE).count(), 1, "{err}");
 }
