@@ -6,6 +6,7 @@ use std::process::ExitCode;
 use clap::Args;
 
 use super::args::diagnostics::print_diagnostics;
+use super::args::fix_arguments::FixArguments;
 use super::args::merged_notes::merge_repeats;
 use super::args::outputs::OutputArgs;
 use super::args::policies::PolicyArgs;
@@ -32,6 +33,8 @@ use crate::yaml::{Diagnostic, Location};
 
 #[derive(Debug, Args)]
 pub(crate) struct Check {
+    #[command(flatten)]
+    fix_arguments: FixArguments,
     #[command(flatten)]
     input: ProjectArgs,
     /// Take each PATH for a changed file: read the whole project, and report the workloads that they affect.
@@ -97,9 +100,8 @@ impl Check {
             }
             None => report_with_fixes(&project, workloads, &policies, input.paths(), outputs.detail()),
         };
-        report.find_excluded(&policies, &Reach::default());
-        add_gaps(&mut report, &project, &input.options);
-        report.unjudged.fails = fails_on_unjudged(policies.newest_ruleset());
+        report.fix_arguments = self.fix_arguments.write(input.paths());
+        add_gaps(&mut report, &project, &policies, &input.options);
         report.add_unread(&refused, 0);
         let mut threshold = self.threshold.with_settings(&settings);
         threshold.may_be_empty = self.changed || earlier.is_some() || project.has_sources;
@@ -165,8 +167,10 @@ fn print_mistakes(workloads: &[ManifestWorkload], policies: &Policies) -> Vec<Di
     refused
 }
 
-/// Adds to the report what was not read, not rendered or not judged.
-fn add_gaps(report: &mut Report, project: &Project, options: &RenderOptions) {
+/// Adds to the report what was not read, not rendered or not judged, and what the webhook never reviews.
+fn add_gaps(report: &mut Report, project: &Project, policies: &Policies, options: &RenderOptions) {
+    report.find_excluded(policies, &Reach::default());
+    report.unjudged.fails = fails_on_unjudged(policies.newest_ruleset());
     report.add_unread(&project.gaps.errors, project.gaps.errors.len());
     report.add_not_judged(&project.gaps.passed_over);
     report.add_not_judged(&project.gaps.suspected);

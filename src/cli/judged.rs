@@ -60,7 +60,7 @@ pub(super) fn report_decisions(
     detail: Detail,
 ) -> Report {
     let newer = find_newer_actions(policies, &workloads, &decisions);
-    let mut report = Report::default();
+    let mut report = Report { is_brief: ruleset::prints_briefly(policies.newest_ruleset()), ..Report::default() };
     let judged = record_decisions(&mut report, decisions);
     let namespaces = if matches!(detail, Detail::Edits | Detail::All) {
         measure_creation(policies, &workloads, &judged)
@@ -114,7 +114,8 @@ fn record_decisions(report: &mut Report, decisions: Vec<Vec<Decision>>) -> Vec<V
     let mut all = Vec::with_capacity(decisions.len());
     for of_workload in decisions {
         let mut findings = Vec::with_capacity(of_workload.len());
-        for Decision { judged, weight, assumed } in of_workload {
+        for Decision { judged, weight, assumed, rewordings } in of_workload {
+            report.brief_sentences.extend(rewordings.into_iter().map(|rewording| (rewording.usual, rewording.brief)));
             if let Some(assumed) = assumed {
                 report.assumed.insert(judged.finding.message.clone(), assumed);
             }

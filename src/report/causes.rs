@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::saved::{SavedFinding, introduce_fix};
-use super::{LocatedFinding, ReportedWorkload};
+use super::{LocatedFinding, Report, ReportedWorkload};
 use crate::engine::AssumedFault;
 use crate::kubernetes::ObjectRef;
 use crate::policy::Action;
@@ -108,6 +108,13 @@ impl<'a> Shown<'a> {
             action: finding.action,
             place: finding.place(),
             repeats: repeats.map(str::to_owned),
+        }
+    }
+
+    /// Takes the advice of the brief text.
+    pub(super) fn shorten_advice(&mut self, report: &'a Report) {
+        if let Some((_, advice)) = &mut self.fix {
+            *advice = report.word_briefly(advice);
         }
     }
 

@@ -142,6 +142,12 @@ pub struct Report {
     pub(crate) gate_actions: BTreeMap<String, Action>,
     /// By message, the parts of those that end with assumptions.
     pub(crate) assumed: BTreeMap<String, AssumedFault>,
+    /// True if the ruleset has the text leave out details that nobody asked for.
+    pub(crate) is_brief: bool,
+    /// By message or advice, the sentence that the brief text prints in its place.
+    pub(crate) brief_sentences: BTreeMap<String, String>,
+    /// The arguments with which `plimsoll fix` reads and judges the same. Each starts with a space.
+    pub(crate) fix_arguments: String,
 }
 
 /// By the fingerprint of a finding, whether `plimsoll fix` needs `--unsafe` for it.
@@ -259,6 +265,11 @@ impl Report {
     /// Returns the writes that a workload's peak is counted with: the same as in its findings.
     fn writes_of(&self, reported: &ReportedWorkload) -> Writes {
         self.writes.get(&reported.workload.object).copied().unwrap_or(Writes::ASSUMED)
+    }
+
+    /// Returns a message or a piece of advice as the brief text has it.
+    fn word_briefly<'a>(&'a self, sentence: &'a str) -> &'a str {
+        self.brief_sentences.get(sentence).map_or(sentence, String::as_str)
     }
 
     /// Returns the action that `--fail-on` counts for a finding.

@@ -73,13 +73,17 @@ impl Repeats {
     }
 
     /// Also merges the findings that have one cause.
-    pub(super) fn with_causes(self, report: &Report) -> Self {
+    pub(super) fn with_causes(self, report: &Report, is_brief: bool) -> Self {
         let mut members = Vec::new();
         for reported in &report.workloads {
             let Some(mut member) = Member::of_reported(reported) else { continue };
             for found in &reported.findings {
                 if found.counts() && !found.is_unknown() && self.is_first(found) {
-                    member.findings.push(Shown::of_located(found, address_of(found), self.list(found)));
+                    let mut shown = Shown::of_located(found, address_of(found), self.list(found));
+                    if is_brief {
+                        shown.shorten_advice(report);
+                    }
+                    member.findings.push(shown);
                 }
             }
             members.push(member);

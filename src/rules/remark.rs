@@ -59,6 +59,11 @@ impl Remark {
         self.cost().is_none_or(Cost::is_silent_loss)
     }
 
+    /// Returns true if it only explains the value that a fix writes.
+    pub(super) fn is_derivation(&self) -> bool {
+        matches!(self, Self::Reason(_) | Self::WriteRate(_))
+    }
+
     pub(crate) fn cost(&self) -> Option<&Cost> {
         match self {
             Self::Cost(cost) => Some(cost),

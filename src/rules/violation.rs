@@ -35,8 +35,17 @@ pub(crate) struct Violation {
     /// The choices that its fix offers; empty if that is plain text.
     pub(crate) remedies: Vec<Remedy>,
     pub(crate) remarks: Vec<Remark>,
+    /// The consequence for the server, if the message names none.
+    effect: Option<&'static str>,
     opening: Opening,
     reason_style: ReasonStyle,
+}
+
+/// A sentence of a finding, and the one that the brief text prints in its place.
+#[derive(Debug, Clone)]
+pub(crate) struct Rewording {
+    pub(crate) usual: String,
+    pub(crate) brief: String,
 }
 
 /// A rule's description of a fault.
@@ -182,6 +191,33 @@ impl Violation {
         self.finding
     }
 
+    /// Names the consequence, for a message that states only the fault.
+    pub(crate) fn effect(mut self, effect: &'static str) -> Self {
+        self.effect = Some(effect);
+        self
+    }
+
+    /// Words it for the brief text: the message with its effect, and the advice without the derivation of its value.
+    pub(crate) fn word_briefly(&self) -> Vec<Rewording> {
+        let mut rewordings = Vec::new();
+        if let Some(effect) = self.effect {
+            let fault = self.open_message();
+            let brief = word_message(format!("{fault}; {effect}"), &self.remarks);
+            rewordings.push(Rewording { usual: word_message(fault, &self.remarks), brief });
+        }
+        if let Some(fix) = &self.finding.fix
+            && self.remarks.iter().any(Remark::is_derivation)
+        {
+            let mut remarks = self.remarks.clone();
+            remarks.retain(Remark::is_shown_with_advice);
+            let usual = word_advice(fix.description.clone(), &remarks, self.reason_style);
+            remarks.retain(|remark| !remark.is_derivation());
+            rewordings
+                .push(Rewording { usual, brief: word_advice(fix.description.clone(), &remarks, self.reason_style) });
+        }
+        rewordings
+    }
+
     fn open_message(&self) -> String {
         let text = &self.finding.message;
         let container = self.container.as_deref().unwrap_or_default();
@@ -216,6 +252,7 @@ impl From<Finding> for Violation {
             rests_on_replicas: false,
             remedies: Vec::new(),
             remarks: Vec::new(),
+            effect: None,
             reason_style: ReasonStyle::Parenthesis,
             opening: Opening::Absent,
         }

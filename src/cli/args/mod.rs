@@ -4,6 +4,7 @@ pub(crate) mod cluster;
 pub(crate) mod defaults;
 pub(crate) mod diagnostics;
 pub(super) mod file_names;
+pub(crate) mod fix_arguments;
 pub(crate) mod formats;
 pub(crate) mod gate;
 pub(super) mod links;

@@ -37,6 +37,11 @@ pub(crate) struct OutputArgs {
     /// audit of more than ten workloads, instead of one line for each workload.
     #[arg(long)]
     all: bool,
+    /// Show each finding with its source lines, the reasons for its fix, and the webhook's action.
+    ///
+    /// Under rulesets before 0.4, the text always has them.
+    #[arg(long)]
+    details: bool,
     #[command(flatten)]
     formats: FormatArgs,
 }
@@ -55,6 +60,7 @@ pub(crate) struct Output {
 pub(crate) struct Outputs {
     targets: Vec<Output>,
     pub(crate) shows_all: bool,
+    shows_details: bool,
     options: FormatOptions,
 }
 
@@ -78,7 +84,12 @@ impl OutputArgs {
             None => {}
         }
         outputs.iter().filter_map(|output| output.file.as_ref()).try_for_each(refuse_report_link)?;
-        Ok(Outputs { targets: outputs, shows_all: self.all, options: self.formats.options() })
+        Ok(Outputs {
+            targets: outputs,
+            shows_all: self.all,
+            shows_details: self.details,
+            options: self.formats.options(),
+        })
     }
 }
 
@@ -100,7 +111,8 @@ impl Outputs {
     /// Writes what a command has found.
     pub(crate) fn write_findings(&self, report: &Report, gate: Gate) -> Result<(), Failure> {
         // A threshold of info asks for them too.
-        let text = ReportText { report, is_folded: !self.shows_all && gate != Gate::Severity(Severity::Info), gate };
+        let is_folded = !self.shows_all && gate != Gate::Severity(Severity::Info);
+        let text = ReportText { report, is_folded, is_brief: report.is_brief && !self.shows_details, gate };
         if self.targets.iter().all(Output::is_full_text) {
             self.write(|_, page| text.write_text(page))?;
         } else {

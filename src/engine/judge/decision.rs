@@ -4,7 +4,7 @@ use crate::engine::assess::assessment::Assessment;
 use crate::engine::request::related::is_in_unnamed_service;
 use crate::engine::verdict::Judged;
 use crate::policy::{Action, Policies};
-use crate::rules::{Remark, Ruleset, Violation, ruleset};
+use crate::rules::{Remark, Rewording, Ruleset, Violation, ruleset};
 use crate::workload::Workload;
 
 /// A judged finding, with the facts for which the released [`Judged`] has no field.
@@ -13,6 +13,8 @@ pub(crate) struct Decision {
     pub(crate) judged: Judged,
     pub(crate) weight: Weight,
     pub(crate) assumed: Option<AssumedFault>,
+    /// Empty under a ruleset that has no brief text.
+    pub(crate) rewordings: Vec<Rewording>,
 }
 
 /// The parts of a message that ends with assumptions. A report says those once for findings that it shows together.

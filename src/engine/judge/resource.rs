@@ -50,6 +50,7 @@ pub(crate) fn judge_component(policies: &Policies, part: ResourcePart, inventory
             judged: Judged::new(unused, Action::Audit, None),
             weight: Weight::default(),
             assumed: None,
+            rewordings: Vec::new(),
         });
     }
     for decision in &mut decisions {

@@ -91,12 +91,14 @@ pub(super) fn judge_first(assessor: &Assessor, resource: Resource, provenance: &
         }
         let action = provenance.cap(action);
         let assumed = AssumedFault::of(&one.finding);
+        let rewordings =
+            if ruleset::prints_briefly(one.policy.ruleset) { one.finding.word_briefly() } else { Vec::new() };
         let mut weight = Weight::of(policies, &one, &part.model, action);
         if provenance.is_newly_judged && !ruleset::follows_deployments(one.policy.ruleset) {
             weight.ruleset_to_count = Some(Ruleset::first_with(ruleset::follows_deployments));
         }
         let judged = Judged { patches, unapplied, ..Judged::new(one.into_finding(), action, suppressed_by) };
-        decisions.push(Decision { judged: judged.warn_of_no_room(), weight, assumed });
+        decisions.push(Decision { judged: judged.warn_of_no_room(), weight, assumed, rewordings });
     }
     decisions
 }

@@ -5,6 +5,7 @@ use std::io;
 
 use anstyle::AnsiColor;
 
+use crate::kubernetes::printable;
 use crate::report::page::{BOLD, Page, counted};
 use crate::report::repeats::Repeats;
 use crate::report::{Report, UnjudgedCounts};
@@ -60,11 +61,12 @@ impl Page<'_> {
         let unsafe_ = tried.len() - safe;
         let verb = if is_certain { "can repair" } else { "can try to repair" };
         let findings = counted(if safe == 0 { unsafe_ } else { safe }, "finding");
+        let arguments = if report.is_brief { printable(&report.fix_arguments) } else { String::new() };
         match (safe, unsafe_) {
             (0, 0) => Ok(()),
-            (0, _) => writeln!(self.out, "`plimsoll fix --unsafe` {verb} {findings}."),
-            (_, 0) => writeln!(self.out, "`plimsoll fix` {verb} {findings}."),
-            _ => writeln!(self.out, "`plimsoll fix` {verb} {findings}, and {unsafe_} more with `--unsafe`."),
+            (0, _) => writeln!(self.out, "`plimsoll fix{arguments} --unsafe` {verb} {findings}."),
+            (_, 0) => writeln!(self.out, "`plimsoll fix{arguments}` {verb} {findings}."),
+            _ => writeln!(self.out, "`plimsoll fix{arguments}` {verb} {findings}, and {unsafe_} more with `--unsafe`."),
         }
     }
 

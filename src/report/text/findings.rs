@@ -25,36 +25,40 @@ const INDENT: usize = 10;
 pub(crate) struct ReportText<'a> {
     pub(crate) report: &'a Report,
     pub(crate) is_folded: bool,
+    /// True if a finding has only its place, its effect and its fix.
+    pub(crate) is_brief: bool,
     /// The findings that decide the exit code are never folded.
     pub(crate) gate: Gate,
 }
 
 impl ToText for ReportText<'_> {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
-        self.report.write_findings(page, self.is_folded, self.gate)
+        self.report.write_findings(page, self)
     }
 }
 
 impl ToText for Report {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
-        self.write_findings(page, false, Gate::Severity(Severity::Info))
+        ReportText { report: self, is_folded: false, is_brief: false, gate: Gate::Severity(Severity::Info) }
+            .write_text(page)
     }
 }
 
 impl Report {
-    fn write_findings(&self, page: &mut Page<'_>, is_folded: bool, gate: Gate) -> io::Result<()> {
+    fn write_findings(&self, page: &mut Page<'_>, text: &ReportText) -> io::Result<()> {
+        let ReportText { is_folded, gate, .. } = *text;
         if let Some(comparison) = &self.comparison {
             page.changes(comparison)?;
         }
         page.incidents(self, is_folded)?;
         if is_folded && self.is_of_fleet() {
-            return self.write_fleet(page);
+            return self.write_fleet(page, text);
         }
         // A finding that was asked for is not minor.
         let is_folded = is_folded && self.chosen_rules().is_empty();
         let mut folded: BTreeMap<&str, usize> = BTreeMap::new();
         let repeats = Repeats::of_report(self);
-        let repeats = if is_folded { repeats.with_causes(self) } else { repeats };
+        let repeats = if is_folded { repeats.with_causes(self, text.is_brief) } else { repeats };
         let failing = self.counted().filter(|found| self.fails(found, gate));
         let worst = failing.map(|found| found.judged.finding.severity).max();
         for reported in &self.workloads {
@@ -66,15 +70,15 @@ impl Report {
                 *folded.entry(&found.judged.finding.rule).or_default() += 1;
             }
             if !shown.is_empty() {
-                page.title(&reported.workload.title(), reported.spot.as_ref())?;
-                for found in shown {
-                    page.finding(found, self, &repeats)?;
-                }
+                // Findings name their own files, but not the overlay or release that they are rendered by.
+                let spot = reported.spot.as_ref().filter(|spot| !text.is_brief || self.rendered.contains(spot));
+                page.title(&reported.workload.title(), spot)?;
+                page.findings(&shown, text, &repeats)?;
             }
         }
         for found in &self.exceptions {
             page.title(&found.judged.finding.at.object, None)?;
-            page.finding(found, self, &repeats)?;
+            page.findings(&[found], text, &repeats)?;
         }
         page.folded(&folded)?;
         page.quiet_section("Not determined", self, &repeats, |found| found.counts() && found.is_unknown())?;
@@ -87,7 +91,7 @@ impl Report {
         page.rollouts(self, Naming::All)?;
         page.namespace_modes(&self.namespace_modes)?;
         page.deaths(self)?;
-        page.summary(self, &repeats)?;
+        page.summary(text, &repeats)?;
         page.next_steps(self)
     }
 
@@ -104,49 +108,98 @@ impl Report {
     }
 
     /// Writes an audit with one line for each workload.
-    fn write_fleet(&self, page: &mut Page<'_>) -> io::Result<()> {
+    fn write_fleet(&self, page: &mut Page<'_>, text: &ReportText) -> io::Result<()> {
         page.fleet(self)?;
         for found in &self.exceptions {
             page.title(&found.judged.finding.at.object, None)?;
-            page.finding(found, self, &Repeats::default())?;
+            page.findings(&[found], text, &Repeats::default())?;
         }
         page.repairs(&self.repairs)?;
         page.rollouts(self, Naming::Denied)?;
         page.namespace_modes(&self.namespace_modes)?;
-        page.summary(self, &Repeats::default())?;
+        page.summary(text, &Repeats::default())?;
         page.next_steps(self)
     }
 }
 
 impl Page<'_> {
+    fn findings(&mut self, findings: &[&LocatedFinding], text: &ReportText, repeats: &Repeats) -> io::Result<()> {
+        if !text.is_brief {
+            return findings.iter().try_for_each(|located| self.finding(located, text.report, repeats));
+        }
+        for located in findings {
+            self.brief_finding(located, text, repeats)?;
+        }
+        writeln!(self.out)
+    }
+
+    fn brief_finding(&mut self, located: &LocatedFinding, text: &ReportText, repeats: &Repeats) -> io::Result<()> {
+        let report = text.report;
+        let finding = &located.judged.finding;
+        let spot = match &located.spot {
+            Some(spot) => printable(&spot.to_string()),
+            None if finding.at.object == finding.workload => printable(&finding.at.at.to_string()),
+            None => place(&finding.at),
+        };
+        // Under `--fail-on`, the action decides the exit code.
+        let action = match text.gate {
+            Gate::Action(_) => Some(describe_webhook(located, report)),
+            Gate::Severity(_) => None,
+        };
+        self.heading(finding, &spot, action.as_deref())?;
+        self.wrapped(report.word_briefly(&finding.message), INDENT)?;
+        if let Some(list) = repeats.list(located) {
+            self.wrapped(list, INDENT)?;
+        }
+        if let Some(fix) = &finding.fix {
+            // A fix that is safe for a new server need not be safe for a running one.
+            let action = if report.is_left_at_rollout(finding) { Action::Warn } else { located.judged.action };
+            let advice = report.word_briefly(&fix.description);
+            self.advice(located, introduce_fix(fix.applicability, action), advice)?;
+        }
+        for sentence in repeats.list_merged(located) {
+            self.wrapped(&sentence, INDENT)?;
+        }
+        Ok(())
+    }
+
+    /// Writes the severity, the rule, the place and the webhook's action, on one line if they fit.
+    fn heading(&mut self, finding: &Finding, spot: &str, action: Option<&str>) -> io::Result<()> {
+        let style = color(finding.severity);
+        let start = format!("  {style}{:<6}{style:#}  {BOLD}{}{BOLD:#}", finding.severity.name(), finding.rule);
+        let end = action.map(|action| format!("  {action}")).unwrap_or_default();
+        if spot.is_empty() {
+            return writeln!(self.out, "{start}{end}");
+        }
+        let heading = format!("{start}  {DIM}{spot}{DIM:#}{end}");
+        if self.fits(&heading) {
+            return writeln!(self.out, "{heading}");
+        }
+        match action {
+            Some(action) if !self.fits(&format!("{start}{end}")) => {
+                writeln!(self.out, "{start}\n{:INDENT$}{action}", "")?
+            }
+            _ => writeln!(self.out, "{start}{end}")?,
+        }
+        writeln!(self.out, "{:INDENT$}{DIM}{spot}{DIM:#}", "")
+    }
+
+    fn advice(&mut self, located: &LocatedFinding, introduction: &str, advice: &str) -> io::Result<()> {
+        let effect = if located.restarts { " (restarts its Pods)" } else { "" };
+        self.wrapped(&format!("{introduction}: {advice}{effect}"), INDENT)
+    }
+
     fn finding(&mut self, found: &LocatedFinding, report: &Report, repeats: &Repeats) -> io::Result<()> {
         let finding = &found.judged.finding;
-        let style = color(finding.severity);
         let spot = found.spot.as_ref().map_or_else(|| place(&finding.at), |spot| printable(&spot.to_string()));
-        let severity = finding.severity.name();
-        let action = found.judged.action;
-        let strong = if action == Action::Deny { BOLD } else { DIM };
-        let start = format!("  {style}{severity:<6}{style:#}  {BOLD}{}{BOLD:#}", finding.rule);
-        let newer = report.newer_action(found).map(describe_newer_action).unwrap_or_default();
-        let when = if action == Action::Mutate && report.is_left_at_rollout(finding) { " on create" } else { "" };
-        let end = format!("{strong}webhook: {}{when}{newer}{strong:#}", describe_action(action));
-        let heading = format!("{start}  {DIM}{spot}{DIM:#}  {end}");
-        if self.fits(&heading) {
-            writeln!(self.out, "{heading}")?;
-        } else if self.fits(&format!("{start}  {end}")) {
-            writeln!(self.out, "{start}  {end}\n{:INDENT$}{DIM}{spot}{DIM:#}", "")?;
-        } else {
-            writeln!(self.out, "{start}\n{0:INDENT$}{end}\n{0:INDENT$}{DIM}{spot}{DIM:#}", "")?;
-        }
+        self.heading(finding, &spot, Some(&describe_webhook(found, report)))?;
         self.wrapped(&finding.message, INDENT)?;
         if let Some(list) = repeats.list(found) {
             self.wrapped(list, INDENT)?;
         }
-        self.excerpts(found, &report.excerpts, style)?;
+        self.excerpts(found, &report.excerpts, color(finding.severity))?;
         if let Some(fix) = &finding.fix {
-            let introduction = introduce_fix(fix.applicability, action);
-            let effect = if found.restarts { " (restarts its Pods)" } else { "" };
-            self.wrapped(&format!("{introduction}: {}{effect}", fix.description), INDENT)?;
+            self.advice(found, introduce_fix(fix.applicability, found.judged.action), &fix.description)?;
         }
         // The fix's description has named a lack of room.
         let no_room = finding.fix.as_ref().and_then(|fix| fix.no_room.as_ref());
@@ -220,7 +273,8 @@ impl Page<'_> {
         writeln!(self.out, "  {DIM}{object}{}{DIM:#}", printable(&spot))
     }
 
-    fn summary(&mut self, report: &Report, repeats: &Repeats) -> io::Result<()> {
+    fn summary(&mut self, text: &ReportText, repeats: &Repeats) -> io::Result<()> {
+        let report = text.report;
         let mut parts = Vec::new();
         for severity in Severity::ALL.into_iter().rev() {
             let known = report.counted().filter(|found| !found.is_unknown() && repeats.is_first(*found));
@@ -264,13 +318,27 @@ impl Page<'_> {
         }
         self.fixable(report)?;
         if report.counted().any(|found| !found.is_unknown()) {
-            writeln!(self.out, "{DIM}`plimsoll explain RULE` says why a rule matters and how to fix it.{DIM:#}")?;
+            let offer = if text.is_brief {
+                "how to fix or silence one; `--details` shows more"
+            } else {
+                "why a rule matters and how to fix it"
+            };
+            writeln!(self.out, "{DIM}`plimsoll explain RULE` says {offer}.{DIM:#}")?;
         }
         self.download(&report.unjudged)
     }
 }
 
-/// Says what the webhook does about a finding.
+/// Says what the webhook does about a finding, and what more it would do under a newer ruleset.
+fn describe_webhook(located: &LocatedFinding, report: &Report) -> String {
+    let action = located.judged.action;
+    let style = if action == Action::Deny { BOLD } else { DIM };
+    let newer = report.newer_action(located).map(describe_newer_action).unwrap_or_default();
+    let is_left = action == Action::Mutate && report.is_left_at_rollout(&located.judged.finding);
+    let when = if is_left { " on create" } else { "" };
+    format!("{style}webhook: {}{when}{newer}{style:#}", describe_action(action))
+}
+
 fn describe_action(action: Action) -> &'static str {
     match action {
         Action::Deny => "denies",

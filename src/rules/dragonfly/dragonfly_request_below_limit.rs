@@ -74,7 +74,8 @@ impl SceneRule for DragonflyRequestBelowLimit {
             }
             let message = Message::in_container(name, format!("memory request {text} is below the limit {limit_text}"));
             let fix = server.advise(&format!("set {}.requests.memory to {limit_text}", server.keys.resources));
-            let finding = Self::finding(workload, name, workload.place(at), message);
+            let finding =
+                Self::finding(workload, name, workload.place(at), message).effect("a full node can evict its Pod");
             findings.push(finding.fix(fix).gap(share(limit - request, limit)));
         }
     }

@@ -116,6 +116,7 @@ impl MaxmemoryAboveRatio {
             );
             let severity = if floor_of_use(maxmemory) > limit { Severity::High } else { Severity::Medium };
             let mut finding = Self::finding(workload, &server.name, setting.origin.clone(), message)
+                .effect("a full server can be OOMKilled")
                 .severity(severity)
                 .gap(share(maxmemory - allowed, allowed))
                 .fix(lower_maxmemory(context, workload, server, maxmemory));

@@ -97,7 +97,12 @@ impl MaxmemoryMissing {
                 _ => Message::of_container(&server.name, format!("runs a Redis server without maxmemory{zero}")),
             };
             let fix = derive(context, workload, server, is_followed);
-            findings.push(Self::finding(workload, &server.name, place, message).fix(fix).gap(1.0));
+            findings.push(
+                Self::finding(workload, &server.name, place, message)
+                    .effect("it can be OOMKilled as its data grows")
+                    .fix(fix)
+                    .gap(1.0),
+            );
         }
     }
 }

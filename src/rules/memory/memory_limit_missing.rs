@@ -99,7 +99,12 @@ impl ModelRule for MemoryLimitMissing {
             let message = Message::of_container(&server.name, "runs a Redis server without a memory limit");
             let place = workload.place(server.at.join("resources"));
             let fix = self.first_limit(context, workload, server);
-            findings.push(Self::finding(workload, &server.name, place, message).fix(fix).gap(1.0));
+            findings.push(
+                Self::finding(workload, &server.name, place, message)
+                    .effect("it can use up the memory of its node")
+                    .fix(fix)
+                    .gap(1.0),
+            );
         }
     }
 }

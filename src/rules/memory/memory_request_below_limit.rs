@@ -16,6 +16,8 @@ use crate::rules::scene::Scene;
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Role, Workload};
 
+const EVICTION: &str = "a full node can evict its Pod";
+
 rule! {
     /// The memory request of a Redis container is not its limit
     ///
@@ -98,7 +100,7 @@ impl ModelRule for MemoryRequestBelowLimit {
                 );
                 let fix = Fix::safe("raise the request to the limit").replace(request.at.clone(), text);
                 let fix = Proposal::from(fix).remark(more_to_schedule(workload, limit - request.bytes));
-                Self::finding(workload, name, place, message).fix(fix)
+                Self::finding(workload, name, place, message).effect(EVICTION).fix(fix)
             };
             if let Some(limit) = redis.memory.limit_written() {
                 finding = finding.related(workload.place(limit.at.clone()), "the limit");
@@ -139,7 +141,8 @@ fn check_defaults(workload: &Workload, redis: &Container) -> Option<Violation> {
     );
     let fix = Fix::safe("set the request to the limit").add(redis.at.join("resources/requests/memory"), limited);
     let fix = Proposal::from(fix).remark(more_to_schedule(workload, limit - request));
-    let finding = MemoryRequestBelowLimit::finding(workload, name, workload.place(redis.at.clone()), message);
+    let finding =
+        MemoryRequestBelowLimit::finding(workload, name, workload.place(redis.at.clone()), message).effect(EVICTION);
     Some(finding.severity(choose_severity(redis, request, limit)).gap(share(limit - request, limit)).fix(fix))
 }
 
@@ -172,6 +175,7 @@ fn check_pod(workload: &Workload) -> Option<Violation> {
         (message, format!("set spec.resources.requests.memory of the Pod to {limited} ({more})"))
     };
     let finding = MemoryRequestBelowLimit::finding(workload, &redis.name, workload.place(at), message);
+    let finding = if request < limit { finding.effect(EVICTION) } else { finding };
     Some(
         finding
             .severity(choose_severity(redis, request, limit))

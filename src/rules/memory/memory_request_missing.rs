@@ -78,7 +78,13 @@ impl ModelRule for MemoryRequestMissing {
             let message = Message::of_container(&redis.name, "has no memory request");
             let place = workload.place(redis.at.join("resources"));
             let severity = if redis.role == Role::Sentinel { Severity::Low } else { Severity::High };
-            findings.push(Self::finding(workload, &redis.name, place, message).severity(severity).fix(fix).gap(1.0));
+            findings.push(
+                Self::finding(workload, &redis.name, place, message)
+                    .effect("a full node evicts its Pod first")
+                    .severity(severity)
+                    .fix(fix)
+                    .gap(1.0),
+            );
         }
     }
 }

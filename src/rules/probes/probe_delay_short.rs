@@ -92,7 +92,9 @@ impl ModelRule for ProbeDelayShort {
             let gap = (minimum - delay) as f64 / minimum.max(1) as f64;
             let retries = probe.period_seconds.saturating_mul(probe.failure_threshold.saturating_sub(1));
             let severity = if delay.saturating_add(retries) >= minimum { Severity::Low } else { Severity::Medium };
-            let finding = Self::finding(workload, &redis.name, workload.place(at), message).severity(severity);
+            let finding = Self::finding(workload, &redis.name, workload.place(at), message)
+                .effect("a slow start counts as a failure")
+                .severity(severity);
             findings.push(finding.fix(fix).gap(gap));
         }
     }

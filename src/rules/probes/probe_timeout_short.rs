@@ -107,7 +107,8 @@ impl ModelRule for ProbeTimeoutShort {
                 #[expect(clippy::cast_precision_loss, reason = "timeouts are small")]
                 let gap = (minimum - effective) as f64 / minimum.max(1) as f64;
                 let place = workload.place(probe.at.join("timeoutSeconds"));
-                let finding = Self::finding(workload, &subject, place, message).gap(gap);
+                let finding =
+                    Self::finding(workload, &subject, place, message).effect("a short pause fails the probe").gap(gap);
                 findings
                     .push(finding.severity(choose_severity(kind, probe, effective)).fix(raise_timeout(probe, minimum)));
             }

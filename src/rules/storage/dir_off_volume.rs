@@ -89,7 +89,8 @@ impl ModelRule for DirOffVolume {
                 format!("the data directory {directory} is not on a mounted volume"),
             );
             let fix = Fix::display(&format!("mount the volume at {directory}, or set dir to where it is mounted"));
-            let finding = Self::finding(workload, &server.name, workload.place(mount.clone()), message);
+            let finding = Self::finding(workload, &server.name, workload.place(mount.clone()), message)
+                .effect("a restart loses the data");
             findings.push(finding.quoting(Some(directory.clone())).fix(fix));
         }
     }

@@ -102,6 +102,7 @@ impl ModelRule for VolumeTooSmall {
             );
             let place = Place::new(claim.object.clone(), storage.at.clone());
             let mut finding = Self::finding(workload, &server.name, place, message)
+                .effect("a save can fill the volume and fail")
                 .gap(share(needed - storage.bytes, needed))
                 .fix(grow_claim(&volume.source, claim, needed));
             if let Some(origin) = data.origin {

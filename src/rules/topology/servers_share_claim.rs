@@ -92,7 +92,9 @@ impl ModelRule for ServersShareClaim {
             );
             let fix = Fix::display("give each server a `dir` or a volume of its own");
             let at = workload.place(volume.mount.clone());
-            findings.push(Self::finding(workload, &server.name, at, message).fix(fix));
+            findings.push(
+                Self::finding(workload, &server.name, at, message).effect("they overwrite each other's files").fix(fix),
+            );
         }
         let Some(replicas) = workload.replicas.value().filter(|replicas| **replicas > 1) else { return };
         for server in workload.servers() {
@@ -102,8 +104,11 @@ impl ModelRule for ServersShareClaim {
                 format!("{replicas} servers write their data to one claim, {claim}"),
             );
             let fix = Fix::display("give each Pod a claim of its own: volumeClaimTemplates of a StatefulSet");
-            findings
-                .push(Self::finding(workload, &server.name, workload.place(volume.mount.clone()), message).fix(fix));
+            findings.push(
+                Self::finding(workload, &server.name, workload.place(volume.mount.clone()), message)
+                    .effect("they overwrite each other's files")
+                    .fix(fix),
+            );
         }
     }
 }

@@ -3,6 +3,7 @@
 mod adopt;
 mod audit;
 mod bad_moments;
+mod brief;
 mod cases;
 mod chart_store;
 mod check;

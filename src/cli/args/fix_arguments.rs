@@ -1,0 +1,77 @@
+//! The arguments of `check` that `fix` needs too, to repair the same findings.
+
+use std::path::PathBuf;
+
+use clap::parser::ValueSource;
+use clap::{ArgMatches, Args, Command, FromArgMatches};
+
+use super::policies::PolicyArgs;
+use super::project::ProjectArgs;
+use crate::kubernetes::shell_word;
+
+/// More paths than these come from a shell's pattern, and are not repeated.
+const MAX_PATHS: usize = 4;
+
+/// The options as they were typed. Flatten it first: clap takes each argument out of the matches as it reads it.
+#[derive(Debug)]
+pub(crate) struct FixArguments(Vec<String>);
+
+impl FixArguments {
+    /// Writes paths and options for a shell. Each starts with a space.
+    pub(crate) fn write(&self, paths: &[PathBuf]) -> String {
+        let mut words = vec![String::new()];
+        if paths.len() > MAX_PATHS {
+            words.push("PATH...".to_owned());
+        } else {
+            for path in paths {
+                let path = path.to_string_lossy();
+                let prefix = if path.starts_with('-') && path != "-" { "./" } else { "" };
+                words.push(shell_word(&format!("{prefix}{path}")));
+            }
+        }
+        words.extend_from_slice(&self.0);
+        words.join(" ")
+    }
+}
+
+impl FromArgMatches for FixArguments {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        let shared = PolicyArgs::augment_args(ProjectArgs::augment_args(Command::new("fix")));
+        let mut options = Vec::new();
+        for argument in shared.get_arguments() {
+            let id = argument.get_id().as_str();
+            let Some(name) = argument.get_long() else { continue };
+            if matches.value_source(id) != Some(ValueSource::CommandLine) {
+                continue;
+            }
+            if !argument.get_action().takes_values() {
+                options.push(format!("--{name}"));
+                continue;
+            }
+            for value in matches.get_raw(id).into_iter().flatten() {
+                let value = value.to_string_lossy();
+                options.push(match value.split_once('=') {
+                    // The value may be a secret.
+                    Some((key, _)) if name == "set" => format!("--set {}=VALUE", shell_word(key)),
+                    _ => format!("--{name} {}", shell_word(&value)),
+                });
+            }
+        }
+        Ok(Self(options))
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        *self = Self::from_arg_matches(matches)?;
+        Ok(())
+    }
+}
+
+impl Args for FixArguments {
+    fn augment_args(command: Command) -> Command {
+        command
+    }
+
+    fn augment_args_for_update(command: Command) -> Command {
+        command
+    }
+}

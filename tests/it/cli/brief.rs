@@ -1,0 +1,105 @@
+//! Under ruleset 0.4 a finding says what happens, where, and what to do. The rest is shown on request.
+
+use crate::support::command::Answer;
+use crate::support::repository::{REDIS, Repository, answer};
+
+const DETAILS: [&str; 3] = ["webhook: fixes", "^^^", "0.75 of the limit"];
+
+fn unbounded() -> Repository {
+    let manifest =
+        REDIS.replace(", --maxmemory, 192mb", "").replace("requests: {memory: 256Mi}", "requests: {memory: 128Mi}");
+    Repository::new(&[("redis.yaml", &manifest)])
+}
+
+fn shell(repository: &Repository, command: &str) -> Answer {
+    let command = command.replacen("plimsoll", env!("CARGO_BIN_EXE_plimsoll"), 1);
+    answer(repository.command("/bin/sh").args(["-c", &command]))
+}
+
+#[test]
+fn a_finding_has_its_rule_its_place_its_effect_and_its_fix() {
+    let out = unbounded().check("redis.yaml -n shop --ruleset 0.4").out;
+    let expected = "\
+Deployment shop/cache
+  high    maxmemory-missing  redis.yaml:10:11
+          container redis runs a Redis server without maxmemory; it can be OOMKilled as its data grows
+          fix (safe): add `--maxmemory 192mb` to args
+  high    memory-request-below-limit  redis.yaml:14:42
+          container redis: memory request 128Mi is below the limit 256Mi; a full node can evict its Pod
+          fix (safe): raise the request to the limit (128Mi more to schedule)
+";
+    assert!(out.starts_with(expected) && !out.contains("webhook"), "{out}");
+}
+
+#[test]
+fn details_are_shown_on_request_and_under_older_rulesets() {
+    let repository = unbounded();
+    for (options, expected) in [
+        ("--ruleset 0.4", [false; 3]),
+        ("--ruleset 0.4 --all", [false; 3]),
+        ("--ruleset 0.4 --fail-on deny", [true, false, false]),
+        ("--ruleset 0.4 --details", [true; 3]),
+        ("--ruleset 0.3", [true; 3]),
+        ("", [true; 3]),
+    ] {
+        let out = repository.check(&format!(". {options}")).out;
+        assert_eq!(DETAILS.map(|detail| out.contains(detail)), expected, "{options}: {out}");
+    }
+}
+
+#[test]
+fn other_formats_keep_the_usual_sentences() {
+    let repository = unbounded();
+    for format in ["json", "sarif", "csv", "junit", "github"] {
+        let out = repository.check(&format!(". --ruleset 0.4 -o {format}")).out;
+        assert!(out.contains("0.75 of the limit") && !out.contains("; it can be OOMKilled"), "{format}: {out}");
+    }
+}
+
+#[test]
+fn a_request_that_kubernetes_refuses_is_no_risk_of_eviction() {
+    let manifest = REDIS.replace("requests: {memory: 256Mi}", "requests: {memory: 1Gi}");
+    let out = Repository::new(&[("redis.yaml", &manifest)]).check(". --ruleset 0.4").out;
+    assert!(out.contains("which Kubernetes refuses\n"), "{out}");
+}
+
+#[test]
+fn an_audit_is_brief_too_and_calls_no_maxmemory_safe_for_a_running_server() {
+    let repository = unbounded();
+    let out = shell(&repository, "plimsoll audit --from-dump redis.yaml --ruleset 0.4").out;
+    assert!(out.contains("maxmemory-missing  /spec/template/spec/containers/0\n"), "{out}");
+    assert!(out.contains("to fix it: add `--maxmemory 192mb` to args (restarts its Pods)\n"), "{out}");
+    let out = shell(&repository, "plimsoll audit --from-dump redis.yaml --ruleset 0.4 --details").out;
+    assert!(out.contains("webhook: fixes on create"), "{out}");
+}
+
+#[test]
+fn the_suggested_command_repairs_what_was_found() {
+    let repository = unbounded();
+    let options = "--exclude 'old *' --no-render --profile resilient --ruleset 0.4";
+    let check = format!("plimsoll check --all {options} --threshold=high .");
+    let fix = format!("plimsoll fix . {options}");
+    let out = shell(&repository, &check).out;
+    assert!(out.contains(&format!("`{fix}` can repair")), "{out}");
+    assert_eq!(shell(&repository, &fix).code, 0);
+    let out = shell(&repository, &check).out;
+    assert!(!out.contains("`plimsoll fix") && !out.contains("maxmemory-missing"), "{out}");
+}
+
+#[test]
+fn a_chart_is_named_and_its_set_values_are_not_repeated() {
+    let template = REDIS.replace(", --maxmemory, 192mb", "");
+    let files = [("Chart.yaml", "apiVersion: v2\nname: cache\nversion: 1.0.0\n"), ("templates/redis.yaml", &template)];
+    let Some(repository) = Repository::with_tools("brief::chart", &files) else { return };
+    let out = repository.check(". --ruleset 0.4 --set password=hunter2").out;
+    assert!(out.lines().next().unwrap().contains("Chart.yaml"), "{out}");
+    assert!(out.contains("`plimsoll fix . --set password=VALUE --ruleset 0.4`") && !out.contains("hunter2"), "{out}");
+}
+
+#[test]
+fn the_same_fault_in_a_replica_is_brief_too() {
+    let master = REDIS.replace(", --maxmemory, 192mb", "").replace("cache", "cart-master");
+    let replica = master.replace("master", "replica").replace("256Mi", "512Mi");
+    let out = Repository::new(&[("master.yaml", &master), ("replica.yaml", &replica)]).check(". --ruleset 0.4").out;
+    assert!(out.contains("at ./replica.yaml:10:11; fix (safe): add `--maxmemory 384mb` to args\n"), "{out}");
+}
