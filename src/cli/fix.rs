@@ -58,6 +58,11 @@ impl Fix {
         let selection =
             Selection { rules, allows_unsafe: self.allows_unsafe, memory: self.memory, ..Selection::default() };
         let mut settings = self.input.load_settings()?;
+        // A folder without settings may be somebody's home, with many repositories below it.
+        if self.input.falls_back_to_here(&settings) && settings.path.is_none() && !self.diff {
+            let advice = "name what to edit: `plimsoll fix .` edits this folder, and `plimsoll fix --diff` shows how";
+            return Err(Failure::Usage(advice.to_owned()));
+        }
         settings.excludes.skips_test_data = true;
         let mut policies = add_ignores(self.policies.with_settings(&settings)?.load()?, &settings.file.ignored);
         if let Some(bytes) = self.memory {

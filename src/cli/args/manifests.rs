@@ -13,7 +13,10 @@ use crate::manifests::{ManifestSet, name_unjudged};
 /// Which manifests are read.
 #[derive(Debug, Args)]
 pub(crate) struct ManifestArgs {
-    /// Files and folders, or `-` for standard input, which is also read when nothing is named and something is piped in.
+    /// Files and folders, or `-` for standard input.
+    ///
+    /// Without one, `check`, `fix` and `inspect` read the `paths` of plimsoll.toml, or else what is piped in, or at a
+    /// terminal the current folder. `fix` edits that folder unasked only where a plimsoll.toml applies.
     #[arg(value_name = "PATH")]
     paths: Vec<PathBuf>,
     /// The namespace of objects that name none, as `kubectl apply -n` would give them.

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::env;
 use std::fs;
-use std::io::{self, Write as _};
+use std::io::{self, IsTerminal as _, Write as _};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -89,10 +89,20 @@ impl ProjectArgs {
         self.settings.load(&[])
     }
 
+    /// Returns true if the working directory is read, because nothing is named and nothing is piped in.
+    pub(crate) fn falls_back_to_here(&self, settings: &Settings) -> bool {
+        !self.names_paths() && settings.file.paths.is_empty() && io::stdin().is_terminal()
+    }
+
     /// Returns the input with the paths that were named, or else with those of the settings.
     pub(crate) fn resolve(&self, settings: &Settings) -> Result<Input, Failure> {
-        let uses_settings = self.manifests.paths().is_empty() && !settings.file.paths.is_empty();
-        let paths = if uses_settings { settings.file.paths.clone() } else { self.manifests.paths_or_stdin()? };
+        let paths = if self.falls_back_to_here(settings) {
+            vec![PathBuf::from(".")]
+        } else if self.names_paths() || settings.file.paths.is_empty() {
+            self.manifests.paths_or_stdin()?
+        } else {
+            settings.file.paths.clone()
+        };
         self.with_paths(paths, settings)
     }
 

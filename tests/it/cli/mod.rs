@@ -26,6 +26,7 @@ mod installed;
 mod kinds;
 mod missed_plans;
 mod neighbours;
+mod no_path;
 mod not_judged;
 mod odd_input;
 mod one_cause;

@@ -22,4 +22,5 @@ pub(crate) mod said;
 pub(crate) mod serving;
 pub(crate) mod stalls;
 pub(crate) mod statefulset;
+pub(crate) mod terminal;
 pub(crate) mod webhook;
