@@ -1,4 +1,4 @@
-//! `plimsoll explain RULE`: the rule's page.
+//! `plimsoll explain`: the page of a rule, a profile or a ruleset.
 
 use std::process::ExitCode;
 
@@ -6,34 +6,39 @@ use clap::Args;
 
 use super::failure::Failure;
 use super::output::print_text;
-use super::rules::load_profiles;
-use crate::report::RulePage;
-use crate::rules::{self, NOTICES};
+use super::rules::{load_profile, load_profiles};
+use crate::policy::ALL_PROFILE_NAMES;
+use crate::report::{RulePage, Topic};
+use crate::rules::{self, NOTICES, Ruleset};
 
 #[derive(Debug, Args)]
 pub(crate) struct Explain {
-    /// The id of a rule, as findings and `plimsoll rules` name it.
-    #[arg(value_name = "RULE")]
-    rule: String,
+    /// The id of a rule, a profile such as `resilient`, a ruleset such as `0.4`, or `profiles` or `rulesets` for all.
+    #[arg(value_name = "NAME")]
+    name: String,
 }
 
 impl Explain {
     /// Prints the page; for an id that no rule has, the ids that were perhaps meant.
     pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
-        if let Some(notice) = rules::notice(&self.rule) {
+        if let Some(topic) = find_topic(&self.name)? {
+            print_text(&topic)?;
+            return Ok(ExitCode::SUCCESS);
+        }
+        if let Some(notice) = rules::notice(&self.name) {
             print_text(notice)?;
             return Ok(ExitCode::SUCCESS);
         }
-        if let Some((policy, _)) = self.rule.strip_prefix("custom/").and_then(|rest| rest.split_once('/')) {
+        if let Some((policy, _)) = self.name.strip_prefix("custom/").and_then(|rest| rest.split_once('/')) {
             let what = "is a custom rule: what it checks is in spec.customRules of RedisPolicy";
-            return Err(Failure::Usage(format!("`{}` {what} {policy}", self.rule)));
+            return Err(Failure::Usage(format!("`{}` {what} {policy}", self.name)));
         }
-        let Some(entry) = rules::entry(&self.rule) else {
-            let near = find_similar_ids(&self.rule);
+        let Some(entry) = rules::entry(&self.name) else {
+            let near = find_similar_ids(&self.name);
             let guess = if near.is_empty() { String::new() } else { format!(" did you mean {}?", near.join(" or ")) };
             return Err(Failure::Usage(format!(
                 "there is no rule `{}`;{guess} `plimsoll rules` lists them",
-                self.rule
+                self.name
             )));
         };
         print_text(&RulePage { rule: entry.info, profiles: load_profiles()? })?;
@@ -41,10 +46,26 @@ impl Explain {
     }
 }
 
-/// The rules whose ids are most like a word, at most three.
+fn find_topic(name: &str) -> Result<Option<Topic>, Failure> {
+    if let Ok(ruleset) = name.parse::<Ruleset>() {
+        let unknown =
+            || Failure::Usage(format!("there is no ruleset {ruleset}; `plimsoll explain rulesets` lists them"));
+        return Topic::ruleset(ruleset).map(Some).ok_or_else(unknown);
+    }
+    Ok(match name {
+        "profile" | "profiles" => Some(Topic::profiles()),
+        "ruleset" | "rulesets" => Some(Topic::rulesets()),
+        "latest" => Topic::ruleset(Ruleset::CURRENT),
+        _ if ALL_PROFILE_NAMES.contains(&name) => Some(Topic::profile(name, &load_profile(name)?)),
+        _ => None,
+    })
+}
+
+/// The rules and topics whose names are most like a word, at most three.
 fn find_similar_ids(word: &str) -> Vec<&'static str> {
     let alike = |id: &str| similar::TextDiff::from_chars(word, id).ratio();
     let all = rules::entries().map(|entry| entry.info.id).chain(NOTICES.iter().map(|notice| notice.id));
+    let all = all.chain(ALL_PROFILE_NAMES).chain(["profiles", "rulesets"]);
     let mut ids: Vec<(f32, &'static str)> = all.map(|id| (alike(id), id)).collect();
     ids.retain(|(alike, _)| *alike >= 0.6);
     ids.sort_by(|one, other| other.0.total_cmp(&one.0));

@@ -43,9 +43,11 @@ fn list_groups() -> PossibleValuesParser {
 pub(crate) fn load_profiles() -> Result<Vec<(&'static str, Policies)>, Failure> {
     let mut profiles = Vec::new();
     for name in PROFILE_NAMES {
-        let policies =
-            Policies::pinned_profile(name, Some(Ruleset::CURRENT)).map_err(|error| Failure::Run(error.to_string()))?;
-        profiles.push((name, policies));
+        profiles.push((name, load_profile(name)?));
     }
     Ok(profiles)
+}
+
+pub(super) fn load_profile(name: &str) -> Result<Policies, Failure> {
+    Policies::pinned_profile(name, Some(Ruleset::CURRENT)).map_err(|error| Failure::Run(error.to_string()))
 }

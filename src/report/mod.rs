@@ -27,6 +27,7 @@ mod ruleset_note;
 mod saved;
 mod snapshot;
 mod text;
+mod topics;
 mod trend;
 mod triage;
 mod trial;
@@ -62,6 +63,7 @@ pub use self::saved::{
 };
 pub(crate) use self::text::{ReportText, ShortText};
 pub use self::text::{notice_page, page};
+pub(crate) use self::topics::Topic;
 pub use self::trend::TrendPoint;
 pub(crate) use self::triage::{Adoption, Commands, History, Incident, IncidentKind, Obstacle};
 pub use self::trial::{

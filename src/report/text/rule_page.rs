@@ -6,10 +6,12 @@ use anstyle::{AnsiColor, Style};
 
 use super::examples::expand_examples;
 use super::rules::describe_action;
+use crate::engine::IGNORE;
 use crate::policy::{Action, Policies, Target};
 use crate::report::format::ToText;
 use crate::report::page::{BOLD, DIM, Page};
 use crate::report::rule_table::RulePage;
+use crate::report::topics::Topic;
 use crate::rules::{Doors, FixSafety, Notice, RuleInfo, Ruleset, Severity, Strongest};
 
 const HEADING: Style = Style::new().bold().underline();
@@ -17,8 +19,37 @@ const CODE: Style = AnsiColor::Cyan.on_default();
 
 impl ToText for RulePage {
     fn write_text(&self, out: &mut Page<'_>) -> io::Result<()> {
-        page(out.out, self.rule, &self.profiles, out.width)
+        page(out.out, self.rule, &self.profiles, out.width)?;
+        writeln!(out.out)?;
+        write_body(out.out, &describe_silencing(self.rule), out.width)
     }
+}
+
+impl ToText for Topic {
+    fn write_text(&self, out: &mut Page<'_>) -> io::Result<()> {
+        write_body(out.out, &self.0, out.width)
+    }
+}
+
+/// Says how to accept a finding, in each place where the rule is checked.
+fn describe_silencing(rule: &RuleInfo) -> String {
+    let id = rule.id;
+    let mut paragraphs = Vec::new();
+    let is_in_files = rule.doors.files || crate::rules::entry(id).is_some_and(|entry| entry.change_harm.is_some());
+    if is_in_files {
+        paragraphs.push(format!(
+            "In your files, add this to plimsoll.toml. Without `paths` it holds everywhere.\n\
+             ```toml\n[[ignore]]\nrule = \"{id}\"\nreason = \"WHY\"\npaths = [\"FILE\"]\n```"
+        ));
+    }
+    if rule.doors.cluster {
+        paragraphs.push(format!("In an audit, annotate the workload with `{IGNORE}: {id}`."));
+    }
+    if rule.doors.admission != Strongest::Never {
+        paragraphs
+            .push("The webhook follows only policies and exceptions: see `plimsoll exception create -h`.".to_owned());
+    }
+    format!("## How to silence it\n{}", paragraphs.join("\n\n"))
 }
 
 impl ToText for Notice {
@@ -61,10 +92,7 @@ fn describe_ruleset(rule: &RuleInfo, profiles: &[(&str, Policies)]) -> String {
     if ruleset == Ruleset::FIRST || strongest <= Action::Warn {
         return String::new();
     }
-    format!(
-        "This rule belongs to ruleset {ruleset}. It denies and patches only with `--ruleset {ruleset}` or later, the same \
-         `ruleset` in\nthe chart or a policy, or a policy that names the rule and no older ruleset. Until then it warns at most.\n\n"
-    )
+    format!("This rule is enforced from ruleset {ruleset} on; see `plimsoll explain rulesets`.\n\n")
 }
 
 /// Prints the page of a finding that no rule makes, alike.

@@ -9,8 +9,8 @@ use crate::report::rule_table::RuleTable;
 use crate::rules::{FixSafety, RuleInfo, Ruleset};
 
 const INDENT: usize = 4;
-const FOOTER: &str = "A rule that came after 0.1 warns at most until you name its ruleset, or a policy names the rule \
-                      (docs/rulesets.md). `plimsoll explain RULE` says more about one rule.";
+const FOOTER: &str =
+    "`plimsoll explain RULE` says more about one rule, and `plimsoll explain rulesets` when it is enforced.";
 
 impl ToText for RuleTable {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
@@ -54,7 +54,8 @@ pub(super) fn describe_action(rule: &RuleInfo, profile: &Policies) -> String {
         if action == Action::Mutate { format!("mutate or {}", otherwise.name()) } else { action.name().to_owned() };
     let ruleset = Ruleset(rule.since);
     if ruleset > Ruleset::FIRST && action > Action::Warn {
-        format!("warn ({full} with --ruleset {ruleset})")
+        let until_then = if rule.adds_directive.is_some() { "off" } else { "warn" };
+        format!("{until_then} ({full} with --ruleset {ruleset})")
     } else {
         full
     }

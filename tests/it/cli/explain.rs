@@ -3,6 +3,7 @@
 use serde_json::json;
 
 use crate::support::command::{piped, plimsoll};
+use crate::support::repository::{REDIS, Repository};
 
 #[test]
 fn every_rule_has_its_page_and_its_line() {
@@ -78,4 +79,55 @@ fn examples_are_manifests_that_check_judges_as_the_page_says() {
         }
     }
     assert!(plimsoll(&["explain", "live-paused"]).out.contains("cache-0> INFO\nlatest_fork_usec:1400000\n"));
+}
+
+#[test]
+fn a_profile_does_what_its_page_says() {
+    let server =
+        REDIS.replace("--save, ''", "--appendonly, 'yes'").replace(", --maxmemory, 192mb", "").replace("256Mi", "1Gi");
+    let overview = plimsoll(&["explain", "profiles"]).out;
+    for profile in ["baseline", "production", "cache", "resilient"] {
+        assert!(overview.contains(&format!("## {profile}\n")), "{overview}");
+        let page = plimsoll(&["explain", profile]).out;
+        let maxmemory = page.split_once("1Gi gets a maxmemory of ").unwrap().1.split('.').next().unwrap();
+        let checked = piped(&["check", "-", "--profile", profile, "--ruleset", "0.4", "-o", "json"], server.as_str());
+        assert!(checked.out.contains(&format!("--maxmemory {maxmemory}`")), "{profile}: {}", checked.out);
+        let (fixed, refused) = page.split_once("## May be refused").unwrap();
+        for finding in checked.json()["findings"].as_array().unwrap() {
+            let rule = finding["rule"].as_str().unwrap();
+            assert!(finding["action"] != "mutate" || fixed.contains(rule), "{rule}: {page}");
+            assert!(finding["action"] != "deny" || refused.contains(rule), "{rule}: {page}");
+        }
+        assert_eq!(refused.contains("storage-ephemeral"), matches!(profile, "production" | "resilient"), "{page}");
+    }
+    assert!(plimsoll(&["explain", "resilent"]).err.contains("did you mean resilient"));
+}
+
+#[test]
+fn a_ruleset_lists_the_rules_that_it_adds() {
+    let overview = plimsoll(&["explain", "rulesets"]).out;
+    let newest: u16 = env!("CARGO_PKG_VERSION_MINOR").parse().unwrap();
+    for minor in 1..=newest {
+        assert!(overview.contains(&format!("## 0.{minor}\n")), "{overview}");
+        let page = plimsoll(&["explain", &format!("0.{minor}")]).out;
+        let listed: Vec<&str> = page.lines().last().unwrap().split(", ").collect();
+        for rule in plimsoll::rules::all() {
+            assert_eq!(listed.contains(&rule.id), rule.since == (0, minor), "{}: {page}", rule.id);
+        }
+    }
+    assert!(plimsoll(&["explain", "latest"]).out.starts_with(&format!("## Ruleset 0.{newest}\n")));
+    let unknown = plimsoll(&["explain", "9.9"]);
+    assert!(unknown.code == 2 && unknown.err.contains("there is no ruleset 9.9"), "{}", unknown.err);
+}
+
+#[test]
+fn the_entry_on_a_page_silences_its_rule() {
+    let rule = "image-known-rce";
+    let page = plimsoll(&["explain", rule]).out;
+    let entry = page.split_once("```toml\n").unwrap().1.split("```").next().unwrap();
+    let repository = Repository::new(&[("redis.yaml", REDIS)]);
+    assert_eq!(repository.places(".", rule).len(), 1);
+    repository.write("plimsoll.toml", &entry.replace("FILE", "redis.yaml"));
+    assert!(repository.places(".", rule).is_empty());
+    assert!(!plimsoll(&["explain", "live-paused"]).out.contains("[[ignore]]"), "no file has this finding");
 }

@@ -62,24 +62,20 @@ fn the_schema_of_inspect_is_up_to_date() {
     assert_file_holds(&file, &format!("{:#}\n", report::models_schema()));
 }
 
-/// The profiles with the full action of every rule.
-fn profiles() -> Vec<(&'static str, Policies)> {
+/// A profile with the full action of every rule.
+fn profile(name: &str) -> (&str, Policies) {
     let ruleset = concat!(env!("CARGO_PKG_VERSION_MAJOR"), ".", env!("CARGO_PKG_VERSION_MINOR"));
-    let mut profiles = Vec::new();
-    for name in PROFILE_NAMES {
-        let policy = format!(
-            "{{apiVersion: plimsoll.dev/v1alpha1, kind: RedisPolicy, metadata: {{name: {name}}}, \
-             spec: {{extends: {name}, ruleset: '{ruleset}'}}}}"
-        );
-        profiles.push((name, Policies::parse(&[(name.to_owned(), policy)]).unwrap()));
-    }
-    profiles
+    let policy = format!(
+        "{{apiVersion: plimsoll.dev/v1alpha1, kind: RedisPolicy, metadata: {{name: {name}}}, \
+         spec: {{extends: {name}, ruleset: '{ruleset}'}}}}"
+    );
+    (name, Policies::parse(&[(name.to_owned(), policy)]).unwrap())
 }
 
 /// What `plimsoll explain` prints into a pipe.
 fn page(rule: &rules::RuleInfo) -> String {
     let mut out = Vec::new();
-    report::page(&mut out, rule, &profiles(), None).unwrap();
+    report::page(&mut out, rule, &PROFILE_NAMES.map(profile), None).unwrap();
     String::from_utf8(out).unwrap()
 }
 
@@ -90,12 +86,16 @@ fn notice_page(notice: &rules::Notice) -> String {
 }
 
 fn index() -> String {
-    let mut text = "# Rules\n\nWritten from the rules themselves; `plimsoll explain RULE` prints the same pages. \
-                    The action is that for findings of the severity named, once the rule's \
-                    [ruleset](../rulesets.md) is named. Until then, rules after 0.1 warn at most.\n\n\
-                    | rule | ruleset | severity | baseline | production | cache | what is wrong |\n|---|---|---|---|---|---|---|\n"
+    let mut text = "# Rules\n\nThese pages are written from the rules themselves. `plimsoll explain RULE` prints one, and says \
+                    how to silence the rule.\n\n\
+                    The table gives each profile's action under the newest [ruleset](../rulesets.md), for findings of the \
+                    severity named.\nA rule after 0.1 neither denies nor patches until you name its ruleset, with two \
+                    exceptions: a policy without a ruleset\nenforces the rules that it names, and `resilient` limits output \
+                    buffers under any ruleset.\n\n\
+                    | rule | ruleset | severity | baseline | production | cache | resilient | what is wrong |\n\
+                    |---|---|---|---|---|---|---|---|\n"
         .to_owned();
-    let profiles = profiles();
+    let profiles = ["baseline", "production", "cache", "resilient"].map(profile);
     for rule in rules::all() {
         let action = |policies: &Policies| {
             let (action, otherwise) = policies.of(&Target::namespace("")).action(rule.id, rule.severity);

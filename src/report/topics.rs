@@ -1,0 +1,103 @@
+//! The pages of `plimsoll explain` on profiles and rulesets. Their lists of rules come from the rules themselves.
+
+use crate::policy::{Action, Policies, Target};
+use crate::rules::{self, Ruleset, Severity};
+
+const PROFILES: [(&str, &str); 4] = [
+    (
+        "baseline",
+        "The default. It fixes what is safe to fix, refuses only what can't work, and warns of other risks. A limit of 1Gi \
+         gets a maxmemory of 768mb.",
+    ),
+    (
+        "production",
+        "For data that must survive. It also refuses serious risks that it can't fix. A limit of 1Gi gets a maxmemory of 768mb.",
+    ),
+    (
+        "cache",
+        "For data that may be lost. It adds an eviction policy, and gives running servers a maxmemory at their next \
+         rollout. A limit of 1Gi gets a maxmemory of 768mb.",
+    ),
+    (
+        "resilient",
+        "Like production, with room for a save under heavy writes and for slow readers. That costs memory: where the \
+         server saves, a limit of 1Gi gets a maxmemory of 481mb.",
+    ),
+];
+
+const ABOUT_PROFILES: &str = "A profile says which findings are fixed, refused or only reported. Choose one with \
+    `--profile`, or with `profile` in plimsoll.toml or the chart's values (docs/policies.md).";
+
+const RULESETS: [(Ruleset, &str); Ruleset::AFTER_FIRST.len() + 1] = [
+    (Ruleset::FIRST, "The first rules. They are enforced even if you name no ruleset."),
+    (Ruleset::V0_2, "It adds rules on security, networks and failover, and is the default of the Helm chart."),
+    (Ruleset::V0_3, "It adds fixes for snapshots and output buffers. A Redis that can't be judged fails the run."),
+    (
+        Ruleset::V0_4,
+        "Findings and fixes follow each server's purpose: cache, queue or store. Only files that are deployed are \
+         checked, policies inherit the installed settings, and findings are printed briefly.",
+    ),
+];
+
+const ABOUT_RULESETS: &str = "A ruleset keeps an upgrade from refusing or changing your workloads: a new rule is enforced \
+    once you name its ruleset or a later one. Name it with `--ruleset`, or with `ruleset` in plimsoll.toml, the chart's values \
+    or a policy.\n\nThere are two exceptions. A policy without a ruleset enforces the rules that it names, and the profile \
+    resilient limits output buffers under any ruleset (docs/rulesets.md).";
+
+/// A page in Markdown.
+pub(crate) struct Topic(pub(super) String);
+
+impl Topic {
+    pub(crate) fn profiles() -> Self {
+        let mut parts = vec![format!("## Profiles\n{ABOUT_PROFILES} `plimsoll explain NAME` lists the rules of one.")];
+        for (name, summary) in PROFILES {
+            parts.push(format!("## {name}\n{summary}"));
+        }
+        Self(parts.join("\n\n"))
+    }
+
+    /// Describes a profile, which is loaded under the newest ruleset.
+    pub(crate) fn profile(name: &str, policies: &Policies) -> Self {
+        let summary = PROFILES.iter().find(|(profile, _)| *profile == name).map_or("", |(_, summary)| summary);
+        let policy = policies.of(&Target::namespace(""));
+        let mut fixed = Vec::new();
+        let mut refused = Vec::new();
+        for rule in rules::all() {
+            let responses = Severity::ALL.map(|severity| policy.action(rule.id, severity));
+            if responses.iter().any(|(action, _)| *action == Action::Mutate) {
+                fixed.push(rule.id);
+            }
+            if responses.iter().any(|(_, otherwise)| *otherwise == Action::Deny) {
+                refused.push(rule.id);
+            }
+        }
+        Self(format!(
+            "## Profile {name}\n{summary}\n\n{ABOUT_PROFILES} These lists are for ruleset {}.\n\n\
+             ## Fixed where that is safe\n{}\n\n## May be refused\n{}",
+            Ruleset::CURRENT,
+            fixed.join(", "),
+            refused.join(", ")
+        ))
+    }
+
+    pub(crate) fn rulesets() -> Self {
+        let newest = Ruleset::CURRENT;
+        let mut parts = vec![format!(
+            "## Rulesets\n{ABOUT_RULESETS}\n\nA new project should use {newest}. `plimsoll explain {newest}` lists the rules that it adds."
+        )];
+        for (ruleset, summary) in RULESETS {
+            parts.push(format!("## {ruleset}\n{summary}"));
+        }
+        Self(parts.join("\n\n"))
+    }
+
+    /// Returns `None` for a ruleset that this version does not have.
+    pub(crate) fn ruleset(ruleset: Ruleset) -> Option<Self> {
+        let (_, summary) = RULESETS.iter().find(|(known, _)| *known == ruleset)?;
+        let added: Vec<&str> = rules::all().iter().filter(|rule| rule.since == ruleset.0).map(|rule| rule.id).collect();
+        Some(Self(format!(
+            "## Ruleset {ruleset}\n{summary}\n\n{ABOUT_RULESETS}\n\n## Rules that it adds\n{}",
+            added.join(", ")
+        )))
+    }
+}
