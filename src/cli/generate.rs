@@ -21,7 +21,9 @@ pub(crate) struct Generate {
 
 #[derive(Debug, Subcommand)]
 enum What {
-    /// The custom resource definitions of RedisPolicy and RedisPolicyException, for `kubectl apply --server-side -f -`.
+    /// The definitions of RedisPolicy and RedisPolicyException.
+    ///
+    /// Pipe them into `kubectl apply --server-side -f -`.
     Crds,
     /// The `ClusterRole` for `plimsoll audit`: read-only, and without Secrets.
     Rbac(Rbac),

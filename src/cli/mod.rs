@@ -15,6 +15,7 @@ mod failure;
 mod fix;
 mod forecast;
 mod generate;
+mod help;
 mod ignores;
 mod inspect;
 mod installed;
@@ -51,9 +52,9 @@ use crate::manifests::{answer_as_helm, set_max_file_size};
 
 pub(crate) use self::failure::Failure;
 
-/// The load line for Redis on Kubernetes: an admission webhook and a checker of manifests.
+/// The load line for Redis on Kubernetes: a checker, an audit and a webhook.
 ///
-/// Start with `plimsoll try`, which works without a cluster.
+/// Start with `plimsoll init` and `plimsoll check` in your repository. Neither needs a cluster.
 #[derive(Debug, Parser)]
 #[command(name = "plimsoll", version, propagate_version = true, max_term_width = 100)]
 struct Plimsoll {
@@ -70,20 +71,20 @@ fn parse_size(text: &str) -> Result<u64, &'static str> {
     bytes.filter(|bytes| *bytes > 0).ok_or("write a size such as 2Gi or 100Mi")
 }
 
-/// In the order in which a newcomer meets them.
+/// Each needs a group in `help/commands.rs`, and a first line of at most 65 characters.
 #[derive(Debug, Subcommand)]
 enum Command {
     /// See the webhook at work on this machine, without a cluster.
     ///
     /// Starts it on loopback and asks it, as an API server would, about a built-in release or about your manifests.
     Try(r#try::Try),
-    /// Check manifests, Kustomize overlays and Helm charts, or what is piped in.
+    /// Check manifests, Kustomize overlays and Helm charts.
     ///
     /// The exit code is 0 where nothing at or above the threshold is found; 11, 12, 13 or 14 where the highest finding is
     /// info, low, medium or high; 3 where nothing could be read; 2 for wrong arguments or policies, or where a path is not there; 1 where it could not run,
     /// where a manifest that may hold Redis could not be read or rendered, or where under `--strict` anything could not be read or determined.
     Check(Box<check::Check>),
-    /// Apply the safe fixes to manifests, in place or as a Helm post-renderer.
+    /// Apply the safe fixes to your files, or as a Helm post-renderer.
     ///
     /// Comments and layout are kept. The exit code is 1 if a file was refused or could not be read or, with `--diff`, if anything would change; 2 for
     /// wrong arguments or policies, or a missing path; else 0, also if findings are left.
@@ -94,7 +95,7 @@ enum Command {
     /// `check`; policies and exceptions of the cluster count as at
     /// admission. No Secret is read without `--live-secrets`; `plimsoll generate rbac` prints the permissions that it requires.
     Audit(Box<audit::Audit>),
-    /// Give running servers a maxmemory where their data fits, without a restart.
+    /// Give running servers a maxmemory that fits, without a restart.
     ///
     /// It asks each server for its data, and prints the next step for each workload. Nothing is changed without `--apply`
     /// or `--undo` (docs/adopt.md). The exit code is 1 if a change failed or not all workloads could be listed; 2 for wrong
@@ -104,14 +105,14 @@ enum Command {
     ///
     /// `plimsoll audit -A -o json=FILE` saves them, and `plimsoll audit --watch` keeps them in the cluster.
     Report(Box<report::ReportCommand>),
-    /// Show what Plimsoll understands of manifests, and where each value comes from.
+    /// Show each server's settings, and where they come from.
     Inspect(Box<inspect::Inspect>),
     /// Work out the memory, maxmemory, claim and CPU for a data set.
     ///
     /// From your numbers (`plimsoll size --data 4Gi --writes 2000 --topology sentinel`) or from a running server. It shows the
     /// sum, and prints it as JSON, as a fragment of a manifest or as values of a chart.
     Size(Box<size::Size>),
-    /// Explain a rule: what it checks, why it matters, and how to fix it.
+    /// Explain a rule, a profile or a ruleset.
     Explain(explain::Explain),
     /// List all rules.
     Rules(rules::Rules),
@@ -122,12 +123,12 @@ enum Command {
     /// It sends a Redis without maxmemory, and prints the mode in which the webhook acted. Nothing is stored. It requires the right
     /// to create StatefulSets and, in mode observe, RedisPolicyExceptions. The exit code is 1 if the test fails.
     SelfTest(Box<self_test::SelfTest>),
-    /// Check policies, test them with your own cases, and see which workloads they affect.
+    /// Check and test policies, and see which workloads they affect.
     #[command(subcommand)]
     Policy(policy::PolicyCommand),
     /// Create exceptions to policies.
     Exception(exception::ExceptionCommand),
-    /// Show what Plimsoll wrote into a workload, and what was there before.
+    /// Show what Plimsoll wrote into a workload, and what it replaced.
     ///
     /// It also says whether those values still apply. `plimsoll why sts/redis` asks the cluster, `plimsoll why -` reads
     /// what is piped in.
@@ -161,7 +162,7 @@ pub fn run() -> ExitCode {
 }
 
 fn run_command() -> Result<ExitCode, Failure> {
-    let Plimsoll { command, max_file_size } = Plimsoll::parse_from(mark_files(std::env::args_os().collect())?);
+    let Plimsoll { command, max_file_size } = help::parse_or_exit(&mark_files(std::env::args_os().collect())?);
     if let Some(bytes) = max_file_size {
         set_max_file_size(bytes);
     }
@@ -183,7 +184,7 @@ fn run_command() -> Result<ExitCode, Failure> {
         Command::Policy(policy) => policy.run(),
         Command::Why(why) => why.run(),
         Command::Completions(completions) => completions.run(Plimsoll::command()),
-        Command::Man(man) => man.run(Plimsoll::command()),
+        Command::Man(man) => man.run(help::group_options(Plimsoll::command())),
     }
 }
 

@@ -314,6 +314,9 @@ fn the_serve_page_has_the_flags_variables_and_defaults_of_the_help() {
         }
     }
     assert!(options.len() >= 14, "{help}");
+    // The help has them in groups.
+    rows.sort_unstable();
+    options.sort_unstable();
     assert_eq!(rows, options);
 }
 

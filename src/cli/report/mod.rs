@@ -41,7 +41,9 @@ enum Command {
     /// The exit code is 0 where nothing new or worse fails the run; 11, 12, 13 or 14 where the highest of such findings is
     /// info, low, medium or high; 2 where a file is not a report.
     Diff(diff::Diff),
-    /// Delete the report objects that `plimsoll audit --watch` wrote. Stop the audit first, or it writes them again.
+    /// Delete the report objects that `plimsoll audit --watch` wrote.
+    ///
+    /// Stop the audit first, or it writes them again.
     Delete(Box<delete::Delete>),
 }
 

@@ -18,17 +18,15 @@ fn run(program: &str, arguments: &[&str], stdin: &str) -> Option<Output> {
     })
 }
 
-/// The names of all commands, from the outside in; the program itself is the empty one.
-fn commands() -> Vec<Vec<String>> {
+/// The names of all commands that `--help` lists, from the outside in; the program itself is the empty one.
+pub(super) fn commands() -> Vec<Vec<String>> {
     let mut all = vec![Vec::new()];
     let mut next = 0;
     while let Some(path) = all.get(next).cloned() {
         next += 1;
-        let help = help(&path, 100);
-        let Some((_, rest)) = help.split_once("\nCommands:\n") else { continue };
-        for line in rest.lines().take_while(|line| !line.is_empty()) {
-            let name = line.strip_prefix("  ").unwrap().split(' ').next().unwrap();
-            if !name.is_empty() && name != "help" {
+        let help = help(&path, "--help");
+        for heading in ["Commands", "Your files", "Your cluster", "The webhook", "Your shell"] {
+            for name in list_under(&help, heading) {
                 all.push([path.clone(), vec![name.to_owned()]].concat());
             }
         }
@@ -36,12 +34,54 @@ fn commands() -> Vec<Vec<String>> {
     all
 }
 
-fn help(path: &[String], columns: usize) -> String {
+fn list_under<'a>(help: &'a str, heading: &str) -> Vec<&'a str> {
+    let Some((_, rest)) = help.split_once(&format!("\n{heading}:\n")) else { return Vec::new() };
+    let lines = rest.lines().take_while(|line| !line.is_empty());
+    let names = lines.map(|line| line.strip_prefix("  ").unwrap().split(' ').next().unwrap());
+    names.filter(|name| !name.is_empty() && *name != "help").collect()
+}
+
+fn help(path: &[String], flag: &str) -> String {
     let mut command = Command::new(env!("CARGO_BIN_EXE_plimsoll"));
-    command.env_clear().env("COLUMNS", columns.to_string()).args(path).arg("--help");
+    command.env_clear().env("COLUMNS", "80").args(path).arg(flag);
     let output = command.output().unwrap();
     assert!(output.status.success(), "{path:?}");
     String::from_utf8(output.stdout).unwrap()
+}
+
+#[test]
+fn the_help_groups_commands_and_options() {
+    for flag in ["-h", "--help", "help"] {
+        let help = help(&[], flag);
+        for (heading, command) in [("Your files", "check"), ("Your cluster", "audit"), ("The webhook", "try")] {
+            assert!(list_under(&help, heading).contains(&command), "{help}");
+        }
+        assert!(help.lines().all(|line| line.len() <= 80), "{help}");
+    }
+    let check = plimsoll(&["check", "--help"]).out;
+    for start in ["Charts and overlays:\n      --values", "Rules:\n      --profile", "Exit code:\n      --threshold"] {
+        assert!(check.contains(start), "{check}");
+    }
+    let bare = plimsoll(&[]);
+    assert_eq!((bare.code, bare.err), (2, help(&[], "-h")));
+}
+
+#[test]
+fn every_short_help_fits_a_screen() {
+    for path in commands() {
+        let help = help(&path, "-h");
+        let rows: usize = help.lines().map(|line| line.chars().count().div_ceil(80).max(1)).sum();
+        assert!(rows <= 24, "{rows} rows:\n{help}");
+    }
+}
+
+#[test]
+fn manual_pages_and_completions_keep_what_the_short_help_leaves_out() {
+    assert!(!plimsoll(&["check", "-h"]).out.contains("--no-exit-codes"));
+    for command in [["check", "--help"], ["man", "check"], ["completions", "zsh"]] {
+        let text = plimsoll(&command).out.replace("\\-", "-");
+        assert!(text.contains("--no-exit-codes") && text.contains("Exit with 0 whatever was found"), "{command:?}");
+    }
 }
 
 #[test]

@@ -31,20 +31,6 @@ fn assert_plain(arguments: &[&str]) -> String {
     answer.out
 }
 
-/// Checks the help of a command and of all below it. Returns their number.
-fn assert_plain_help(command: &[&str]) -> usize {
-    let help = assert_plain(&[command, &["--help"]].concat());
-    let listed = help.lines().skip_while(|line| *line != "Commands:").skip(1).take_while(|line| !line.is_empty());
-    let mut count = 1;
-    for line in listed.filter(|line| !line.starts_with("   ")) {
-        let name = line.split_whitespace().next().unwrap();
-        if name != "help" {
-            count += assert_plain_help(&[command, &[name]].concat());
-        }
-    }
-    count
-}
-
 #[test]
 fn jargon_is_recognised() {
     assert_eq!(jargon_in("a could not be seen: it\n needs b, at this door.").len(), 3);
@@ -53,7 +39,13 @@ fn jargon_is_recognised() {
 
 #[test]
 fn help_has_no_jargon() {
-    assert!(assert_plain_help(&[]) > 25);
+    let commands = super::shell::commands();
+    assert!(commands.len() > 25);
+    for path in &commands {
+        for flag in ["--help", "-h"] {
+            assert_plain(&path.iter().map(String::as_str).chain([flag]).collect::<Vec<_>>());
+        }
+    }
 }
 
 #[test]

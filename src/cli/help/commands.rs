@@ -1,0 +1,58 @@
+//! The program's list of commands in groups. clap has one heading for all of them.
+
+use clap::Command;
+
+struct Group {
+    heading: &'static str,
+    common: &'static [&'static str],
+    /// The commands that `-h` only names.
+    others: &'static [&'static str],
+}
+
+const GROUPS: [Group; 4] = [
+    Group {
+        heading: "Your files",
+        common: &["init", "check", "fix", "size", "explain"],
+        others: &["inspect", "rules"],
+    },
+    Group { heading: "Your cluster", common: &["audit", "adopt", "report"], others: &[] },
+    Group {
+        heading: "The webhook",
+        common: &["try", "policy", "exception", "why"],
+        others: &["generate", "self-test", "serve"],
+    },
+    Group { heading: "Your shell", common: &[], others: &["completions", "man"] },
+];
+
+const OPENING: &str = "{about-with-newline}\n{usage-heading} {usage}";
+
+pub(super) fn list_all(program: Command) -> Command {
+    let mut sections = vec![OPENING.to_owned()];
+    for group in &GROUPS {
+        sections.push(write_section(&program, group.heading, &[group.common, group.others].concat()));
+    }
+    sections.push(write_section(&program, "Options", &[]) + "\n{options}");
+    program.help_template(sections.join("\n\n"))
+}
+
+pub(super) fn list_common(program: Command) -> Command {
+    let mut sections = vec![OPENING.to_owned()];
+    for group in GROUPS.iter().filter(|group| !group.common.is_empty()) {
+        sections.push(write_section(&program, group.heading, group.common));
+    }
+    sections.push(format!("`--help` adds {}.", GROUPS.map(|group| group.others).concat().join(", ")));
+    program.help_template(sections.join("\n\n"))
+}
+
+fn write_section(program: &Command, heading: &str, names: &[&str]) -> String {
+    let header = program.get_styles().get_header();
+    let literal = program.get_styles().get_literal();
+    let width = program.get_subcommands().map(|command| command.get_name().len()).max().unwrap_or(0);
+    let mut lines = vec![format!("{header}{heading}:{header:#}")];
+    for name in names {
+        if let Some(about) = program.find_subcommand(name).and_then(Command::get_about) {
+            lines.push(format!("  {literal}{name:width$}{literal:#}  {about}"));
+        }
+    }
+    lines.join("\n")
+}

@@ -1,0 +1,43 @@
+//! The headings of the options that commands share. A heading on a flattened struct would also claim the options after it.
+
+use clap::{Arg, Command};
+
+/// A command with no more arguments than these needs no headings.
+const MAX_UNGROUPED: usize = 10;
+
+const HEADINGS: [(&str, &[&str]); 7] = [
+    ("Settings", &["config", "no-config", "settings-from"]),
+    (
+        "Charts and overlays",
+        &[
+            "values",
+            "set",
+            "release-name",
+            "charts",
+            "kube-version",
+            "api-versions",
+            "allow-download",
+            "download-timeout",
+            "no-render",
+        ],
+    ),
+    ("Rules", &["profile", "policy", "ruleset", "write-to", "mode", "enforce-label"]),
+    ("Output", &["output", "output-file", "all", "details", "sarif-all"]),
+    ("Exit code", &["threshold", "fail-on", "strict", "require-workloads", "no-exit-codes", "baseline", "no-baseline"]),
+    ("Certificates", &["tls-cert", "tls-key", "tls-secret", "tls-service", "webhook-configuration", "client-ca"]),
+    ("Logging", &["log-format", "log-level"]),
+];
+
+/// Puts the options of a command, and of all below it, under their headings.
+pub(in crate::cli) fn group_options(command: Command) -> Command {
+    let command = command.mut_subcommands(group_options);
+    if command.get_arguments().count() > MAX_UNGROUPED { command.mut_args(add_heading) } else { command }
+}
+
+fn add_heading(argument: Arg) -> Arg {
+    let name = argument.get_long().unwrap_or_default();
+    match HEADINGS.iter().find(|(_, names)| names.contains(&name)) {
+        Some((heading, _)) => argument.help_heading(*heading),
+        None => argument,
+    }
+}

@@ -1,0 +1,30 @@
+//! The layout of the help: `--help` has everything in groups, and `-h` has the common part on one screen.
+
+mod commands;
+mod groups;
+mod short;
+
+use std::ffi::OsString;
+
+use clap::error::ErrorKind;
+use clap::{Command, Parser};
+
+pub(super) use self::groups::group_options;
+
+/// Parses the arguments, or ends the process with the help or an error. Only a call for help pays for its layout.
+pub(super) fn parse_or_exit<P: Parser>(arguments: &[OsString]) -> P {
+    let error = match P::try_parse_from(arguments) {
+        Ok(parsed) => return parsed,
+        Err(error) => error,
+    };
+    let program: Command = match error.kind() {
+        ErrorKind::DisplayHelp if !arguments.iter().any(|argument| argument == "-h") => {
+            commands::list_all(group_options(P::command()))
+        }
+        ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => {
+            commands::list_common(P::command().mut_subcommands(|command| short::shorten(command, "")))
+        }
+        _ => error.exit(),
+    };
+    program.try_get_matches_from(arguments).err().unwrap_or(error).exit()
+}

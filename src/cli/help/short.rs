@@ -1,0 +1,194 @@
+//! The options that `-h` shows, with one line each, for the commands that would not fit 80 by 24 characters.
+
+use clap::{Arg, Command};
+
+/// The long name of an option, and its line.
+type Line = (&'static str, &'static str);
+
+const PROFILE: Line = ("profile", "baseline, production, cache or resilient");
+const RULESET: Line = ("ruleset", "The version of the rules, such as 0.4");
+const VALUES: Line = ("values", "A values file for Helm charts");
+const DOWNLOAD: Line = ("allow-download", "Download remote charts and bases");
+const NAMESPACE: Line = ("namespace", "The namespace to read");
+const TARGET_NAMESPACE: Line = ("namespace", "The namespace to install into");
+const ALL_NAMESPACES: Line = ("all-namespaces", "Read all namespaces");
+const CONTEXT: Line = ("context", "The context of the kubeconfig");
+const FORMATS: Line = ("output", "text, json, sarif, markdown, html and others");
+const TEXT_OR_JSON: Line = ("output", "text or json");
+const DETAILS: Line = ("details", "Show more of each finding");
+const THRESHOLD: Line = ("threshold", "The lowest severity that fails the run");
+const MODE: Line = ("mode", "observe, warn or enforce");
+const IMAGE: Line = ("image", "The image as your registry has it");
+const FILE: Line = ("file", "Read files instead of the cluster");
+
+const COMMON_OPTIONS: &[(&str, &[Line])] = &[
+    (
+        "init",
+        &[
+            PROFILE,
+            ("purpose", "cache, queue or store"),
+            ("webhook", "Also write values for the Helm chart"),
+            ("workflow", "Also write a pull-request workflow"),
+            ("yes", "Ask nothing"),
+            DOWNLOAD,
+        ],
+    ),
+    (
+        "check",
+        &[
+            PROFILE,
+            RULESET,
+            VALUES,
+            DOWNLOAD,
+            ("before", "Judge only the change since this git revision"),
+            FORMATS,
+            ("all", "List minor findings too"),
+            DETAILS,
+            THRESHOLD,
+        ],
+    ),
+    (
+        "fix",
+        &[
+            ("diff", "Print a diff and change nothing"),
+            ("unsafe", "Also apply fixes that may evict keys or cost money"),
+            ("rule", "Apply only the fixes of this rule"),
+            ("memory", "The limit for servers that have none, such as 512Mi"),
+            PROFILE,
+            RULESET,
+            VALUES,
+            DOWNLOAD,
+        ],
+    ),
+    (
+        "size",
+        &[
+            ("data", "The size of the data set, such as 6Gi"),
+            ("purpose", "cache, queue or store"),
+            PROFILE,
+            ("writes", "Writes a second at the busiest time"),
+            ("topology", "standalone, replication, sentinel or cluster"),
+            ("chart", "Print values for a chart, such as bitnami-redis"),
+            ("output", "text, json, manifest or values"),
+            ("info", "Measure the output of `redis-cli info`"),
+        ],
+    ),
+    ("inspect", &[VALUES, DOWNLOAD, TEXT_OR_JSON]),
+    (
+        "audit",
+        &[
+            NAMESPACE,
+            ALL_NAMESPACES,
+            CONTEXT,
+            ("live", "Also query the running servers"),
+            PROFILE,
+            RULESET,
+            FORMATS,
+            ("all", "List every finding"),
+            DETAILS,
+        ],
+    ),
+    (
+        "adopt",
+        &[
+            NAMESPACE,
+            ALL_NAMESPACES,
+            CONTEXT,
+            ("apply", "Let the next rollout set maxmemory"),
+            ("now", "With --apply, set it on running servers too"),
+            ("undo", "Take back what --apply wrote"),
+            ("live-secrets", "Read the servers' passwords from Secrets"),
+        ],
+    ),
+    (
+        "report",
+        &[
+            FORMATS,
+            ("from-cluster", "Read the reports of `audit --watch`"),
+            ("by", "namespace, rule, severity or label=KEY"),
+        ],
+    ),
+    ("report diff", &[FORMATS, THRESHOLD]),
+    (
+        "report delete",
+        &[
+            ("namespace", "The namespace to delete them in"),
+            ("all-namespaces", "Delete them in all namespaces"),
+            CONTEXT,
+        ],
+    ),
+    ("try", &[PROFILE, RULESET, MODE, ("policy", "A file with RedisPolicy objects"), VALUES, DOWNLOAD]),
+    (
+        "policy impact",
+        &[
+            ("old", "The policy or profile in force now"),
+            ("against", "`cluster` reads a cluster instead of files"),
+            NAMESPACE,
+            ALL_NAMESPACES,
+            TEXT_OR_JSON,
+        ],
+    ),
+    (
+        "exception create",
+        &[
+            ("rule", "The rule to let through"),
+            ("for", "The time until it ends, such as 14d"),
+            ("reason", "The reason, for those who read it later"),
+            ("namespace", "The namespace of the workload"),
+            ("in", "The namespace of the exception"),
+        ],
+    ),
+    ("why", &[NAMESPACE, CONTEXT, FILE, TEXT_OR_JSON]),
+    ("generate values", &[NAMESPACE, CONTEXT, FILE]),
+    ("generate manifests", &[MODE, IMAGE, TARGET_NAMESPACE, PROFILE, RULESET]),
+    (
+        "generate alerts",
+        &[
+            ("webhook", "Alert on the webhook instead of the servers"),
+            ("namespace", "The namespace of the PrometheusRule"),
+            ("label", "A label for the PrometheusRule"),
+        ],
+    ),
+    (
+        "self-test",
+        &[
+            ("mode", "Fail unless the webhook acts in this mode"),
+            ("namespace", "The namespace of the dry runs"),
+            CONTEXT,
+        ],
+    ),
+    (
+        "serve",
+        &[
+            ("listen", "The address to serve HTTPS on"),
+            ("tls-cert", "The certificate, in PEM"),
+            ("tls-key", "Its private key"),
+            MODE,
+            PROFILE,
+            RULESET,
+        ],
+    ),
+];
+
+/// Hides all but the common options of a command and of those below it. `parent` is empty at the top.
+pub(super) fn shorten(command: Command, parent: &str) -> Command {
+    let path = format!("{parent} {}", command.get_name());
+    let path = path.trim_start();
+    let command = command.mut_subcommands(|below| shorten(below, path));
+    let Some((_, lines)) = COMMON_OPTIONS.iter().find(|(name, _)| *name == path) else { return command };
+    debug_assert!(
+        lines.iter().all(|(name, _)| command.get_arguments().any(|argument| argument.get_long() == Some(name))),
+        "`{path}` lacks one of its common options"
+    );
+    command.mut_args(|argument| shorten_option(argument, lines)).after_help("`--help` lists all options.")
+}
+
+fn shorten_option(argument: Arg, lines: &[Line]) -> Arg {
+    let Some(name) = argument.get_long() else { return argument };
+    let Some((order, (_, line))) = lines.iter().enumerate().find(|(_, (common, _))| *common == name) else {
+        return argument.hide_short_help(true);
+    };
+    let takes_values = argument.get_action().takes_values();
+    let argument = argument.help(*line).help_heading(None).display_order(order).hide_env(true);
+    argument.hide_default_value(takes_values).hide_possible_values(takes_values)
+}
