@@ -4,6 +4,7 @@ use crate::support::command::Answer;
 use crate::support::repository::{REDIS, Repository, answer};
 
 const DETAILS: [&str; 3] = ["webhook: fixes", "^^^", "0.75 of the limit"];
+const COST: &str = "(its maxmemory-policy then evicts any key: queues can lose jobs)";
 
 fn unbounded() -> Repository {
     let manifest =
@@ -23,7 +24,7 @@ fn a_finding_has_its_rule_its_place_its_effect_and_its_fix() {
 Deployment shop/cache
   high    maxmemory-missing  redis.yaml:10:11
           container redis runs a Redis server without maxmemory; it can be OOMKilled as its data grows
-          fix (safe): add `--maxmemory 192mb` to args
+          fix (safe): add `--maxmemory 192mb` to args (its maxmemory-policy then evicts any key: queues can lose jobs)
   high    memory-request-below-limit  redis.yaml:14:42
           container redis: memory request 128Mi is below the limit 256Mi; a full node can evict its Pod
           fix (safe): raise the request to the limit (128Mi more to schedule)
@@ -68,7 +69,7 @@ fn an_audit_is_brief_too_and_calls_no_maxmemory_safe_for_a_running_server() {
     let repository = unbounded();
     let out = shell(&repository, "plimsoll audit --from-dump redis.yaml --ruleset 0.4").out;
     assert!(out.contains("maxmemory-missing  /spec/template/spec/containers/0\n"), "{out}");
-    assert!(out.contains("to fix it: add `--maxmemory 192mb` to args (restarts its Pods)\n"), "{out}");
+    assert!(out.contains(&format!("to fix it: add `--maxmemory 192mb` to args {COST} (restarts its Pods)\n")), "{out}");
     let out = shell(&repository, "plimsoll audit --from-dump redis.yaml --ruleset 0.4 --details").out;
     assert!(out.contains("webhook: fixes on create"), "{out}");
 }
@@ -83,7 +84,7 @@ fn the_suggested_command_repairs_what_was_found() {
     assert!(out.contains(&format!("`{fix}` can repair")), "{out}");
     assert_eq!(shell(&repository, &fix).code, 0);
     let out = shell(&repository, &check).out;
-    assert!(!out.contains("`plimsoll fix") && !out.contains("maxmemory-missing"), "{out}");
+    assert!(!out.contains("fix (safe)") && !out.contains("maxmemory-missing"), "{out}");
 }
 
 #[test]
@@ -101,5 +102,8 @@ fn the_same_fault_in_a_replica_is_brief_too() {
     let master = REDIS.replace(", --maxmemory, 192mb", "").replace("cache", "cart-master");
     let replica = master.replace("master", "replica").replace("256Mi", "512Mi");
     let out = Repository::new(&[("master.yaml", &master), ("replica.yaml", &replica)]).check(". --ruleset 0.4").out;
-    assert!(out.contains("at ./replica.yaml:10:11; fix (safe): add `--maxmemory 384mb` to args\n"), "{out}");
+    assert!(
+        out.contains(&format!("replica.yaml:10:11; fix (safe): add `--maxmemory 384mb` to args {COST}\n")),
+        "{out}"
+    );
 }
