@@ -66,8 +66,9 @@ fn said(rule: &RuleInfo, objects: &[Value]) -> String {
         objects[0]["metadata"]["uid"] = json!("a1");
     }
 
-    let answer = piped(&["check", "-", "--all", "--policy", &policy_for(rule)], write_stream(&objects));
-    format!("{}{}exit code {}\n", answer.out, answer.err, answer.code)
+    let policy = policy_for(rule);
+    let answer = piped(&["check", "-", "--all", "--details", "--policy", &policy], write_stream(&objects));
+    format!("{}{}exit code {}\n", answer.out, answer.err, answer.code).replace(&policy, "policy.yaml")
 }
 
 /// Returns a policy file in which only this rule is on: as in `baseline`, or as a warning if it is off there.
