@@ -13,6 +13,7 @@ use super::args::diagnostics::print_diagnostics;
 use super::args::live::{LiveObjects, LiveScope, add_policies_of, note_lowering, policy_objects};
 use super::args::outputs::OutputArgs;
 use super::args::policies::PolicyArgs;
+use super::args::ruleset_notes::note_newer_ruleset;
 use super::args::running::RunningArgs;
 use super::args::settings::Given;
 use super::args::threshold::ThresholdArgs;
@@ -150,6 +151,7 @@ impl Audit {
         report.triage(histories, self.rule.clone(), &self.repeat_options());
         self.check_fixes(&mut report)?;
         outputs.write_findings(&report, self.threshold.gate())?;
+        note_newer_ruleset(policies.newest_ruleset());
         Ok(ExitCode::from(self.threshold.code(&report, is_whole)))
     }
 

@@ -11,6 +11,7 @@ use super::args::merged_notes::merge_repeats;
 use super::args::outputs::OutputArgs;
 use super::args::policies::PolicyArgs;
 use super::args::project::ProjectArgs;
+use super::args::ruleset_notes::note_newer_ruleset;
 use super::args::settings::Settings;
 use super::args::threshold::ThresholdArgs;
 use super::baseline::Baseline;
@@ -117,6 +118,7 @@ impl Check {
         note_missed_ignores(&report, &settings.file.ignored);
         report.put_fatal_first();
         outputs.write_findings(&report, threshold.gate())?;
+        note_newer_ruleset(policies.newest_ruleset());
         let code = threshold.code(&report, is_whole);
         std::mem::forget(report); // The process ends, and a large report is slow to free.
         Ok(ExitCode::from(code))

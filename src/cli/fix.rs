@@ -10,6 +10,7 @@ use super::args::diagnostics::print_diagnostics;
 use super::args::manifests::print_notes;
 use super::args::policies::PolicyArgs;
 use super::args::project::{Input, ProjectArgs};
+use super::args::ruleset_notes::note_newer_ruleset;
 use super::args::settings::Settings;
 use super::failure::Failure;
 use super::ignores::add_ignores;
@@ -69,7 +70,8 @@ impl Fix {
             policies = policies.with_first_limit(bytes);
         }
         let mut input = self.input.resolve(&settings)?;
-        input.set_ruleset(policies.newest_ruleset());
+        let ruleset = policies.newest_ruleset();
+        input.set_ruleset(ruleset);
         input.leave_out(settings.file.baseline.as_ref());
         let stdin = read_stream(&input)?;
         let (mut outcome, has_unread) = match &stdin {
@@ -77,6 +79,7 @@ impl Fix {
             None => fix_paths(&input, &settings, policies, &Selection { edits_files: true, ..selection })?,
         };
         self.deliver(&mut outcome, stdin.as_deref())?;
+        note_newer_ruleset(ruleset);
         let has_failed = has_unread || !outcome.refused.is_empty() || (self.diff && !outcome.files.is_empty());
         Ok(ExitCode::from(u8::from(has_failed)))
     }

@@ -10,6 +10,7 @@ use clap::Args;
 use serde_json::{Value, json};
 
 use super::args::policies::Mode;
+use super::args::ruleset_notes::warn_of_unknown;
 use super::args::text_file;
 use super::failure::Failure;
 use crate::kubernetes::{is_label, text};
@@ -71,8 +72,10 @@ pub(crate) struct Installation {
     /// The profile for workloads that no RedisPolicy matches; without it baseline.
     #[arg(long, value_name = "NAME", value_parser = ALL_PROFILE_NAMES)]
     profile: Option<String>,
-    /// The version whose rules the profile enforces, such as 0.2; without it, rules newer than 0.1 warn at most.
-    #[arg(long, value_name = "VERSION")]
+    /// The version whose rules the profile enforces, such as 0.4; `latest` is written as its number.
+    ///
+    /// Without it, rules newer than 0.1 warn at most.
+    #[arg(long, value_name = "VERSION", value_parser = Ruleset::parse_or_latest)]
     ruleset: Option<Ruleset>,
     /// Where the profile writes its fixes; without it, into the workload.
     #[arg(long, value_name = "PLACE", value_parser = ["workload", "pods"])]
@@ -176,6 +179,7 @@ impl Installation {
 
     /// Returns the namespace and the objects of these files, with the options applied.
     fn objects(&self, files: &[&str]) -> Result<Vec<Value>, Failure> {
+        warn_of_unknown(self.ruleset);
         // Fail here rather than in the Pods.
         Policies::pinned_profile(self.profile.as_deref().unwrap_or("baseline"), self.ruleset)
             .map_err(|error| Failure::Usage(error.to_string()))?;

@@ -1,6 +1,6 @@
 //! Gives the commands that read files what those say of their servers' purposes.
 
-use super::args::diagnostics::print_diagnostics;
+use super::args::diagnostics::{print_diagnostics, print_note};
 use crate::manifests::{Boundary, ManifestSet, add_clients, add_deployed_purposes, is_declared_in};
 use crate::policy::{Declaration, Policies, RepositoryPurposes, Target};
 use crate::rules::ruleset::{self, Ruleset};
@@ -67,8 +67,4 @@ pub(super) fn note_ignored_purposes(sets: &[&ManifestSet], policies: &Policies) 
 pub(super) fn note_older_ruleset() {
     let ruleset = Ruleset::first_with(ruleset::follows_purposes);
     print_note(format!("a declared purpose decides no value until you name ruleset {ruleset}"));
-}
-
-fn print_note(message: String) {
-    print_diagnostics(&[Diagnostic { message, ..Diagnostic::default() }]);
 }

@@ -22,6 +22,7 @@ use crate::admission::{Certificate, CertificateLeader, CertificateWatch, Config,
 use crate::cluster::{ClusterLookups, Connection, NodeWatch, PolicyWatch, QuotaWatch, WorkloadIndex};
 use crate::kubernetes::Quantity;
 use crate::policy::{EnforceLabel, Policies};
+use crate::rules::Ruleset;
 
 /// Threads for reviews of large objects and for reading certificates; each may hold one such object.
 const BLOCKING_THREADS: usize = 8;
@@ -32,6 +33,7 @@ const MIN_MEMORY_BUDGET: usize = 8 << 20;
 /// Every flag has an environment variable; the flag wins.
 #[derive(Debug, Args, Serialize)]
 #[serde(rename_all = "camelCase")]
+#[command(mut_arg("ruleset", refuse_latest))]
 pub(crate) struct Serve {
     /// Where the API server sends reviews, over TLS. `[::]` is IPv6 and IPv4, or IPv4 alone on a machine without IPv6.
     #[arg(long, env = "PLIMSOLL_LISTEN", value_name = "ADDRESS", default_value = "[::]:9443")]
@@ -77,6 +79,11 @@ pub(crate) struct Serve {
     #[arg(long)]
     #[serde(skip)]
     print_config: bool,
+}
+
+fn refuse_latest(ruleset: clap::Arg) -> clap::Arg {
+    let help = "The version whose rules the profile enforces, such as 0.4; without it, rules after 0.1 warn at most";
+    ruleset.value_parser(str::parse::<Ruleset>).help(help).long_help(None)
 }
 
 impl Serve {

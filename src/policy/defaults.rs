@@ -129,6 +129,12 @@ pub(super) fn warn_of_possible_lowering(policy: &Value) -> Option<Diagnostic> {
     Some(Diagnostic::new(Path::root("spec"), message))
 }
 
+/// Warns of a `RedisPolicy` that names a ruleset which this version does not have.
+pub(super) fn warn_of_unknown_ruleset(policy: &Value) -> Option<Diagnostic> {
+    let ruleset: Ruleset = policy["spec"]["ruleset"].as_str()?.parse().ok()?;
+    Some(Diagnostic::new(Path::root("spec").key("ruleset"), ruleset.warn_if_unknown()?))
+}
+
 /// Orders the profiles by how much they do.
 fn strictness(profile: &str) -> Option<usize> {
     [BASELINE, CACHE, "production", "resilient"].iter().position(|name| *name == profile)

@@ -3,7 +3,7 @@
 use jiff::{SignedDuration, Timestamp};
 
 use super::api::files::read_policies;
-use super::defaults::{Defaults, warn_of_possible_lowering};
+use super::defaults::{Defaults, warn_of_possible_lowering, warn_of_unknown_ruleset};
 use super::exception::{Exception, date};
 use super::set::Policies;
 use crate::kubernetes::{Kind, ObjectRef};
@@ -28,10 +28,11 @@ impl Policies {
         let defaults = installed.cloned().unwrap_or_default();
         let mut loaded = read_policies(&defaults, texts)?;
         for document in &loaded.policy_places {
-            let warnings = match installed {
+            let mut warnings = match installed {
                 Some(defaults) => defaults.warn_of_lowering(&document.value),
                 None => Vec::from_iter(warn_of_possible_lowering(&document.value)),
             };
+            warnings.extend(warn_of_unknown_ruleset(&document.value));
             loaded.notes.extend(document.with_spans(warnings));
         }
         let has_policies = !loaded.policies.is_empty();

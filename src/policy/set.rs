@@ -11,7 +11,7 @@ use super::api::exception as exception_api;
 use super::api::load::{self, Policy};
 use super::api::matching::{Labels, Target, labels_of};
 use super::api::schema::{EXCEPTION, OnBudget, OnError, POLICY, WriteTo};
-use super::defaults::Defaults;
+use super::defaults::{Defaults, warn_of_unknown_ruleset};
 use super::enforce_label::EnforceLabel;
 use super::exception::Exception;
 use super::ignored::Ignored;
@@ -231,7 +231,11 @@ impl Policies {
 
     /// Returns the newest ruleset that the profile or any policy names.
     pub(crate) fn newest_ruleset(&self) -> Option<Ruleset> {
-        self.ranked.iter().chain([&*self.fallback]).filter_map(|policy| policy.ruleset).max()
+        self.named_rulesets().max()
+    }
+
+    pub(crate) fn named_rulesets(&self) -> impl Iterator<Item = Ruleset> {
+        self.ranked.iter().chain([&*self.fallback]).filter_map(|policy| policy.ruleset)
     }
 
     /// Says where the ruleset is named for a policy that [`Self::of`] returned.
@@ -428,8 +432,9 @@ impl Policies {
                     }
                     Err(diagnostics) => diagnostics,
                 };
-                let lowered = if diagnostics.is_empty() { defaults.warn_of_lowering(object) } else { Vec::new() };
-                Reviewed { diagnostics, warnings: lowered.iter().map(ToString::to_string).collect() }
+                let mut warnings = if diagnostics.is_empty() { defaults.warn_of_lowering(object) } else { Vec::new() };
+                warnings.extend(warn_of_unknown_ruleset(object));
+                Reviewed { diagnostics, warnings: warnings.iter().map(ToString::to_string).collect() }
             }
             EXCEPTION => match exception_api::exception(object) {
                 Ok(exception) => {

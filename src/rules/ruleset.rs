@@ -6,6 +6,8 @@
 use std::fmt;
 use std::str::FromStr;
 
+const LATEST: &str = "latest";
+
 /// A function that tells whether the named ruleset turns a behaviour on.
 pub(crate) type RulesetGate = fn(Option<Ruleset>) -> bool;
 
@@ -34,6 +36,23 @@ impl Ruleset {
     /// Reads the `since` of a dated fact. A misspelt one counts as the newest, so that it denies nothing by surprise.
     pub(crate) fn of_dated_fact(since: &str) -> Self {
         since.parse().unwrap_or(Self::CURRENT)
+    }
+
+    /// Reads a number or `latest`. Whatever configures a webhook uses [`FromStr`], which takes only numbers.
+    pub(crate) fn parse_or_latest(text: &str) -> Result<Self, BadRuleset> {
+        if text == LATEST { Ok(Self::CURRENT) } else { text.parse() }
+    }
+
+    /// Returns a warning if this version has no such ruleset. It is no error, since a later version may have written it.
+    pub(crate) fn warn_if_unknown(self) -> Option<String> {
+        if self > Self::CURRENT {
+            let effect = format!("it acts as {}, and an upgrade may start to deny more", Self::CURRENT);
+            return Some(format!("ruleset {self} is unknown: {effect}; {}", list_rulesets()));
+        }
+        if self < Self::FIRST {
+            return Some(format!("ruleset {self} is unknown, and enforces no rule; {}", list_rulesets()));
+        }
+        None
     }
 
     /// Returns the oldest ruleset that opens a gate.
@@ -112,17 +131,29 @@ pub(crate) fn keeps_snapshots_under_noeviction(named: Option<Ruleset>) -> bool {
     named >= Some(Ruleset::V0_4)
 }
 
-/// A ruleset that is not written as a version.
+/// A text that is no number of a ruleset.
 #[derive(Debug, thiserror::Error)]
-#[error("write a version as 0.1")]
-pub(crate) struct BadRuleset;
+pub(crate) enum BadRuleset {
+    #[error("{}; a new project should use {}", list_rulesets(), Ruleset::CURRENT)]
+    Unknown,
+    #[error("with `latest`, an upgrade would start to deny workloads; write the number, which is {}", Ruleset::CURRENT)]
+    Latest,
+}
+
+fn list_rulesets() -> String {
+    let [between @ .., newest] = Ruleset::AFTER_FIRST.map(|ruleset| ruleset.to_string());
+    format!("the rulesets are {}, {} and {newest}", Ruleset::FIRST, between.join(", "))
+}
 
 impl FromStr for Ruleset {
     type Err = BadRuleset;
 
     fn from_str(text: &str) -> Result<Self, BadRuleset> {
-        let (major, minor) = text.split_once('.').ok_or(BadRuleset)?;
-        Ok(Self((parse_number(major).ok_or(BadRuleset)?, parse_number(minor).ok_or(BadRuleset)?)))
+        if text == LATEST {
+            return Err(BadRuleset::Latest);
+        }
+        let (major, minor) = text.split_once('.').ok_or(BadRuleset::Unknown)?;
+        parse_number(major).zip(parse_number(minor)).map(Self).ok_or(BadRuleset::Unknown)
     }
 }
 

@@ -3,6 +3,7 @@
 use clap::Args;
 
 use super::policies::WriteTo;
+use super::ruleset_notes::warn_of_unknown;
 use crate::policy::{ALL_PROFILE_NAMES, Defaults};
 use crate::rules::Ruleset;
 
@@ -13,7 +14,7 @@ pub(crate) struct DefaultsArgs {
     #[arg(long, value_name = "NAME", value_parser = ALL_PROFILE_NAMES)]
     profile: Option<String>,
     /// The ruleset of that installation. From 0.4 on, a policy inherits the settings that it leaves out.
-    #[arg(long, value_name = "VERSION")]
+    #[arg(long, value_name = "VERSION", value_parser = Ruleset::parse_or_latest)]
     ruleset: Option<Ruleset>,
     /// Where that installation writes its fixes.
     #[arg(long, value_name = "PLACE", value_enum)]
@@ -31,6 +32,7 @@ impl DefaultsArgs {
 
     /// Replaces each setting for which a flag is given.
     pub(crate) fn over(&self, defaults: Defaults) -> Defaults {
+        warn_of_unknown(self.ruleset);
         Defaults {
             profile: self.profile.clone().unwrap_or(defaults.profile),
             ruleset: self.ruleset.or(defaults.ruleset),

@@ -14,6 +14,11 @@ pub(crate) fn print_diagnostics(diagnostics: &[Diagnostic]) {
     progress::suspend(|| write_diagnostics(diagnostics, MAX_PRINTED));
 }
 
+/// Prints a message that concerns no place in a file.
+pub(crate) fn print_note(message: String) {
+    print_diagnostics(&[Diagnostic { message, ..Diagnostic::default() }]);
+}
+
 /// Prints every one, however many there are.
 pub(crate) fn print_all_diagnostics(diagnostics: &[Diagnostic]) {
     progress::suspend(|| write_diagnostics(diagnostics, usize::MAX));

@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use serde::Serialize;
 
 use super::links::refuse_links_out;
+use super::ruleset_notes::warn_of_unknown;
 use super::settings::Settings;
 use super::text_file::{self, POLICIES};
 use crate::cli::failure::Failure;
@@ -29,11 +30,11 @@ pub(crate) struct PolicyArgs {
     /// Several may also be given at once, separated by commas. Where none of them matches a workload, the profile holds.
     #[arg(long, env = "PLIMSOLL_POLICY", value_name = "FILE", value_delimiter = ',')]
     policy: Vec<PathBuf>,
-    /// The version whose rules the profile enforces, such as 0.2; newer rules only audit.
+    /// The version whose rules the profile enforces, such as 0.4 or latest.
     ///
-    /// Without it, rules that came after 0.1 warn at most. From 0.4 on, a RedisPolicy inherits the profile, the ruleset
+    /// Newer rules only audit. Without it, rules that came after 0.1 warn at most. From 0.4 on, a RedisPolicy inherits the profile, the ruleset
     /// and --write-to unless it names its own.
-    #[arg(long, env = "PLIMSOLL_RULESET", value_name = "VERSION")]
+    #[arg(long, env = "PLIMSOLL_RULESET", value_name = "VERSION", value_parser = Ruleset::parse_or_latest)]
     #[serde(skip_serializing_if = "Option::is_none")]
     ruleset: Option<Ruleset>,
     /// Where the profile writes its fixes; without it, into the workload.
@@ -159,7 +160,9 @@ impl PolicyArgs {
                 self.policy.iter().map(|path| text_file::read(path, POLICIES)).collect::<Result<_, _>>()?;
             Policies::parse_over(&defaults, &files)
         };
-        Ok(policies.map_err(|error| Failure::Usage(error.to_string()))?.capped(self.mode.into()).at(Timestamp::now()))
+        let policies = policies.map_err(|error| Failure::Usage(error.to_string()))?;
+        warn_of_unknown(policies.named_rulesets());
+        Ok(policies.capped(self.mode.into()).at(Timestamp::now()))
     }
 
     /// Replaces the ruleset and `writeTo` of these settings where a flag gives them.

@@ -69,7 +69,7 @@ struct Written {
     namespace: Option<String>,
     profile: Option<Spanned<String>>,
     policy: Vec<Spanned<String>>,
-    ruleset: Option<Spanned<String>>,
+    ruleset: Option<Spanned<toml::Value>>,
     threshold: Option<Level>,
     fail_on: Option<Spanned<FailOn>>,
     strict: bool,
@@ -139,25 +139,25 @@ impl SettingsFile {
     /// Reads a file, and adds its patterns to `excludes`.
     pub(super) fn read(path: &Path, reach: &Reach, excludes: &mut Excludes) -> Result<Self, Failure> {
         let (name, text) = text_file::read(path, "a TOML file with settings")?;
-        let checked = parse(&text).and_then(|written| Self::check(written, reach, excludes));
+        let checked = parse(&text).and_then(|written| Self::check(written, &text, reach, excludes));
         checked.map_err(|(span, message)| {
             let Position { line, column, .. } = Position::START.after(text.get(..span.start).unwrap_or_default());
             Failure::Usage(format!("{name}:{line}:{column}: {message}"))
         })
     }
 
-    fn check(written: Written, reach: &Reach, excludes: &mut Excludes) -> Result<Self, Mistake> {
+    fn check(written: Written, text: &str, reach: &Reach, excludes: &mut Excludes) -> Result<Self, Mistake> {
         if let Some(fail_on) = written.fail_on.as_ref().filter(|_| written.threshold.is_some()) {
             return Err((fail_on.span(), "set either `fail-on` or `threshold`".to_owned()));
         }
-        let of_profile = written.profile.as_ref().or(written.ruleset.as_ref());
-        let ruleset = written.ruleset.as_ref().and_then(|ruleset| ruleset.get_ref().parse().ok());
-        if let Some(key) = of_profile
+        let of_profile = written.profile.as_ref().map(Spanned::span).or(written.ruleset.as_ref().map(Spanned::span));
+        let ruleset = written.ruleset.as_ref().map(|ruleset| parse_ruleset(ruleset, text)).transpose()?;
+        if let Some(span) = of_profile
             && !written.policy.is_empty()
             && !policies_inherit(ruleset)
         {
             return Err((
-                key.span(),
+                span,
                 "`profile` and `ruleset` can't be combined with `policy` before ruleset 0.4".to_owned(),
             ));
         }
@@ -185,7 +185,7 @@ impl SettingsFile {
             namespace: written.namespace,
             profile: written.profile.map(Spanned::into_inner),
             policy: reach.resolve_all(&written.policy, reach.base)?,
-            ruleset: written.ruleset.as_ref().map(parse_ruleset).transpose()?,
+            ruleset,
             threshold: written.threshold,
             fail_on: written.fail_on.map(Spanned::into_inner),
             strict: written.strict,
@@ -293,8 +293,10 @@ fn check_capabilities(version: Option<&Spanned<String>>, api_versions: Vec<Strin
     Ok(Capabilities { kube_version: checked.transpose()?, api_versions })
 }
 
-fn parse_ruleset(ruleset: &Spanned<String>) -> Result<Ruleset, Mistake> {
-    ruleset.get_ref().parse::<Ruleset>().map_err(|error| (ruleset.span(), error.to_string()))
+fn parse_ruleset(ruleset: &Spanned<toml::Value>, text: &str) -> Result<Ruleset, Mistake> {
+    // A number is read as it is written: as floats, 0.10 and 0.1 are equal.
+    let written = ruleset.get_ref().as_str().or(text.get(ruleset.span())).unwrap_or_default();
+    Ruleset::parse_or_latest(written).map_err(|error| (ruleset.span(), error.to_string()))
 }
 
 impl Reach<'_> {

@@ -53,7 +53,8 @@ pub(crate) struct RawSpec {
     /// upgrade never starts to deny. Unset: the installation's if that is 0.4 or later. Otherwise rules after 0.1 warn
     /// at most, unless `rules` names them.
     #[schemars(length(max = 32), extend("x-kubernetes-validations" = [
-        {"rule": r"self.matches('^[0-9]{1,4}[.][0-9]{1,4}$')", "message": "write a version as 0.1"}
+        {"rule": r"self.matches('^[0-9]{1,4}[.][0-9]{1,4}$')",
+         "message": "write a number such as 0.4; with latest, an upgrade would start to deny workloads"}
     ]))]
     pub(crate) ruleset: Option<String>,
     /// The purpose of the servers, from ruleset 0.4 on. A workload's annotation `plimsoll.dev/purpose` can only make it

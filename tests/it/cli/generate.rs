@@ -53,7 +53,7 @@ fn wrong_options_are_refused() {
     let key = key.path().to_str().unwrap();
     for (options, part) in [
         (&["--profile=strict"][..], "baseline, production, cache"),
-        (&["--ruleset=new"], "write a version"),
+        (&["--ruleset=new"], "the rulesets are"),
         (&["--namespace=Shop"], "lower-case"),
         (&["--ca-bundle", key], "expected certificates"),
         (&["--ca-bundle", key, "--cert-manager"], "cannot be used with"),

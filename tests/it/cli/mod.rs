@@ -46,6 +46,7 @@ mod render;
 mod rendered_by_deployers;
 mod repeated;
 mod report;
+mod ruleset_names;
 mod rulesets;
 mod said_once;
 mod serve;

@@ -20,8 +20,6 @@ fn a_new_rule_denies_only_under_its_ruleset() {
         let answer = piped(&[&["check", "-", "-o", "json", "--profile", "production"], options].concat(), OPEN);
         assert_eq!(action_of("auth-missing", &answer).as_deref(), Some(action), "{options:?}");
     }
-    let refused = piped(&["check", "-", "--ruleset", "two"], OPEN);
-    assert!(refused.code == 2 && refused.err.contains("write a version as 0.1"), "{}", refused.err);
 }
 
 #[test]

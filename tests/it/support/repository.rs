@@ -72,7 +72,12 @@ impl Repository {
 
     /// Runs `plimsoll check` with arguments that are separated by spaces.
     pub(crate) fn check(&self, arguments: &str) -> Answer {
-        answer(self.command(env!("CARGO_BIN_EXE_plimsoll")).arg("check").args(arguments.split_whitespace()))
+        self.plimsoll(&format!("check {arguments}"))
+    }
+
+    /// Runs any command in the same way.
+    pub(crate) fn plimsoll(&self, arguments: &str) -> Answer {
+        answer(self.command(env!("CARGO_BIN_EXE_plimsoll")).args(arguments.split_whitespace()))
     }
 
     /// Returns the findings of one rule that count, each as `namespace/name file:line`.

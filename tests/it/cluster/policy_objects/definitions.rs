@@ -22,7 +22,7 @@ fn the_definitions_take_what_is_shipped_and_refuse_what_is_wrong_by_themselves()
         ("{maxmemory: {ratio: 1.5}}", "spec.maxmemory.ratio in body should be less than or equal to 1"),
         ("{maxmemory: {ratio: 0}}", "spec.maxmemory.ratio in body should be greater than 0"),
         ("{mode: strict}", r#"Unsupported value: "strict": supported values: "observe", "warn", "enforce""#),
-        ("{ruleset: latest}", "write a version as 0.1"),
+        ("{ruleset: latest}", "an upgrade would start to deny"),
         ("{maxmemori: {ratio: 0.5}}", r#"unknown field "spec.maxmemori""#),
         ("{exceptions: {maxDays: 0}}", "spec.exceptions.maxDays in body should be greater than or equal to 1"),
         (
