@@ -1,4 +1,17 @@
-{{- /* Mistakes that involve several values; values.schema.json finds the others. */ -}}
+{{- /* Mistakes that involve several values or need a reason; values.schema.json finds the others. */ -}}
+{{- $rulesets := list "0.1" "0.2" "0.3" "0.4" -}}
+{{- $whyNotLatest := printf "with `latest`, an upgrade would start to deny workloads; write the number, which is %s" (last $rulesets) -}}
+{{- $ruleset := toString .Values.ruleset -}}
+{{- if eq $ruleset "latest" -}}
+  {{- fail (printf "ruleset: %s" $whyNotLatest) -}}
+{{- else if and $ruleset (not (has $ruleset $rulesets)) -}}
+  {{- fail (printf "ruleset: the rulesets are %s; a new installation should use %s" (join ", " $rulesets) (last $rulesets)) -}}
+{{- end -}}
+{{- range $name, $spec := .Values.policies -}}
+  {{- if and (kindIs "map" $spec) (eq (toString $spec.ruleset) "latest") -}}
+    {{- fail (printf "policies.%s.ruleset: %s" $name $whyNotLatest) -}}
+  {{- end -}}
+{{- end -}}
 {{- $certificates := .Values.certificates -}}
 {{- if eq $certificates.source "secret" -}}
   {{- if not $certificates.secret.name -}}

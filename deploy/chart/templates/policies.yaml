@@ -7,6 +7,9 @@ annotations by which the next upgrade takes them into the release. Argo CD needs
 {{- $checksums := dict }}
 {{- range $name, $spec := .Values.policies }}
 {{- if kindIs "map" $spec }}
+  {{- with $spec.ruleset }}
+    {{- $_ := set $spec "ruleset" (toString .) }}
+  {{- end }}
   {{- $_ := set $checksums $name (toJson $spec | sha256sum) }}
   {{- if or $isDefined (not (include "plimsoll.seesCluster" $)) }}
     {{- include "plimsoll.policy" (list $ $name $spec dict) }}

@@ -7,7 +7,8 @@ use std::process::Command;
 use plimsoll::policy::PROFILE_NAMES;
 use serde_json::{Value, json};
 
-use crate::support::chart::{CHART, helms};
+use super::lifecycle::exclusive;
+use crate::support::chart::{CHART, ChartRelease, helms};
 use crate::support::command::{plimsoll, root};
 use crate::support::control_plane::{Ran, run, tool};
 use crate::support::releases::documents;
@@ -128,9 +129,35 @@ fn the_chart_has_the_version_ruleset_and_profiles_of_the_program() {
     let version = env!("CARGO_PKG_VERSION");
     assert_eq!([&chart["version"], &chart["appVersion"]], [version, version]);
     assert_eq!(read("values.yaml")["ruleset"], "0.2", "a newer default would make an upgrade deny more");
-    let newest = schema["properties"]["ruleset"]["enum"].as_array().unwrap().last().unwrap();
-    assert_eq!(newest, version.rsplit_once('.').unwrap().0);
     assert_eq!(schema["properties"]["profile"]["enum"], json!([&PROFILE_NAMES[..], &["resilient"]].concat()));
+}
+
+#[test]
+fn the_newest_ruleset_needs_no_quotes() {
+    let newest = env!("CARGO_PKG_VERSION").rsplit_once('.').unwrap().0;
+    let values = format!("ruleset={newest},policies.all.ruleset={newest}");
+    for helm in helms("the_newest_ruleset_needs_no_quotes") {
+        let of_number = template(helm, "plimsoll", "guard", &["--set-json", &values]).done();
+        assert!(of_number.contains(&format!("--ruleset={newest}\n")));
+        assert_eq!(of_number, template(helm, "plimsoll", "guard", &["--set-string", &values]).done());
+    }
+}
+
+#[test]
+fn the_notes_give_the_audit_the_installed_settings() {
+    const TEST: &str = "the_notes_give_the_audit_the_installed_settings";
+    let Some(cluster) = exclusive(TEST) else { return };
+    for helm in helms(TEST) {
+        for label in ["--set=enforceLabel=", "--set=enforceLabel=a=b"] {
+            let values = "--set=profile=resilient,writeTo=pods,crds.install=false";
+            let options = [CHART, "--dry-run=client", values, "--set-json=ruleset=0.3", label];
+            let notes = ChartRelease::usual(&cluster, helm).run("install", &options).done();
+            assert!(
+                notes.contains("  plimsoll audit -A --profile=resilient --ruleset=0.3 --write-to=pods\n"),
+                "{helm}"
+            );
+        }
+    }
 }
 
 #[test]
@@ -152,7 +179,10 @@ fn mistakes_are_refused_with_the_name_of_the_value() {
         for (values, named) in [
             ("mode=enforced", "mode"),
             ("profile=prod", "profile"),
-            ("ruleset=9.9", "ruleset"),
+            ("ruleset=9.9", "ruleset: the rulesets are 0.1, 0.2"),
+            ("ruleset=0", "ruleset: the rulesets are"),
+            ("ruleset=latest", "ruleset: with `latest`, an upgrade would start to deny"),
+            ("policies.all.ruleset=latest", "policies.all.ruleset: with `latest`"),
             ("replicaCount=3", "replicaCount"),
             ("replicas=0", "replicas"),
             ("image.repository=r.example/plimsoll:1", "repository"),
