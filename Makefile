@@ -16,7 +16,7 @@ export PLIMSOLL_LEFT_OUT ?= $(LEFT_OUT)
 # With `--examples` the dependencies get the features that the tests give them, so `make test` compiles none of this again.
 try:
 	@cargo build --bins --examples
-	@$(or $(CARGO_TARGET_DIR),target)/debug/plimsoll try
+	@$(or $(CARGO_TARGET_DIR),target)/debug/plimsoll try --ruleset latest
 
 # Many tests wait for a server, so even two processors have room for four.
 test: export RUST_TEST_THREADS ?= $(shell n=$$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN); echo $$((n < 4 ? 4 : n)))

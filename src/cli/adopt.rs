@@ -6,12 +6,12 @@ use std::process::ExitCode;
 use clap::Args;
 
 use super::args::cluster::{ClusterArgs, block_on};
+use super::args::cluster_settings::ClusterSettingsArgs;
 use super::args::live::{LiveObjects, LiveScope, add_policies_of};
 use super::args::policies::PolicyArgs;
 use super::args::running::AccessArgs;
 use super::args::workload::WorkloadName;
 use super::failure::Failure;
-use super::installed::note_other_settings;
 use super::output::print_report;
 use super::progress::{self, Progress};
 use crate::adopt::{Plan, PlanOptions, Timing};
@@ -24,6 +24,8 @@ use crate::report::{Format, Page, ToText as _};
 #[derive(Debug, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "the fields are flags")]
 pub(crate) struct Adopt {
+    #[command(flatten)]
+    settings: ClusterSettingsArgs,
     /// One workload, such as `sts/cache`; without it all of the namespace.
     #[arg(value_name = "KIND/NAME", conflicts_with = "all_namespaces")]
     target: Option<String>,
@@ -111,7 +113,7 @@ impl Adopt {
     /// Returns the plan, and whether all kinds of workloads could be listed.
     fn make_plan(&self, access: &Access, credentials: &Credentials) -> Result<(Plan, bool), Failure> {
         let name = self.target.as_deref().map(WorkloadName::parse).transpose()?;
-        let policies = self.policies.load()?;
+        let policies = self.settings.load(&self.policies)?;
         let _progress = Progress::start();
         let scope = LiveScope {
             namespace: self.namespace.clone(),
@@ -119,7 +121,7 @@ impl Adopt {
             selector: self.selector.clone(),
         };
         let LiveObjects { set, is_whole, namespace, installed, .. } = LiveObjects::read(&self.cluster, scope)?;
-        note_other_settings(&policies, installed.as_ref());
+        let policies = policies.beside(installed.as_ref());
         let policies = if self.policies.are_files() { policies } else { add_policies_of(&set, &policies) };
         let policies = policies.with_namespaces(set.namespaces());
         let options = PlanOptions { allows_eviction: self.allow_eviction, command: self.repeat(namespace.as_deref()) };
@@ -151,7 +153,8 @@ impl Adopt {
         if self.live_secrets {
             words.push("--live-secrets".to_owned());
         }
-        [words.join(" "), self.access.repeat(), self.cluster.repeat(), self.policies.repeat()].concat()
+        let policies = self.policies.repeat_given(&self.settings.given);
+        [words.join(" "), self.access.repeat(), self.cluster.repeat(), policies].concat()
     }
 
     async fn connect(&self, access: &Access, credentials: &Credentials) -> Result<(Survey, ClusterReader), Failure> {

@@ -9,18 +9,18 @@ use jiff::Timestamp;
 use kube::core::SelectorExt as _;
 
 use super::args::cluster::ClusterArgs;
+use super::args::cluster_settings::ClusterSettingsArgs;
 use super::args::diagnostics::print_diagnostics;
 use super::args::live::{LiveObjects, LiveScope, add_policies_of, note_lowering, policy_objects};
 use super::args::outputs::OutputArgs;
 use super::args::policies::PolicyArgs;
 use super::args::ruleset_notes::note_newer_ruleset;
 use super::args::running::RunningArgs;
-use super::args::settings::Given;
 use super::args::threshold::ThresholdArgs;
 use super::args::workload::WorkloadName;
 use super::failure::Failure;
 use super::forecast::{Forecast, find_denied, list_namespace_modes, predict_rollouts};
-use super::installed::{note_idle_labels, note_other_settings};
+use super::installed::note_idle_labels;
 use super::judged::{Detail, places, report_server, report_workloads};
 use super::outages::gather_evidence;
 use super::progress::{self, Progress};
@@ -41,7 +41,7 @@ use crate::yaml::Diagnostic;
 pub(crate) struct Audit {
     // First, since clap takes each argument out of the matches as it reads it.
     #[command(flatten)]
-    given: Given,
+    settings: ClusterSettingsArgs,
     /// Audit only these workloads, such as `sts/cache` or `cache`.
     #[arg(value_name = "[KIND/]NAME", conflicts_with = "watch")]
     names: Vec<String>,
@@ -94,14 +94,14 @@ impl Audit {
         let outputs = self.outputs.resolve()?;
         self.running.addresses()?;
         let names = self.parse_names()?;
-        let policies = self.policies.load()?;
         if self.watch.watch {
-            return self.keep_watching(policies);
+            return self.keep_watching(self.policies.load()?);
         }
+        let policies = self.settings.load(&self.policies)?;
         let _progress = Progress::start();
         let LiveObjects { set, unread, is_whole, nodes, namespace, pods, installed, session } = self.read_objects()?;
         let installed = installed.as_ref();
-        note_other_settings(&policies, installed);
+        let policies = policies.beside(installed);
         let policies = if self.policies.are_files() { policies } else { add_policies_of(&set, &policies) };
         let policies = policies.with_namespaces(set.namespaces());
         progress::stage("Reading workloads");
@@ -122,7 +122,7 @@ impl Audit {
         note_idle_labels(&enforced, &reach, installed, |name| self.covers(name, namespace.as_deref()));
         let mut forecast = Forecast::new(predict_rollouts(&enforced, &reach, &workloads), &set, nodes);
         // Under settings that are only guessed, every plan would seem to be lost.
-        if installed.is_none() && !self.given.contains("write_to") && !self.policies.are_files() {
+        if installed.is_none() && !self.settings.given.contains("write_to") && !self.policies.are_files() {
             forecast.prediction.side_effects.clear();
         }
         let lists_modes = is_whole && self.reads_whole_namespaces() && (installed.is_some() || self.all_namespaces);
@@ -176,7 +176,7 @@ impl Audit {
             Some(installed) if !self.policies.are_files() => self.policies.over(installed.defaults.clone()),
             _ => return Ok(own.clone().capped(Mode::Enforce)),
         };
-        if self.given.contains("profile") {
+        if self.settings.given.contains("profile") {
             defaults.profile = own.defaults().profile;
         }
         let profile = Policies::of_defaults(&defaults).map_err(|error| Failure::Run(error.to_string()))?;
@@ -234,7 +234,7 @@ impl Audit {
             [] => String::new(),
             paths => format!(" --from-dump {}", paths.join(" ")),
         };
-        Commands { cluster: self.cluster.repeat(), source, policies: self.policies.repeat() }
+        Commands { cluster: self.cluster.repeat(), source, policies: self.policies.repeat_given(&self.settings.given) }
     }
 
     /// The workloads that were asked for. All are read first: Sentinels of one namespace may watch the servers of another.

@@ -6,6 +6,7 @@ use std::time::Duration;
 use serde_json::Value;
 
 use crate::redis::Redacted;
+use crate::rules::Ruleset;
 use crate::yaml::Diagnostic;
 
 /// All of it.
@@ -13,6 +14,15 @@ use crate::yaml::Diagnostic;
 pub struct Trial {
     /// In order.
     pub events: Vec<TrialEvent>,
+}
+
+/// A trial with the settings that its text names.
+pub(crate) struct TrialStory<'a> {
+    pub(crate) trial: &'a Trial,
+    /// The ruleset under which the built-in release meets the profile `production`.
+    pub(crate) demo_ruleset: Ruleset,
+    /// The options that give a suggested command the same rules. Each starts with a space.
+    pub(crate) options: &'a str,
 }
 
 /// Something that happened, or was found out.

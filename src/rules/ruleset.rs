@@ -111,6 +111,16 @@ pub(crate) fn policies_inherit(named: Option<Ruleset>) -> bool {
     named >= Some(Ruleset::V0_4)
 }
 
+/// Returns true if `try`, `audit` and `adopt` take the ruleset and the profile from a plimsoll.toml that names it.
+pub(crate) fn shares_settings(named: Option<Ruleset>) -> bool {
+    named >= Some(Ruleset::V0_4)
+}
+
+/// Returns true if the whole story of `try` runs under the named ruleset, and not only its first part.
+pub(crate) fn covers_whole_demo(named: Option<Ruleset>) -> bool {
+    named >= Some(Ruleset::V0_4)
+}
+
 /// Returns true if purposes are inferred, and if older rules and their fixes follow a server's purpose.
 pub(crate) fn follows_purposes(named: Option<Ruleset>) -> bool {
     named >= Some(Ruleset::V0_4)

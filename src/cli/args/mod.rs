@@ -1,6 +1,7 @@
 //! Arguments that several commands share.
 
 pub(crate) mod cluster;
+pub(crate) mod cluster_settings;
 pub(crate) mod defaults;
 pub(crate) mod diagnostics;
 pub(super) mod file_names;

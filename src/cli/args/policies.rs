@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use super::links::refuse_links_out;
 use super::ruleset_notes::warn_of_unknown;
-use super::settings::Settings;
+use super::settings::{Given, Settings};
 use super::text_file::{self, POLICIES};
 use crate::cli::failure::Failure;
 use crate::kubernetes::shell_word;
@@ -115,6 +115,18 @@ impl PolicyArgs {
         }
         options.extend(self.policy.iter().map(|file| format!(" --policy {}", shell_word(&file.display().to_string()))));
         options.concat()
+    }
+
+    /// Also repeats the options that only matter beside a plimsoll.toml.
+    pub(crate) fn repeat_given(&self, given: &Given) -> String {
+        let mut options = self.repeat();
+        if self.profile == "baseline" && given.contains("profile") {
+            options.push_str(" --profile baseline");
+        }
+        if given.contains("no_config") {
+            options.push_str(" --no-config");
+        }
+        options
     }
 
     /// Fills in the defaults of the settings. A flag that chooses a profile replaces their policy files, and the reverse,

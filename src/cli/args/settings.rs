@@ -46,7 +46,7 @@ pub(crate) struct Settings {
     pub(crate) excludes: Excludes,
     /// From `--settings-from`.
     base: Option<BaseCheckout>,
-    given: Given,
+    pub(crate) given: Given,
 }
 
 impl SettingsArgs {
@@ -89,6 +89,17 @@ impl SettingsArgs {
 }
 
 impl Settings {
+    /// Reads only the profile and the ruleset of the file that is nearest to the working directory.
+    pub(super) fn load_rules(given: &Given) -> Result<Self, Failure> {
+        let mut settings = Self { given: given.clone(), ..Self::default() };
+        settings.path = settings.find_file(Path::new("."));
+        if let Some(path) = &settings.path {
+            refuse_links_out([path])?;
+            settings.file = SettingsFile::read_rules(path)?;
+        }
+        Ok(settings)
+    }
+
     /// Returns true if one of these arguments was given as a flag or a variable. Ids are the names of fields.
     pub(crate) fn is_given(&self, ids: &[&str]) -> bool {
         ids.iter().any(|id| self.given.contains(id))

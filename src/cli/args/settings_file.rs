@@ -7,6 +7,7 @@ use std::path::{Component, Path, PathBuf};
 
 use clap::ValueEnum;
 use serde::Deserialize;
+use serde::de::DeserializeOwned;
 use toml::Spanned;
 
 use super::text_file;
@@ -85,6 +86,12 @@ struct Written {
 }
 
 #[derive(Deserialize)]
+struct WrittenRules {
+    profile: Option<String>,
+    ruleset: Option<Spanned<toml::Value>>,
+}
+
+#[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct WrittenPurpose {
     value: Spanned<String>,
@@ -140,10 +147,16 @@ impl SettingsFile {
     pub(super) fn read(path: &Path, reach: &Reach, excludes: &mut Excludes) -> Result<Self, Failure> {
         let (name, text) = text_file::read(path, "a TOML file with settings")?;
         let checked = parse(&text).and_then(|written| Self::check(written, &text, reach, excludes));
-        checked.map_err(|(span, message)| {
-            let Position { line, column, .. } = Position::START.after(text.get(..span.start).unwrap_or_default());
-            Failure::Usage(format!("{name}:{line}:{column}: {message}"))
-        })
+        checked.map_err(|mistake| locate(&name, &text, mistake))
+    }
+
+    /// Reads the profile and the ruleset alone, so that an outdated path in the file stops no audit.
+    pub(super) fn read_rules(path: &Path) -> Result<Self, Failure> {
+        let (name, text) = text_file::read(path, "a TOML file with settings")?;
+        let located = |mistake| locate(&name, &text, mistake);
+        let written: WrittenRules = parse(&text).map_err(located)?;
+        let ruleset = written.ruleset.map(|ruleset| parse_ruleset(&ruleset, &text)).transpose().map_err(located)?;
+        Ok(Self { profile: written.profile, ruleset, ..Self::default() })
     }
 
     fn check(written: Written, text: &str, reach: &Reach, excludes: &mut Excludes) -> Result<Self, Mistake> {
@@ -201,7 +214,12 @@ impl SettingsFile {
     }
 }
 
-fn parse(text: &str) -> Result<Written, Mistake> {
+fn locate(name: &str, text: &str, (span, message): Mistake) -> Failure {
+    let Position { line, column, .. } = Position::START.after(text.get(..span.start).unwrap_or_default());
+    Failure::Usage(format!("{name}:{line}:{column}: {message}"))
+}
+
+fn parse<T: DeserializeOwned>(text: &str) -> Result<T, Mistake> {
     toml::from_str(text).map_err(|error| {
         let before = text.get(..error.span().unwrap_or_default().start).unwrap_or_default();
         let line = text.get(before.rfind('\n').map_or(0, |end| end + 1)..).unwrap_or_default();

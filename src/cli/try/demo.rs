@@ -10,8 +10,8 @@ use super::verdict;
 use crate::kubernetes::ObjectRef;
 use crate::manifests::Manifests;
 use crate::policy::Policies;
-use crate::report::{ApplyResult, ObjectChange, Trial, TrialEvent, TrialInput, TrialStage, TriedObject};
-use crate::rules::Ruleset;
+use crate::report::{ApplyResult, ObjectChange, Trial, TrialEvent, TrialInput, TrialStage, TriedObject, counted};
+use crate::rules::ruleset::{Ruleset, covers_whole_demo};
 use crate::sandbox::{AppliedObject, Cluster, SandboxError, helm_order};
 
 const RELEASE: &str = include_str!("release.yaml");
@@ -20,9 +20,19 @@ const RESOURCE: &str = include_str!("resource.yaml");
 /// The file that kubectl would name.
 const FILE: &str = "release.yaml";
 
+/// Returns the ruleset of the second and third act.
+pub(super) fn choose_ruleset(policies: &Policies) -> Ruleset {
+    match policies.newest_ruleset() {
+        Some(named) if covers_whole_demo(Some(named)) => named,
+        _ => Ruleset::FIRST,
+    }
+}
+
 /// Tries all three. The policies are for the first.
 pub(crate) async fn try_release(trial: &mut Trial, policies: Policies, by: &str) -> Result<(), SandboxError> {
     let (release, mut tally) = (read_objects(RELEASE), Tally::default());
+    let production = Policies::pinned_profile("production", Some(choose_ruleset(&policies)))
+        .map_err(|_| SandboxError::NotLoaded("the profile production"))?;
     let mut cluster = Cluster::start(policies, BTreeMap::new()).await?;
     trial.add(TrialEvent::WebhookStarted(cluster.address()));
     trial.add(TrialEvent::Stage(TrialStage::Release(by.to_owned())));
@@ -33,13 +43,13 @@ pub(crate) async fn try_release(trial: &mut Trial, policies: Policies, by: &str)
     }
 
     trial.add(TrialEvent::Stage(TrialStage::Production));
-    let mut cluster = Cluster::start(load_production_policies()?, BTreeMap::new()).await?;
+    let mut cluster = Cluster::start(production.clone(), BTreeMap::new()).await?;
     let second = apply_all(&mut cluster, &mut tally, &release).await?;
     for applied in &second {
-        trial.object(verdict::describe_without_repeats(FILE, applied, &first));
+        trial.object(describe_briefly(applied, &first));
     }
 
-    try_fixed_release(trial, &mut tally, &release, &first).await?;
+    try_fixed_release(trial, &mut tally, production, &release, &first).await?;
     trial.add(tally.end(TrialInput::Release));
     Ok(())
 }
@@ -48,6 +58,7 @@ pub(crate) async fn try_release(trial: &mut Trial, policies: Policies, by: &str)
 async fn try_fixed_release(
     trial: &mut Trial,
     tally: &mut Tally,
+    production: Policies,
     release: &[Value],
     earlier: &[AppliedObject],
 ) -> Result<(), SandboxError> {
@@ -58,12 +69,12 @@ async fn try_fixed_release(
             trial.object(describe_edit(&ObjectRef::of(after), change));
         }
     }
-    let mut cluster = Cluster::start(load_production_policies()?, BTreeMap::new()).await?;
+    let mut cluster = Cluster::start(production, BTreeMap::new()).await?;
     for stage in [TrialStage::Applied, TrialStage::AppliedAgain] {
         trial.add(TrialEvent::Stage(stage));
         let applied = apply_all(&mut cluster, tally, &fixed).await?;
         for applied in &applied {
-            trial.object(verdict::describe_without_repeats(FILE, applied, earlier));
+            trial.object(describe_briefly(applied, earlier));
         }
     }
     Ok(())
@@ -82,10 +93,14 @@ fn describe_edit(object: &ObjectRef, change: ObjectChange) -> TriedObject {
     }
 }
 
-fn load_production_policies() -> Result<Policies, SandboxError> {
-    // The advice of later rules would bury the denial that this story is about.
-    Policies::pinned_profile("production", Some(Ruleset::FIRST))
-        .map_err(|_| SandboxError::NotLoaded("the profile production"))
+/// Describes an object of a later act. New warnings are only counted, since they would bury the denial.
+fn describe_briefly(applied: &AppliedObject, earlier: &[AppliedObject]) -> TriedObject {
+    let mut object = verdict::describe_without_repeats(FILE, applied, earlier);
+    if !object.warnings.is_empty() {
+        object.notes.push(format!("({} not shown here)", counted(object.warnings.len(), "other warning")));
+        object.warnings.clear();
+    }
+    object
 }
 
 /// Reads the objects of a built-in file, in Helm's order.

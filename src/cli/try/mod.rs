@@ -14,9 +14,11 @@ use clap::Args;
 
 use super::args::policies::PolicyArgs;
 use super::args::project::ProjectArgs;
+use super::args::settings::Settings;
 use super::failure::Failure;
 use super::output::print_text;
-use crate::report::Trial;
+use crate::report::{Trial, TrialStory};
+use crate::rules::ruleset::shares_settings;
 
 /// The exit code where there is nothing to try.
 const NOTHING: u8 = 3;
@@ -36,11 +38,17 @@ pub(crate) struct Try {
 impl Try {
     /// Tries, and prints what became of the objects. 0 whatever the webhook says; 3 where there is nothing to try.
     pub(crate) fn run(self) -> Result<ExitCode, Failure> {
-        let policies = self.policies.load()?;
-        let by = self.policies.name();
+        let settings = if self.input.names_paths() { self.input.load_settings()? } else { Settings::default() };
+        let is_shared = shares_settings(settings.file.ruleset);
+        let policy_args = if is_shared { self.policies.with_settings(&settings)? } else { self.policies.clone() };
+        let policies = policy_args.load()?;
+        let by = policy_args.name();
+        let demo_ruleset = demo::choose_ruleset(&policies);
         let mut trial = Trial::default();
-        let manifests =
-            self.input.names_paths().then(|| rendered::read_groups(&mut trial, &self.input, &policies)).transpose()?;
+        let mut manifests = None;
+        if self.input.names_paths() {
+            manifests = Some(rendered::read_groups(&mut trial, &self.input, &settings, &policies)?);
+        }
         hide_panic_messages();
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         let runtime = runtime.map_err(|error| Failure::Run(format!("can't start threads: {error}")))?;
@@ -50,7 +58,8 @@ impl Try {
                 None => demo::try_release(&mut trial, policies, &by).await.map(|()| true),
             }
         });
-        print_text(&trial)?;
+        let options = policy_args.repeat_given(&settings.given);
+        print_text(&TrialStory { trial: &trial, demo_ruleset, options: &options })?;
         match tried {
             Ok(true) => Ok(ExitCode::SUCCESS),
             Ok(false) => Ok(ExitCode::from(NOTHING)),

@@ -8,7 +8,6 @@ metadata:
 data:
   redis.conf: |
     appendonly yes
-    dir /data
     maxmemory-policy allkeys-lru
   sentinel.conf: |
     sentinel resolve-hostnames yes
@@ -53,6 +52,16 @@ spec:
           image: redis:7.4
           args:
             - /etc/redis/redis.conf
+            - --requirepass
+            - $(REDISCLI_AUTH)
+            - --masterauth
+            - $(REDISCLI_AUTH)
+            - --dir
+            - /data
+          env:
+            - name: REDISCLI_AUTH
+              valueFrom:
+                secretKeyRef: {name: cart, key: password}
           ports:
             - name: redis
               containerPort: 6379
@@ -86,7 +95,14 @@ spec:
           image: redis:7.4
           command: [sh, -c]
           args:
-            - cp /etc/redis/sentinel.conf /tmp/sentinel.conf && exec redis-sentinel /tmp/sentinel.conf
+            - |
+              cp /etc/redis/sentinel.conf /tmp/sentinel.conf
+              echo "sentinel auth-pass cart $REDISCLI_AUTH" >> /tmp/sentinel.conf
+              exec redis-sentinel /tmp/sentinel.conf --requirepass "$REDISCLI_AUTH"
+          env:
+            - name: REDISCLI_AUTH
+              valueFrom:
+                secretKeyRef: {name: cart, key: password}
           ports:
             - name: sentinel
               containerPort: 26379

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use crate::cli::args::project::ProjectArgs;
+use crate::cli::args::settings::Settings;
 use crate::cli::failure::Failure;
 use crate::manifests::{ManifestSet, Manifests};
 use crate::policy::Policies;
@@ -16,10 +17,14 @@ pub(super) struct Group {
 }
 
 /// Reads and renders the named paths, and adds to the trial what could not be rendered.
-pub(super) fn read_groups(trial: &mut Trial, args: &ProjectArgs, policies: &Policies) -> Result<Vec<Group>, Failure> {
-    let settings = args.load_settings()?;
-    let input = args.resolve(&settings)?;
-    let (project, mut plain) = input.read_to_apply(&settings)?;
+pub(super) fn read_groups(
+    trial: &mut Trial,
+    args: &ProjectArgs,
+    settings: &Settings,
+    policies: &Policies,
+) -> Result<Vec<Group>, Failure> {
+    let input = args.resolve(settings)?;
+    let (project, mut plain) = input.read_to_apply(settings)?;
     let patches = project.patches.describe(project.sets());
     for diagnostic in [
         &project.overlays.notes,

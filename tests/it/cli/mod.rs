@@ -51,6 +51,7 @@ mod rulesets;
 mod said_once;
 mod serve;
 mod settings;
+mod shared_settings;
 mod shell;
 mod silent;
 mod size;

@@ -53,6 +53,19 @@ fn tells_the_story_of_the_built_in_release() {
 }
 
 #[test]
+fn make_try_tells_the_whole_story_under_the_newest_ruleset() {
+    let makefile = std::fs::read_to_string(root().join("Makefile")).unwrap();
+    let options = makefile.lines().find_map(|line| line.split_once("/plimsoll try")).unwrap().1;
+    let text = tries(&options.split_whitespace().collect::<Vec<_>>(), "").text;
+    let newest = env!("CARGO_PKG_VERSION").rsplit_once('.').unwrap().0;
+    assert_eq!(text.matches(&format!(", ruleset {newest})\n")).count(), 3, "{text}");
+    let verdicts: Vec<&str> = text.lines().filter_map(|line| line.strip_prefix("  statefulset.apps/cart ")).collect();
+    let created = "created, changed on its way in";
+    assert_eq!(verdicts, [created, "refused", "in your manifest:", created, "unchanged"]);
+    assert!(text.lines().count() <= 120, "{text}");
+}
+
+#[test]
 fn tries_the_users_manifests() {
     let rules = ["memory-request-below-limit", "maxmemory-missing"];
     let policy = file_with_only("production", &rules);

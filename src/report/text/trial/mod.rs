@@ -12,15 +12,22 @@ use self::object::{BAD, write_object};
 use super::wrapping::write_wrapped;
 use crate::report::format::ToText;
 use crate::report::page::{BOLD, Page};
-use crate::report::trial::{Trial, TrialCounts, TrialEvent, TrialInput, TrialStage};
+use crate::report::trial::{Trial, TrialCounts, TrialEvent, TrialInput, TrialStage, TrialStory};
+use crate::rules::Ruleset;
 
 impl ToText for Trial {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
-        self.events.iter().try_for_each(|event| write_event(page, event))
+        TrialStory { trial: self, demo_ruleset: Ruleset::FIRST, options: "" }.write_text(page)
     }
 }
 
-fn write_event(page: &mut Page<'_>, event: &TrialEvent) -> io::Result<()> {
+impl ToText for TrialStory<'_> {
+    fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
+        self.trial.events.iter().try_for_each(|event| write_event(page, self, event))
+    }
+}
+
+fn write_event(page: &mut Page<'_>, story: &TrialStory, event: &TrialEvent) -> io::Result<()> {
     match event {
         TrialEvent::Problem(diagnostic) => write_wrapped(page, 2, BAD, &diagnostic.to_string()),
         TrialEvent::NothingToTry => write_text(page, "Nothing to try: no Kubernetes object could be read."),
@@ -30,13 +37,13 @@ fn write_event(page: &mut Page<'_>, event: &TrialEvent) -> io::Result<()> {
                 "This is the webhook that `plimsoll serve` runs, on {address} with a temporary certificate, called as an API server would call it. Nothing is installed, no cluster is touched."
             ),
         ),
-        TrialEvent::Stage(stage) => write_stage(page, stage),
+        TrialEvent::Stage(stage) => write_stage(page, stage, story.demo_ruleset),
         TrialEvent::Object(object) => write_object(page, object),
         TrialEvent::PassedUnchanged(number) => write_text(page, &format!("{number} objects pass as they are.")),
         TrialEvent::KeptAway(reasons) => write_kept_away(page, reasons),
         TrialEvent::NotReviewed(kinds) => write_not_reviewed(page, kinds),
         TrialEvent::Counted(counts) => write_counts(page, *counts),
-        TrialEvent::Ended { tried, reviews, took } => write_end(page, *tried, *reviews, *took),
+        TrialEvent::Ended { tried, reviews, took } => write_end(page, *tried, story.options, *reviews, *took),
     }
 }
 
@@ -48,7 +55,8 @@ fn write_heading(page: &mut Page<'_>, text: &str) -> io::Result<()> {
     writeln!(page.out, "\n{BOLD}{text}{BOLD:#}")
 }
 
-fn write_stage(page: &mut Page<'_>, stage: &TrialStage) -> io::Result<()> {
+fn write_stage(page: &mut Page<'_>, stage: &TrialStage, ruleset: Ruleset) -> io::Result<()> {
+    let production = format!("profile production, ruleset {ruleset}");
     match stage {
         TrialStage::Manifests(by) => {
             write_heading(page, &format!("Your manifests, in the order that Helm uses ({by})"))
@@ -62,12 +70,10 @@ fn write_stage(page: &mut Page<'_>, stage: &TrialStage) -> io::Result<()> {
             )
         }
         TrialStage::Production => {
-            write_heading(page, "2. The same release where data must survive (profile production, ruleset 0.1)")?;
+            write_heading(page, &format!("2. The same release where data must survive ({production})"))?;
             write_text(page, "What the webhook can't fix safely, this profile refuses. kubectl prints:")
         }
-        TrialStage::Edited => {
-            write_heading(page, "3. Two lines changed, as the refusal says (profile production, ruleset 0.1)")
-        }
+        TrialStage::Edited => write_heading(page, &format!("3. Two lines changed, as the refusal says ({production})")),
         TrialStage::Applied => {
             writeln!(page.out)?;
             write_text(page, "Applied:")
@@ -100,16 +106,19 @@ fn write_counts(page: &mut Page<'_>, counts: TrialCounts) -> io::Result<()> {
 }
 
 /// What can be done next, and how long the reviews took.
-fn write_end(page: &mut Page<'_>, tried: TrialInput, reviews: usize, took: Duration) -> io::Result<()> {
+fn write_end(page: &mut Page<'_>, tried: TrialInput, options: &str, reviews: usize, took: Duration) -> io::Result<()> {
     write_heading(page, "Next steps")?;
-    let own = ("plimsoll try PATH...", "yours: files, folders, helm template … | plimsoll try -");
-    let hints = [
-        ("plimsoll try --profile production", "with another profile; --policy FILE for your own"),
-        ("plimsoll check PATH...", "every finding with its line, and an exit code for CI"),
-        ("docs/install.md", "installs the webhook in a cluster"),
-    ];
-    for (what, purpose) in Some(own).filter(|_| tried == TrialInput::Release).into_iter().chain(hints) {
-        writeln!(page.out, "  {BOLD}{what:<35}{BOLD:#} {purpose}")?;
+    let check = format!("plimsoll check PATH...{options}");
+    let steps: &[(&str, &str)] = match tried {
+        TrialInput::Release => &[
+            ("plimsoll init", "sets up your repository: ruleset, profile, purposes"),
+            ("plimsoll try PATH...", "yours: files, folders, helm template … | plimsoll try -"),
+            ("plimsoll check PATH...", "every finding with its line, and an exit code for CI"),
+        ],
+        TrialInput::Manifests => &[(&check, "every finding with its line")],
+    };
+    for (what, purpose) in steps.iter().chain(&[("docs/install.md", "installs the webhook in a cluster")]) {
+        writeln!(page.out, "  {BOLD}{what:<22}{BOLD:#}  {purpose}")?;
     }
     let took = took.as_secs_f64() * 1000.0;
     write_text(page, &format!("{reviews} reviews over TLS took {took:.0} ms."))

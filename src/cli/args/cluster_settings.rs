@@ -1,0 +1,71 @@
+//! The part of plimsoll.toml that `audit` and `adopt` follow: its ruleset and its profile.
+
+use clap::Args;
+
+use super::diagnostics::print_note;
+use super::policies::PolicyArgs;
+use super::settings::{Given, Settings};
+use crate::cli::failure::Failure;
+use crate::cli::installed::note_other_settings;
+use crate::policy::{Installed, Policies};
+use crate::rules::ruleset::shares_settings;
+
+/// The flag that turns plimsoll.toml off. Flatten it first: clap takes each argument out of the matches as it reads it.
+#[derive(Debug, Args)]
+pub(crate) struct ClusterSettingsArgs {
+    #[command(flatten)]
+    pub(crate) given: Given,
+    /// Ignore plimsoll.toml, whose ruleset and profile are used if it names ruleset 0.4 or later.
+    #[arg(long, hide_short_help = true)]
+    no_config: bool,
+}
+
+/// The policies of a run before the cluster is read.
+pub(crate) struct LocalPolicies {
+    policies: Policies,
+    /// True under plimsoll.toml, which has no key for `writeTo`.
+    takes_installed_write_to: bool,
+}
+
+impl ClusterSettingsArgs {
+    /// Loads the policies of the flags over plimsoll.toml, and says so if that file is used.
+    pub(crate) fn load(&self, flags: &PolicyArgs) -> Result<LocalPolicies, Failure> {
+        let Some(settings) = self.read_shared() else {
+            return Ok(LocalPolicies { policies: flags.load()?, takes_installed_write_to: false });
+        };
+        let merged = flags.with_settings(&settings)?;
+        if let Some(path) = &settings.path
+            && merged.repeat() != flags.repeat()
+        {
+            print_note(format!("using {} ({})", merged.name(), path.strip_prefix(".").unwrap_or(path).display()));
+        }
+        Ok(LocalPolicies { policies: merged.load()?, takes_installed_write_to: !self.given.contains("write_to") })
+    }
+
+    fn read_shared(&self) -> Option<Settings> {
+        if self.no_config {
+            return None;
+        }
+        match Settings::load_rules(&self.given) {
+            Ok(settings) if shares_settings(settings.file.ruleset) => Some(settings),
+            Ok(_) => None,
+            // The file may name an older ruleset, under which it fails no audit.
+            Err(failure) => {
+                print_note(format!("{failure}; this run ignores the file"));
+                None
+            }
+        }
+    }
+}
+
+impl LocalPolicies {
+    /// Completes them with the settings of the cluster's webhook, and says if the two still differ.
+    pub(crate) fn beside(self, installed: Option<&Installed>) -> Policies {
+        let policies = match installed {
+            Some(installed) if self.takes_installed_write_to => self.policies.writing_to(installed.defaults.write_to),
+            _ => self.policies,
+        };
+        note_other_settings(&policies, installed);
+        policies
+    }
+}

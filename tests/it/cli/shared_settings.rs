@@ -1,0 +1,63 @@
+//! The ruleset and the profile of plimsoll.toml in `try`, `audit` and `adopt`.
+
+use crate::support::repository::{REDIS, Repository};
+
+const SETTINGS: &str = "ruleset = '0.4'\nprofile = 'resilient'\n";
+const FLAGS: &str = "--ruleset 0.4 --profile resilient";
+
+fn with_settings(settings: &str) -> Repository {
+    Repository::new(&[("redis.yaml", &REDIS.replace(", --maxmemory, 192mb", "")), ("plimsoll.toml", settings)])
+}
+
+#[test]
+fn try_follows_only_a_file_that_names_ruleset_0_4() {
+    for (settings, options, maxmemory) in [
+        (SETTINGS, "", "152mb"),
+        (SETTINGS, "--no-config", "192mb"),
+        (SETTINGS, "--profile baseline", "192mb"),
+        (&SETTINGS.replace("0.4", "0.3"), "", "192mb"),
+    ] {
+        let out = with_settings(settings).plimsoll(&format!("try redis.yaml {options}")).out;
+        assert!(out.contains(maxmemory), "{settings}{options}: {out}");
+        assert!(out.lines().any(|line| line.starts_with("  plimsoll check") && line.contains(options)), "{out}");
+    }
+    assert!(with_settings(SETTINGS).plimsoll("try").out.contains("(profile baseline)"));
+}
+
+#[test]
+fn audit_follows_only_a_file_that_names_ruleset_0_4() {
+    let findings = |settings: &str, options: &str| {
+        let audit = with_settings(settings).plimsoll(&format!("audit --from-dump redis.yaml -o json {options}"));
+        audit.json()["findings"].take()
+    };
+    assert_ne!(findings("", FLAGS), findings("", ""));
+    for (settings, options, same_as) in [
+        (SETTINGS, "", FLAGS),
+        (&format!("{SETTINGS}policy = ['gone.yaml']\n[[ignore]]\nrule = '*'\nreason = 'a'"), "", FLAGS),
+        (SETTINGS, "--profile baseline", "--ruleset 0.4"),
+        (SETTINGS, "--no-config", ""),
+        (&SETTINGS.replace("0.4", "0.3"), "", ""),
+        ("profile = 'resilient'", "", ""),
+        ("no TOML", "", ""),
+    ] {
+        assert_eq!(findings(settings, options), findings("", same_as), "{settings} {options}");
+    }
+}
+
+#[test]
+fn suggested_commands_keep_the_options_that_override_the_file() {
+    for options in ["--no-config", "--profile baseline"] {
+        let out = with_settings(SETTINGS).plimsoll(&format!("audit --from-dump redis.yaml {options}")).out;
+        assert!(out.split_once("Next steps").unwrap().1.contains(options), "{out}");
+    }
+}
+
+#[test]
+fn audit_and_adopt_say_whether_they_use_the_file() {
+    for command in ["audit --from-dump redis.yaml", "adopt --kubeconfig absent"] {
+        let err = with_settings(SETTINGS).plimsoll(command).err;
+        assert!(err.starts_with("plimsoll: using profile resilient, ruleset 0.4 (plimsoll.toml)\n"), "{err}");
+        let err = with_settings("ruleset = 'v4'").plimsoll(command).err;
+        assert!(err.contains("plimsoll.toml:1:11: ") && err.contains("this run ignores the file"), "{err}");
+    }
+}
