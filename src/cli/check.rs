@@ -89,7 +89,7 @@ impl Check {
         let policies = input.add_ignored(&project, policies);
         let sets: Vec<&ManifestSet> = project.sets().collect();
         let policies = add_purposes(policies, &sets, &settings.file.purposes, &input.options.boundary);
-        if !self.changed {
+        if !self.changed && settings.is_whole_project(input.paths()) {
             note_unmatched(&sets, &settings.file.purposes);
         }
         let workloads = find_workloads(&project, &policies, &input.options);

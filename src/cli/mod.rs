@@ -17,6 +17,7 @@ mod forecast;
 mod generate;
 mod help;
 mod ignores;
+mod init;
 mod inspect;
 mod installed;
 mod judged;
@@ -78,6 +79,11 @@ enum Command {
     ///
     /// Starts it on loopback and asks it, as an API server would, about a built-in release or about your manifests.
     Try(r#try::Try),
+    /// Set up a repository: write its plimsoll.toml.
+    ///
+    /// It writes the newest ruleset, a profile and each server's purpose. At a terminal it asks what it can't tell. It
+    /// overwrites nothing, so `--webhook` and `--workflow` also work later (docs/init.md).
+    Init(Box<init::Init>),
     /// Check manifests, Kustomize overlays and Helm charts.
     ///
     /// The exit code is 0 where nothing at or above the threshold is found; 11, 12, 13 or 14 where the highest finding is
@@ -167,6 +173,7 @@ fn run_command() -> Result<ExitCode, Failure> {
         set_max_file_size(bytes);
     }
     match command {
+        Command::Init(init) => init.run(),
         Command::Check(check) => check.run(),
         Command::Fix(fix) => fix.run(),
         Command::Audit(audit) => audit.run(),

@@ -11,7 +11,7 @@ use crate::cli::failure::Failure;
 use crate::manifests::{ManifestSet, name_unjudged};
 
 /// Which manifests are read.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 pub(crate) struct ManifestArgs {
     /// Files and folders, or `-` for standard input.
     ///

@@ -27,7 +27,7 @@ use crate::rules::{Ruleset, ruleset};
 use crate::yaml::Diagnostic;
 
 /// Manifests, overlays and charts. Flatten it first, as [`SettingsArgs`] requires.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 pub(crate) struct ProjectArgs {
     #[command(flatten)]
     settings: SettingsArgs,
@@ -76,6 +76,12 @@ pub(crate) struct Input {
 }
 
 impl ProjectArgs {
+    /// Returns the arguments of `check .` with these two options.
+    pub(crate) fn of_working_directory(charts: Vec<PathBuf>, allow_download: bool) -> Self {
+        let manifests = ManifestArgs::new(vec![PathBuf::from(".")], None);
+        Self { manifests, charts, allow_download, download_timeout: Downloads::DEFAULT_SECONDS, ..Self::default() }
+    }
+
     pub(crate) fn names_paths(&self) -> bool {
         !self.manifests.paths().is_empty()
     }

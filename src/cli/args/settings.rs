@@ -13,10 +13,10 @@ use super::text_file;
 use crate::cli::failure::Failure;
 use crate::manifests::{BaseCheckout, Boundary, Excludes, folder_of, normalize};
 
-const FILE: &str = "plimsoll.toml";
+pub(crate) const FILE: &str = "plimsoll.toml";
 
 /// The flags that choose the settings. Flatten it first: clap takes each argument out of the matches as it reads it.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 pub(crate) struct SettingsArgs {
     #[command(flatten)]
     given: Given,
@@ -103,6 +103,12 @@ impl Settings {
     /// Returns true if one of these arguments was given as a flag or a variable. Ids are the names of fields.
     pub(crate) fn is_given(&self, ids: &[&str]) -> bool {
         ids.iter().any(|id| self.given.contains(id))
+    }
+
+    /// Returns true if these paths hold all that the file speaks of.
+    pub(crate) fn is_whole_project(&self, paths: &[PathBuf]) -> bool {
+        let folder = self.path.as_deref().and_then(|file| fs::canonicalize(folder_of(file)).ok()).unwrap_or_default();
+        paths == self.file.paths || paths.iter().flat_map(fs::canonicalize).any(|path| folder.starts_with(path))
     }
 
     /// Returns the place from which a policy, a baseline or the settings are read.

@@ -14,7 +14,7 @@ use super::text_file;
 use crate::cli::failure::Failure;
 use crate::engine;
 use crate::manifests::{BaseCheckout, Boundary, Capabilities, ChartValues, Excludes, normalize};
-use crate::policy::{Declaration, Ignored, Policies};
+use crate::policy::{Declaration, Defaults, Ignored, Policies};
 use crate::purpose::{KnownPurpose, Purpose, PurposeSource};
 use crate::rules;
 use crate::rules::Ruleset;
@@ -157,6 +157,12 @@ impl SettingsFile {
         let written: WrittenRules = parse(&text).map_err(located)?;
         let ruleset = written.ruleset.map(|ruleset| parse_ruleset(&ruleset, &text)).transpose().map_err(located)?;
         Ok(Self { profile: written.profile, ruleset, ..Self::default() })
+    }
+
+    /// Returns the settings of a webhook that agrees with this file.
+    pub(crate) fn defaults(&self) -> Defaults {
+        let unset = Defaults::default();
+        Defaults { profile: self.profile.clone().unwrap_or(unset.profile), ruleset: self.ruleset, ..unset }
     }
 
     fn check(written: Written, text: &str, reach: &Reach, excludes: &mut Excludes) -> Result<Self, Mistake> {

@@ -26,7 +26,7 @@ const COMMON_OPTIONS: &[(&str, &[Line])] = &[
         "init",
         &[
             PROFILE,
-            ("purpose", "cache, queue or store"),
+            ("purpose", "cache, queue or store, as in jobs/redis=queue"),
             ("webhook", "Also write values for the Helm chart"),
             ("workflow", "Also write a pull-request workflow"),
             ("yes", "Ask nothing"),

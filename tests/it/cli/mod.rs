@@ -21,6 +21,7 @@ mod generate;
 mod hostile;
 mod ignored_rules;
 mod impact;
+mod init;
 mod inspect;
 mod installed;
 mod kinds;

@@ -1,0 +1,74 @@
+//! The values for Plimsoll's Helm chart that agree with plimsoll.toml.
+
+use std::path::{Path, PathBuf};
+
+use regex::Regex;
+
+use super::new_file::NewFile;
+use super::questions::say_below;
+use crate::cli::args::ruleset_notes::warn_of_unknown;
+use crate::cli::args::settings::Settings;
+use crate::cli::failure::Failure;
+use crate::manifests::{Boundary, list_sources, read_file};
+use crate::rules::Ruleset;
+
+pub(super) const VALUES: &str = "plimsoll-values.yaml";
+
+const APPLICATION_KIND: &str = r#"(?m)^[^#\n]*\bkind["']?: *["']?Application(Set)?\b"#;
+
+/// Writes the values. `top` is the top of the repository.
+pub(super) fn write(file: &NewFile, settings: &Settings, top: &Path) -> Result<(), Failure> {
+    let profile = settings.file.defaults().profile;
+    warn_of_unknown(settings.file.ruleset);
+    // The chart takes only rulesets that exist. Its default is not that of the commands, so none is written as "".
+    let ruleset = settings.file.ruleset.map(|ruleset| ruleset.clamp(Ruleset::FIRST, Ruleset::CURRENT).to_string());
+    let application = find_argo_application(settings, top);
+    let write_to = if application.is_some() { "pods" } else { "workload" };
+    let text = format!(
+        "\
+# Values for Plimsoll's Helm chart.
+
+# observe only logs. Change it to enforce once you agree with the forecast of `plimsoll audit -A`.
+mode: observe
+
+# Keep these two as in plimsoll.toml, so that the webhook and `plimsoll check` agree.
+ruleset: \"{}\"
+profile: {profile}
+
+# workload or pods. Argo CD takes a patched workload for drift, so it needs pods.
+writeTo: {write_to}
+
+# The webhook does not read plimsoll.toml. Purposes reach it as the annotation plimsoll.dev/purpose,
+# which `plimsoll fix` writes into your manifests (with --unsafe where that restarts Pods).
+",
+        ruleset.as_deref().unwrap_or_default()
+    );
+    let ruleset = ruleset.map_or("no ruleset".to_owned(), |ruleset| format!("ruleset {ruleset}"));
+    if !file.write(&text, &format!("mode observe, {ruleset}, profile {profile}, writeTo {write_to}"))? {
+        return Ok(());
+    }
+    if let Some(application) = application {
+        let name = application.strip_prefix(top).unwrap_or(&application).display();
+        say_below(&format!("Fixes go into Pods, since Argo CD ({name}) takes a patched workload for drift."))?;
+    }
+    if !settings.file.purposes.is_empty() {
+        say_below("Purposes reach the webhook as annotations: run `plimsoll fix`, and deploy its changes.")?;
+    }
+    if !settings.file.ignored.is_empty() {
+        say_below("The webhook does not follow [[ignore]]; it needs exceptions (`plimsoll exception`).")?;
+    }
+    say_below("The CHART to install is the folder deploy/chart of Plimsoll's source.")
+}
+
+/// Finds a file with an Application of Argo CD. It searches text, since many are templates that nothing here renders.
+fn find_argo_application(settings: &Settings, top: &Path) -> Option<PathBuf> {
+    let kind = Regex::new(APPLICATION_KIND).ok()?;
+    let paths = [top.to_owned()];
+    let mut excludes = settings.excludes.clone();
+    excludes.skips_test_data = true;
+    list_sources(&paths, &excludes, &Boundary::around(&paths)).files.into_iter().find(|file| {
+        let bytes = read_file(file).unwrap_or_default();
+        let text = String::from_utf8_lossy(&bytes);
+        text.contains("argoproj.io/v1") && kind.is_match(&text)
+    })
+}

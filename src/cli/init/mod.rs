@@ -1,0 +1,209 @@
+//! `plimsoll init`: writes a repository's plimsoll.toml, and on request chart values and a workflow that agree with it.
+
+mod chart_values;
+mod new_file;
+mod questions;
+mod servers;
+mod settings_text;
+mod workflow;
+
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use std::{env, fs};
+
+use clap::Args;
+
+use self::chart_values::VALUES;
+use self::new_file::NewFile;
+use self::questions::{Questions, say, say_below};
+use self::servers::{PurposeFlag, describe_cost, read_servers};
+use super::args::project::ProjectArgs;
+use super::args::settings::{FILE, Settings};
+use super::args::text_file;
+use super::failure::Failure;
+use super::output::print;
+use super::purposes::note_older_ruleset;
+use crate::kubernetes::shell_word;
+use crate::manifests::{find_repository, folder_of};
+use crate::policy::{ALL_PROFILE_NAMES, Defaults};
+use crate::rules::ruleset::{BadRuleset, Ruleset, follows_purposes, shares_settings};
+
+const DEFAULT_PROFILE: &str = "resilient";
+
+/// The arguments.
+#[derive(Debug, Args)]
+#[expect(clippy::struct_excessive_bools, reason = "the fields are flags")]
+pub(crate) struct Init {
+    /// The folder with your manifests.
+    #[arg(value_name = "DIR", default_value = ".")]
+    folder: PathBuf,
+    /// Also write plimsoll-values.yaml, for the Helm chart.
+    #[arg(long)]
+    webhook: bool,
+    /// Also write a GitHub workflow for pull requests.
+    #[arg(long)]
+    workflow: bool,
+    /// baseline, production, cache or resilient (the default).
+    #[arg(long, value_name = "NAME", value_parser = ALL_PROFILE_NAMES, hide_possible_values = true)]
+    profile: Option<String>,
+    /// Declare a cache, queue or store, as in jobs/redis=queue.
+    ///
+    /// It may be repeated. A purpose alone is for each server whose purpose is neither declared nor inferred.
+    #[arg(long, value_name = "NAME=PURPOSE")]
+    purpose: Vec<PurposeFlag>,
+    /// The ruleset to write; by default the newest.
+    #[arg(long, value_name = "VERSION", value_parser = parse_known_ruleset)]
+    ruleset: Option<Ruleset>,
+    /// Ask nothing, even at a terminal.
+    #[arg(short, long)]
+    yes: bool,
+    /// A folder of charts that your releases use; may be repeated.
+    #[arg(long, value_name = "DIR")]
+    charts: Vec<PathBuf>,
+    /// Download remote bases and charts, as `check` can.
+    #[arg(long)]
+    allow_download: bool,
+}
+
+fn parse_known_ruleset(text: &str) -> Result<Ruleset, BadRuleset> {
+    let ruleset = Ruleset::parse_or_latest(text)?;
+    if ruleset.warn_if_unknown().is_some() { Err(BadRuleset::Unknown) } else { Ok(ruleset) }
+}
+
+impl Init {
+    /// Writes the files that are missing, and prints the next steps.
+    pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
+        let charts = self.charts.iter().map(|folder| resolve_folder(folder)).collect::<Result<Vec<_>, _>>()?;
+        let input = ProjectArgs::of_working_directory(charts.clone(), self.allow_download);
+        let start = resolve_folder(Path::new("."))?;
+        let folder = self.enter_project(&input)?;
+        let top = find_repository(&folder).unwrap_or(&folder);
+        let settings_file = NewFile::new(&folder, FILE, &start);
+        let values_file = NewFile::new(&folder, VALUES, &start);
+        let workflow_file = NewFile::new(top, workflow::FILE, &start);
+        // Before the questions, so that nobody answers them in vain.
+        for (file, is_wanted) in [(&settings_file, true), (&values_file, self.webhook), (&workflow_file, self.workflow)]
+        {
+            if is_wanted {
+                file.check_path()?;
+            }
+        }
+        if Path::new(FILE).exists() {
+            self.refuse_changes(&input.load_settings()?)?;
+            say(&format!("Kept {settings_file}, which exists already."))?;
+        } else {
+            let own_charts: Vec<&Path> = charts.iter().filter_map(|chart| chart.strip_prefix(&folder).ok()).collect();
+            self.write_settings(&settings_file, &input, &own_charts)?;
+        }
+        // The other files are made from the stored settings, so they agree with a new file and with an old one.
+        let settings = input.load_settings()?;
+        if self.webhook {
+            chart_values::write(&values_file, &settings, top)?;
+        }
+        if self.workflow {
+            let from_top = folder.strip_prefix(top).unwrap_or(Path::new(""));
+            workflow::write(&workflow_file, &settings.file, from_top, self.allow_download)?;
+        }
+        let mut steps = self.list_next_steps(&settings, &charts);
+        if folder != start {
+            steps.insert(0, format!("cd {}", quote_path(folder.strip_prefix(&start).unwrap_or(&folder))));
+        }
+        print(|page| writeln!(page.out, "\nNext steps\n  {}", steps.join("\n  ")))?;
+        Ok(ExitCode::SUCCESS)
+    }
+
+    /// Changes to the named folder, or to that of a plimsoll.toml above it, which a new file would hide.
+    fn enter_project(&self, input: &ProjectArgs) -> Result<PathBuf, Failure> {
+        env::set_current_dir(&self.folder).map_err(|error| not_a_folder(&self.folder, &error))?;
+        if let Some(folder) = input.load_settings()?.path.as_deref().map(folder_of) {
+            env::set_current_dir(&folder).map_err(|error| not_a_folder(&folder, &error))?;
+        }
+        resolve_folder(Path::new("."))
+    }
+
+    /// Refuses the flags that would need an edit of the existing settings.
+    fn refuse_changes(&self, settings: &Settings) -> Result<(), Failure> {
+        let written = settings.file.defaults();
+        let key = if self.profile.as_ref().is_some_and(|profile| *profile != written.profile) {
+            "profile"
+        } else if self.ruleset.is_some() && self.ruleset != written.ruleset {
+            "ruleset"
+        } else if !self.purpose.is_empty() {
+            "purpose"
+        } else {
+            return Ok(());
+        };
+        Err(Failure::Usage(format!(
+            "{FILE} exists, and is never overwritten; set the {key} there, and leave out --{key}"
+        )))
+    }
+
+    fn write_settings(&self, file: &NewFile, input: &ProjectArgs, charts: &[&Path]) -> Result<(), Failure> {
+        let ruleset = self.ruleset.unwrap_or(Ruleset::CURRENT);
+        let mut survey = read_servers(input, ruleset)?;
+        survey.declare(&self.purpose)?;
+        print(|page| survey.write_list(page))?;
+        let mut questions = if self.yes { Questions::unasked() } else { Questions::at_terminal() };
+        if follows_purposes(Some(ruleset)) {
+            questions.ask_purposes(&mut survey.servers)?;
+        } else if !self.purpose.is_empty() {
+            note_older_ruleset();
+        }
+        if self.profile.as_deref().is_none_or(|profile| profile == DEFAULT_PROFILE) {
+            say("")?;
+            say(&describe_cost(&survey.servers))?;
+        }
+        let profile = match &self.profile {
+            Some(profile) => profile.as_str(),
+            None => questions.ask_profile(DEFAULT_PROFILE)?,
+        };
+        say("")?;
+        let text = settings_text::format(ruleset, profile, charts, &survey.servers);
+        file.write(&text, &format!("ruleset {ruleset}, profile {profile}"))?;
+        if survey.servers.iter().any(servers::Server::needs_declaration) {
+            say_below("It lists the servers whose purpose you have not declared yet.")?;
+        }
+        Ok(())
+    }
+
+    /// Lists commands that all run under the same ruleset and profile.
+    fn list_next_steps(&self, settings: &Settings, charts: &[PathBuf]) -> Vec<String> {
+        let file = &settings.file;
+        let mut input = Vec::new();
+        if file.paths.is_empty() {
+            input.push(" .".to_owned());
+        }
+        let written: Vec<PathBuf> = file.chart_folders.iter().flat_map(fs::canonicalize).collect();
+        if charts.iter().any(|folder| !written.contains(folder)) {
+            input.extend(charts.iter().map(|folder| format!(" --charts {}", quote_path(folder))));
+        }
+        if self.allow_download {
+            input.push(" --allow-download".to_owned());
+        }
+        let mut steps = vec![format!("plimsoll check{}", input.concat()), format!("plimsoll fix{}", input.concat())];
+        if shares_settings(file.ruleset) || file.defaults() == Defaults::default() {
+            steps.push("plimsoll audit -A".to_owned());
+        } else {
+            steps.push(format!("plimsoll audit -A {}", file.defaults().to_options()));
+        }
+        if Path::new(VALUES).exists() {
+            steps.push(format!("helm install plimsoll CHART -n plimsoll-system --create-namespace -f {VALUES}"));
+            steps.extend(file.policy.iter().map(|policy| format!("kubectl apply -f {}", quote_path(policy))));
+        } else {
+            steps.push("plimsoll init --webhook".to_owned());
+        }
+        steps
+    }
+}
+
+fn resolve_folder(folder: &Path) -> Result<PathBuf, Failure> {
+    fs::canonicalize(folder).map_err(|error| not_a_folder(folder, &error))
+}
+
+fn not_a_folder(path: &Path, error: &std::io::Error) -> Failure {
+    Failure::Usage(format!("{}: {}", path.display(), text_file::why(error, false, "a folder")))
+}
+
+fn quote_path(path: &Path) -> String {
+    shell_word(&path.display().to_string())
+}

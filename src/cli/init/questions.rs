@@ -1,0 +1,88 @@
+//! The questions at a terminal. Enter takes the default, and the end of input takes all that remain.
+
+use std::io::{self, BufRead as _, IsTerminal as _};
+
+use super::servers::Server;
+use crate::cli::failure::Failure;
+use crate::cli::output::{print, print_bytes};
+use crate::kubernetes::printable;
+use crate::policy::ALL_PROFILE_NAMES;
+
+const PURPOSES: &str = "
+A cache evicts keys when it is full. A store (sessions, locks, data) drops
+nothing. A queue drops nothing, and must keep its jobs through a restart.
+Enter leaves a purpose undeclared; Ctrl-D skips all remaining questions.
+";
+
+const PROFILES: &str = "  baseline    repairs what is safe, and mostly warns of the rest
+  production  also refuses what risks data, or leaves a server open
+  resilient   is production with that room
+  cache       makes servers evict keys, unless they are known to need them
+";
+
+/// The state of the dialogue.
+pub(super) struct Questions {
+    is_open: bool,
+}
+
+impl Questions {
+    pub(super) fn at_terminal() -> Self {
+        Self { is_open: io::stdin().is_terminal() && io::stdout().is_terminal() }
+    }
+
+    pub(super) fn unasked() -> Self {
+        Self { is_open: false }
+    }
+
+    /// Asks for each purpose that the webhook could not tell. A guess is shown, but is never the default.
+    pub(super) fn ask_purposes(&mut self, servers: &mut [Server]) -> Result<(), Failure> {
+        if self.is_open && servers.iter().any(Server::needs_declaration) {
+            print_bytes(PURPOSES.as_bytes())?;
+        }
+        for server in servers.iter_mut().filter(|server| server.needs_declaration()) {
+            let guess =
+                server.known.as_ref().map_or(String::new(), |known| format!(" It looks like a {}.", known.value));
+            let question = format!("What is {server}?{guess} [cache, queue, store]");
+            server.answer = self.ask(&question, &["cache", "queue", "store"])?.and_then(|word| word.parse().ok());
+        }
+        Ok(())
+    }
+
+    pub(super) fn ask_profile(&mut self, default: &'static str) -> Result<&'static str, Failure> {
+        if self.is_open {
+            print_bytes(PROFILES.as_bytes())?;
+        }
+        Ok(self.ask(&format!("Which profile? [{default}]"), &ALL_PROFILE_NAMES)?.unwrap_or(default))
+    }
+
+    /// Asks until the answer is a choice or empty. There are no abbreviations: `q` may mean quit, and `s` skip.
+    fn ask(&mut self, question: &str, choices: &[&'static str]) -> Result<Option<&'static str>, Failure> {
+        while self.is_open {
+            print_bytes(format!("{} ", printable(question)).as_bytes())?;
+            let mut line = Vec::new();
+            if io::stdin().lock().read_until(b'\n', &mut line).is_err() || !line.ends_with(b"\n") {
+                self.is_open = false;
+                say("")?;
+            }
+            let answer = line.trim_ascii();
+            if answer.is_empty() {
+                break;
+            }
+            if let Some(choice) = choices.iter().find(|choice| choice.as_bytes().eq_ignore_ascii_case(answer)) {
+                return Ok(Some(choice));
+            }
+            say(&format!("Type one of {}, or press Enter.", choices.join(", ")))?;
+        }
+        Ok(None)
+    }
+}
+
+/// Prints a paragraph.
+pub(super) fn say(text: &str) -> Result<(), Failure> {
+    print(|page| page.wrapped(text, 0))
+}
+
+/// Prints a paragraph that belongs to the one before it.
+pub(super) fn say_below(text: &str) -> Result<(), Failure> {
+    print(|page| page.wrapped(text, 2))
+}

@@ -1,0 +1,230 @@
+//! The servers of a repository, read as `check` reads them.
+
+use std::str::FromStr;
+use std::{fmt, io};
+
+use crate::cli::args::project::ProjectArgs;
+use crate::cli::failure::Failure;
+use crate::cli::progress::{self, Progress};
+use crate::cli::purposes::add_purposes;
+use crate::manifests::{ManifestSet, ManifestWorkload, Project};
+use crate::policy::Policies;
+use crate::purpose::{KnownPurpose, Purpose};
+use crate::report::{Page, counted};
+use crate::rules::maxmemory::size;
+use crate::rules::{Derivation, Ruleset};
+use crate::workload::Workload;
+
+const EXAMPLE_LIMIT: u64 = 1 << 30;
+
+/// The result of reading the repository.
+pub(super) struct Survey {
+    pub(super) servers: Vec<Server>,
+    /// True if something that may hold a Redis could not be read or rendered.
+    has_gaps: bool,
+}
+
+/// A workload or an operator's resource that runs servers.
+pub(super) struct Server {
+    pub(super) namespace: String,
+    pub(super) name: String,
+    /// Its manifest, overlay, chart or release.
+    pub(super) file: String,
+    /// True if only the file tells it from other servers. Without a namespace, its name also fits future ones.
+    pub(super) needs_file: bool,
+    /// The purpose that the manifests declare or suggest.
+    pub(super) known: Option<KnownPurpose>,
+    /// The purpose that the user gave to `init`.
+    pub(super) answer: Option<Purpose>,
+    capacity: Option<Capacity>,
+}
+
+/// The maxmemory that a memory limit gives, in bytes.
+struct Capacity {
+    limit: u64,
+    limit_text: String,
+    usual: u64,
+    resilient: u64,
+}
+
+/// The value of `--purpose`.
+#[derive(Debug, Clone)]
+pub(super) struct PurposeFlag {
+    name: Option<String>,
+    purpose: Purpose,
+}
+
+/// Reads and renders the working directory. Standard error names what could not be.
+pub(super) fn read_servers(args: &ProjectArgs, ruleset: Ruleset) -> Result<Survey, Failure> {
+    let _progress = Progress::start();
+    progress::stage("Reading manifests");
+    let settings = args.load_settings()?;
+    let mut input = args.resolve(&settings)?;
+    input.set_ruleset(Some(ruleset));
+    let project = input.read(&settings)?;
+    let policies =
+        Policies::pinned_profile("baseline", Some(ruleset)).map_err(|error| Failure::Run(error.to_string()))?;
+    let sets: Vec<&ManifestSet> = project.sets().collect();
+    let policies = add_purposes(policies, &sets, &[], &input.options.boundary);
+    let mut servers = Vec::new();
+    for manifest in project.sets().flat_map(ManifestSet::workloads) {
+        // Sentinels alone have no purpose.
+        if manifest.workload.servers().next().is_some() || manifest.workload.is_other_server() {
+            servers.push(Server::read(&manifest, &policies));
+        }
+    }
+    servers.sort_by_cached_key(|server| (server.full_name(), server.file.clone()));
+    servers.dedup_by_key(|server| (server.full_name(), server.file.clone()));
+    for namesakes in servers.chunk_by_mut(|left, right| left.full_name() == right.full_name()) {
+        let is_shared = namesakes.len() > 1;
+        for server in namesakes {
+            server.needs_file |= is_shared;
+        }
+    }
+    Ok(Survey { servers, has_gaps: has_gaps(&project) })
+}
+
+fn has_gaps(project: &Project) -> bool {
+    let gaps = &project.gaps;
+    gaps.servers + gaps.errors.len() + gaps.newly_named.len() > 0
+        || project.sets().any(|set| set.unread_redis + set.count_unjudged_servers() > 0)
+}
+
+impl Survey {
+    /// Applies `--purpose`. A flag with a name wins over one without.
+    pub(super) fn declare(&mut self, flags: &[PurposeFlag]) -> Result<(), Failure> {
+        for PurposeFlag { name, purpose } in flags {
+            if let Some(name) = name {
+                self.declare_named(name, *purpose)?;
+            }
+        }
+        let mut for_others = flags.iter().filter(|flag| flag.name.is_none()).map(|flag| flag.purpose);
+        let Some(purpose) = for_others.next() else { return Ok(()) };
+        if for_others.any(|other| other != purpose) {
+            return Err(Failure::Usage("--purpose: only one may have no name; write NAME=PURPOSE".to_owned()));
+        }
+        for server in self.servers.iter_mut().filter(|server| server.known.is_none()) {
+            server.answer.get_or_insert(purpose);
+        }
+        Ok(())
+    }
+
+    fn declare_named(&mut self, name: &str, purpose: Purpose) -> Result<(), Failure> {
+        let is_named = |server: &Server| server.name == name || server.full_name() == name;
+        if !self.servers.iter().any(is_named) {
+            let mut names: Vec<String> = self.servers.iter().map(Server::full_name).collect();
+            names.dedup();
+            let names = if names.is_empty() { "none".to_owned() } else { names.join(", ") };
+            return Err(Failure::Usage(format!("--purpose: no server is named `{name}`; found {names}")));
+        }
+        for server in self.servers.iter_mut().filter(|server| is_named(server)) {
+            if let Some(known) = server.known.as_ref().filter(|known| known.is_declared() && known.value != purpose) {
+                return Err(Failure::Usage(format!("--purpose: {server} is a {known}; change it there")));
+            }
+            if server.answer.replace(purpose).is_some_and(|earlier| earlier != purpose) {
+                return Err(Failure::Usage(format!("--purpose: {server} is given two purposes; keep the stricter")));
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn write_list(&self, page: &mut Page<'_>) -> io::Result<()> {
+        match self.servers.len() {
+            0 => writeln!(page.out, "Found no Redis.")?,
+            count => writeln!(page.out, "Found {}:", counted(count, "Redis workload"))?,
+        }
+        for server in &self.servers {
+            page.wrapped(&server.describe(), 2)?;
+        }
+        if self.has_gaps {
+            page.wrapped("The files that could not be read or rendered may hold more.", 0)?;
+        }
+        Ok(())
+    }
+}
+
+impl Server {
+    fn read(manifest: &ManifestWorkload, policies: &Policies) -> Self {
+        let object = manifest.name();
+        Self {
+            namespace: object.namespace.clone(),
+            name: object.name.clone(),
+            file: manifest.file().trim_start_matches("./").to_owned(),
+            needs_file: object.namespace.is_empty(),
+            known: manifest.purpose(policies),
+            answer: None,
+            capacity: Capacity::of_workload(&manifest.workload),
+        }
+    }
+
+    pub(super) fn full_name(&self) -> String {
+        if self.namespace.is_empty() { self.name.clone() } else { format!("{}/{}", self.namespace, self.name) }
+    }
+
+    pub(super) fn is_declared(&self) -> bool {
+        self.answer.is_some() || self.known.as_ref().is_some_and(KnownPurpose::is_declared)
+    }
+
+    /// Returns true if the purpose is unknown, or inferred from a client, which the webhook does not see.
+    pub(super) fn needs_declaration(&self) -> bool {
+        !self.is_declared() && !self.known.as_ref().is_some_and(|known| known.source.is_seen_at_admission())
+    }
+
+    /// Returns its name and its purpose.
+    pub(super) fn describe(&self) -> String {
+        match (self.answer, &self.known) {
+            (Some(answer), _) => format!("{self}: {answer}"),
+            (None, Some(known)) => format!("{self}: {known}"),
+            (None, None) => format!("{self}: purpose unknown"),
+        }
+    }
+}
+
+impl fmt::Display for Server {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(&self.full_name())?;
+        if self.needs_file { write!(formatter, " in {}", self.file) } else { Ok(()) }
+    }
+}
+
+/// Says what the profile `resilient` costs the server with the highest memory limit, or else an example.
+pub(super) fn describe_cost(servers: &[Server]) -> String {
+    const GAIN: &str = "The profile resilient leaves room for snapshots and slow clients, which costs memory";
+    let sized = servers.iter().filter_map(|server| Some((server.full_name(), server.capacity.as_ref()?)));
+    let largest = sized.max_by_key(|(_, capacity)| capacity.limit);
+    let example = Capacity::derive(EXAMPLE_LIMIT, "1Gi".to_owned(), |derivation| derivation.maxmemory(EXAMPLE_LIMIT));
+    let Some((name, capacity)) =
+        largest.or(example.as_ref().map(|capacity| ("a server that saves".to_owned(), capacity)))
+    else {
+        return format!("{GAIN}.");
+    };
+    format!(
+        "{GAIN}: with a limit of {}, {name} may hold {} of data instead of {}.",
+        capacity.limit_text,
+        size::directive(capacity.resilient),
+        size::directive(capacity.usual)
+    )
+}
+
+impl Capacity {
+    fn of_workload(workload: &Workload) -> Option<Self> {
+        let server = workload.servers().next()?;
+        let limit = server.memory.limit_bytes()?;
+        Self::derive(limit, server.memory.limit_text()?, |derivation| derivation.maxmemory_for(workload, server, limit))
+    }
+
+    fn derive(limit: u64, limit_text: String, maxmemory: impl Fn(Derivation) -> Option<u64>) -> Option<Self> {
+        let usual = Derivation::default();
+        Some(Self { limit, limit_text, usual: maxmemory(usual)?, resilient: maxmemory(usual.resilient(true))? })
+    }
+}
+
+impl FromStr for PurposeFlag {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let (name, word) = text.rsplit_once('=').map_or((None, text), |(name, word)| (Some(name.to_owned()), word));
+        let purpose = word.parse::<Purpose>().map_err(|error| format!("{error}, as in jobs/redis=queue"))?;
+        Ok(Self { name, purpose })
+    }
+}

@@ -1,0 +1,63 @@
+//! The text of a new plimsoll.toml. Only the user's own answers become declarations; guesses stay comments.
+
+use std::path::Path;
+
+use super::new_file::quote;
+use super::servers::Server;
+use crate::kubernetes::printable;
+use crate::purpose::Purpose;
+use crate::rules::Ruleset;
+
+pub(super) fn format(ruleset: Ruleset, profile: &str, charts: &[&Path], servers: &[Server]) -> String {
+    let mut sections = vec![
+        format!(
+            "# The rules in force. An upgrade of Plimsoll enforces no new ones until you raise this.\nruleset = \"{ruleset}\""
+        ),
+        format!(
+            "# baseline, production, cache or resilient. The last is production with a lower maxmemory,\n\
+             # which leaves room for snapshots and slow clients.\nprofile = \"{profile}\""
+        ),
+    ];
+    if !charts.is_empty() {
+        let folders: Vec<String> = charts.iter().map(|folder| quote(&folder.to_string_lossy())).collect();
+        sections.push(format!("# The charts that your releases use.\ncharts = [{}]", folders.join(", ")));
+    }
+    sections.push(
+        "# Purposes: a cache evicts keys when it is full, a store drops nothing, and a queue also keeps\n\
+         # its jobs through a restart. `plimsoll fix` writes them as annotations, which the webhook reads."
+            .to_owned(),
+    );
+    for server in servers {
+        if let Some(purpose) = server.answer {
+            sections.push(format_entry(server, purpose.name(), servers));
+        }
+    }
+    if let Some(text) = describe_undeclared(servers) {
+        let comments: Vec<String> = text.lines().map(|line| format!("# {line}")).collect();
+        sections.push(comments.join("\n"));
+    }
+    sections.join("\n\n") + "\n"
+}
+
+/// Formats an entry that matches this server and no other.
+fn format_entry(server: &Server, value: &str, all: &[Server]) -> String {
+    let mut name = server.full_name();
+    // A bare name would also match the namespaced servers of the same file.
+    if all.iter().any(|other| other.name == name && other.file == server.file && !other.namespace.is_empty()) {
+        name.insert(0, '/');
+    }
+    let entry = format!("[[purpose]]\nvalue = \"{value}\"\nworkloads = [{}]", quote(&name));
+    if server.needs_file { format!("{entry}\npaths = [{}]", quote(&server.file)) } else { entry }
+}
+
+/// Lists the servers without a declaration, and shows how to write one.
+fn describe_undeclared(servers: &[Server]) -> Option<String> {
+    if servers.is_empty() {
+        return Some("[[purpose]]\nvalue = \"queue\"\nworkloads = [\"NAMESPACE/NAME\"]".to_owned());
+    }
+    let undeclared: Vec<&Server> = servers.iter().filter(|server| !server.is_declared()).collect();
+    let example = undeclared.iter().find(|server| server.needs_declaration()).or(undeclared.first())?;
+    let value = example.known.as_ref().map_or(Purpose::Store, |known| known.value);
+    let list: String = undeclared.iter().map(|server| format!("  {}\n", printable(&server.describe()))).collect();
+    Some(format!("Not declared:\n{list}Declare one like this:\n{}", format_entry(example, value.name(), servers)))
+}

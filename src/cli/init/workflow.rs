@@ -1,0 +1,61 @@
+//! The GitHub workflow that checks pull requests. It names no ruleset or profile: the action reads plimsoll.toml.
+
+use std::path::{Path, PathBuf};
+
+use super::new_file::{NewFile, quote};
+use super::questions::say_below;
+use crate::cli::args::settings_file::SettingsFile;
+use crate::cli::failure::Failure;
+use crate::kubernetes::shell_word;
+use crate::manifests::normalize;
+
+pub(super) const FILE: &str = ".github/workflows/plimsoll.yml";
+
+const WORKFLOW: &str = "\
+# Fails a pull request for the harm that it brings. The rules come from plimsoll.toml on the base
+# branch, so a change to that file counts once it is merged.
+name: Plimsoll
+on: pull_request
+permissions:
+  contents: read
+jobs:
+  plimsoll:
+    runs-on: ubuntu-latest
+    steps:
+      - uses: actions/checkout@v7
+      # Name the repository that you take Plimsoll from, and a tag or commit.
+      - uses: OWNER/plimsoll@REVISION
+        with:
+          compare: true
+";
+
+const DOWNLOAD: &str = "allow-download: ${{ github.event.pull_request.head.repo.full_name == github.repository }}";
+
+/// Writes the workflow. `folder` leads from the top of the repository to plimsoll.toml.
+pub(super) fn write(file: &NewFile, settings: &SettingsFile, folder: &Path, downloads: bool) -> Result<(), Failure> {
+    let mut inputs = Vec::new();
+    if !folder.as_os_str().is_empty() {
+        inputs.push(format!("paths: {}", quote(&list_paths(settings, folder))));
+    }
+    inputs.push("# For remote charts and bases; off for pull requests from forks.".to_owned());
+    inputs.push(if downloads { DOWNLOAD.to_owned() } else { format!("# {DOWNLOAD}") });
+    let inputs: String = inputs.iter().map(|line| format!("          {line}\n")).collect();
+    if file.write(&format!("{WORKFLOW}{inputs}"), "checks each pull request")? {
+        say_below("In it, replace OWNER and REVISION with the repository and the tag that you take Plimsoll from.")?;
+        if !downloads {
+            say_below("If a Redis comes from a remote chart, also uncomment allow-download.")?;
+        }
+    }
+    Ok(())
+}
+
+/// Lists the paths to check, from the top of the repository.
+fn list_paths(settings: &SettingsFile, folder: &Path) -> String {
+    let mut paths: Vec<PathBuf> = settings.paths.iter().map(|path| normalize(&folder.join(path))).collect();
+    // `check` looks for plimsoll.toml from its first path.
+    paths.sort_by_key(|path| !path.starts_with(folder));
+    if !paths.iter().any(|path| path.starts_with(folder)) {
+        paths.insert(0, folder.to_owned());
+    }
+    paths.iter().map(|path| shell_word(&path.to_string_lossy())).collect::<Vec<_>>().join(" ")
+}

@@ -1,0 +1,183 @@
+//! `plimsoll init`. Its files are proved by the programs that read them.
+
+mod other_files;
+mod questions;
+
+use std::fs;
+use std::os::unix::fs::symlink;
+
+use crate::support::command::Answer;
+use crate::support::repository::{REDIS, Repository};
+
+/// `jobs/bullmq-redis`, whose label suggests a queue, `shop/cart` and `web/pages`.
+const SERVERS: &str = include_str!("../../../fixtures/init/redis.yaml");
+const NEWEST: &str = concat!(env!("CARGO_PKG_VERSION_MAJOR"), ".", env!("CARGO_PKG_VERSION_MINOR"));
+const VALUES: &str = "plimsoll-values.yaml";
+const WORKFLOW: &str = ".github/workflows/plimsoll.yml";
+
+fn three_servers() -> Repository {
+    Repository::new(&[("redis.yaml", SERVERS)])
+}
+
+#[track_caller]
+fn init(repository: &Repository, options: &str) -> Answer {
+    let answer = repository.plimsoll(&format!("init {options}"));
+    assert_eq!(answer.code, 0, "{}{}", answer.out, answer.err);
+    answer
+}
+
+fn read(repository: &Repository, name: &str) -> String {
+    fs::read_to_string(repository.root().join(name)).unwrap()
+}
+
+fn settings(repository: &Repository) -> toml::Table {
+    read(repository, "plimsoll.toml").parse().unwrap()
+}
+
+/// Returns each workload's purpose and its source, as `check` sees them.
+#[track_caller]
+fn purposes(repository: &Repository, arguments: &str) -> Vec<String> {
+    let report = repository.check(&format!("{arguments} -o json")).json();
+    let mut purposes = Vec::new();
+    for workload in report["workloads"].as_array().unwrap() {
+        let words = ["value", "source"].iter().filter_map(|key| workload["purpose"][key].as_str());
+        purposes.push(words.collect::<Vec<_>>().join(" by "));
+    }
+    purposes
+}
+
+#[test]
+fn the_defaults_pin_the_newest_ruleset_and_declare_no_guess() {
+    let repository = three_servers();
+    init(&repository, "");
+    assert_eq!(settings(&repository), format!("ruleset = '{NEWEST}'\nprofile = 'resilient'").parse().unwrap());
+    assert_eq!(fs::read_dir(repository.root()).unwrap().count(), 3, "nothing else is written");
+    assert_eq!(purposes(&repository, "."), ["queue by labels", "", ""]);
+
+    let text = read(&repository, "plimsoll.toml");
+    let (head, example) = text.split_at(text.find("# [[purpose]]").unwrap());
+    repository.write("plimsoll.toml", &format!("{head}{}", example.replace("# ", "")));
+    assert_eq!(purposes(&repository, "."), ["queue by labels", "store by settings", ""]);
+}
+
+#[test]
+fn purposes_of_flags_reach_the_webhook_through_fix() {
+    let repository = three_servers();
+    init(&repository, "--purpose cache --purpose shop/cart=store");
+    assert_eq!(purposes(&repository, "."), ["queue by labels", "store by settings", "cache by settings"]);
+    repository.plimsoll("fix .");
+    let without_settings = purposes(&repository, ". --no-config --ruleset latest");
+    assert_eq!(without_settings, ["queue by labels", "store by annotation", "cache by annotation"]);
+}
+
+#[test]
+fn a_check_of_one_folder_does_not_miss_the_declared_servers_of_others() {
+    let repository = Repository::new(&[("a/redis.yaml", SERVERS), ("b/redis.yaml", REDIS)]);
+    init(&repository, "--purpose store");
+    assert!(!repository.check("b").err.contains("shop/cart"));
+    repository.write("a/redis.yaml", "");
+    assert!(repository.check(".").err.contains("shop/cart"));
+}
+
+#[test]
+fn the_cost_is_the_maxmemory_that_fix_writes() {
+    for (limit, saves) in [("3Gi", "'60 1'"), ("700Mi", "''")] {
+        let manifest = REDIS.replace(", --maxmemory, 192mb", "").replace("256Mi", limit).replace("''", saves);
+        let repository = Repository::new(&[("redis.yaml", &manifest)]);
+        let out = init(&repository, "").out;
+        let sizes: Vec<&str> = out.split([' ', '.']).filter(|word| word.ends_with("mb")).collect();
+        assert!(out.contains(limit) && sizes.len() == 2, "{out}");
+        for (size, options) in sizes.iter().zip(["", "--profile production"]) {
+            let diff = repository.plimsoll(&format!("fix . --unsafe --diff {options}")).out;
+            assert!(diff.contains(size), "{size}: {diff}");
+        }
+    }
+}
+
+#[test]
+fn wrong_arguments_write_nothing() {
+    let declared = REDIS.replace("{name: cache}", "{name: mail, annotations: {plimsoll.dev/purpose: queue}}");
+    let repository = Repository::new(&[("redis.yaml", SERVERS), ("mail.yaml", &declared)]);
+    for (options, message) in [
+        ("--purpose kart=store", "shop/cart, web/pages"),
+        ("--purpose cart=db", "write cache, queue or store"),
+        ("--purpose cart=store --purpose shop/cart=cache", "two purposes"),
+        ("--purpose store --purpose cache", "only one may have no name"),
+        ("--purpose mail=cache", "is a queue, declared by"),
+        ("--ruleset 9.9", "the rulesets are"),
+        ("absent", "absent: there is no such"),
+        ("redis.yaml", "is a file"),
+    ] {
+        let refused = repository.plimsoll(&format!("init --webhook {options}"));
+        assert!(refused.code == 2 && refused.err.contains(message), "{options}: {}", refused.err);
+        assert_eq!(fs::read_dir(repository.root()).unwrap().count(), 3);
+    }
+}
+
+#[test]
+fn existing_files_are_kept_and_not_hidden() {
+    let files = [("plimsoll.toml", "ruleset = '0.3'\n"), (VALUES, "mode: warn\n"), (WORKFLOW, ""), ("a/b.yaml", REDIS)];
+    let repository = Repository::new(&files);
+    let out = init(&repository, "a --webhook --workflow --ruleset 0.3").out;
+    assert_eq!(out.matches("Kept ").count(), 3, "{out}");
+    assert!(out.contains("plimsoll audit -A --profile baseline --ruleset 0.3\n"), "{out}");
+    for options in ["--profile cache", "--ruleset latest", "--purpose cache"] {
+        assert_eq!(repository.plimsoll(&format!("init {options}")).code, 2);
+    }
+    for (name, text) in files {
+        assert_eq!(read(&repository, name), text);
+    }
+    assert_eq!(fs::read_dir(repository.root().join("a")).unwrap().count(), 1);
+}
+
+#[test]
+fn no_link_is_followed() {
+    for (link, target) in
+        [("plimsoll.toml", "new"), (VALUES, "new"), (WORKFLOW, "new"), (".github", ""), (".github/workflows", "")]
+    {
+        let repository = three_servers();
+        let elsewhere = tempfile::tempdir().unwrap();
+        let path = repository.root().join(link);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        symlink(elsewhere.path().join(target), path).unwrap();
+        let refused = repository.plimsoll("init --webhook --workflow");
+        assert!(refused.code == 2 && refused.err.contains(&format!("{link} is a symbolic link")), "{}", refused.err);
+        assert_eq!(fs::read_dir(elsewhere.path()).unwrap().count(), 0);
+        assert!(!repository.root().join("plimsoll.toml").exists());
+    }
+}
+
+#[test]
+fn an_empty_folder_gets_settings_that_check_reads() {
+    let repository = Repository::new(&[]);
+    fs::remove_dir(repository.root().join(".git")).unwrap();
+    let out = init(&repository, "--webhook --workflow").out;
+    assert!(out.starts_with("Found no Redis.\n\n") && out.contains("481mb of data instead of 768mb"), "{out}");
+    repository.write("redis.yaml", REDIS);
+    let checked = repository.check(".");
+    assert!(checked.out.contains("152mb") && checked.err.is_empty(), "{}{}", checked.out, checked.err);
+}
+
+#[test]
+fn a_chart_that_does_not_render_is_named_and_stops_nothing() {
+    let template = format!("{{{{ fail \"no password\" }}}}\n{REDIS}");
+    let chart = "{apiVersion: v2, name: redis, version: 1.0.0}";
+    let files = [("redis.yaml", SERVERS), ("broken/Chart.yaml", chart), ("broken/templates/a.yaml", &template)];
+    let with_helm = Repository::with_tools("a_chart_that_does_not_render_is_named_and_stops_nothing", &files);
+    for repository in with_helm.into_iter().chain([Repository::new(&files)]) {
+        let answer = init(&repository, "--purpose store");
+        assert!(answer.err.contains("broken/") && answer.out.contains("may hold more"), "{}{}", answer.out, answer.err);
+        assert_eq!(purposes(&repository, "."), ["queue by labels", "store by settings", "store by settings"]);
+    }
+}
+
+#[test]
+fn folders_of_charts_are_written_or_repeated() {
+    for (folder, is_written) in [("vendor", true), ("../vendor", false)] {
+        let repository = three_servers();
+        repository.write(&format!("{folder}/a/Chart.yaml"), "{apiVersion: v2, name: a, version: 1.0.0}");
+        let out = init(&repository, &format!("--charts {folder}")).out;
+        assert_eq!(settings(&repository).contains_key("charts"), is_written);
+        assert_eq!(out.contains("plimsoll check . --charts "), !is_written, "{out}");
+    }
+}

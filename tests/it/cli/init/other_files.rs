@@ -1,0 +1,128 @@
+//! The chart's values with the real Helm, and the workflow with the action's own script.
+
+use std::fs;
+use std::path::Path;
+
+use serde_json::Value;
+
+use super::{NEWEST, VALUES, WORKFLOW, init, read, three_servers};
+use crate::support::chart::{CHART, helms};
+use crate::support::command::root;
+use crate::support::control_plane::tool;
+use crate::support::releases::documents;
+use crate::support::repository::{REDIS, Repository, answer};
+
+const APPLICATION: &str = "apiVersion: argoproj.io/v1alpha1\nkind: Application\nmetadata: {name: shop}\n";
+
+fn render(helm: &str, repository: &Repository) -> String {
+    let arguments = ["template", "plimsoll", CHART, "--kube-version=1.30.0", "-n", "plimsoll-system", "-f", VALUES];
+    let rendered = answer(repository.command(tool(helm).unwrap()).args(arguments));
+    assert_eq!(rendered.code, 0, "{}", rendered.err);
+    rendered.out
+}
+
+/// Returns the options of the rendered webhook that choose its rules.
+fn webhook_options(rendered: &str) -> String {
+    let deployment = documents(rendered).into_iter().find(|object| object["kind"] == "Deployment").unwrap();
+    let args = deployment["spec"]["template"]["spec"]["containers"][0]["args"].as_array().unwrap();
+    let mut options: Vec<&str> = args.iter().filter_map(Value::as_str).collect();
+    assert!(options.contains(&"--mode=observe"));
+    options.retain(|option| ["--profile", "--ruleset", "--write-to"].iter().any(|name| option.starts_with(name)));
+    options.join(" ")
+}
+
+#[test]
+fn the_values_agree_with_existing_settings() {
+    for helm in helms("the_values_agree_with_existing_settings") {
+        for (settings, options) in [
+            ("", "--profile=baseline"),
+            ("ruleset = 0.3\nprofile = 'cache'", "--profile=cache --ruleset=0.3"),
+            ("ruleset = 'latest'", &format!("--profile=baseline --ruleset={NEWEST}")),
+            ("ruleset = '9.9'", &format!("--profile=baseline --ruleset={NEWEST}")),
+        ] {
+            let repository = Repository::new(&[("plimsoll.toml", settings)]);
+            init(&repository, "--webhook");
+            assert_eq!(webhook_options(&render(helm, &repository)), options);
+        }
+    }
+}
+
+#[test]
+fn the_audit_agrees_with_the_webhook_that_the_values_install() {
+    for helm in helms("the_audit_agrees_with_the_webhook_that_the_values_install") {
+        let repository = three_servers();
+        repository.write("argo.yaml", APPLICATION);
+        init(&repository, "--webhook");
+        let rendered = render(helm, &repository);
+        assert_eq!(webhook_options(&rendered), format!("--profile=resilient --ruleset={NEWEST} --write-to=pods"));
+        repository.write("installed.yaml", &rendered);
+        for (options, differs) in [("", false), ("--no-config", true)] {
+            let err = repository.plimsoll(&format!("audit -A {options} --from-dump installed.yaml redis.yaml")).err;
+            assert_eq!(err.contains("has other settings"), differs, "{err}");
+        }
+    }
+}
+
+#[test]
+fn only_argo_cd_makes_fixes_go_into_pods() {
+    for (file, text, write_to) in [
+        ("argo/a.json", r#"{"apiVersion": "argoproj.io/v1alpha1", "kind": "ApplicationSet"}"#, "pods"),
+        ("chart/templates/a.yaml", &format!("{{{{ range .Values.apps }}}}\n{APPLICATION}{{{{ end }}}}"), "pods"),
+        ("a.yaml", &APPLICATION.replace("Application", "Rollout"), "workload"),
+        ("a.yaml", &APPLICATION.replace("argoproj.io", "app.k8s.io"), "workload"),
+        ("a.yaml", &format!("# {}", APPLICATION.replace('\n', "\n# ")), "workload"),
+    ] {
+        let chart = ("chart/Chart.yaml", "{apiVersion: v2, name: apps, version: 1.0.0}");
+        let repository = Repository::new(&[("k8s/redis.yaml", REDIS), chart, (file, text)]);
+        init(&repository, "k8s --webhook");
+        assert_eq!(documents(&read(&repository, &format!("k8s/{VALUES}")))[0]["writeTo"], write_to, "{text}");
+    }
+}
+
+#[test]
+fn the_workflow_is_the_documented_one_and_has_only_inputs_of_the_action() {
+    let page = fs::read_to_string(root().join("docs/ci.md")).unwrap();
+    let block = page.split("```").find(|block| block.contains("on: pull_request")).unwrap();
+    let documented = documents(block.trim_start_matches("yaml")).remove(0);
+    let repository = three_servers();
+    init(&repository, "--workflow");
+    let written = documents(&read(&repository, WORKFLOW)).remove(0);
+    for (key, value) in documented.as_object().unwrap() {
+        assert_eq!(&written[key], value);
+    }
+
+    let repository = Repository::new(&[("k8s/redis.yaml", REDIS)]);
+    init(&repository, "k8s --workflow --allow-download");
+    let action = documents(&fs::read_to_string(root().join("action.yml")).unwrap()).remove(0);
+    let inputs = inputs_of(&repository);
+    let known = inputs.as_object().unwrap().keys().filter(|name| action["inputs"][name].is_object());
+    assert_eq!(known.collect::<Vec<_>>(), ["compare", "paths", "allow-download"]);
+}
+
+fn inputs_of(repository: &Repository) -> Value {
+    documents(&read(repository, WORKFLOW)).remove(0)["jobs"]["plimsoll"]["steps"][1]["with"].take()
+}
+
+#[test]
+fn the_workflow_gates_a_change_by_the_written_profile() {
+    const COMMIT: &str = "git init -q && git add . && git -c user.name=a -c user.email=a@a.example commit -qm first";
+    for (folder, profile, passes) in [(".", "resilient", false), ("k8s", "resilient", false), ("k8s", "baseline", true)]
+    {
+        let mut repository = Repository::new(&[("k8s/redis.yaml", &REDIS.replace("192mb", "150mb"))]);
+        let programs = Path::new(env!("CARGO_BIN_EXE_plimsoll")).parent().unwrap().display();
+        repository.path = format!("{programs}:{}", std::env::var("PATH").unwrap());
+        init(&repository, &format!("{folder} --workflow --profile {profile}"));
+        assert_eq!(answer(repository.command("sh").args(["-c", COMMIT])).code, 0);
+        repository.write("k8s/redis.yaml", REDIS);
+
+        let runner = tempfile::tempdir().unwrap();
+        let inputs = inputs_of(&repository);
+        let mut action = repository.command(root().join("action/run.sh"));
+        action.arg("check").env("RUNNER_TEMP", runner.path()).env("GITHUB_OUTPUT", runner.path().join("output"));
+        action.env("GITHUB_STEP_SUMMARY", runner.path().join("summary")).env("BASE_COMMIT", "HEAD");
+        action.env("INPUT_COMPARE", inputs["compare"].to_string());
+        let ran = answer(action.env("INPUT_PATHS", inputs["paths"].as_str().unwrap_or_default()));
+        assert_eq!(ran.code == 0, passes, "{folder} {profile}: {}{}", ran.out, ran.err);
+        assert_eq!(ran.out.contains("maxmemory-above-ratio"), !passes, "{}", ran.out);
+    }
+}
