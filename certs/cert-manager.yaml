@@ -1,5 +1,5 @@
 # With cert-manager: an authority of Plimsoll's own, and from it the certificate in Secret plimsoll-tls, renewed in time.
-# Plimsoll follows the mounted files; the CA injector fills caBundle where the configurations name the Certificate (docs/install.md).
+# Plimsoll follows the mounted files; the CA injector fills caBundle where the configurations name the Certificate (docs/reference/certificates.md).
 apiVersion: cert-manager.io/v1
 kind: Issuer
 metadata:

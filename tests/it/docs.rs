@@ -18,12 +18,41 @@ const ELISION: &str = "...\n";
 /// The folders whose pages are tested.
 const FOLDERS: [&str; 4] = ["", "docs", "docs/reference", "docs/rules"];
 
+/// The page whose commands need a cluster. `chart::tutorial` runs them.
+pub(crate) const TUTORIAL: &str = "docs/tutorial.md";
+
 /// One block between three backticks.
-struct Block {
+pub(crate) struct Block {
     page: String,
     line: usize,
-    language: String,
-    text: String,
+    pub(crate) language: String,
+    pub(crate) text: String,
+}
+
+impl Block {
+    /// Runs each command of a `console` block, and compares its output with the page.
+    pub(crate) fn check_commands(&self, mut run: impl FnMut(&str) -> String) {
+        let mut parts = self.text.split("$ ");
+        assert_eq!(parts.next(), Some(""), "{}:{}: starts with no command", self.page, self.line);
+        let mut text = String::new();
+        for part in parts {
+            let (command, expected) = part.split_once('\n').unwrap();
+            let printed = run(command);
+            text.extend(["$ ", command, "\n"]);
+            if shows(&printed, expected) {
+                text.push_str(expected);
+                continue;
+            }
+            let place = format!("{}:{}: $ {command}", self.page, self.line);
+            assert!(is_blessing(), "{place}\nis said to print\n{expected}\nand prints\n{printed}");
+            text.push_str(&renewed(expected, &printed));
+        }
+        if text != self.text {
+            let file = root().join(&self.page);
+            let page = fs::read_to_string(&file).unwrap();
+            fs::write(file, page.replacen(&self.text, &text, 1)).unwrap();
+        }
+    }
 }
 
 fn markdown(folder: &Path) -> Vec<PathBuf> {
@@ -41,7 +70,7 @@ fn blocks() -> Vec<Block> {
     pages.flat_map(|page| blocks_of(&page)).collect()
 }
 
-fn blocks_of(path: &Path) -> Vec<Block> {
+pub(crate) fn blocks_of(path: &Path) -> Vec<Block> {
     let page = path.strip_prefix(root()).unwrap().display().to_string();
     let mut blocks: Vec<Block> = Vec::new();
     let mut inside = false;
@@ -67,24 +96,12 @@ fn blocks_of(path: &Path) -> Vec<Block> {
 
 #[test]
 fn commands_print_what_the_pages_show() {
-    let blocks: Vec<Block> = blocks().into_iter().filter(|block| block.language == "console").collect();
-    let mut commands = 0;
+    let mut blocks = blocks();
+    blocks.retain(|block| block.language == "console" && block.page != TUTORIAL);
+    assert!(blocks.len() >= 6, "{}", blocks.len());
     for block in &blocks {
-        let mut parts = block.text.split("$ ");
-        assert_eq!(parts.next(), Some(""), "{}:{}: starts with no command", block.page, block.line);
-        for part in parts {
-            let (command, expected) = part.split_once('\n').unwrap();
-            commands += 1;
-            let found = output(command);
-            if shows(&found, expected) {
-                continue;
-            }
-            let place = format!("{}:{}: $ {command}", block.page, block.line);
-            assert!(is_blessing(), "{place}\nis said to print\n{expected}\nand prints\n{found}");
-            rewrite(block, part, &format!("{command}\n{}", renewed(expected, &found)));
-        }
+        block.check_commands(output);
     }
-    assert!(commands >= 6, "{commands}");
 }
 
 /// What a command of a page prints.
@@ -95,13 +112,6 @@ fn output(command: &str) -> String {
     shell.arg("-c").arg(command).current_dir(root()).env_clear().env("PATH", path).stdin(Stdio::null());
     let output = shell.output().unwrap();
     [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap()).concat()
-}
-
-/// Puts other text where a page shows a command and its output.
-fn rewrite(block: &Block, part: &str, instead: &str) {
-    let file = root().join(&block.page);
-    let page = fs::read_to_string(&file).unwrap();
-    fs::write(file, page.replacen(&format!("$ {part}"), &format!("$ {instead}"), 1)).unwrap();
 }
 
 /// What a page is to show now: what it left out before stays left out.
@@ -264,12 +274,11 @@ fn links_lead_somewhere() {
 }
 
 #[test]
-fn the_readme_lists_all_pages() {
-    let readme = fs::read_to_string(root().join("README.md")).unwrap();
-    let (_, pages) = readme.split_once("\n## Documentation\n").unwrap();
+fn the_index_lists_all_pages() {
+    let index = fs::read_to_string(root().join("docs/README.md")).unwrap();
     for page in ["docs", "docs/reference"].iter().flat_map(|folder| markdown(&root().join(folder))) {
-        let link = format!("]({})", page.strip_prefix(root()).unwrap().display());
-        assert!(pages.contains(&link), "the list of pages in README.md lacks {}", page.display());
+        let link = format!("]({})", page.strip_prefix(root().join("docs")).unwrap().display());
+        assert!(page.ends_with("README.md") || index.contains(&link), "docs/README.md lacks {}", page.display());
     }
 }
 
@@ -335,16 +344,16 @@ fn the_ignore_annotation_of_the_page_suppresses_its_rules() {
     }
 }
 
-/// The commands of the table in README.md are those that there are, in the order of `plimsoll --help`.
+/// The index has the commands of `plimsoll --help`, in the same order.
 #[test]
-fn the_readme_lists_all_commands() {
+fn the_index_lists_all_commands() {
     let help = crate::support::command::plimsoll(&["--help"]).out;
-    let list = help.split_once("Commands:\n").unwrap().1.split_once("\n\n").unwrap().0;
-    let commands = list.lines().map(|line| line.split_whitespace().next().unwrap());
-    let commands: Vec<&str> = commands.filter(|command| *command != "help").collect();
-    let readme = fs::read_to_string(root().join("README.md")).unwrap();
-    let mut listed: Vec<&str> =
-        readme.lines().filter_map(|line| line.strip_prefix("| `plimsoll ")?.split([' ', '`']).next()).collect();
-    listed.dedup();
+    let row = regex::Regex::new(r"(?m)^  ([a-z][a-z-]+)  +[A-Z]").unwrap();
+    let mut commands: Vec<&str> = row.captures_iter(&help).map(|row| row.get(1).unwrap().as_str()).collect();
+    commands.retain(|command| *command != "help");
+    assert!(commands.contains(&"check"), "{help}");
+    let index = fs::read_to_string(root().join("docs/README.md")).unwrap();
+    let listed: Vec<&str> =
+        index.lines().filter_map(|line| line.strip_prefix("| `plimsoll ")?.split('`').next()).collect();
     assert_eq!(listed, commands);
 }

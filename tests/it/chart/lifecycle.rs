@@ -148,16 +148,16 @@ fn plain_manifests_upgrade_and_their_webhook_goes_without_the_audit() {
     let Some(cluster) = exclusive("plain_manifests_upgrade_and_their_webhook_goes_without_the_audit") else { return };
     install_before_the_chart(&cluster);
     let before = certificates(&cluster);
-    run_documented(&cluster, "kubectl", "docs/install.md", "last-applied-configuration-", &[]);
+    run_documented(&cluster, "kubectl", "docs/reference/certificates.md", "last-applied-configuration-", &[]);
     for arguments in [&["generate", "manifests", "--mode=enforce"][..], &["generate", "audit"]] {
         cluster.kubectl(&["apply", "-f", "-"], &plimsoll(arguments).out).done();
     }
     assert!(certificates(&cluster) == before, "kubectl changed the certificates");
     for part in ["mutatingwebhookconfiguration plimsoll", "delete -l app.kubernetes.io/name=plimsoll "] {
-        run_documented(&cluster, "kubectl", "docs/install.md", part, &[]);
+        run_documented(&cluster, "kubectl", "docs/reference/installation.md", part, &[]);
     }
     assert_only_the_audit_remains(&cluster);
-    run_documented(&cluster, "kubectl", "docs/install.md", "app.kubernetes.io/name=plimsoll-audit", &[]);
+    run_documented(&cluster, "kubectl", "docs/reference/installation.md", "app.kubernetes.io/name=plimsoll-audit", &[]);
     await_nothing_installed(&cluster);
     delete_definitions(&cluster);
 }

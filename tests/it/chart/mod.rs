@@ -6,3 +6,4 @@ mod operations;
 mod policies;
 mod released;
 mod rendering;
+mod tutorial;

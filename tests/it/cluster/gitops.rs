@@ -85,12 +85,12 @@ fn a_three_way_merge_shows_what_was_replaced() {
     assert_eq!(seen(&overlaid), ["memory: 1Gi", "name: config-plimsoll"], "an overlay takes the place of a mount");
 }
 
-/// Under the policy of docs/gitops.md the manifest has to hold every value, and then a three-way merge shows nothing.
+/// Under the policy of docs/reference/gitops.md the manifest has to hold every value, and then a three-way merge shows nothing.
 #[test]
 fn where_nothing_is_replaced_a_three_way_merge_shows_nothing() {
     let Some(cluster) = with_controllers("where_nothing_is_replaced_a_three_way_merge_shows_nothing") else { return };
     let policy = cluster.folder().join("replaces-nothing.yaml");
-    let page = include_str!("../../../docs/gitops.md");
+    let page = include_str!("../../../docs/reference/gitops.md");
     let text = page.split("```yaml\n").find(|block| block.contains("kind: RedisPolicy")).unwrap();
     std::fs::write(&policy, text.split("```").next().unwrap().replace("extends: production", "extends: baseline"))
         .unwrap();

@@ -49,10 +49,10 @@ impl<'a> ChartRelease<'a> {
         run(self.cluster.command(self.helm, &[verb, self.name, "-n", self.namespace]).args(more), "")
     }
 
-    /// Runs the README's one command.
+    /// Runs the documented command that needs no file of values.
     #[track_caller]
     pub(crate) fn install_as_documented(&self) {
-        run_documented(self.cluster, self.helm, "README.md", "--create-namespace", &[]);
+        run_documented(self.cluster, self.helm, "docs/install.md", "--create-namespace --set", &[]);
     }
 
     /// Changes some values and keeps the others.
@@ -65,7 +65,7 @@ impl<'a> ChartRelease<'a> {
     #[track_caller]
     pub(crate) fn take_over(&self) {
         let more: &[&str] = if self.helm == "helm4" { &["--server-side=false"] } else { &[] };
-        run_documented(self.cluster, self.helm, "docs/install.md", "--take-ownership --set", more);
+        run_documented(self.cluster, self.helm, "docs/reference/installation.md", "--take-ownership --set", more);
     }
 }
 
