@@ -171,7 +171,7 @@ impl ControlPlane {
 
         let mut apiserver = place.command(tool("kube-apiserver")?);
         apiserver
-            .args(["--authorization-mode=RBAC", "--allow-privileged=true", "--service-cluster-ip-range=10.96.0.0/20"])
+            .args(["--authorization-mode=RBAC", "--allow-privileged=true"])
             .args(["--service-account-issuer=https://kubernetes.default.svc"])
             .args(["--kubelet-preferred-address-types=InternalIP,Hostname"])
             .arg(format!("--etcd-servers={etcd_url}"))
@@ -193,9 +193,12 @@ impl ControlPlane {
                 "--bind-address=0.0.0.0",
                 "--advertise-address=10.99.0.1",
                 "--enable-aggregator-routing=true",
+                "--service-cluster-ip-range=10.96.0.0/20",
             ]);
         } else {
             apiserver.args(["--bind-address=127.0.0.1", "--disable-admission-plugins=ServiceAccount"]);
+            // The API server calls a webhook at the address of its Service, which must not lead away from this machine.
+            apiserver.arg("--service-cluster-ip-range=127.96.0.0/20");
         }
         let servers = vec![etcd, Server::start("kube-apiserver", &apiserver, &dir)?];
 
