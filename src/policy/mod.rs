@@ -20,6 +20,7 @@ mod set;
 pub use self::action::{Action, Mode};
 pub use self::api::crd::custom_resource_definitions;
 pub use self::api::load::Policy;
+pub(crate) use self::api::load::RuleSetting;
 pub use self::api::matching::{Labels, Target, labels_of};
 pub(crate) use self::api::schema::WriteTo;
 pub use self::api::schema::{DeliveryMode, EXCEPTION_DAYS, GROUP, MAX_EXCEPTION_DAYS, OnBudget, OnError, Replaces};

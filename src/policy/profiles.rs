@@ -93,6 +93,14 @@ mod tests {
     }
 
     #[test]
+    fn each_profile_is_a_valid_policy() {
+        for (name, text) in PROFILES {
+            let parsed = crate::policy::Policies::parse(&[(name.to_owned(), text.to_owned())]);
+            assert_eq!(parsed.err().map(|errors| errors.to_string()), None);
+        }
+    }
+
+    #[test]
     fn names_are_those_of_the_files() {
         assert_eq!(PROFILES.map(|(name, _)| name), ALL_PROFILE_NAMES);
     }

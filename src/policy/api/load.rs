@@ -74,12 +74,15 @@ impl RuleSetting {
 
     /// Whether the response to findings of some severity is like this.
     pub(crate) fn may_respond(&self, is_like: impl Fn(Response) -> bool) -> bool {
+        if self.severities.is_empty() {
+            return is_like(self.response);
+        }
         Severity::ALL.into_iter().any(|severity| is_like(self.response(severity)))
     }
 
     /// Whether findings may be fixed in the workload itself.
     pub(crate) fn fixes_workload(&self) -> bool {
-        self.info.fixes_kind.is_none() && self.may_respond(|response| response.action == Action::Mutate)
+        self.may_respond(|response| response.action == Action::Mutate) && self.info.fixes_kind.is_none()
     }
 
     /// Whether it is to be fixed by adding this directive.
@@ -141,6 +144,11 @@ impl Policy {
     /// The rules that are not off and are checked at this door.
     pub(crate) fn active_at(&self, door: Door) -> impl Iterator<Item = &RuleSetting> {
         self.rules.values().filter(move |setting| setting.info.doors.include(door) && !setting.is_off())
+    }
+
+    /// Lists the rules whose findings admission may fix in the workload itself.
+    pub(crate) fn fixing(&self) -> impl Iterator<Item = &RuleSetting> {
+        self.rules.values().filter(|setting| setting.fixes_workload() && setting.info.doors.include(Door::Admission))
     }
 
     /// Lists the rules that are not off and that `check --before` runs on a change.
@@ -305,9 +313,11 @@ pub(crate) fn policy(object: &Value) -> Result<Policy, Vec<Diagnostic>> {
 
 /// The policy that `object` writes over `base`, or over the profile that it extends.
 fn build(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diagnostic>) -> Option<Policy> {
-    let spec: RawSpec = read(object, &POLICY_SPEC, diagnostics)?;
-    let at = Path::root("spec");
     let is_profile = base.is_some();
+    // Building the schema takes longer than most runs do. A test holds the shipped profiles against it.
+    let schema = if is_profile { &Value::Null } else { &*POLICY_SPEC };
+    let spec: RawSpec = read(object, schema, diagnostics)?;
+    let at = Path::root("spec");
     let named: Vec<String> = spec.rules.keys().cloned().collect();
     let base = match (base, spec.extends) {
         (Some(base), None) => base,
