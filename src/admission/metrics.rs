@@ -100,6 +100,8 @@ pub(crate) struct Metrics {
     policies_in_force: Gauge,
     policies_refused: Gauge,
     watches_failing: Gauge,
+    index_ready: Gauge,
+    index_objects: Gauge,
 }
 
 /// Lowers a gauge when dropped.
@@ -144,6 +146,8 @@ impl Metrics {
             policies_in_force: Gauge::default(),
             policies_refused: Gauge::default(),
             watches_failing: Gauge::default(),
+            index_ready: Gauge::default(),
+            index_objects: Gauge::default(),
         };
         // A series that starts at 0 shows its first increase.
         for outcome in Preview::OUTCOMES {
@@ -194,6 +198,10 @@ impl Metrics {
         registry.register("policies_refused", help, self.policies_refused.clone());
         let help = "Kinds that can't be watched now; their last known state stays in force";
         registry.register("watches_failing", help, self.watches_failing.clone());
+        let help = "1 while the index covers all kinds; without it reviews list workloads, which is slower";
+        registry.register("index_ready", help, self.index_ready.clone());
+        let help = "Workloads and Services in the index; 0 while it is not ready";
+        registry.register("index_objects", help, self.index_objects.clone());
         self
     }
 
@@ -272,6 +280,12 @@ impl Metrics {
 
     pub(crate) fn set_ready(&self, is_ready: bool) {
         self.ready.set(is_ready.into());
+    }
+
+    /// Sets the size of the index; `None` if it is not ready.
+    pub(crate) fn set_indexed(&self, objects: Option<usize>) {
+        self.index_ready.set(objects.is_some().into());
+        self.index_objects.set(i64::try_from(objects.unwrap_or(0)).unwrap_or(i64::MAX));
     }
 
     /// Counts a review in flight until the guard is dropped.

@@ -62,6 +62,10 @@ impl Reviewer {
         self.resources.index.get_or_init(|| Arc::new(index));
     }
 
+    pub(super) fn count_indexed(&self) -> Option<usize> {
+        self.resources.index.get()?.count_objects()
+    }
+
     /// Where the policies in force are kept: what is stored there holds for every review that begins after.
     pub(crate) fn policies(&self) -> &Arc<ArcSwap<Policies>> {
         &self.policies

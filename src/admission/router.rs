@@ -92,6 +92,7 @@ impl Health for AppState {
 
     fn metrics(&self) -> String {
         self.metrics.set_ready(self.readiness.obstacle().is_none());
+        self.metrics.set_indexed(self.reviewer.count_indexed());
         self.metrics.render()
     }
 }

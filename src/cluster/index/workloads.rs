@@ -72,6 +72,19 @@ impl WorkloadIndex {
         recent.push_back(admitted);
     }
 
+    /// Counts the indexed objects; `None` while reviews have to list any of the kinds.
+    pub(crate) fn count_objects(&self) -> Option<usize> {
+        let mut count = 0;
+        for watched in &self.kinds {
+            let observed = watched.observed.borrow();
+            if observed.trouble.is_some() {
+                return None;
+            }
+            count += observed.objects.as_ref()?.len();
+        }
+        Some(count)
+    }
+
     pub(super) fn covers(&self, kind: &Kind) -> bool {
         self.kinds.iter().any(|watched| watched.kind == kind)
     }

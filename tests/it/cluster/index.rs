@@ -49,6 +49,10 @@ fn neighbours_find_their_workload_without_a_list() {
         let told = create_dry(webhook, &namespace, &refused);
         if told.contains("config-not-accepted") { Ok(()) } else { Err(told) }
     });
+    let metrics = webhook.metrics();
+    assert!(metrics.contains("\nplimsoll_index_ready 1\n"), "{metrics}");
+    let indexed = metrics.lines().find_map(|line| line.strip_prefix("plimsoll_index_objects ")?.parse::<u32>().ok());
+    assert!(indexed > Some(0), "{metrics}");
     webhook.cluster.apply(&namespace, &objects[0].to_string());
 
     let claim = json!({
