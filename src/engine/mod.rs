@@ -66,7 +66,7 @@ pub use self::request::maker::{Maker, usual_user};
 pub(crate) use self::request::related::is_external_service;
 pub(crate) use self::request::sender::Sender;
 pub use self::resolve::{Resolution, Step, WorkloadCache};
-pub(crate) use self::simulate::{Outcome, adopted, ask, ask_with_lookups};
+pub(crate) use self::simulate::{Outcome, Simulation, adopted, ask};
 pub(crate) use self::validate::next_rollout::restart_pods;
 pub(crate) use self::verdict::FIXED;
 pub use self::verdict::{Hook, Judged, ObjectPatch, Operation, Request, Verdict};

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use super::findings::evaluate::Scope;
 use super::planned;
 use super::request::intent::Intent;
 use super::request::kind::RequestKind;
@@ -53,6 +54,7 @@ pub struct Resolution {
     intent: Option<Intent>,
     cache: WorkloadCache,
     is_dry_run: bool,
+    scope: Scope<'static>,
 }
 
 impl Resolution {
@@ -73,12 +75,17 @@ impl Resolution {
             intent: None,
             cache: WorkloadCache::default(),
             is_dry_run: false,
+            scope: Scope::All,
         }
     }
 
     /// Says whether the request is the dry run of an apply, which may change other objects too.
     pub(crate) fn with_dry_run(self, is_dry_run: bool) -> Self {
         Self { is_dry_run, ..self }
+    }
+
+    pub(super) fn with_scope(self, scope: Scope<'static>) -> Self {
+        Self { scope, ..self }
     }
 
     /// Says which program sends an update.
@@ -159,6 +166,7 @@ impl Resolution {
             Earlier { candidates, update, intent: Some(intent), now: self.policies.now, ..Earlier::default() };
         let mut review = Review::read(self.hook, &self.request, surroundings, earlier);
         review.is_dry_run = self.is_dry_run;
+        review.scope = self.scope;
         let missing = self.rounds.begin(review.missing(&self.policies), &self.seen);
         if missing.is_empty() {
             return Step::Done(Box::new(planned::decide(&self.policies, review, &sent.object)));

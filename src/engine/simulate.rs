@@ -6,6 +6,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::assess::assessment::Assessment;
+use super::findings::evaluate::Scope;
 use super::request::kind::why_never_patched;
 use super::request::maker::usual_user;
 use super::resolve::{Resolution, WorkloadCache};
@@ -82,56 +83,79 @@ pub(crate) fn ask(
     old: Option<&Arc<Value>>,
     inventory: &dyn Inventory,
 ) -> Outcome {
-    ask_with_lookups(policies, (object, old), inventory, &[])
+    Simulation { scope: Scope::All, ..Simulation::of_outcomes(policies, inventory, &[]) }.ask(object, old)
 }
 
-/// The same where it is known what the object names: then it is not read without those first.
-pub(crate) fn ask_with_lookups(
-    policies: &Policies,
-    (object, old): (&Arc<Value>, Option<&Arc<Value>>),
-    inventory: &dyn Inventory,
-    references: &[Lookup],
-) -> Outcome {
-    // No request brings planned values in its template, and a policy may refuse to plan them again.
-    let object = &if old.is_some() { plan::folded(object) } else { plan::as_written(object) };
-    let mut request = Request {
-        operation: if old.is_some() { Operation::Update } else { Operation::Create },
-        subresource: None,
-        target: ObjectRef::of(object),
-        object: Arc::clone(object),
-        old: old.map(plan::folded),
-        user: usual_user(object).unwrap_or_else(|| "kubernetes-admin".to_owned()),
-    };
-    let mut fetch = |lookup: &Lookup| inventory.answer(lookup);
-    let cache = WorkloadCache::default();
-    let mut seen = Snapshot::new();
-    if let Some(budget) = inventory.budget() {
-        seen.draw_on(budget.clone()); // It is a part of the review that asks.
+/// Simulates requests for one workload. They share its models and look-ups.
+pub(crate) struct Simulation<'a> {
+    policies: &'a Policies,
+    inventory: &'a dyn Inventory,
+    /// The objects that the workload is known to name, so that it is not read without them first.
+    references: &'a [Lookup],
+    scope: Scope<'static>,
+    cache: WorkloadCache,
+    /// The look-ups of the requests so far.
+    seen: Snapshot,
+}
+
+impl<'a> Simulation<'a> {
+    /// Returns one that tells what is patched, denied and withheld. It leaves out other warnings.
+    pub(crate) fn of_outcomes(policies: &'a Policies, inventory: &'a dyn Inventory, references: &'a [Lookup]) -> Self {
+        Self {
+            policies,
+            inventory,
+            references,
+            scope: Scope::Outcome(&[]),
+            cache: WorkloadCache::default(),
+            seen: Snapshot::new(),
+        }
     }
-    let mutation = Resolution::new(policies.clone(), Hook::Mutate, request.clone(), seen);
-    let mut mutation = mutation.with_cache(cache.clone());
-    for lookup in references {
-        mutation.record(lookup.clone(), fetch(lookup));
-    }
-    let mutated = mutation.finish(&mut fetch);
-    let fixed = mutated.audit_annotations.get(FIXED).map(String::as_str).unwrap_or_default();
-    let patched = fixed.split(',').filter(|rule| !rule.is_empty()).map(str::to_owned).collect();
-    let mut after = (**object).clone();
-    if json_patch::patch(&mut after, &mutated.patch).is_ok() {
-        request.object = Arc::new(after);
-    }
-    let stored = plan::unfolded(&request.object);
-    // What one hook has looked up and read serves the other.
-    let validation = Resolution::new(policies.clone(), Hook::Validate, request, mutation.into_seen());
-    let verdict = validation.with_cache(cache).finish(&mut fetch);
-    Outcome {
-        denied: list_rules(&verdict.judged, Action::Deny),
-        warned: list_rules(&verdict.judged, Action::Warn),
-        patched,
-        unsettled: mutated.unsettled,
-        stored,
-        keeps_request: verdict.judged.iter().any(|judged| is_kept_request(&judged.finding)),
-        withheld: verdict.judged.into_iter().map(|judged| judged.finding).filter(awaits_adoption).collect(),
+
+    /// Creates `object`, or updates `old` to it.
+    pub(crate) fn ask(&mut self, object: &Arc<Value>, old: Option<&Arc<Value>>) -> Outcome {
+        let Self { policies, inventory, scope, .. } = *self;
+        // No request brings planned values in its template, and a policy may refuse to plan them again.
+        let object = &if old.is_some() { plan::folded(object) } else { plan::as_written(object) };
+        let mut request = Request {
+            operation: if old.is_some() { Operation::Update } else { Operation::Create },
+            subresource: None,
+            target: ObjectRef::of(object),
+            object: Arc::clone(object),
+            old: old.map(plan::folded),
+            user: usual_user(object).unwrap_or_else(|| "kubernetes-admin".to_owned()),
+        };
+        let mut fetch = |lookup: &Lookup| inventory.answer(lookup);
+        let mut seen = std::mem::take(&mut self.seen);
+        if let Some(budget) = inventory.budget() {
+            seen.draw_on(budget.clone()); // It is a part of the review that asks.
+        }
+        let mutation = Resolution::new(policies.clone(), Hook::Mutate, request.clone(), seen);
+        let mut mutation = mutation.with_cache(self.cache.clone()).with_scope(scope);
+        for lookup in std::mem::take(&mut self.references) {
+            mutation.record(lookup.clone(), fetch(lookup));
+        }
+        let mutated = mutation.finish(&mut fetch);
+        let fixed = mutated.audit_annotations.get(FIXED).map(String::as_str).unwrap_or_default();
+        let patched = fixed.split(',').filter(|rule| !rule.is_empty()).map(str::to_owned).collect();
+        if !mutated.patch.is_empty() {
+            // A patch that fails leaves the object as it was.
+            let _ = json_patch::patch(Arc::make_mut(&mut request.object), &mutated.patch);
+        }
+        let stored = plan::unfolded(&request.object);
+        // What one hook has looked up and read serves the other.
+        let validation = Resolution::new(policies.clone(), Hook::Validate, request, mutation.into_seen());
+        let mut validation = validation.with_cache(self.cache.clone()).with_scope(scope);
+        let verdict = validation.finish(&mut fetch);
+        self.seen = validation.into_seen();
+        Outcome {
+            denied: list_rules(&verdict.judged, Action::Deny),
+            warned: list_rules(&verdict.judged, Action::Warn),
+            patched,
+            unsettled: mutated.unsettled,
+            stored,
+            keeps_request: verdict.judged.iter().any(|judged| is_kept_request(&judged.finding)),
+            withheld: verdict.judged.into_iter().map(|judged| judged.finding).filter(awaits_adoption).collect(),
+        }
     }
 }
 

@@ -2,12 +2,9 @@
 
 use std::sync::Arc;
 
-use serde_json::Value;
-
 use super::side_effects::SideEffects;
-use crate::engine::{Outcome, adopted, ask, ask_with_lookups, restart_pods};
+use crate::engine::{Outcome, Simulation, adopted, restart_pods};
 use crate::kubernetes::capacity::take_out_uncounted;
-use crate::kubernetes::json;
 use crate::manifests::{ManifestWorkload, map_in_parallel};
 use crate::policy::{Policies, Reach, Target};
 
@@ -37,12 +34,14 @@ fn next_rollout(policies: &Policies, reach: &Reach, workload: &ManifestWorkload)
         let outcome = Outcome { stored: Arc::clone(stored), ..Outcome::default() };
         return Some(Rollout { outcome, adoptable: Vec::new(), side_effects: SideEffects::default() });
     }
-    let mut outcome = ask_update(policies, workload, &restarted, stored);
+    let references = if workload.component().is_some() { &[] } else { workload.workload.references.as_slice() };
+    let mut simulation = Simulation::of_outcomes(policies, workload.manifests(), references);
+    let mut outcome = simulation.ask(&restarted, Some(stored));
     let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
     let mut adoptable = outcome.take_adoptable(policies, policy, stored);
     if outcome.keeps_request {
         // Quotas and autoscalers may withhold the raise too, which only a whole review shows.
-        let then = ask_update(policies, workload, &adopted(&restarted), &adopted(stored));
+        let then = simulation.ask(&adopted(&restarted), Some(&adopted(stored)));
         if then.denied.is_empty() {
             adoptable = then.patched.difference(&outcome.patched).cloned().collect();
         }
@@ -51,15 +50,7 @@ fn next_rollout(policies: &Policies, reach: &Reach, workload: &ManifestWorkload)
     if workload.component().is_none() {
         let mut counted = Arc::unwrap_or_clone(outcome.stored);
         take_out_uncounted(&mut counted);
-        outcome.stored = Arc::new(json::compact(counted));
+        outcome.stored = Arc::new(counted);
     }
     Some(Rollout { outcome, adoptable, side_effects })
-}
-
-fn ask_update(policies: &Policies, workload: &ManifestWorkload, new: &Arc<Value>, old: &Arc<Value>) -> Outcome {
-    if workload.component().is_some() {
-        ask(policies, new, Some(old), workload.manifests())
-    } else {
-        ask_with_lookups(policies, (new, Some(old)), workload.inventory(), &workload.workload.references)
-    }
 }

@@ -34,14 +34,14 @@ pub fn at<'a>(tree: &'a Value, pointer: &str) -> Option<&'a Value> {
 /// Where the first key of a pointer ends, and whether letters of it are escaped.
 fn measure_key(pointer: &str) -> (usize, bool) {
     let mut escaped = false;
-    for (index, byte) in pointer.bytes().enumerate() {
-        match byte {
-            b'/' => return (index, escaped),
-            b'~' => escaped = true,
-            _ => {}
-        }
+    let mut rest = pointer.as_bytes();
+    while let [byte, behind @ ..] = rest
+        && *byte != b'/'
+    {
+        escaped |= *byte == b'~';
+        rest = behind;
     }
-    (pointer.len(), escaped)
+    (pointer.len() - rest.len(), escaped)
 }
 
 /// What a map holds under a key.
@@ -50,7 +50,12 @@ pub fn get<'a>(map: &'a Map<String, Value>, key: &str) -> Option<&'a Value> {
     if map.len() > SMALL {
         return map.get(key);
     }
-    map.iter().find(|(name, _)| *name == key).map(|(_, value)| value)
+    for (name, value) in map {
+        if name.len() == key.len() && name == key {
+            return Some(value);
+        }
+    }
+    None
 }
 
 /// Whether two trees are the same: as `==`, quick where the keys of both come in the same order.
@@ -83,10 +88,15 @@ pub fn holds(tree: &Value, text: &str) -> bool {
 /// Whether any text in a tree holds this one; keys don't count.
 #[must_use]
 pub fn mentions(tree: &Value, text: &str) -> bool {
+    mentions_any(tree, &[text])
+}
+
+/// The same for several texts, in one pass.
+pub(crate) fn mentions_any(tree: &Value, texts: &[&str]) -> bool {
     match tree {
-        Value::String(found) => found.contains(text),
-        Value::Array(list) => list.iter().any(|value| mentions(value, text)),
-        Value::Object(map) => map.values().any(|value| mentions(value, text)),
+        Value::String(found) => texts.iter().any(|text| found.len() >= text.len() && found.contains(text)),
+        Value::Array(list) => list.iter().any(|value| mentions_any(value, texts)),
+        Value::Object(map) => map.values().any(|value| mentions_any(value, texts)),
         Value::Null | Value::Bool(_) | Value::Number(_) => false,
     }
 }
@@ -136,10 +146,14 @@ pub fn pairs<'a>(
     one: &'a Map<String, Value>,
     other: &'a Map<String, Value>,
 ) -> impl Iterator<Item = (&'a String, &'a Value, Option<&'a Value>)> {
-    let mut next = other.iter().peekable();
-    one.iter().map(move |(key, value)| {
-        let beside = next.next_if(|(name, _)| *name == key).map(|(_, value)| value);
-        (key, value, beside.or_else(|| get(other, key)))
+    let mut rest = other.iter();
+    let mut next = rest.next();
+    one.iter().map(move |(key, value)| match next {
+        Some((name, beside)) if name == key => {
+            next = rest.next();
+            (key, value, Some(beside))
+        }
+        _ => (key, value, get(other, key)),
     })
 }
 

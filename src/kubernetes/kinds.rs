@@ -4,7 +4,7 @@
 use super::object::ObjectRef;
 
 /// A kind of object.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Kind {
     /// Its name, as in `kind: StatefulSet`.
     pub name: &'static str,
@@ -119,6 +119,13 @@ static KINDS: &[Kind] = &[
     Kind { namespaced: false, ..Kind::new("plimsoll.dev/v1alpha1", "RedisPolicy", "redispolicies", KindRole::Policy) },
     Kind::new("plimsoll.dev/v1alpha1", "RedisPolicyException", "redispolicyexceptions", KindRole::Policy),
 ];
+
+/// Every look-up hashes a kind, and the name tells most apart.
+impl std::hash::Hash for Kind {
+    fn hash<H: std::hash::Hasher>(&self, state: &mut H) {
+        self.name.hash(state);
+    }
+}
 
 impl Kind {
     /// Argo's `Rollout`, which makes ReplicaSets as a Deployment does.

@@ -95,7 +95,7 @@ impl Pointer {
         let start = self.0.len() + 1;
         let _ = write!(self.0, "/{key}"); // To a string this never fails.
         let written = self.0.get(start..).unwrap_or_default();
-        if written.contains(['~', '/']) {
+        if written.bytes().any(|byte| matches!(byte, b'~' | b'/')) {
             let escaped = written.replace('~', "~0").replace('/', "~1");
             self.0.truncate(start);
             self.0.push_str(&escaped);

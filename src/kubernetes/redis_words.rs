@@ -1,5 +1,7 @@
 //! Words that tell a Redis from the text of an object, before any tree is built.
 
+use std::sync::LazyLock;
+
 use memchr::memmem;
 
 /// No object that concerns us is without all of these.
@@ -18,5 +20,6 @@ pub(crate) fn may_concern_server(text: &[u8]) -> bool {
 
 /// Whether an object may concern Redis, given its text.
 pub(crate) fn may_concern_redis(text: &[u8]) -> bool {
-    WORDS.iter().any(|word| memmem::find(text, word.as_bytes()).is_some())
+    static FINDERS: LazyLock<[memmem::Finder; WORDS.len()]> = LazyLock::new(|| WORDS.map(memmem::Finder::new));
+    FINDERS.iter().any(|finder| finder.find(text).is_some())
 }

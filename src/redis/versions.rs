@@ -156,8 +156,8 @@ pub fn is_directive(name: &str) -> bool {
 pub(crate) fn directives(spelling: &str) -> &'static [Directive] {
     let all = TABLE.directives.as_slice();
     let start = all.partition_point(|directive| directive.spelling < spelling);
-    let end = all.partition_point(|directive| directive.spelling <= spelling);
-    all.get(start..end).unwrap_or_default()
+    let count = all.iter().skip(start).take_while(|directive| directive.spelling == spelling).count();
+    all.get(start..start + count).unwrap_or_default()
 }
 
 /// Every line of the table.

@@ -119,7 +119,7 @@ impl Finding {
         let kind = format!("{}/{}", self.workload.group(), self.workload.kind);
         let parts = [self.rule.as_str(), &kind, &self.workload.namespace, &self.workload.name, &self.subject];
         let digest = Sha256::digest(parts.join("\0").as_bytes());
-        digest.iter().take(16).map(|byte| format!("{byte:02x}")).collect()
+        format!("{digest:.32x}")
     }
 
     /// Whether two findings are the same one, before and after a change.
@@ -136,6 +136,7 @@ impl Finding {
     /// Adds another place.
     #[must_use]
     pub fn related(mut self, place: Place, label: &str) -> Self {
+        self.related.reserve_exact(1);
         self.related.push(Related { place, label: label.to_owned() });
         self
     }
@@ -294,20 +295,19 @@ impl Fix {
     #[must_use]
     pub fn replace(mut self, at: Pointer, value: impl Into<Value>) -> Self {
         self.replaces = true;
-        self.edits.push(Edit::Set { object: None, at, value: value.into() });
-        self
+        self.add(at, value)
     }
 
     /// Adds a value at an empty place of the finding's workload; parents are created as needed.
     #[must_use]
-    pub fn add(mut self, at: Pointer, value: impl Into<Value>) -> Self {
-        self.edits.push(Edit::Set { object: None, at, value: value.into() });
-        self
+    pub fn add(self, at: Pointer, value: impl Into<Value>) -> Self {
+        self.edit(Edit::Set { object: None, at, value: value.into() })
     }
 
     /// Any other change.
     #[must_use]
     pub fn edit(mut self, edit: Edit) -> Self {
+        self.edits.reserve_exact(1); // Most fixes have one, and a report holds thousands.
         self.edits.push(edit);
         self
     }

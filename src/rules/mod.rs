@@ -59,6 +59,9 @@ mod violation;
 mod weak_points;
 mod withheld;
 
+use std::collections::HashMap;
+use std::sync::LazyLock;
+
 pub(crate) use self::before::{Before, ChangeHarm, Elsewhere};
 pub(crate) use self::chart_fix::{Advice, ChartFix};
 pub use self::context::{Context, Lifecycle, OwnedMaxmemory, OwnedValue, OwnedValues};
@@ -139,8 +142,9 @@ pub(crate) fn resolve_alias(id: &str) -> &str {
 /// The rule of this id or alias.
 #[must_use]
 pub fn entry(id: &str) -> Option<&'static Entry> {
-    let id = resolve_alias(id);
-    entries().find(|entry| entry.info.id == id)
+    static BY_ID: LazyLock<HashMap<&str, &Entry>> =
+        LazyLock::new(|| entries().map(|entry| (entry.info.id, entry)).collect());
+    BY_ID.get(resolve_alias(id)).copied()
 }
 
 /// The place of a finding in every list. The lowest comes first.

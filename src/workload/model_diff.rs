@@ -125,7 +125,7 @@ fn compare_maps(level: Level, before: &Map<String, Value>, after: &Map<String, V
 
 /// What a field comes to, beside the one of the same name; nothing where there is none.
 fn compare_field(level: Level, key: &str, value: &Value, other: Option<&Value>) -> Likeness {
-    if level.leaves_out(key) {
+    if level.leaves_out(key) || (!value.is_object() && !value.is_array() && other == Some(value)) {
         return Likeness::Same;
     }
     let within = level.of_field(key, value);

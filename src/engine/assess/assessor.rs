@@ -25,7 +25,7 @@ pub(crate) struct Assessor<'p, 'a> {
     pub(crate) policy: Option<&'p Policy>,
     pub(crate) surroundings: Surroundings<'a>,
     pub(crate) door: Door,
-    pub(crate) scope: Scope,
+    pub(crate) scope: Scope<'a>,
     pub(crate) lifecycle: Lifecycle,
     /// The Pod or claim that may hold data, in the words of messages.
     pub(crate) leftover: Option<&'a str>,

@@ -14,7 +14,7 @@ use serde_json::Value;
 use self::assessment::Assessment;
 use self::assessor::Assessor;
 use self::purpose::drop_waived;
-use super::findings::evaluate::{Scope, evaluate};
+use super::findings::evaluate::evaluate;
 use super::resource::{Part, Resource};
 use crate::rules::Scene;
 use crate::workload::Workload;
@@ -94,7 +94,7 @@ impl<'p> Assessor<'p, '_> {
         self.check_room(found, object, model);
         for one in found {
             // `fix` may still write the directive into a ConfigMap.
-            if !one.is_delivered && self.scope == Scope::All {
+            if !one.is_delivered && self.scope.is_judged() {
                 one.finding.leave_to_user();
             }
         }

@@ -1,6 +1,8 @@
 //! Withholds the memory fixes with which a Pod could not run: it would fit no node, or a VerticalPodAutoscaler sets its
 //! memory. The autoscaler keeps the template's ratio of limit to request, so equal ones leave a server no room to grow.
 
+use std::borrow::Cow;
+
 use serde_json::Value;
 
 use super::nodes::{Nodes, node_lookup};
@@ -37,7 +39,7 @@ impl<'a> Assessor<'_, 'a> {
             return;
         }
         let nodes = self.read_nodes(resource, part);
-        let mut held = part.object(resource.object).clone();
+        let mut held = Cow::Borrowed(part.object(resource.object));
         let mut refused = Vec::new();
         for one in found.iter_mut().filter(|one| wants_more_memory(one)) {
             let refusal = match (self.refusal_by_autoscaler(one, part), &nodes) {
@@ -111,7 +113,7 @@ impl<'a> Assessor<'_, 'a> {
     }
 
     /// Says why a fix fits no node, unless it can be cut down to the stored request. `held` has the fixes before it.
-    fn fit_to_nodes(&self, one: &mut Assessment, held: &mut Value, part: &Part, nodes: &Nodes) -> Option<String> {
+    fn fit_to_nodes(&self, one: &mut Assessment, held: &mut Cow<Value>, part: &Part, nodes: &Nodes) -> Option<String> {
         let stored = self.stored_object(part).and_then(|stored| request_in(stored, &one.finding.subject));
         let is_lowered = request_in(held, &one.finding.subject).and_then(bytes) < stored.and_then(bytes);
         // Memory may have become free since the mutation withheld this raise.
@@ -151,13 +153,13 @@ impl<'a> Assessor<'_, 'a> {
 }
 
 /// Says why the Pods of `held` would fit no node after a fix. Otherwise a fix that `is_applied` is written into `held`.
-fn try_fix(one: &Assessment, held: &mut Value, nodes: &Nodes, is_applied: bool) -> Option<String> {
-    let mut fixed = held.clone();
+fn try_fix(one: &Assessment, held: &mut Cow<Value>, nodes: &Nodes, is_applied: bool) -> Option<String> {
+    let mut fixed = Value::clone(held);
     patch::apply_fix(&mut fixed, None, &one.finding).ok()?;
     let each = nodes.request_of(&fixed);
     let refusal = if each > nodes.request_of(held) { nodes.refusal(each) } else { None };
     if refusal.is_none() && is_applied {
-        *held = fixed;
+        *held = Cow::Owned(fixed);
     }
     refusal
 }

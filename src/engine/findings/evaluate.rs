@@ -7,24 +7,59 @@ use super::causes::group_by_cause;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::message::describe_unseen;
 use crate::kubernetes::{Place, text};
-use crate::policy::{Action, Facts, Policies, Policy, Target};
+use crate::policy::{Action, Facts, Policies, Policy, RuleSetting, Target};
 use crate::purpose::KnownPurpose;
 use crate::rules::{
-    Applicability, Door, Edit, Identity, Message, Remark, Scene, Severity, UNKNOWN_FACT, Urgency, Violation,
+    Applicability, Door, Edit, Identity, Message, Remark, Scene, Severity, Stage, UNKNOWN_FACT, Urgency, Violation,
 };
 use crate::workload::{FactName, Needs, Workload};
 
 /// The rules to run.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Scope {
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Scope<'a> {
     /// All, with the facts that could not be seen.
     All,
     /// The built-in ones, the only ones whose findings have fixes.
     Builtin,
     /// Those whose fixes can be applied.
     Staged,
+    /// Those that decide the patch of a Pod template and its warnings.
+    Patching,
+    /// Those that decide whether a request is patched or denied, and those with these ids. The answer is not worded.
+    Outcome(&'a [&'a str]),
     /// Those that compare two states of the files.
     Changes,
+}
+
+impl Scope<'_> {
+    /// Returns true if the findings get an action, so that custom rules count too.
+    pub(crate) fn is_judged(self) -> bool {
+        matches!(self, Self::All | Self::Outcome(_))
+    }
+
+    fn runs(self, setting: &RuleSetting) -> bool {
+        let rule = setting.info;
+        match self {
+            Self::All | Self::Builtin | Self::Changes => true,
+            Self::Staged => rule.stage.is_some(),
+            Self::Patching => {
+                rule.reported_with.is_some() || setting.may_respond(|response| response.action == Action::Mutate)
+            }
+            Self::Outcome(ids) => {
+                rule.adds_directive.is_some()
+                    || rule.stage == Some(Stage::Request)
+                    || setting.may_respond(|response| matches!(response.action, Action::Mutate | Action::Deny))
+                    || ids.contains(&rule.id)
+            }
+        }
+    }
+
+    fn reports_unknown_facts(self) -> bool {
+        match self {
+            Self::Outcome(ids) => ids.contains(&UNKNOWN_FACT),
+            _ => self == Self::All,
+        }
+    }
 }
 
 /// Lists what is wrong with a workload, most urgent first.
@@ -40,7 +75,7 @@ pub(crate) fn evaluate<'p>(policy: &'p Policy, scene: &Scene, scope: Scope) -> V
             }
             return findings;
         }
-        for setting in policy.active_at(door).filter(|setting| scope != Scope::Staged || setting.info.stage.is_some()) {
+        for setting in policy.active_at(door).filter(|setting| scope.runs(setting)) {
             setting.check.check_scene(&scene, &mut findings);
         }
         findings
@@ -53,11 +88,11 @@ pub(crate) fn evaluate<'p>(policy: &'p Policy, scene: &Scene, scope: Scope) -> V
             crate::rules::distrust_maxmemory_below_data(&mut one.finding, workload);
         }
     }
-    if scope == Scope::All {
-        if policy.custom.iter().any(|rule| rule.action() != Action::Off) {
-            found.extend(mark_assumed(policy, workload, |workload| custom_findings(policy, workload, scene)));
-        }
-        let unknown = unknown_facts(policy, scene, &found);
+    if scope.is_judged() && policy.custom.iter().any(|rule| rule.action() != Action::Off) {
+        found.extend(mark_assumed(policy, workload, |workload| custom_findings(policy, workload, scene)));
+    }
+    if scope.reports_unknown_facts() {
+        let unknown = unknown_facts(policy, scene, scope, &found);
         found.extend(unknown.into_iter().map(|finding| Assessment::new(policy, finding)));
     }
     found.sort_by(|Assessment { finding: one, .. }, Assessment { finding: other, .. }| {
@@ -125,12 +160,12 @@ pub(crate) fn unnamed_findings<'p>(policies: &'p Policies, namespace: &str, obje
 }
 
 /// Returns one finding for each cause of unknown facts. `found` is what the rules say.
-fn unknown_facts(policy: &Policy, scene: &Scene, found: &[Assessment]) -> Vec<Violation> {
+fn unknown_facts(policy: &Policy, scene: &Scene, scope: Scope, found: &[Assessment]) -> Vec<Violation> {
     let workload = scene.workload();
     let mut findings = Vec::new();
     for (unknown, facts) in group_by_cause(workload) {
         let mut message = describe_unseen(&facts, &unknown.needs);
-        let silent = list_silent_rules(policy, scene, &facts, found);
+        let silent = if scope == Scope::All { list_silent_rules(policy, scene, &facts, found) } else { Vec::new() };
         if !silent.is_empty() {
             message = format!("{message}; not checked, among others: {}", silent.join(", "));
         }

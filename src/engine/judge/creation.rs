@@ -5,6 +5,8 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use crate::engine::assess::assessment::Assessment;
+use crate::engine::assess::assessor::Assessor;
+use crate::engine::findings::evaluate::Scope;
 use crate::engine::mutate::mutate;
 use crate::engine::request::maker::usual_user;
 use crate::engine::request::past::{Past, has_orphan};
@@ -13,8 +15,8 @@ use crate::engine::resource::Part;
 use crate::engine::validate::validate;
 use crate::engine::verdict::{Hook, Judged, Operation, Request, Verdict};
 use crate::kubernetes::json;
-use crate::policy::{Action, Policies};
-use crate::rules::{self, Finding, Lifecycle, RuleInfo, Ruleset, Strongest};
+use crate::policy::Action;
+use crate::rules::{self, Finding, RuleInfo, Ruleset, Strongest};
 use crate::workload::{Surroundings, Workload};
 
 /// The verdicts of both hooks.
@@ -25,14 +27,10 @@ pub(crate) struct Creation {
 }
 
 impl Creation {
-    /// Creates the object of a component by whoever usually makes one like it. `lifecycle` says whether a data set may be running.
-    pub(crate) fn simulate(
-        policies: &Policies,
-        object: &Value,
-        part: &Part,
-        surroundings: Surroundings,
-        lifecycle: Lifecycle,
-    ) -> Self {
+    /// Creates the object of a component by whoever usually makes one like it, to learn the actions for `found`.
+    pub(crate) fn simulate(assessor: &Assessor, object: &Value, part: &Part, found: &[Assessment]) -> Self {
+        let Assessor { policies, surroundings, lifecycle, .. } = *assessor;
+        let ids: Vec<&str> = found.iter().map(|assessment| assessment.finding.rule.as_str()).collect();
         let mut request = Request {
             operation: Operation::Create,
             subresource: None,
@@ -46,6 +44,7 @@ impl Creation {
         let earlier = Earlier { model: Some(&model), ..Earlier::default() };
         let mut review = Review::read(Hook::Mutate, &request, surroundings, earlier);
         review.past.lifecycle = lifecycle;
+        review.scope = Scope::Outcome(&ids);
         let mutated = mutate(policies, review);
         let is_patched =
             !mutated.patch.is_empty() && json_patch::patch(Arc::make_mut(&mut request.object), &mutated.patch).is_ok();
@@ -60,6 +59,7 @@ impl Creation {
         if json::at(object, "/metadata/uid").is_none() && part.model.live.is_empty() {
             review.past.lifecycle = lifecycle;
         }
+        review.scope = Scope::Outcome(&ids);
         let validated = validate(policies, &review);
         Self { mutated, validated }
     }

@@ -57,7 +57,7 @@ pub(super) fn judge_first(assessor: &Assessor, resource: Resource, provenance: &
     let creation = if part.component().is_some_and(|component| component.is_twin) {
         Creation::default()
     } else {
-        Creation::simulate(policies, object, part, assessor.surroundings, assessor.lifecycle)
+        Creation::simulate(assessor, object, part, &found)
     };
     let chart = ChartWording::of(assessor, resource, provenance.parent_chart);
     let mut decisions = Vec::with_capacity(found.len());

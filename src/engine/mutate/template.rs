@@ -23,7 +23,7 @@ use crate::kubernetes::{Inventory, KindRole, Lookup, field, is_updated_in_place,
 use crate::patch::ownership::{self, ObjectStates, REQUEST, Record, Rollout, Update};
 use crate::patch::{self, Entry, Key, MARK_ANNOTATION, Mark};
 use crate::policy::{Mode, Policies, Policy};
-use crate::rules::{Door, Edit, Lifecycle, SAVE, Violation};
+use crate::rules::{Edit, Lifecycle, SAVE, Violation};
 use crate::workload::{Surroundings, Workload};
 
 /// Returns the changes to a workload; `None` if the fixes do not settle.
@@ -113,7 +113,7 @@ fn patch_rollout<'p>(
     let owned = rollout.owned_values();
     let assessor = Assessor {
         policy: Some(policy),
-        scope: Scope::Builtin,
+        scope: Scope::Patching,
         old,
         revision: bounds.revision,
         owned: Owned::InTemplate(&owned),
@@ -142,11 +142,15 @@ fn apply_fixes<'p>(
         left = assessor.assess(resource);
         let due = left.extract_if(.., |one| one.is_due(assessor.policies)).map(Assessment::into_violation).collect();
         left.retain(|one| one.reported_with().is_some());
-        ChartWording::rewrite_all(assessor, resource, &mut left);
+
         (model.clone(), due)
     });
     if !is_settled {
         return None;
+    }
+    if review.is_worded() {
+        let parts = Vec::from_iter(model.clone().map(Part::plain));
+        ChartWording::rewrite_all(assessor, Resource { object: &rollout.object, parts: &parts }, &mut left);
     }
     let mark = write_mark(&mut rollout, model.as_deref(), review)?;
     fixed.retain(|finding| !restores_previous(finding, &rollout.object, &rollout.carried, &mark));
@@ -177,7 +181,10 @@ fn write_mark(rollout: &mut Rollout, model: Option<&Workload>, review: &Review) 
     if mark != Mark::of(object) {
         mark.write(object);
     }
-    if let Some(model) = model {
+    // Only later requests read the record, and a simulated object is never stored.
+    if let Some(model) = model
+        && review.is_worded()
+    {
         record_rollout(object, model, review.past.object.as_ref(), review.surroundings);
     }
     (Mark::of(object).entries.len() >= mark.entries.len()).then_some(mark)
@@ -226,7 +233,7 @@ fn awaited_directives(policy: &Policy, workload: &Workload, inventory: &dyn Inve
     if !workload.references.iter().any(|lookup| is_unseen_configuration(lookup, inventory)) {
         return awaited;
     }
-    for setting in policy.active_at(Door::Admission).filter(|setting| setting.fixes_workload()) {
+    for setting in policy.fixing() {
         // A server that runs keeps its save points.
         let Some(name) = setting.info.adds_directive.filter(|name| *name != SAVE) else { continue };
         for server in workload.servers() {
@@ -259,6 +266,9 @@ fn read_again(
 ) -> Option<Arc<Workload>> {
     let mut model =
         if json::equal(read, &rollout.object) { workload } else { surroundings.read_draft(&rollout.object)? };
+    if !model.containers.iter().any(|container| rollout.had_limit(&container.name)) {
+        return Some(model);
+    }
     for container in &mut Arc::make_mut(&mut model).containers {
         if rollout.had_limit(&container.name) {
             container.memory.default_unseen = None; // No LimitRange gave one when we did, so none was looked up.

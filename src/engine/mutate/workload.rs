@@ -60,6 +60,7 @@ fn patch_workload(policies: &Policies, review: Review) -> Verdict {
         if review.writes_to_pods(policies) { None } else { review.new.first().and_then(|part| part.model.gitops) };
     let may_warn = review.policy(policies).is_some_and(|policy| policies.mode(policy) != Mode::Observe);
     let intent = review.intent.clone();
+    let is_worded = review.is_worded();
     let mutation = match operator {
         Some(operator) => {
             let assessor = Assessor { scope: Scope::Builtin, ..review.assessor(policies) };
@@ -74,9 +75,12 @@ fn patch_workload(policies: &Policies, review: Review) -> Verdict {
     let Some(object) = object else { return Verdict::default() };
     drop_repeated_cost(policies, &mut fixed, &left);
     let mut verdict = patched(patch::diff(&request.object, &object), &fixed);
-    for violation in &fixed {
-        let leaves_finding = left.iter().any(|other| other.added_directive().is_none() && comes_with(other, violation));
-        verdict.warnings.extend(warn_of_fixed(violation, Applied { gitops, leaves_finding }));
+    if is_worded {
+        for violation in &fixed {
+            let leaves_finding =
+                left.iter().any(|other| other.added_directive().is_none() && comes_with(other, violation));
+            verdict.warnings.extend(warn_of_fixed(violation, Applied { gitops, leaves_finding }));
+        }
     }
     verdict.warnings.extend(warnings);
     for assessment in left {
@@ -85,7 +89,7 @@ fn patch_workload(policies: &Policies, review: Review) -> Verdict {
             verdict.judged.push(Judged::new(assessment.into_finding(), Action::Warn, None));
         }
     }
-    if may_warn {
+    if may_warn && is_worded {
         verdict.warnings.extend(warn_of_overridden(request, &intent, &object, &fixed));
     }
     Verdict { warnings: message::fit(verdict.warnings), ..verdict }

@@ -43,14 +43,15 @@ impl LookupNeeds {
 
     /// For a mutation: what the fixes need that may be applied.
     fn of_fixes(policy: &Policy, request: &Request) -> Self {
-        let mut needs = Self { claims: fixes_new_data(policy), ..Self::default() };
-        for setting in policy.active_at(Door::Admission).filter(|setting| setting.fixes_workload()) {
+        let mut needs = Self::default();
+        for setting in policy.fixing() {
             // Pods that run are not rolled out by any fix.
             needs.pods = true;
+            needs.claims |= setting.info.fix == FixSafety::SafeOnCreate;
             needs.kinds.extend(setting.info.needs);
         }
         // A mark's claims count only on a new workload.
-        needs.claims |= !ownership::still_owned(&request.object).entries.is_empty();
+        needs.claims = needs.claims || !ownership::still_owned(&request.object).entries.is_empty();
         needs
     }
 
@@ -60,14 +61,19 @@ impl LookupNeeds {
         let claims = mode == Mode::Enforce && fixes_new_data(policy);
         let mut needs = Self { pods: claims, claims, ..Self::default() };
         for setting in policy.active_at(Door::Admission) {
-            if setting.may_respond(|response| response.action != Action::Off) {
+            if !setting.info.needs.is_empty() && setting.may_respond(|response| response.action != Action::Off) {
                 needs.kinds.extend(setting.info.needs);
-                needs.services |= rules::entry(setting.info.id).is_some_and(|entry| entry.lists_services);
             }
             needs.pods |= setting.may_respond(|response| match response.action {
                 Action::Mutate => response.otherwise == Action::Deny,
                 action => action == Action::Deny,
             });
+        }
+        for entry in rules::entries().filter(|entry| entry.lists_services && entry.info.doors.include(Door::Admission))
+        {
+            let setting = policy.rules.get(entry.info.id);
+            needs.services |=
+                setting.is_some_and(|setting| setting.may_respond(|response| response.action != Action::Off));
         }
         needs.custom_rules = policy.custom.iter().any(|rule| rule.action() != Action::Off);
         needs.pods |= policy.custom.iter().any(|rule| rule.action() == Action::Deny);
@@ -132,14 +138,12 @@ fn fixes_other_objects(policy: &Policy) -> bool {
 
 /// Whether a policy has anything fixed that is safe only where no data set runs.
 fn fixes_new_data(policy: &Policy) -> bool {
-    let mut fixing = policy.active_at(Door::Admission).filter(|setting| setting.fixes_workload());
-    fixing.any(|setting| setting.info.fix == FixSafety::SafeOnCreate)
+    policy.fixing().any(|setting| setting.info.fix == FixSafety::SafeOnCreate)
 }
 
 /// Whether a policy has fixes made that change how much memory Pods ask for: then it matters what the namespace holds.
 pub(crate) fn fixes_amounts(policy: &Policy) -> bool {
-    let mut fixing = policy.active_at(Door::Admission).filter(|setting| setting.fixes_workload());
-    fixing.any(|setting| matches!(setting.info.stage, Some(Stage::Limit | Stage::Request)))
+    policy.fixing().any(|setting| matches!(setting.info.stage, Some(Stage::Limit | Stage::Request)))
 }
 
 #[cfg(test)]

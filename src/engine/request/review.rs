@@ -12,6 +12,7 @@ use super::past::{Past, find_last_run, has_pending_pod, request_for};
 use super::related::{self, RelatedWorkload};
 use super::sentinels::OtherWorkloads;
 use crate::engine::assess::assessor::{Assessor, Compared, LastRun, Room};
+use crate::engine::findings::evaluate::Scope;
 use crate::engine::resource::{Part, Resource, expand_parts};
 use crate::engine::verdict::{Hook, Operation, Request};
 use crate::kubernetes::{Lookup, ObjectRef, is_being_deleted, json};
@@ -59,6 +60,8 @@ pub(crate) struct Review<'a> {
     pub(super) sentinel_lookups: Vec<Lookup>,
     /// Whether it is a dry run of an apply, which may change other objects too.
     pub(crate) is_dry_run: bool,
+    /// The rules that a validation runs. A simulation needs fewer than a user does.
+    pub(crate) scope: Scope<'a>,
     /// Whether nothing that could be seen changes the verdict: it passes.
     pub(crate) passes: bool,
 }
@@ -141,8 +144,14 @@ impl<'a> Review<'a> {
             undecided: Vec::new(),
             sentinel_lookups: Vec::new(),
             is_dry_run: false,
+            scope: Scope::All,
             passes: is_kept || is_part_of_deletion(request) || (operator.is_some() && is_bookkeeping(request)),
         }
+    }
+
+    /// Returns false for a simulation whose warnings and denial nobody reads.
+    pub(crate) fn is_worded(&self) -> bool {
+        self.scope == Scope::All
     }
 
     /// Whether something has to be seen before it is known what the objects run.
@@ -187,6 +196,7 @@ impl<'a> Review<'a> {
         Assessor {
             // The policy of a workload also judges its earlier states, whatever their labels were.
             policy: if self.operator.is_none() { self.policy(policies) } else { None },
+            scope: self.scope,
             lifecycle: self.past.lifecycle,
             leftover: self.past.leftover.as_deref(),
             stored: self.past.object.as_deref(),

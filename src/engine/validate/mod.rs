@@ -49,10 +49,16 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Verdict {
         RequestKind::ConfigMap | RequestKind::Service | RequestKind::Claim => neighbour_findings(policies, review),
         RequestKind::Other => return Verdict::default(),
     };
+    if !review.is_worded() {
+        return Verdict { judged: judge_findings(policies, review, findings, &mut Vec::new()), ..Verdict::default() };
+    }
     let waiver = explain_waived_denial(policies, review, &findings);
     let quotes = Quotes::of(review);
     let mut violations = Vec::new();
-    let mut judged = judge_findings(policies, review, &quotes, findings, &mut violations);
+    let mut judged = judge_findings(policies, review, findings, &mut violations);
+    for judged in &mut judged {
+        quotes.hide(&mut judged.finding);
+    }
     let deferred = defer_denials(policies, review, &mut judged);
     let existing = review.past.leftover.clone().filter(|_| waiver.is_some() || judged.iter().any(is_withheld));
     let mut warnings = warn_of_findings(review, &quotes, &judged, &violations);
@@ -75,7 +81,6 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Verdict {
 fn judge_findings(
     policies: &Policies,
     review: &Review,
-    quotes: &Quotes,
     findings: Findings,
     violations: &mut Vec<Violation>,
 ) -> Vec<Judged> {
@@ -92,12 +97,10 @@ fn judge_findings(
             fix.withheld = None; // The policy does not ask for the fix.
         }
         let suppressed_by = one.exception(policies);
-        if action >= Action::Warn && !one.finding.remarks.is_empty() {
+        if review.is_worded() && action >= Action::Warn && !one.finding.remarks.is_empty() {
             violations.push(one.finding.clone());
         }
-        let mut finding = one.into_finding();
-        quotes.hide(&mut finding);
-        judged.push(Judged::new(finding, action, suppressed_by));
+        judged.push(Judged::new(one.into_finding(), action, suppressed_by));
     }
     judged
 }
@@ -172,11 +175,13 @@ fn workload_findings<'p>(policies: &'p Policies, review: &Review) -> Findings<'p
     Findings { now, before }
 }
 
-/// The findings on the stored object, which an update may keep. They are found with today's ConfigMaps. Where the update may be
-/// denied, they are also found with the settings of its last rollout, and of a revision that it returns to.
+/// The findings on the stored object, which an update may keep. They are found with today's ConfigMaps. At a rollout
+/// they are also found with the settings of its last rollout, and of a revision that it returns to.
 fn find_before(policies: &Policies, review: &Review, now: &[Assessment]) -> Before {
     let Some(stored) = review.past.object.as_deref() else { return Before::default() };
-    if now.is_empty() || review.past.is_forgeable {
+    // The ratchet only lowers denials.
+    let denied: Vec<&Assessment> = now.iter().filter(|one| action_without_fix(one) == Action::Deny).collect();
+    if denied.is_empty() || review.past.is_forgeable {
         return Before::default();
     }
     let purpose_from = Some(review.resource());
@@ -198,8 +203,7 @@ fn find_before(policies: &Policies, review: &Review, now: &[Assessment]) -> Befo
             before.returned.push(Finding::clone(finding));
         }
     }
-    let denied: Vec<&Assessment> = now.iter().filter(|one| action_without_fix(one) == Action::Deny).collect();
-    if review.kind != RequestKind::Workload || denied.is_empty() {
+    if review.kind != RequestKind::Workload {
         return before;
     }
     let (Some(rollout), Some(old)) = (RolloutHistory::of(review), old.first()) else { return before };

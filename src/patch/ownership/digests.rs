@@ -33,7 +33,7 @@ impl Digests {
 pub(crate) fn digest(value: &Value) -> String {
     let mut hasher = Sha256::new();
     hash_value(&mut hasher, value, false);
-    hasher.finalize().iter().take(8).map(|byte| format!("{byte:02x}")).collect()
+    format!("{:.16x}", hasher.finalize())
 }
 
 fn hash_value(hasher: &mut Sha256, value: &Value, amounts: bool) {

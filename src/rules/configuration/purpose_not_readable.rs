@@ -79,7 +79,7 @@ impl PurposeNotReadable {
         if scene.purpose().is_some_and(KnownPurpose::is_declared) {
             return None;
         }
-        let label = scene.purpose_places("labels").into_iter().find(|place| place.find(scene.object()).is_some())?;
+        let label = scene.purpose_places("labels").into_iter().next()?;
         let violation =
             Self::finding(workload, subject, workload.place(label), format!("{PURPOSE} has no effect as a label"));
         Some(violation.fix(Fix::display("write it as an annotation")))

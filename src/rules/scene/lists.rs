@@ -21,6 +21,8 @@ pub struct Scene<'a> {
     context: &'a Context<'a>,
     workload: &'a Workload,
     object: &'a Value,
+    /// The Pod template, or null.
+    pub(super) template: &'a Value,
     inventory: &'a dyn Inventory,
     /// The part of an operator's resource that the workload is.
     pub(super) component: Option<&'a Component>,
@@ -51,6 +53,7 @@ impl<'a> Scene<'a> {
             context,
             workload,
             object,
+            template: workload.template.find(object).unwrap_or(&Value::Null),
             inventory,
             component: None,
             rendering: None,

@@ -217,7 +217,7 @@ impl<'a> Scene<'a> {
     /// Returns true if a workload's Pod spec, or a ConfigMap that it mounts or takes variables from, holds one of the texts.
     fn holds_any(&self, workload: &Value, texts: &[&str]) -> bool {
         let spec = &pod_template_of(workload)["spec"];
-        if texts.iter().any(|wanted| json::mentions(spec, wanted)) {
+        if json::mentions_any(spec, texts) {
             return true;
         }
         let mut names = Vec::new();

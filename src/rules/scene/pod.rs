@@ -56,6 +56,6 @@ impl<'a> Scene<'a> {
     }
 
     fn in_template(&self, pointer: &str) -> Option<&'a Value> {
-        json::at(self.workload().template.find(self.object())?, pointer)
+        json::at(self.template, pointer)
     }
 }

@@ -1,7 +1,7 @@
 //! The purpose of the workload: the strictest declaration, or else the strictest sign.
 
 use super::lists::Scene;
-use crate::kubernetes::{ClientRole, Pointer, command_line, field, list, text};
+use crate::kubernetes::{ClientRole, Pointer, command_line, field, list, member, text};
 use crate::purpose::{
     ClientSigns, KnownPurpose, PURPOSE, Purpose, PurposeSource, RepositoryEvidence, SettingUse, find_label_sign,
 };
@@ -44,9 +44,16 @@ impl Scene<'_> {
         Proposal::directive(self.context(), server, MAXMEMORY_POLICY, policy.into(), Vec::new())
     }
 
-    /// Lists the places of `plimsoll.dev/purpose` in the `annotations` or `labels` of the workload and its Pod template.
-    pub(crate) fn purpose_places(&self, map: &str) -> [Pointer; 2] {
-        [&Pointer::root(), &self.workload().template].map(|holder| holder.key("metadata").key(map).key(PURPOSE))
+    /// Finds `plimsoll.dev/purpose` in the `annotations` or `labels` of the workload and its Pod template.
+    pub(crate) fn purpose_places(&self, map: &str) -> Vec<Pointer> {
+        let mut places = Vec::new();
+        for holder in [&Pointer::root(), &self.workload().template] {
+            let entries = holder.find(self.object()).and_then(|holder| member(member(holder, "metadata")?, map));
+            if entries.is_some_and(|entries| member(entries, PURPOSE).is_some()) {
+                places.push(holder.key("metadata").key(map).key(PURPOSE));
+            }
+        }
+        places
     }
 
     /// Returns the strictest declaration. Of equal ones it is one that the webhook sees.

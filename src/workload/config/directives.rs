@@ -86,7 +86,10 @@ impl LoadedWay {
             return hidden;
         }
         let is_refused = self.loaded.problems.iter().any(|problem| refuses_line(problem, name));
-        let setting = self.loaded.setting(name);
+        // Writing a value out is slow, and letters and digits make no placeholder. `dir` also depends on the working directory.
+        let mut words = self.loaded.all(redis::without_class(name)).flat_map(|line| &line.words);
+        let may_be_open = name == "dir" || words.any(|word| !word.bytes().iter().all(u8::is_ascii_alphanumeric));
+        let setting = if may_be_open { self.loaded.setting(name) } else { None };
         let is_open = setting.is_some_and(|(value, _)| redis::has_placeholder(value.as_bytes()));
         (is_open || is_refused).then(|| Needs::directive(name))
     }
