@@ -74,15 +74,14 @@ fn choose_read(kind: &Kind, mut object: Value) -> Option<Value> {
         return None;
     }
     take_out_unread(&mut object);
-    Some(json::compact(object))
+    Some(object)
 }
 
 /// Reduces a workload that is not Redis to the names that it connects to; `None` if no rule can have a use for it.
 fn summarise_client(object: &Value) -> Option<Value> {
     let NamedClient { name, client } = NamedClient::read(object);
     let is_job = name.kind == Kind::CRON_JOB.name;
-    (is_job || !client.mentions.is_empty() || !client.config_maps.is_empty())
-        .then(|| json::compact(client.summary(&name)))
+    (is_job || !client.mentions.is_empty() || !client.config_maps.is_empty()).then(|| client.summary(&name))
 }
 
 /// Whether a label, a container's name or image, or a port points to Redis, as the webhook's match conditions ask. A policy's
@@ -114,7 +113,7 @@ pub(super) fn choose_watched(kind: &Kind, object: &DynamicObject) -> Option<Arc<
     if let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut) {
         metadata.shift_remove("resourceVersion");
     }
-    Some(Arc::new(object))
+    Some(Arc::new(json::compact(object)))
 }
 
 /// Whether one of the usual controllers made it. Nothing else of it is read for that: Pods are many.

@@ -14,8 +14,8 @@ use super::pods::{PodState, Pods};
 use super::rights::kinds_read;
 use crate::cluster::{ClusterReader, ListScope, ReadError};
 use crate::kubernetes::capacity::{Node, NodeMemory, PodRequest};
-use crate::kubernetes::{Client, Kind, KindRole, NamedClient, ObjectRef, json, text};
-use crate::manifests::{ManifestSet, Unseen};
+use crate::kubernetes::{Client, Kind, KindRole, NamedClient, ObjectRef, json};
+use crate::manifests::{Document, ManifestSet, Unseen};
 use crate::policy::Installed;
 
 /// Texts in the spec of a Redis that may have Sentinels or be a Cluster.
@@ -49,7 +49,7 @@ struct Listed {
     kind: &'static Kind,
     /// How many there are.
     objects: usize,
-    kept: Result<Vec<Arc<Value>>, ReadError>,
+    kept: Result<Vec<Document>, ReadError>,
     /// Of Pods, what they ask for; of those that are not kept too.
     requests: Vec<PodRequest>,
     /// Of Pods that may run Redis, their states.
@@ -58,7 +58,7 @@ struct Listed {
 
 /// The parts of one item of a list. None is added up while the list is read: a list that is begun anew would count twice.
 struct Item {
-    kept: Option<Arc<Value>>,
+    kept: Option<Box<Document>>,
     request: Option<PodRequest>,
     state: Option<Box<PodState>>,
 }
@@ -92,30 +92,28 @@ pub(crate) async fn scan(reader: &ClusterReader, scope: &AuditScope) -> Result<S
     }
     let pods = complete_pods(reader, scope, &kept, Pods::new(states)).await;
     if let Some(kind) = config_map {
-        let names = named_config_maps(kind, &kept);
+        let names = named_config_maps(kind, kept.iter().map(Document::peek));
         let (found, failure) = read_config_maps(reader, kind, &scope.surroundings(), &names).await;
         objects += found.len();
-        kept.extend(found);
+        kept.extend(found.into_iter().map(Document::packed));
         unread.extend(failure.map(|error| (kind, error)));
     }
     let webhooks = read_webhooks(reader).await;
     let installed = read_installed(reader, &webhooks).await;
-    kept.extend(webhooks);
+    kept.extend(webhooks.into_iter().map(Document::packed));
     let unseen = scope.unseen(&unread);
     let nodes = if scope.is_whole_cluster() { read_nodes(reader, &requests, &mut unread).await } else { None };
-    Ok(Scan { objects: ManifestSet::of_cluster(kept, objects, unseen), unread, nodes, pods, installed })
+    Ok(Scan { objects: ManifestSet::of_cluster_documents(kept, objects, unseen), unread, nodes, pods, installed })
 }
 
 /// Lists the Pods of a namespace again where the first list does not suffice: a selector for workloads need not match their
 /// Pods, and a Pod of an older revision is needed whole.
-async fn complete_pods(reader: &ClusterReader, scope: &AuditScope, kept: &[Arc<Value>], pods: Pods) -> Pods {
+async fn complete_pods(reader: &ClusterReader, scope: &AuditScope, kept: &[Document], pods: Pods) -> Pods {
     let mut namespaces = BTreeSet::new();
-    for object in kept.iter().filter(|object| !Client::is_summary(object)) {
-        let name = ObjectRef::of(object);
-        if Kind::of(&name).is_some_and(Kind::is_judged)
-            && (!scope.selector.is_empty() || pods.count_outdated(object) > 0)
-        {
-            namespaces.insert(name.namespace);
+    for document in kept.iter().filter(|document| Kind::of(&document.name).is_some_and(Kind::is_judged)) {
+        let object = document.peek();
+        if !Client::is_summary(&object) && (!scope.selector.is_empty() || pods.count_outdated(&object) > 0) {
+            namespaces.insert(document.name.namespace.clone());
         }
     }
     let Some(kind) = Kind::find("", "Pod").filter(|_| !namespaces.is_empty()) else { return pods };
@@ -187,7 +185,7 @@ async fn list(reader: &ClusterReader, kind: &'static Kind, scope: &AuditScope) -
             let objects = found.len();
             let (mut kept, mut requests, mut states) = (Vec::new(), Vec::new(), Vec::new());
             for item in found {
-                kept.extend(item.kept);
+                kept.extend(item.kept.map(|document| *document));
                 requests.extend(item.request);
                 states.extend(item.state.map(|state| *state));
             }
@@ -200,38 +198,39 @@ async fn list(reader: &ClusterReader, kind: &'static Kind, scope: &AuditScope) -
 fn read_item(kind: &Kind, item: &str, counts: bool) -> Item {
     let request = if counts { PodRequest::read(item) } else { None };
     let pod = if kind.name == "Pod" { PodState::parse(kind, item) } else { None };
-    Item { kept: choose(kind, item).map(Arc::new), request, state: pod.as_ref().and_then(PodState::read).map(Box::new) }
+    let kept = choose(kind, item).map(|object| Box::new(Document::packed(Arc::new(object))));
+    Item { kept, request, state: pod.as_ref().and_then(PodState::read).map(Box::new) }
 }
 
 /// The ConfigMaps that workloads name.
-pub(super) fn named_config_maps(kind: &Kind, workloads: &[Arc<Value>]) -> BTreeSet<ObjectRef> {
+pub(super) fn named_config_maps(kind: &Kind, objects: impl Iterator<Item = Arc<Value>>) -> BTreeSet<ObjectRef> {
     let mut names = BTreeSet::new();
-    for object in workloads {
-        let workload = ObjectRef::of(object);
+    let mut clients = Vec::new();
+    let mut with_server = BTreeSet::new();
+    let mut with_failover = BTreeSet::new();
+    for object in objects {
+        if Client::is_summary(&object) {
+            clients.push(NamedClient::read(&object));
+            continue;
+        }
+        let workload = ObjectRef::of(&object);
         if Kind::of(&workload).is_some_and(Kind::is_judged) {
-            let named = config_maps_of(object).into_iter();
+            let named = config_maps_of(&object).into_iter();
             names.extend(named.map(|name| ObjectRef::new(kind.api_version, kind.name, &workload.namespace, name)));
+        }
+        if Kind::of(&workload).is_some_and(|kind| kind.role == KindRole::Workload) {
+            with_server.insert(workload.namespace.clone());
+        }
+        if json::mentions_any(&object["spec"], &FAILOVER_SIGNS) {
+            with_failover.insert(workload.namespace);
         }
     }
     // A cluster has many other ConfigMaps, so only clients of Sentinel or Cluster count, and known applications.
-    let (clients, servers): (Vec<_>, Vec<_>) = workloads.iter().partition(|object| Client::is_summary(object));
-    let mut with_server = BTreeSet::new();
-    let mut with_failover = BTreeSet::new();
-    for server in servers {
-        let namespace = text(server, "/metadata/namespace");
-        if Kind::of(&ObjectRef::of(server)).is_some_and(|kind| kind.role == KindRole::Workload) {
-            with_server.insert(namespace);
-        }
-        if FAILOVER_SIGNS.iter().any(|sign| json::mentions(&server["spec"], sign)) {
-            with_failover.insert(namespace);
-        }
-    }
-    for client in clients {
-        let namespace = text(client, "/metadata/namespace");
+    for NamedClient { name, client } in clients {
+        let namespace = &name.namespace;
         if !with_failover.contains(namespace) && !with_server.contains(namespace) {
             continue;
         }
-        let NamedClient { name, client } = NamedClient::read(client);
         if !with_failover.contains(namespace) && client.signs.is_empty() {
             continue;
         }

@@ -18,23 +18,21 @@ use super::args::ruleset_notes::note_newer_ruleset;
 use super::args::running::RunningArgs;
 use super::args::threshold::ThresholdArgs;
 use super::args::workload::WorkloadName;
+use super::audit_batches::{Audited, BatchInputs};
 use super::failure::Failure;
-use super::forecast::{Forecast, find_denied, list_namespace_modes, predict_rollouts};
+use super::forecast::list_namespace_modes;
 use super::installed::note_idle_labels;
-use super::judged::{Detail, places, report_server, report_workloads};
-use super::outages::gather_evidence;
+use super::judged::{places, report_server};
 use super::progress::{self, Progress};
 use super::repairs::try_fixes;
 use super::watch::{WatchArgs, Watched};
-use crate::audit::{Pods, Shard, find_saved_installed, measure_saved_nodes, parse_selector, read_histories};
+use crate::audit::{Pods, Shard, find_saved_installed, measure_saved_nodes, parse_selector};
 use crate::engine;
 use crate::kubernetes::{Kind, ObjectRef, printable, shell_word};
-use crate::manifests::{ManifestSet, ManifestWorkload, Unseen, find_labels_to_give, name_unjudged};
+use crate::manifests::{Batch, ManifestSet, ManifestWorkload, Unseen, name_unjudged};
 use crate::policy::{Installed, Mode, Policies, Reach};
 use crate::report::{Commands, LocatedFinding, Report};
 use crate::rules;
-use crate::rules::ruleset::fails_on_unjudged;
-use crate::yaml::Diagnostic;
 
 /// The arguments.
 #[derive(Debug, Args)]
@@ -82,12 +80,6 @@ pub(crate) struct Audit {
     cluster: ClusterArgs,
 }
 
-fn print_mistakes(policies: &Policies, workloads: &[ManifestWorkload]) {
-    let unknown: Vec<Diagnostic> = workloads.iter().flat_map(ManifestWorkload::unknown_rules).collect();
-    print_diagnostics(&unknown);
-    print_diagnostics(&find_labels_to_give(policies, workloads));
-}
-
 impl Audit {
     /// Reads, judges, prints, and says by the exit code how bad it is.
     pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
@@ -99,43 +91,43 @@ impl Audit {
         }
         let policies = self.settings.load(&self.policies)?;
         let _progress = Progress::start();
-        let LiveObjects { set, unread, is_whole, nodes, namespace, pods, installed, session } = self.read_objects()?;
+        let LiveObjects { mut set, unread, is_whole, nodes, namespace, pods, installed, session } =
+            self.read_objects()?;
         let installed = installed.as_ref();
         let policies = policies.beside(installed);
         let policies = if self.policies.are_files() { policies } else { add_policies_of(&set, &policies) };
         let policies = policies.with_namespaces(set.namespaces());
-        progress::stage("Reading workloads");
-        let mut workloads = self.select_workloads(&set, &policies)?;
-        keep_named(&mut workloads, &names, namespace.as_ref().or(self.namespace.as_ref()))?;
-        let now = if self.from_dump.is_empty() { Some(Timestamp::now()) } else { pods.last_change() };
-        let histories = read_histories(&workloads, &pods, &gather_evidence(session, &set, &workloads), now);
-        drop(pods);
-        progress::stage("Querying servers");
-        let alone = self.running.ask(Some(&self.cluster).filter(|_| self.from_dump.is_empty()), &mut workloads)?;
-        print_mistakes(&policies, &workloads);
-        progress::stage("Predicting rollouts");
         let reach = Reach::read(set.of_kind(Kind::MUTATING_WEBHOOKS.name));
         let enforced = self.policies_to_forecast(&policies, installed, &set)?;
         if !self.policies.are_files() {
             note_lowering(&set, &enforced.defaults());
         }
         note_idle_labels(&enforced, &reach, installed, |name| self.covers(name, namespace.as_deref()));
-        let mut forecast = Forecast::new(predict_rollouts(&enforced, &reach, &workloads), &set, nodes);
-        // Under settings that are only guessed, every plan would seem to be lost.
-        if installed.is_none() && !self.settings.given.contains("write_to") && !self.policies.are_files() {
-            forecast.prediction.side_effects.clear();
-        }
         let lists_modes = is_whole && self.reads_whole_namespaces() && (installed.is_some() || self.all_namespaces);
         let is_same = enforced.defaults() == policies.defaults() && Mode::from(self.policies.mode()) == Mode::Enforce;
-        let denied = if lists_modes && !is_same { Some(find_denied(&enforced, &workloads)) } else { None };
-        let mut report = report_workloads(set.objects, workloads, &policies, Detail::Places);
-        forecast.add_to(&mut report);
-        report.add_not_judged(&set.list_passed_over());
-        report.unjudged.suspected =
-            if fails_on_unjudged(policies.newest_ruleset()) { 0 } else { set.count_suspected() };
+        let judges_again = lists_modes && !is_same;
+        let now = if self.from_dump.is_empty() { Some(Timestamp::now()) } else { pods.last_change() };
+        let inputs = BatchInputs {
+            policies: &policies,
+            enforced: &enforced,
+            judges_again,
+            reach: &reach,
+            nodes,
+            pods,
+            session,
+            now,
+        };
+        let Audited { mut report, histories, denied, alone, .. } =
+            self.judge(&mut set, &inputs, &names, namespace.as_ref())?;
+        drop(inputs);
+        // Under settings that are only guessed, every plan would seem to be lost.
+        if installed.is_none() && !self.settings.given.contains("write_to") && !self.policies.are_files() {
+            report.side_effects.clear();
+        }
+
         let unread_redis = set.unread_redis;
         drop(set); // A report says all, and there may be thousands of workloads.
-        report.objects += alone.len();
+
         report.workloads.extend(alone.into_iter().map(|server| report_server(server, &policies)));
         // A shard knows only what its own namespaces add.
         report.nodes = nodes.filter(|_| self.shard.is_none() && names.is_empty());
@@ -153,6 +145,40 @@ impl Audit {
         outputs.write_findings(&report, self.threshold.gate())?;
         note_newer_ruleset(policies.newest_ruleset());
         Ok(ExitCode::from(self.threshold.code(&report, is_whole)))
+    }
+
+    /// Judges the workloads that were asked for. `read` is the only namespace that was read from a cluster.
+    fn judge(
+        &self,
+        set: &mut ManifestSet,
+        inputs: &BatchInputs,
+        names: &[Name],
+        read: Option<&String>,
+    ) -> Result<Audited, Failure> {
+        progress::stage("Checking workloads");
+        // Names and addresses are sought among all workloads.
+        let needs_all = !names.is_empty() || self.running.is_wanted();
+        let batches = if needs_all { vec![set.as_one_batch()] } else { set.split_into_batches(inputs.policies) };
+        let mut audited = Audited::default();
+        for batch in &batches {
+            let mut workloads = self.select_workloads(set, batch, inputs.policies)?;
+            keep_named(&mut workloads, names, read.or(self.namespace.as_ref()))?;
+            audited.add_histories(inputs, set, &workloads);
+            if self.running.is_wanted() {
+                progress::stage("Querying servers");
+                let cluster = if self.from_dump.is_empty() { Some(&self.cluster) } else { None };
+                audited.alone = self.running.ask(cluster, &mut workloads)?;
+                progress::stage("Checking workloads");
+            }
+            audited.add_findings(inputs, set, workloads);
+            set.forget_trees();
+        }
+        if batches.len() > 1 {
+            audited.restore_order(set);
+        }
+        audited.print_notes();
+        audited.count_objects(set, inputs.policies);
+        Ok(audited)
     }
 
     /// Notes which fixes restart Pods and, if asked, which ones the API server refuses.
@@ -241,9 +267,10 @@ impl Audit {
     fn select_workloads<'a>(
         &self,
         set: &'a ManifestSet,
+        batch: &Batch,
         policies: &Policies,
     ) -> Result<Vec<ManifestWorkload<'a>>, Failure> {
-        let mut workloads = set.workloads_under(Some(policies));
+        let mut workloads = set.workloads_of(batch, policies);
         if let Some(namespace) = self.namespace.as_ref().filter(|_| !self.all_namespaces) {
             workloads.retain(|workload| workload.workload.object.namespace == *namespace);
         }

@@ -8,7 +8,7 @@ use crate::impact::{Change, NamespaceMemory, NamespaceMode, Rollout, SideEffects
 use crate::kubernetes::ObjectRef;
 use crate::kubernetes::capacity::NodeMemory;
 use crate::manifests::{ManifestSet, ManifestWorkload, map_in_parallel};
-use crate::policy::{Action, Installed, Policies, Reach};
+use crate::policy::{Installed, Policies, Reach};
 use crate::report::{NextRollout, Report};
 
 /// The next rollouts of all workloads.
@@ -67,13 +67,13 @@ pub(super) fn find_too_large(rollouts: &mut [NextRollout], stored: &[StoredWorkl
 }
 
 /// Judges the workloads again, and returns those that these policies would not let be created.
-pub(super) fn find_denied(policies: &Policies, workloads: &[ManifestWorkload]) -> Vec<ObjectRef> {
-    let denied = map_in_parallel(workloads, |workload| denied_among(workload.judge(policies).iter()));
+pub(super) fn find_denied(report: &Report, policies: &Policies, workloads: &[ManifestWorkload]) -> Vec<ObjectRef> {
+    let denied = map_in_parallel(workloads, |workload| denied_among(report, workload.judge(policies).iter()));
     denied.into_iter().flatten().collect()
 }
 
-fn denied_among<'a>(findings: impl Iterator<Item = &'a Judged>) -> Vec<ObjectRef> {
-    let denials = findings.filter(|judged| judged.action == Action::Deny && judged.suppressed_by.is_none());
+fn denied_among<'a>(report: &Report, findings: impl Iterator<Item = &'a Judged>) -> Vec<ObjectRef> {
+    let denials = findings.filter(|judged| report.denies_creation(judged));
     denials.map(|judged| judged.finding.workload.clone()).collect()
 }
 
@@ -84,7 +84,7 @@ pub(super) fn list_namespace_modes(
     report: &Report,
     denied: Option<Vec<ObjectRef>>,
 ) -> Vec<NamespaceMode> {
-    let mut denied = denied.unwrap_or_else(|| denied_among(report.all().map(|finding| &finding.judged)));
+    let mut denied = denied.unwrap_or_else(|| denied_among(report, report.all().map(|finding| &finding.judged)));
     for rollout in report.rollouts.iter().filter(|rollout| !rollout.denied.is_empty()) {
         denied.push(rollout.workload.clone());
     }
@@ -102,7 +102,7 @@ pub(super) fn list_namespace_modes(
 
 /// A prediction with the memory that it adds. It no longer holds the stored objects.
 pub(super) struct Forecast {
-    pub(super) prediction: Prediction,
+    prediction: Prediction,
     namespaces: Vec<NamespaceMemory>,
     lowered: BTreeSet<ObjectRef>,
 }
@@ -120,10 +120,10 @@ impl Forecast {
     }
 
     pub(super) fn add_to(self, report: &mut Report) {
-        report.rollouts = self.prediction.rollouts;
-        report.adoptable = self.prediction.adoptable;
-        report.side_effects = self.prediction.side_effects;
-        report.namespaces = self.namespaces;
-        report.lowered = self.lowered;
+        report.rollouts.extend(self.prediction.rollouts);
+        report.adoptable.extend(self.prediction.adoptable);
+        report.side_effects.extend(self.prediction.side_effects);
+        report.namespaces.extend(self.namespaces);
+        report.lowered.extend(self.lowered);
     }
 }

@@ -1,12 +1,12 @@
 //! From judged workloads to a report, with the place of each finding where it is in a file.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde_json::Value;
 
 use super::edits::find_edits;
 use super::excerpts::ExcerptReader;
-use super::newer_ruleset::find_newer_actions;
+use super::newer_ruleset::add_newer_actions;
 use super::progress;
 use super::purposes::note_older_ruleset;
 use crate::engine::{self, Decision, Judged};
@@ -23,7 +23,7 @@ use crate::yaml::Location;
 struct JudgedWorkload<'a> {
     workload: ManifestWorkload<'a>,
     root: Place,
-    judged: Vec<Judged>,
+    decisions: Vec<Decision>,
 }
 
 /// How much is found out about places in files.
@@ -59,91 +59,94 @@ pub(super) fn report_decisions(
     policies: &Policies,
     detail: Detail,
 ) -> Report {
-    let newer = find_newer_actions(policies, &workloads, &decisions);
-    let mut report = Report { is_brief: ruleset::prints_briefly(policies.newest_ruleset()), ..Report::default() };
-    let judged = record_decisions(&mut report, decisions);
-    let namespaces = if matches!(detail, Detail::Edits | Detail::All) {
-        measure_creation(policies, &workloads, &judged)
-    } else {
-        Vec::new()
-    };
-    let mut found = Vec::with_capacity(workloads.len());
-    for (workload, judged) in workloads.into_iter().zip(judged) {
-        let root = Place::new(workload.name().clone(), Pointer::root());
-        found.push(JudgedWorkload { workload, root, judged });
-    }
     progress::stage("Locating findings");
+    let mut report = Report { objects, ..Report::default() };
+    add_decisions(&mut report, workloads, decisions, policies, detail);
+    if report.has_idle_purpose {
+        note_older_ruleset();
+    }
+    report
+}
+
+/// Adds judged workloads to a report.
+pub(super) fn add_decisions(
+    report: &mut Report,
+    workloads: Vec<ManifestWorkload>,
+    decisions: Vec<Vec<Decision>>,
+    policies: &Policies,
+    detail: Detail,
+) {
+    report.is_brief = ruleset::prints_briefly(policies.newest_ruleset());
+    add_newer_actions(&mut report.newer, policies, &workloads, &decisions);
+    record_decisions(report, &decisions);
+    if matches!(detail, Detail::Edits | Detail::All) {
+        report.namespaces.extend(measure_creation(policies, &workloads, &decisions));
+    }
+    let mut found = Vec::with_capacity(workloads.len());
+    for (workload, decisions) in workloads.into_iter().zip(decisions) {
+        let root = Place::new(workload.name().clone(), Pointer::root());
+        found.push(JudgedWorkload { workload, root, decisions });
+    }
     let locations = locate_all(&found);
-    let excerpts = collect_excerpts(&found, &locations, detail);
+    report.excerpts.extend(collect_excerpts(&found, &locations, detail));
     let mut locations = locations.into_iter();
     let mut edits = collect_edits(&found, detail).into_iter();
-    let mut reported = Vec::with_capacity(found.len());
-    let mut writes = BTreeMap::new();
-    let mut rendered = BTreeSet::new();
-    let mut has_idle_purpose = false;
-    for JudgedWorkload { workload, judged, .. } in found {
+
+    for JudgedWorkload { workload, decisions, .. } in found {
         let spot = locations.next().flatten();
         if workload.is_rendered() {
-            rendered.extend(spot.clone());
+            report.rendered.extend(spot.clone());
         }
         let mut labels = workload.labels();
         let purpose = workload.purpose(policies);
         report::attach_purpose(&mut labels, purpose.as_ref());
         let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
-        has_idle_purpose |= purpose.is_some() && !ruleset::follows_purposes(policy.ruleset);
+        report.has_idle_purpose |= purpose.is_some() && !ruleset::follows_purposes(policy.ruleset);
         if let Some(given) = policy.writes {
-            writes.insert(workload.workload.object.clone(), given);
+            report.writes.insert(workload.workload.object.clone(), given);
         }
-        let mut findings = Vec::with_capacity(judged.len());
-        for judged in judged {
+        let mut findings = Vec::with_capacity(decisions.len());
+        for Decision { judged, .. } in decisions {
             let found = with_locations(judged, &mut locations);
             findings.push(report::LocatedFinding { edits: edits.next().unwrap_or_default(), ..found });
         }
-        let workload = model_among_others(workload);
-        reported.push(ReportedWorkload { workload, labels, spot, findings });
+        let mut workload = model_among_others(workload);
+        workload.shrink_for_report();
+        report.workloads.push(ReportedWorkload { workload, labels, spot, findings });
     }
-    if has_idle_purpose {
-        note_older_ruleset();
-    }
-    Report { objects, workloads: reported, namespaces, writes, excerpts, rendered, newer, ..report }
 }
 
-/// Notes in the report what each finding assumes and how it counts for the exit code, and returns the findings of each workload.
-fn record_decisions(report: &mut Report, decisions: Vec<Vec<Decision>>) -> Vec<Vec<Judged>> {
-    let mut counted = BTreeSet::new();
-    let mut all = Vec::with_capacity(decisions.len());
-    for of_workload in decisions {
-        let mut findings = Vec::with_capacity(of_workload.len());
-        for Decision { judged, weight, assumed, rewordings } in of_workload {
-            report.brief_sentences.extend(rewordings.into_iter().map(|rewording| (rewording.usual, rewording.brief)));
-            if let Some(assumed) = assumed {
-                report.assumed.insert(judged.finding.message.clone(), assumed);
-            }
-            let fingerprint = judged.finding.fingerprint();
-            if let Some(action) = weight.counted_action {
-                report.gate_actions.insert(fingerprint.clone(), action);
-            }
-            if let Some(ruleset) = weight.ruleset_to_count {
-                report.advisory.insert(fingerprint, ruleset);
-            } else {
-                counted.insert(fingerprint);
-            }
-            findings.push(judged);
+/// Notes in the report what each finding assumes and how it counts for the exit code.
+fn record_decisions(report: &mut Report, decisions: &[Vec<Decision>]) {
+    for Decision { judged, weight, assumed, rewordings } in decisions.iter().flatten() {
+        for rewording in rewordings {
+            report.brief_sentences.insert(rewording.usual.clone(), rewording.brief.clone());
         }
-        all.push(findings);
+        if let Some(assumed) = assumed {
+            report.assumed.insert(judged.finding.message.clone(), assumed.clone());
+        }
+        if let Some(action) = weight.counted_action {
+            report.gate_actions.insert(judged.finding.fingerprint(), action);
+        }
+        if let Some(ruleset) = weight.ruleset_to_count {
+            report.advisory.insert(judged.finding.fingerprint(), ruleset);
+        }
     }
     // Two environments may share a fingerprint.
-    report.advisory.retain(|fingerprint, _| !counted.contains(fingerprint));
-    all
+    for Decision { judged, weight, .. } in decisions.iter().flatten() {
+        if weight.ruleset_to_count.is_none() && !report.advisory.is_empty() {
+            report.advisory.remove(&judged.finding.fingerprint());
+        }
+    }
 }
 
 /// Locates each workload, followed by the places of its findings.
 fn locate_all(found: &[JudgedWorkload]) -> Vec<Option<Location>> {
     let mut wanted: Vec<(&ManifestWorkload, &Place)> = Vec::new();
     let mut whole_objects = Vec::new();
-    for JudgedWorkload { workload, root, judged } in found {
+    for JudgedWorkload { workload, root, decisions } in found {
         wanted.push((workload, root));
-        for place in judged.iter().flat_map(|judged| places(&judged.finding)) {
+        for place in decisions.iter().flat_map(|decision| places(&decision.judged.finding)) {
             if workload.is_rendered() && place.at == Pointer::root() {
                 whole_objects.push(wanted.len());
             }
@@ -184,7 +187,8 @@ fn collect_edits(found: &[JudgedWorkload], detail: Detail) -> Vec<Vec<TextEdit>>
     if matches!(detail, Detail::Places | Detail::Excerpts) {
         return Vec::new();
     }
-    let judged = found.iter().flat_map(|found| found.judged.iter().map(move |judged| (&found.workload, judged)));
+    let judged =
+        found.iter().flat_map(|found| found.decisions.iter().map(move |decision| (&found.workload, &decision.judged)));
     find_edits(&judged.collect::<Vec<_>>())
 }
 
@@ -195,9 +199,9 @@ fn collect_excerpts(found: &[JudgedWorkload], locations: &[Option<Location>], de
     }
     let mut reader = ExcerptReader::default();
     let mut locations = locations.iter();
-    for JudgedWorkload { workload, judged, .. } in found {
+    for JudgedWorkload { workload, decisions, .. } in found {
         locations.next();
-        for Judged { finding, .. } in judged {
+        for Decision { judged: Judged { finding, .. }, .. } in decisions {
             for (place, location) in places(finding).zip(&mut locations) {
                 if let Some(location) = location {
                     reader.add((workload, place), location, finding.quoted.as_deref());

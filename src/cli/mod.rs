@@ -3,6 +3,7 @@
 mod adopt;
 pub(crate) mod args;
 mod audit;
+mod audit_batches;
 mod baseline;
 mod before;
 mod check;

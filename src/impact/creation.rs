@@ -7,19 +7,19 @@ use serde_json::Value;
 
 use super::change::Change;
 use super::memory::{Memory, NamespaceMemory, StoredWorkload};
-use crate::engine::{Judged, ask};
+use crate::engine::{Decision, ask};
 use crate::manifests::{ManifestWorkload, map_in_parallel};
 use crate::policy::{Action, Policies, Reach};
 
-/// Returns the namespaces whose requests change; `judged` holds the findings of each workload. Quotas are left out: the
+/// Returns the namespaces whose requests change; `decisions` holds the findings of each workload. Quotas are left out: the
 /// manifests may be those of several clusters.
 pub(crate) fn measure_creation(
     policies: &Policies,
     workloads: &[ManifestWorkload],
-    judged: &[Vec<Judged>],
+    decisions: &[Vec<Decision>],
 ) -> Vec<NamespaceMemory> {
-    let pairs: Vec<_> = workloads.iter().zip(judged).collect();
-    let added = map_in_parallel(&pairs, |(workload, judged)| added_memory(policies, workload, judged));
+    let pairs: Vec<_> = workloads.iter().zip(decisions).collect();
+    let added = map_in_parallel(&pairs, |(workload, decisions)| added_memory(policies, workload, decisions));
     let mut sums: BTreeMap<&str, Memory> = BTreeMap::new();
     for (workload, added) in workloads.iter().zip(added) {
         if added != Memory::default() {
@@ -34,14 +34,14 @@ pub(crate) fn measure_creation(
     namespaces
 }
 
-fn added_memory(policies: &Policies, workload: &ManifestWorkload, judged: &[Judged]) -> Memory {
+fn added_memory(policies: &Policies, workload: &ManifestWorkload, decisions: &[Decision]) -> Memory {
     let is_excluded = Reach::default().why_excluded(policies, &workload.name().namespace).is_some();
     if is_excluded || !workload.is_first() {
         return Memory::default();
     }
     let old = Arc::clone(workload.resource());
     let new =
-        raise_requests(workload, judged).unwrap_or_else(|| ask(policies, &old, None, workload.manifests()).stored);
+        raise_requests(workload, decisions).unwrap_or_else(|| ask(policies, &old, None, workload.manifests()).stored);
     let stored = StoredWorkload { object: workload.name().clone(), stored: Change { old, new } };
     let mut sum = Memory::default();
     for made in stored.into_workloads(workload.manifests()) {
@@ -52,12 +52,12 @@ fn added_memory(policies: &Policies, workload: &ManifestWorkload, judged: &[Judg
 
 /// Applies the fixes that set a memory request, which saves simulating admission again. `None` if that is not enough: a new
 /// limit may raise a request in turn, and an operator's resource has several workloads.
-fn raise_requests(workload: &ManifestWorkload, judged: &[Judged]) -> Option<Arc<Value>> {
+fn raise_requests(workload: &ManifestWorkload, decisions: &[Decision]) -> Option<Arc<Value>> {
     if workload.component().is_some() {
         return None;
     }
     let mut object = Arc::clone(workload.resource());
-    let fixed = judged.iter().filter(|judged| judged.action == Action::Mutate);
+    let fixed = decisions.iter().map(|decision| &decision.judged).filter(|judged| judged.action == Action::Mutate);
     for operation in fixed.flat_map(|judged| &judged.patches).flat_map(|patch| &patch.patch) {
         let path = operation.path().as_str();
         if path.ends_with("/resources/requests/memory") {

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::change::Change;
 use crate::kubernetes::capacity::{Counted, Pods, ResourceQuota, ScopeError, Scopes};
-use crate::kubernetes::{Inventory, Kind, KindRole, ObjectRef};
+use crate::kubernetes::{Inventory, Kind, KindRole, ObjectRef, text};
 use crate::manifests::ManifestSet;
 use crate::operators::expand_with_twins;
 
@@ -111,9 +111,10 @@ impl NamespaceMemory {
         for (namespace, pods) in pods_by_namespace(workloads, manifests) {
             let added = pods.added(&Scopes::default());
             let mut quotas = Vec::new();
-            for quota in manifests.of_kind("ResourceQuota").filter(|quota| ObjectRef::of(quota).namespace == namespace)
-            {
-                quotas.extend(Quota::read(quota, &pods, manifests));
+            for quota in manifests.of_kind("ResourceQuota") {
+                if text(quota, "/metadata/namespace") == namespace {
+                    quotas.extend(Quota::read(quota, &pods, manifests));
+                }
             }
             if added != Memory::default() || !quotas.is_empty() {
                 found.push(Self { namespace, added, quotas });
@@ -133,6 +134,9 @@ fn pods_by_namespace<'a>(
     for workload in workloads {
         let pods = workload.stored.map(|stored| Pods::read(stored, manifests));
         namespaces.entry(workload.object.namespace.clone()).or_default().redis.push(pods);
+    }
+    if manifests.is_of_cluster() {
+        return namespaces;
     }
     // What manifests add up to counts where a quota does not say what it has given out.
     let counted = Kind::workloads().filter(|kind| kind.role == KindRole::Workload && !kind.is_namesake());

@@ -87,11 +87,10 @@ pub(crate) fn service_key(namespace: &str, service: &str) -> String {
     format!("{namespace}/{service}")
 }
 
-/// Indexes these workloads and CronJobs, with those of their ConfigMaps that `inventory` has.
-pub(crate) fn index_clients<'a>(objects: impl Iterator<Item = &'a Value>, inventory: &dyn Inventory) -> ClientIndex {
+/// Indexes these clients, with those of their ConfigMaps that `inventory` has.
+pub(crate) fn index_clients(clients: impl Iterator<Item = NamedClient>, inventory: &dyn Inventory) -> ClientIndex {
     let mut index = ClientIndex::new();
-    for object in objects {
-        let NamedClient { name, mut client } = NamedClient::read(object);
+    for NamedClient { name, mut client } in clients {
         client.add_config_maps(&name.namespace, inventory);
         client.mentions.retain(|mention| mention.role != ClientRole::Tool);
         let mut keys: Vec<String> =
@@ -187,7 +186,7 @@ impl Client {
         }
     }
 
-    fn read(name: &ObjectRef, object: &Value) -> Self {
+    pub(crate) fn read(name: &ObjectRef, object: &Value) -> Self {
         let mut client = Self::default();
         let template = match Kind::of(name) {
             Some(kind) if *kind == Kind::CRON_JOB => "/spec/jobTemplate/spec/template",
@@ -324,6 +323,7 @@ fn is_redis_image(image: &str) -> bool {
 
 fn push_name(names: &mut Vec<String>, name: &str) {
     if !name.is_empty() && !names.iter().any(|known| known == name) {
+        names.reserve_exact(1);
         names.push(name.to_owned());
     }
 }

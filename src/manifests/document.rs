@@ -4,14 +4,17 @@
 use std::borrow::Cow;
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::path::PathBuf;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, LazyLock, OnceLock};
 
 use serde_json::{Map, Value};
 
 use super::read_bounded::read_file;
-use crate::kubernetes::{Kind, ObjectRef, json};
+use crate::kubernetes::{Client, Kind, NamedClient, ObjectRef, json, parse_object};
 use crate::patch::plan;
 use crate::yaml::{Diagnostic, Part, Path, Position, Span, decode, read_part};
+
+/// The name that stands for the file of a cluster's objects.
+pub(super) static CLUSTER: LazyLock<Arc<str>> = LazyLock::new(|| Arc::from("the cluster"));
 
 /// One object of a manifest.
 #[derive(Debug, Clone)]
@@ -30,6 +33,8 @@ pub(crate) struct Document {
     pub(super) value: OnceLock<Arc<Value>>,
     /// The hashes of the labels in the selector of a Service that was not kept.
     pub(super) selector: Box<[u64]>,
+    /// The connections of a workload that was not kept.
+    pub(super) client: Option<Box<Client>>,
     /// What it was read from.
     pub(super) source: Arc<Source>,
     /// The piece of the source.
@@ -47,6 +52,8 @@ pub(crate) enum Source {
     Held(Arc<[u8]>),
     /// The decoded text of standard input or of a large file.
     Text(String),
+    /// One object of a cluster as JSON, which takes a tenth of the memory of its tree.
+    Packed(Box<str>),
 }
 
 impl Source {
@@ -55,6 +62,7 @@ impl Source {
         match self {
             Self::Held(bytes) => Cow::Borrowed(bytes),
             Self::Text(text) => Cow::Borrowed(text.as_bytes()),
+            Self::Packed(text) => Cow::Borrowed(text.as_bytes()),
             Self::File(path) => {
                 let decoded = read_file(path).ok().and_then(|bytes| decode(bytes).ok());
                 Cow::Owned(decoded.map(|(text, _)| text.into_bytes()).unwrap_or_default())
@@ -65,24 +73,62 @@ impl Source {
 
 impl Document {
     /// An object of a cluster: it is in no file.
-    pub(super) fn of_cluster(file: &Arc<str>, source: &Arc<Source>, object: Arc<Value>) -> Self {
+    pub(super) fn of_cluster(object: Arc<Value>) -> Self {
+        static NO_TEXT: LazyLock<Arc<Source>> = LazyLock::new(|| Arc::new(Source::Held(Arc::default())));
         Self {
-            file: Arc::clone(file),
+            file: Arc::clone(&CLUSTER),
             line: 1,
             name: ObjectRef::of(&object),
             is_named: true,
             is_served: true,
             value: OnceLock::from(object),
             selector: Box::default(),
-            source: Arc::clone(source),
+            client: None,
+            source: Arc::clone(&NO_TEXT),
             part: Part { start: 0, end: 0, line: 1 },
             path: Path::default(),
         }
     }
 
+    /// Keeps an object of a cluster as text until somebody asks for it.
+    pub(crate) fn packed(object: Arc<Value>) -> Self {
+        let mut document = Self::of_cluster(object);
+        document.unfold_plan();
+        if let Ok(text) = serde_json::to_string(&**document.value()) {
+            document.source = Arc::new(Source::Packed(text.as_str().into()));
+            document.forget_tree();
+        }
+        document
+    }
+
+    /// Frees the tree of a packed object.
+    pub(super) fn forget_tree(&mut self) {
+        if matches!(*self.source, Source::Packed(_)) {
+            self.value.take();
+        }
+    }
+
+    /// Returns false if only its name is in memory.
+    pub(super) fn is_kept(&self) -> bool {
+        self.value.get().is_some() || matches!(*self.source, Source::Packed(_))
+    }
+
     /// The object, read again where it was not kept; null where it is gone since.
     pub(crate) fn value(&self) -> &Arc<Value> {
         self.value.get_or_init(|| Arc::new(self.read_again()))
+    }
+
+    /// Returns the object without keeping it in memory.
+    pub(crate) fn peek(&self) -> Arc<Value> {
+        self.value.get().map_or_else(|| Arc::new(self.read_again()), Arc::clone)
+    }
+
+    /// Reads the connections of a workload or CronJob.
+    pub(super) fn read_client(&self) -> NamedClient {
+        match &self.client {
+            Some(client) => NamedClient { name: self.name.clone(), client: Client::clone(client) },
+            None => NamedClient::read(&self.peek()),
+        }
     }
 
     /// The object, for whoever needs nothing else.
@@ -96,6 +142,10 @@ impl Document {
     }
 
     fn read_again(&self) -> Value {
+        if let Source::Packed(text) = &*self.source {
+            return parse_object(text).unwrap_or_default();
+        }
+
         let mut items = read_part(&self.file, &self.source.read(), self.part).items;
         let Some(mut item) = items.pop().filter(|item| items.is_empty() && item.path == self.path) else {
             return Value::Null;
@@ -118,6 +168,7 @@ impl Document {
             return;
         }
         namespace.clone_into(&mut self.name.namespace);
+        self.client.take_if(|client| !client.mentions.is_empty()); // Its hosts depend on the namespace.
         if let Some(value) = self.value.get_mut() {
             put_into(Arc::make_mut(value), namespace);
         }

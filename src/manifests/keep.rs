@@ -61,7 +61,7 @@ impl RedisPods {
         let mut pods = Self::default();
         for document in candidates {
             match Kind::of(&document.name).and_then(|kind| kind.template) {
-                Some(at) => pods.labels.extend(hash_labels(document.value(), &format!("{at}/metadata/labels"))),
+                Some(at) => pods.labels.extend(hash_labels(&document.peek(), &format!("{at}/metadata/labels"))),
                 None => drop(pods.operated.insert(document.name.namespace.clone())),
             }
         }

@@ -6,6 +6,7 @@
 //! reads those files again that a finding is in.
 
 mod base_checkout;
+mod batches;
 mod boundary;
 mod definitions;
 mod document;
@@ -13,6 +14,7 @@ mod excludes;
 mod files;
 mod keep;
 mod labels;
+mod lists;
 mod locate;
 mod misplaced;
 mod name_index;
@@ -36,6 +38,7 @@ mod workload;
 mod wrong_types;
 
 pub(crate) use self::base_checkout::{BaseCheckout, name_from_here};
+pub(crate) use self::batches::Batch;
 pub(crate) use self::boundary::{Boundary, find_link_out, find_repository};
 pub(crate) use self::document::Document;
 pub(crate) use self::excludes::Excludes;

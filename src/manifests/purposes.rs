@@ -7,7 +7,7 @@ use super::document::Document;
 use super::nearest::NearestFirst;
 use super::parallel::map_in_parallel;
 use super::set::ManifestSet;
-use crate::kubernetes::{Client, Kind, ObjectRef, index_clients};
+use crate::kubernetes::{Client, Kind, NamedClient, ObjectRef, index_clients};
 use crate::policy::{Declaration, RepositoryPurposes, ServiceAddress};
 use crate::purpose::{KnownPurpose, PurposeSource, RepositoryEvidence};
 
@@ -18,12 +18,12 @@ pub(crate) fn add_clients(repository: &mut RepositoryPurposes, set: &ManifestSet
     let kinds = Kind::all().iter().filter(|kind| kind.runs_pods()).map(|kind| kind.name).chain(RELEASE_KINDS);
     let documents: Vec<&Document> = kinds.flat_map(|kind| set.documents_of_kind(kind)).collect();
     let indexes = map_in_parallel(&documents, |document| {
-        // The copy is dropped, so that the set does not keep every workload in memory.
-        let mut object = Document::clone(document).into_value();
-        if RELEASE_KINDS.contains(&document.name.kind.as_str()) {
-            object = Arc::new(Client::of_release(&object).summary(&document.name));
-        }
-        index_clients(std::iter::once(&*object), &NearestFirst::new(set, document))
+        let client = if RELEASE_KINDS.contains(&document.name.kind.as_str()) {
+            NamedClient { name: document.name.clone(), client: Client::of_release(&document.peek()) }
+        } else {
+            document.read_client()
+        };
+        index_clients(std::iter::once(client), &NearestFirst::new(set, document))
     });
     for (document, index) in documents.iter().zip(indexes) {
         for (service, summaries) in index {

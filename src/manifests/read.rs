@@ -16,7 +16,7 @@ use super::signs;
 use super::slips::{Located, Slips, find_lost_object};
 use super::typos::{self, Effect};
 use super::unjudged::{Reason, Unjudged};
-use crate::kubernetes::{Kind, ObjectRef, json, may_concern_redis};
+use crate::kubernetes::{Client, Kind, ObjectRef, json, may_concern_redis};
 use crate::yaml::{
     self, DecodeError, Diagnostic, Part, Position, Span, decode, find_helm_namespace, find_replaced_bytes, read_part,
     skim_object, split_parts,
@@ -30,6 +30,9 @@ const MAX_READ_AGAIN: usize = 64 << 10;
 
 /// A larger document is parsed only if it looks like a manifest: a tree takes up to 70 times the memory of its text.
 const MAX_UNRELATED: usize = 64 << 10;
+
+/// The files whose results are in memory before they are merged.
+const FILES_AT_ONCE: usize = 2048;
 
 /// What is kept of an object.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -98,13 +101,14 @@ impl Manifests {
     /// Adds the objects of these files; `-` is standard input. Without a choice all are kept.
     pub(super) fn read_listed(self, inputs: &[PathBuf], choose: Option<Choice>) -> Self {
         let mut manifests = self;
-        let read = map_in_parallel(inputs, |path| read_file(path, choose));
-        manifests.documents.reserve_exact(read.iter().map(|one| one.documents.len()).sum());
-        for (path, one) in inputs.iter().zip(read) {
-            if one.objects == 0 && one.diagnostics.is_empty() {
-                manifests.other_files.push(path.clone());
+        manifests.documents.reserve(2 * inputs.len());
+        for paths in inputs.chunks(FILES_AT_ONCE) {
+            for (path, read) in paths.iter().zip(map_in_parallel(paths, |path| read_file(path, choose))) {
+                if read.objects == 0 && read.diagnostics.is_empty() {
+                    manifests.other_files.push(path.clone());
+                }
+                manifests.append(read);
             }
-            manifests.append(one);
         }
         manifests
     }
@@ -244,6 +248,8 @@ struct PartFacts {
     is_alone: bool,
     mentions_redis: bool,
     mentions_us: bool,
+    /// The choice for an object that was skimmed.
+    chosen: Option<Keep>,
 }
 
 impl Reader<'_> {
@@ -252,9 +258,16 @@ impl Reader<'_> {
         if text.len() > MAX_UNRELATED && !signs::is_manifest(text) {
             return;
         }
-        if let Some(object) = self.skim(text) {
+        if let Some((object, keep)) = self.skim(text) {
             let first_line = part.first_line(self.bytes);
-            let facts = PartFacts { part, first_line, is_alone: true, mentions_redis: false, mentions_us: false };
+            let facts = PartFacts {
+                part,
+                first_line,
+                is_alone: true,
+                mentions_redis: false,
+                mentions_us: false,
+                chosen: Some(keep),
+            };
             return self.keep(ObjectRef::of(&object), yaml::Path::default(), object, facts);
         }
         let read = read_part(&self.file, self.bytes, part);
@@ -268,6 +281,7 @@ impl Reader<'_> {
             is_alone: read.items.len() == 1,
             mentions_redis,
             mentions_us: mentions_redis && text.contains("plimsol"),
+            chosen: None,
         };
         let (before, mut slips) = (self.manifests.objects, Slips::default());
         for item in read.items {
@@ -286,15 +300,20 @@ impl Reader<'_> {
     }
 
     /// Returns a few fields of an object, if they show that it is not kept.
-    fn skim(&self, text: &str) -> Option<Value> {
+    fn skim(&self, text: &str) -> Option<(Value, Keep)> {
         let choose = self.choose?;
         if !signs::is_unrelated(text) {
             return None;
         }
         let object = skim_object(text)?;
         let name = ObjectRef::of(&object);
-        let is_known = Kind::of(&name).is_some_and(|kind| kind.api_version == name.api_version);
-        (is_known && choose(&name, &object, false) != Keep::Value).then_some(object)
+        if Kind::of(&name)?.api_version != name.api_version {
+            return None;
+        }
+        match choose(&name, &object, false) {
+            Keep::Value => None,
+            keep => Some((object, keep)),
+        }
     }
 
     fn read_item(&mut self, slips: &mut Slips, path: yaml::Path, value: Value, facts: PartFacts) {
@@ -330,7 +349,15 @@ impl Reader<'_> {
             name = ObjectRef::of(&object);
         }
         let is_named = json::at(&object, "/metadata/name").is_some();
-        let keep = self.choose.map_or(Keep::Value, |choose| choose(&name, &object, facts.mentions_redis));
+        let keep = match (facts.chosen, self.choose) {
+            (Some(keep), _) => keep,
+            (None, Some(choose)) => choose(&name, &object, facts.mentions_redis),
+            (None, None) => Keep::Value,
+        };
+        let mut client = None;
+        if keep == Keep::Name && facts.is_alone && Kind::of(&name).is_some_and(Kind::runs_pods) {
+            client = Some(Box::new(Client::read(&name, &object)));
+        }
         let (value, selector) = match keep {
             Keep::Nothing => return,
             // One of many would make all of them be read again.
@@ -341,7 +368,8 @@ impl Reader<'_> {
             Keep::Name | Keep::Value => (OnceLock::from(Arc::new(object)), Box::default()),
         };
         let source = Arc::clone(&self.source);
-        let mut document = Document { file, line, name, is_named, is_served, value, selector, source, part, path };
+        let mut document =
+            Document { file, line, name, is_named, is_served, value, selector, client, source, part, path };
         if let Some(namespace) = self.release_namespace {
             document.put_into(namespace);
         }

@@ -8,16 +8,17 @@ use std::sync::{Arc, OnceLock};
 use serde_json::Value;
 
 use super::definitions::drop_schemas;
-use super::document::{Document, Source};
+use super::document::Document;
 use super::keep::{RedisPods, choose, may_be_redis};
 use super::labels::namespace_labels;
+use super::lists::Lists;
 use super::name_index::{NameIndex, NamesakeIndex};
 use super::read::Manifests;
 use super::render::Origin;
 use super::unjudged::{Reason, Unjudged, find_unjudged_owners, name_unjudged};
 use super::unseen::Unseen;
 use crate::kubernetes::{
-    ClientIndex, Inventory, Kind, KindRole, Lookup, ObjectRef, Seen, Snapshot, index_clients, may_concern_redis,
+    ClientIndex, Inventory, Kind, KindRole, Lookup, ObjectRef, Seen, index_clients, may_concern_redis,
 };
 use crate::policy::{self, Labels};
 use crate::workload::RenderingFacts;
@@ -60,7 +61,7 @@ pub(crate) struct ManifestSet {
     /// For objects of a cluster, what was not read of it; nothing for manifests, which are all that there is.
     unseen: Option<Unseen>,
     /// The objects of each kind by their namespaces, once somebody asks for them.
-    lists: HashMap<&'static Kind, OnceLock<Snapshot>>,
+    lists: HashMap<&'static Kind, OnceLock<Lists>>,
     clients: OnceLock<ClientIndex>,
     redis_pods: OnceLock<RedisPods>,
     /// The inputs of a rendering; `None` for plain manifests.
@@ -187,11 +188,20 @@ impl ManifestSet {
 
     /// Objects of a cluster, of which `objects` were read and these were kept.
     pub(crate) fn of_cluster(kept: Vec<Arc<Value>>, objects: usize, unseen: Unseen) -> Self {
-        let (file, source) = (Arc::from("the cluster"), Arc::new(Source::Held(Arc::default())));
-        let unjudged = find_unjudged_owners(&file, &kept);
-        let documents = kept.into_iter().map(|object| Document::of_cluster(&file, &source, object)).collect();
+        Self::of_cluster_documents(kept.into_iter().map(Document::of_cluster).collect(), objects, unseen)
+    }
+
+    /// The same for objects that may be [packed](Document::packed).
+    pub(crate) fn of_cluster_documents(documents: Vec<Document>, objects: usize, unseen: Unseen) -> Self {
+        let unjudged = find_unjudged_owners(documents.iter().map(Document::peek));
         let set = Self::index(Manifests { documents, unjudged, objects, ..Manifests::default() });
         Self { unseen: Some(unseen), ..set }
+    }
+
+    /// Frees the trees of packed objects. They are built again on demand.
+    pub(crate) fn forget_trees(&mut self) {
+        self.documents.iter_mut().for_each(Document::forget_tree);
+        self.lists.values_mut().filter_map(OnceLock::get_mut).for_each(Lists::forget_trees);
     }
 
     /// The same as saved objects of a cluster: of a kind of which it holds none nobody knows whether there are any.
@@ -267,7 +277,7 @@ impl ManifestSet {
 
     /// The documents that may hold a Redis workload: their trees were kept.
     pub(super) fn candidates(&self) -> impl Iterator<Item = &Document> {
-        let kept = self.documents.iter().filter(|document| document.value.get().is_some());
+        let kept = self.documents.iter().filter(|document| document.is_kept());
         kept.filter(|document| {
             Kind::of(&document.name).is_some_and(|kind| kind.template.is_some() || kind.is_operator_resource())
         })
@@ -307,31 +317,38 @@ impl ManifestSet {
             return self.not_found(lookup); // Part of a list is none.
         }
         let Some(list) = self.lists.get(kind) else { return Seen::Absent };
-        list.get_or_init(|| self.read_all(kind)).look(lookup)
+        list.get_or_init(|| self.index_lists(kind)).get(lookup.namespace(), &self.documents)
     }
 
-    /// Returns the clients of all Services. Files that were not kept are read again, so it is built only when a rule asks.
+    /// Returns the clients of all Services. It is built only when a rule asks.
     pub(crate) fn clients(&self) -> &ClientIndex {
         self.clients.get_or_init(|| {
             let documents = self.documents.iter();
             let running = documents.filter(|document| Kind::of(&document.name).is_some_and(Kind::runs_pods));
-            index_clients(running.filter(|document| self.is_listed(document)).map(|document| &**document.value()), self)
+            index_clients(running.filter(|document| self.is_listed(document)).map(Document::read_client), self)
         })
     }
 
-    fn read_all(&self, kind: &'static Kind) -> Snapshot {
-        if *kind == Kind::REDIS_CANDIDATES {
-            return Snapshot::complete(
-                self.candidates().filter(|document| self.is_listed(document)).map(Document::value),
-            );
-        }
-        let mut documents: Vec<&Document> = if *kind == Kind::SERVICE {
+    fn index_lists(&self, kind: &'static Kind) -> Lists {
+        let documents: Vec<&Document> = if *kind == Kind::REDIS_CANDIDATES {
+            self.candidates().collect()
+        } else if *kind == Kind::SERVICE {
             self.services().collect()
         } else {
             self.documents_of_kind(kind.name).collect()
         };
-        documents.retain(|document| Kind::of(&document.name) == Some(kind) && self.is_listed(document));
-        Snapshot::complete(documents.into_iter().map(Document::value))
+        let mut lists = Lists::new(kind);
+        for document in documents.into_iter().filter(|document| self.is_listed(document)) {
+            if let Some(DocumentId(position)) = self.id_of(document) {
+                lists.add(position, document);
+            }
+        }
+        lists
+    }
+
+    /// Finds the first document of a name.
+    pub(crate) fn find_position(&self, name: &ObjectRef) -> Option<DocumentId> {
+        self.id_of(self.named(name).next()?)
     }
 }
 
@@ -374,6 +391,7 @@ impl ManifestSet {
         let document = self.documents.get_mut(id.0)?;
         let old = Arc::clone(document.value());
         document.value = OnceLock::from(object);
+        document.client = None;
         for kind in Kind::of(&document.name).into_iter().chain([&Kind::REDIS_CANDIDATES]) {
             self.lists.insert(kind, OnceLock::new());
         }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 
+use super::document::CLUSTER;
 use crate::kubernetes::{Kind, ObjectRef, Snapshot, json, list, text};
 use crate::operators::resource_of;
 use crate::workload::{Reading, is_enterprise_server, is_operators, is_to_be_filled_in};
@@ -128,11 +129,11 @@ impl Unjudged {
 }
 
 /// Lists the resources of unsupported operators that own objects of a cluster. An audit has no right to list them.
-pub(super) fn find_unjudged_owners(file: &Arc<str>, objects: &[Arc<Value>]) -> Vec<Unjudged> {
+pub(super) fn find_unjudged_owners(objects: impl Iterator<Item = Arc<Value>>) -> Vec<Unjudged> {
     let mut owners = BTreeSet::new();
-    for object in objects.iter().filter(|object| resource_of(object).is_none()) {
-        let namespace = text(object, "/metadata/namespace");
-        for owner in list(object, "/metadata/ownerReferences") {
+    for object in objects.filter(|object| resource_of(object).is_none()) {
+        let namespace = text(&object, "/metadata/namespace");
+        for owner in list(&object, "/metadata/ownerReferences") {
             let name =
                 ObjectRef::new(text(owner, "/apiVersion"), text(owner, "/kind"), namespace, text(owner, "/name"));
             if Kind::of(&name).is_none() && (is_enterprise_server(&name) || is_operators(&name, &Value::Null)) {
@@ -142,7 +143,7 @@ pub(super) fn find_unjudged_owners(file: &Arc<str>, objects: &[Arc<Value>]) -> V
     }
     owners
         .into_iter()
-        .map(|name| Unjudged { file: Arc::clone(file), line: 0, name, reason: Reason::NewOperator })
+        .map(|name| Unjudged { file: Arc::clone(&CLUSTER), line: 0, name, reason: Reason::NewOperator })
         .collect()
 }
 

@@ -46,8 +46,15 @@ impl ManifestSet {
 
     /// The same, with the `images` of these policies.
     pub(crate) fn workloads_under(&self, policies: Option<&Policies>) -> Vec<ManifestWorkload<'_>> {
-        let candidates: Vec<&Document> = self.candidates().collect();
-        let read = map_in_parallel(&candidates, |document| ManifestWorkload::read(self, document, policies));
+        self.read_workloads(&self.candidates().collect::<Vec<_>>(), policies)
+    }
+
+    pub(super) fn read_workloads<'a>(
+        &'a self,
+        candidates: &[&'a Document],
+        policies: Option<&Policies>,
+    ) -> Vec<ManifestWorkload<'a>> {
+        let read = map_in_parallel(candidates, |document| ManifestWorkload::read(self, document, policies));
         let mut workloads: Vec<ManifestWorkload> = read.into_iter().flatten().collect();
         join_sentinels(&mut workloads);
         workloads
@@ -207,7 +214,7 @@ impl<'a> ManifestWorkload<'a> {
         match &*self.inventory.find(&place.object)?.source {
             Source::Held(bytes) => str::from_utf8(bytes).ok(),
             Source::Text(text) => Some(text),
-            Source::File(_) => None,
+            Source::File(_) | Source::Packed(_) => None,
         }
     }
 

@@ -143,6 +143,8 @@ pub struct Report {
     pub(crate) advisory: BTreeMap<String, Ruleset>,
     /// By fingerprint, the actions that `--fail-on` counts in place of the webhook's.
     pub(crate) gate_actions: BTreeMap<String, Action>,
+    /// True if a purpose is declared under a ruleset that ignores it.
+    pub(crate) has_idle_purpose: bool,
     /// By message, the parts of those that end with assumptions.
     pub(crate) assumed: BTreeMap<String, AssumedFault>,
     /// True if the ruleset has the text leave out details that nobody asked for.
@@ -277,8 +279,20 @@ impl Report {
 
     /// Returns the action that `--fail-on` counts for a finding.
     pub(crate) fn gate_action(&self, found: &LocatedFinding) -> Action {
+        if self.gate_actions.is_empty() {
+            return found.judged.action;
+        }
         let counted = self.gate_actions.get(&found.judged.finding.fingerprint());
         counted.copied().unwrap_or(found.judged.action)
+    }
+
+    /// Returns true if a running workload could not be created again for this finding. A fix that only waits for its
+    /// adoption is applied to a new workload, and is no reason to deny one over old data.
+    pub(crate) fn denies_creation(&self, judged: &Judged) -> bool {
+        let adoptable = self.adoptable.get(&judged.finding.workload);
+        judged.action == Action::Deny
+            && judged.suppressed_by.is_none()
+            && !adoptable.is_some_and(|rules| rules.iter().any(|rule| rule == judged.finding.rule.as_str()))
     }
 
     /// Returns true if a finding fails no run until its rule or ruleset is named.

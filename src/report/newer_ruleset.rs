@@ -25,6 +25,9 @@ impl NewerActions {
     }
 
     pub(super) fn get(&self, finding: &Finding) -> Option<NewerAction> {
+        if self.0.is_empty() {
+            return None;
+        }
         self.0.get(&to_key(finding)).copied()
     }
 }

@@ -13,7 +13,9 @@ use super::maxmemory::derivation::Derivation;
 use super::rule::{ConfiguredRule, Described, SceneCheck, SceneRule};
 use super::scene::Scene;
 use super::violation::Violation;
-use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Quantity, Seen, Snapshot, index_clients, plain};
+use crate::kubernetes::{
+    Inventory, Kind, Lookup, NamedClient, ObjectRef, Quantity, Seen, Snapshot, index_clients, plain,
+};
 use crate::workload::{Answers, Fields, LiveServer, Surroundings, Workload};
 use crate::{operators, patch};
 
@@ -37,7 +39,7 @@ impl Fixture {
             documents.into_iter().map(|document| Arc::new(expand_fragment(document))).collect();
         let mut inventory = Snapshot::complete(&objects);
         let running = objects.iter().filter(|object| Kind::of(&ObjectRef::of(object)).is_some_and(Kind::runs_pods));
-        for (key, clients) in index_clients(running.map(|object| &**object), &inventory) {
+        for (key, clients) in index_clients(running.map(|object| NamedClient::read(object)), &inventory) {
             inventory.insert(Lookup::All(&Kind::CLIENTS, key), Seen::Found(clients));
         }
         Self { objects, live, inventory }

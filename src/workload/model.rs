@@ -62,6 +62,16 @@ pub struct Workload {
 }
 
 impl Workload {
+    /// Frees the parts that only rules read. A report holds the models of thousands of workloads.
+    pub(crate) fn shrink_for_report(&mut self) {
+        for container in &mut self.containers {
+            container.probes = Probes::default();
+            if let Some(config) = &mut container.config {
+                config.files = Vec::new();
+            }
+        }
+    }
+
     /// The containers that run a Redis server.
     pub fn servers(&self) -> impl Iterator<Item = &Container> {
         self.containers.iter().filter(|container| container.role == Role::Server)

@@ -35,14 +35,17 @@ impl Kept {
             (Self::All, _)
             | (Self::Root, "apiVersion" | "kind")
             | (Self::Metadata, "name" | "generateName" | "namespace")
-            | (Self::Spec, "selector" | "clusterIP")
-            | (Self::Container, "name" | "image" | "command" | "args" | "restartPolicy") => Self::All,
+            | (Self::Spec, "selector" | "clusterIP" | "volumes")
+            | (Self::Container, "name" | "image" | "command" | "args" | "env" | "envFrom" | "restartPolicy") => {
+                Self::All
+            }
             _ => Self::Nothing,
         }
     }
 }
 
-/// Returns an object with only its name, selector and cluster IP, and the programs of its containers; `None` if it has to be built.
+/// Returns an object with only its name, selector and cluster IP, its volumes, and the programs and variables of its
+/// containers; `None` if it has to be built.
 pub(crate) fn skim_object(text: &str) -> Option<Value> {
     let mut options = Options::default();
     options.emit_comments = false;

@@ -124,7 +124,8 @@ impl WatchedObjects {
             return Err(self.why_away().await);
         }
         if let Some(config_maps) = &mut self.config_maps {
-            let (found, failure) = config_maps.read(named_config_maps(config_maps.kind, &objects)).await?;
+            let (found, failure) =
+                config_maps.read(named_config_maps(config_maps.kind, objects.iter().cloned())).await?;
             objects.extend(found);
             unread.extend(failure.map(|error| (config_maps.kind, error)));
         }

@@ -141,7 +141,7 @@ impl RunningArgs {
         Ok(Some(LiveQueries { forwards, addresses, interval, access, credentials, reload: Box::new(reload) }))
     }
 
-    fn is_wanted(&self) -> bool {
+    pub(crate) fn is_wanted(&self) -> bool {
         self.live || !self.live_address.is_empty()
     }
 }

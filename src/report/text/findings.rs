@@ -177,7 +177,7 @@ impl Page<'_> {
         }
         match action {
             Some(action) if !self.fits(&format!("{start}{end}")) => {
-                writeln!(self.out, "{start}\n{:INDENT$}{action}", "")?
+                writeln!(self.out, "{start}\n{:INDENT$}{action}", "")?;
             }
             _ => writeln!(self.out, "{start}{end}")?,
         }

@@ -6,7 +6,6 @@ use std::io;
 use super::impact::{side_effect_lines, write_memory};
 use crate::kubernetes::capacity::NodeMemory;
 use crate::kubernetes::{ObjectRef, printable};
-use crate::policy::Action;
 use crate::report::Report;
 use crate::report::page::{BOLD, Page, counted};
 use crate::report::rollout::LOWERED;
@@ -142,7 +141,7 @@ fn count_staying(workloads: usize) -> String {
 fn find_refused(report: &Report) -> BTreeMap<&ObjectRef, Vec<&str>> {
     let mut refused: BTreeMap<&ObjectRef, Vec<&str>> = BTreeMap::new();
     for reported in &report.workloads {
-        for found in reported.findings.iter().filter(|found| found.counts() && found.judged.action == Action::Deny) {
+        for found in reported.findings.iter().filter(|found| report.denies_creation(&found.judged)) {
             let rules = refused.entry(&reported.workload.object).or_default();
             if !rules.contains(&found.judged.finding.rule.as_ref()) {
                 rules.push(&found.judged.finding.rule);

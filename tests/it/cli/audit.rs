@@ -63,3 +63,14 @@ fn a_fix_restarts_nothing_where_no_pod_runs() {
         assert_eq!(said.contains("restarts its Pods"), replicas > 0, "{said}");
     }
 }
+
+#[test]
+fn a_maxmemory_that_a_new_workload_would_get_is_no_denial_in_the_forecast() {
+    let mut set = statefulset("cart").namespace("shop").limit("1Gi").build();
+    set["metadata"]["uid"] = json!("1");
+    set["spec"]["template"]["spec"]["containers"][0]["args"] = json!(["--save", ""]);
+    let answer = piped(&["audit", "-A", "--profile=production", "--from-dump", "-"], set.to_string());
+    assert!(answer.out.contains("maxmemory-missing"), "{}", answer.out);
+    assert!(answer.out.contains("could be enforced without a denial: shop"), "{}", answer.out);
+    assert!(!answer.out.contains("if recreated"), "{}", answer.out);
+}

@@ -260,6 +260,11 @@ impl Peer {
         })
     }
 
+    /// Lists the hosts of the masters that its Sentinels watch.
+    pub(crate) fn watched_hosts(&self) -> impl Iterator<Item = &str> {
+        self.masters.iter().map(|(_, host)| host.as_str()).filter(|host| !is_everywhere(host))
+    }
+
     /// A host without what every name in the cluster, or in its namespace, may end with.
     fn short<'a>(&self, host: &'a str) -> &'a str {
         let host = host.trim_end_matches('.');

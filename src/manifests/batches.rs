@@ -1,0 +1,129 @@
+//! Splits a large cluster into groups of namespaces, so that an audit holds the trees of only one group at a time.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+
+use super::document::{Document, Source};
+use super::set::{DocumentId, ManifestSet};
+use super::workload::ManifestWorkload;
+use crate::kubernetes::Kind;
+use crate::policy::Policies;
+
+/// A batch with this many workloads takes no further namespace.
+const FULL: usize = 256;
+
+/// The possible workloads of some namespaces.
+#[derive(Default)]
+pub(crate) struct Batch(Vec<DocumentId>);
+
+impl ManifestSet {
+    pub(crate) fn as_one_batch(&self) -> Batch {
+        Batch(self.candidates().filter_map(|document| self.id_of(document)).collect())
+    }
+
+    /// Returns at least one batch. Namespaces that Sentinels tie together are in the same.
+    pub(crate) fn split_into_batches(&mut self, policies: &Policies) -> Vec<Batch> {
+        let all = self.as_one_batch();
+        if all.0.len() <= FULL {
+            return vec![all];
+        }
+        let mut namespaces: BTreeMap<String, Batch> = BTreeMap::new();
+        for document in self.candidates() {
+            namespaces.entry(document.name.namespace.clone()).or_default().0.extend(self.id_of(document));
+        }
+        let mut current = Batch::default();
+        for namespace in self.find_tied_namespaces(&namespaces, policies) {
+            current.0.extend(namespaces.remove(&namespace).unwrap_or_default().0);
+        }
+        let mut batches = Vec::new();
+        for namespace in namespaces.into_values() {
+            if current.0.len() >= FULL {
+                batches.push(std::mem::take(&mut current));
+            }
+            current.0.extend(namespace.0);
+        }
+        batches.push(current);
+        for batch in &mut batches {
+            batch.0.sort_unstable();
+        }
+        batches
+    }
+
+    /// Reads the Redis workloads of a batch.
+    pub(crate) fn workloads_of(&self, batch: &Batch, policies: &Policies) -> Vec<ManifestWorkload<'_>> {
+        let documents: Vec<&Document> = batch.0.iter().filter_map(|id| self.document(*id)).collect();
+        self.read_workloads(&documents, Some(policies))
+    }
+
+    /// Finds the namespaces whose Sentinels watch an address or another namespace, and those that they name.
+    fn find_tied_namespaces(&mut self, namespaces: &BTreeMap<String, Batch>, policies: &Policies) -> BTreeSet<String> {
+        let mut with_sentinels = BTreeSet::new();
+        for document in self.candidates().chain(self.documents_of_kind("ConfigMap")) {
+            if may_configure_sentinel(document) {
+                with_sentinels.insert(document.name.namespace.clone());
+            }
+        }
+        let mut tied = BTreeSet::new();
+        for (own, batch) in namespaces.iter().filter(|(namespace, _)| with_sentinels.contains(*namespace)) {
+            for workload in self.workloads_of(batch, policies) {
+                for host in workload.workload.peer().watched_hosts() {
+                    if host.parse::<IpAddr>().is_ok() {
+                        tied.insert(own.clone());
+                    }
+                    for other in host.split('.').skip(1).filter(|label| label != own && namespaces.contains_key(*label))
+                    {
+                        tied.extend([own.clone(), other.to_owned()]);
+                    }
+                }
+            }
+            self.forget_trees();
+        }
+        tied
+    }
+}
+
+fn may_configure_sentinel(document: &Document) -> bool {
+    let Source::Packed(text) = &*document.source else { return true };
+    Kind::of(&document.name).is_some_and(Kind::is_operator_resource) || text.to_ascii_lowercase().contains("sentinel")
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::manifests::Unseen;
+
+    fn stateful_set(namespace: &str, name: &str, command: &Value) -> Document {
+        let pod = json!({"containers": [{"name": "main", "image": "redis:7.4", "command": command}]});
+        Document::packed(Arc::new(json!({
+            "apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"namespace": namespace, "name": name},
+            "spec": {"replicas": 3, "serviceName": name, "template": {"spec": pod}},
+        })))
+    }
+
+    #[test]
+    fn sentinels_share_a_batch_with_their_master_in_another_namespace() {
+        let server = json!(["redis-server"]);
+        let script =
+            "echo 'sentinel monitor main cart-0.cart.a.svc 6379 2' > /tmp/s.conf; exec redis-sentinel /tmp/s.conf";
+        let mut documents = vec![stateful_set("a", "cart", &server)];
+        for number in 0..FULL {
+            documents.push(stateful_set("b", &format!("cache-{number}"), &server));
+        }
+        documents.push(stateful_set("c", "cache", &server));
+        documents.push(stateful_set("d", "watchers", &json!(["sh", "-c", script])));
+        let mut set = ManifestSet::of_cluster_documents(documents, 0, Unseen::default());
+        let policies = Policies::profile("baseline").unwrap();
+
+        let batches = set.split_into_batches(&policies);
+        let sizes: Vec<usize> = batches.iter().map(|batch| batch.0.len()).collect();
+        assert_eq!(sizes, [FULL + 2, 1]);
+        let master = set.workloads_of(&batches[0], &policies).remove(0).workload;
+        assert_eq!(master.watched_by.unwrap().name, "watchers");
+        set.forget_trees();
+        assert!(set.candidates().all(|document| document.value.get().is_none()));
+    }
+}

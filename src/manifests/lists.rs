@@ -1,0 +1,66 @@
+//! The lists of one kind, by namespace. The trees of a list are built only when somebody asks for it.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, OnceLock};
+
+use serde_json::Value;
+
+use super::document::Document;
+use crate::kubernetes::{Kind, Lookup, Seen, text};
+
+/// The lists of one kind, by namespace.
+pub(super) struct Lists {
+    kind: &'static Kind,
+    by_namespace: BTreeMap<String, List>,
+}
+
+#[derive(Default)]
+struct List {
+    /// The positions of its documents in their set.
+    positions: Vec<usize>,
+    objects: OnceLock<Vec<Arc<Value>>>,
+}
+
+impl Lists {
+    pub(super) fn new(kind: &'static Kind) -> Self {
+        Self { kind, by_namespace: BTreeMap::new() }
+    }
+
+    /// Adds a document to the lists that it belongs to.
+    pub(super) fn add(&mut self, position: usize, document: &Document) {
+        for lookup in Lookup::lists_with(&document.name) {
+            if let Lookup::All(kind, namespace) = lookup
+                && kind == self.kind
+            {
+                self.by_namespace.entry(namespace).or_default().positions.push(position);
+            }
+        }
+    }
+
+    /// Returns the list of a namespace. `documents` are all those of the set.
+    pub(super) fn get(&self, namespace: &str, documents: &[Document]) -> Seen<&[Arc<Value>]> {
+        let Some(list) = self.by_namespace.get(namespace) else { return Seen::Absent };
+        let objects = list.objects.get_or_init(|| self.read(list, documents));
+        if objects.is_empty() { Seen::Absent } else { Seen::Found(objects) }
+    }
+
+    pub(super) fn forget_trees(&mut self) {
+        for list in self.by_namespace.values_mut() {
+            list.objects.take();
+        }
+    }
+
+    fn read(&self, list: &List, documents: &[Document]) -> Vec<Arc<Value>> {
+        let mut objects = Vec::with_capacity(list.positions.len());
+        for document in list.positions.iter().filter_map(|position| documents.get(*position)) {
+            if !document.value().is_null() {
+                objects.push(Arc::clone(document.value()));
+            }
+        }
+        if *self.kind == Kind::REDIS_CANDIDATES {
+            // Rules search this list by name.
+            objects.sort_by(|one, other| text(one, "/metadata/name").cmp(text(other, "/metadata/name")));
+        }
+        objects
+    }
+}
