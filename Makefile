@@ -20,6 +20,8 @@ try:
 
 # Many tests wait for a server, so even two processors have room for four.
 test: export RUST_TEST_THREADS ?= $(shell n=$$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN); echo $$((n < 4 ? 4 : n)))
+# The API servers and kubectl spend much of their time collecting garbage.
+test: export GOGC ?= 400
 test: programs
 	@cargo test --no-fail-fast; code=$$?; tests/left-out.sh; exit $$code
 
@@ -48,21 +50,24 @@ image:
 dist:
 	@binary=$$(deploy/dist/static.sh) && deploy/dist/tarball.py "$$binary" "$(DIST)"
 
+# `PROFILE=release` measures the build of `cargo install`. `BASELINE=BINARY` measures another build in turn with this one.
+PROFILE := dist
+
 bench:
-	cargo bench --profile dist --bench review --bench policies
+	cargo bench --profile $(PROFILE) --bench review --bench policies
 
 # What the worst objects of a tenant cost: docs/performance.md.
 bench-hostile:
-	cargo bench --profile dist --bench hostile
+	cargo bench --profile $(PROFILE) --bench hostile
 
 bench-cluster: control-plane
-	cargo bench --profile dist --bench cluster --bench audit
+	cargo bench --profile $(PROFILE) --bench cluster --bench audit
 
 bench-audit: control-plane
-	cargo bench --profile dist --bench audit
+	cargo bench --profile $(PROFILE) --bench audit
 
 bench-check:
-	cargo bench --profile dist --bench check
+	cargo bench --profile $(PROFILE) --bench check
 
 # Real servers in memory cgroups, with the arguments that `fix` writes: docs/size.md. Needs the right to make a cgroup.
 bench-survival: servers debian-packages

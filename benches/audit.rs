@@ -5,6 +5,7 @@
 
 #[path = "audit/api_server.rs"]
 mod api_server;
+mod builds;
 #[path = "audit/objects.rs"]
 mod objects;
 mod process;
@@ -17,7 +18,8 @@ use std::ops::Range;
 use std::process::Command;
 
 use api_server::ApiServer;
-use process::{Process, run_fastest};
+use builds::Build;
+use process::{Process, Run, run_fastest};
 use support::control_plane::{self, ControlPlane};
 
 /// The fastest run is shown, since neighbours only ever add.
@@ -36,22 +38,17 @@ fn main() -> io::Result<()> {
         Process::await_child("kube-controller-manager").terminate();
     }
     let cluster = Cluster { control_plane, api_server: ApiServer::connect(control_plane) };
-    writeln!(io::stdout(), "| cluster | wall s | CPU s | API server CPU s | calls | MB read | peak MB |")?;
-    writeln!(io::stdout(), "|---|---|---|---|---|---|---|")?;
-    cluster.add_redis(0..10);
-    cluster.audit("1,000 StatefulSets and ConfigMaps", &[])?;
-    cluster.add_redis(10..20);
-    cluster.audit("2,000 StatefulSets and ConfigMaps", &[])?;
+    writeln!(io::stdout(), "| cluster | build | {} | API server CPU s | calls | MB read |", Run::COLUMNS)?;
+    writeln!(io::stdout(), "|{}", "---|".repeat(8))?;
+    cluster.add_redis(0..20);
+    cluster.audit("2,000 StatefulSets and ConfigMaps", RUNS)?;
     if std::env::args().any(|word| word == "small") {
         return Ok(());
     }
-    cluster.add_redis(20..50);
-    cluster.add_surroundings(0..50);
-    cluster.audit("5,000 with Services and claims, 50,000 others", &[])?;
-    cluster.add_redis(50..100);
-    cluster.add_surroundings(50..100);
-    cluster.audit("10,000 with Services and claims, 100,000 others", &[])?;
-    cluster.audit("the same, one of four shards", &["--shard=0/4"])
+    cluster.add_redis(20..100);
+    cluster.add_surroundings(0..100);
+    // This row is for the memory, which hardly varies.
+    cluster.audit("10,000 with Services and claims, 100,000 others", 1)
 }
 
 impl Cluster {
@@ -68,22 +65,29 @@ impl Cluster {
         }
     }
 
-    /// Measures, and writes a row.
-    fn audit(&self, name: &str, options: &[&str]) -> io::Result<()> {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_plimsoll"));
-        command.args(["audit", "--all-namespaces", "--no-exit-codes"]).args(options);
-        command.env("KUBECONFIG", self.control_plane.kubeconfig());
+    /// Measures, and writes a row for each build. The figures of the API server are the mean of all.
+    fn audit(&self, name: &str, rounds: u32) -> io::Result<()> {
+        let builds = Build::all();
+        let mut commands = Vec::new();
+        for build in &builds {
+            let mut command = Command::new(&build.program);
+            command.args(["audit", "--all-namespaces", "--no-exit-codes", "--ruleset", build.ruleset]);
+            command.env("KUBECONFIG", self.control_plane.kubeconfig());
+            commands.push(command);
+        }
         let server = Process::child("kube-apiserver").ok_or(io::ErrorKind::NotFound)?;
-        let ((pages_before, bytes_before), time_before) = (self.api_server.count_pages(), server.cpu_time());
-        let run = run_fastest(&mut command, RUNS)?;
-        let server = server.cpu_time().saturating_sub(time_before) / RUNS;
+        let (pages_before, bytes_before) = self.api_server.count_pages();
+        let time_before = server.cpu_time();
+        let runs = run_fastest(&mut commands, rounds)?;
+        let count = f64::from(rounds * u32::try_from(builds.len()).map_err(io::Error::other)?);
+        let server = server.cpu_time().saturating_sub(time_before).as_secs_f64() / count;
         let (pages, bytes) = self.api_server.count_pages();
-        let [calls, read] = [pages - pages_before, (bytes - bytes_before) / 1e6].map(|all| all / f64::from(RUNS));
-        let [wall, processor, server] = [run.wall, run.processor, server].map(|time| time.as_secs_f64());
-        let peak = run.memory / 1_000_000;
-        writeln!(
-            io::stdout(),
-            "| {name} | **{wall:.2}** | {processor:.2} | {server:.2} | {calls:.0} | {read:.0} | {peak} |"
-        )
+        let calls = (pages - pages_before) / count;
+        let read = (bytes - bytes_before) / 1e6 / count;
+        for (build, run) in builds.iter().zip(&runs) {
+            let cells = run.cells(&runs[0]);
+            writeln!(io::stdout(), "| {name} | {} | {cells} | {server:.2} | {calls:.0} | {read:.0} |", build.name)?;
+        }
+        Ok(())
     }
 }

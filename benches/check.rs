@@ -1,6 +1,7 @@
 //! `plimsoll check` over a large repository of manifests: 50,000 objects in 35,000 files, of which one in 25 is a Redis
 //! workload. The tree is written anew into a temporary folder, so the file system's cache is warm.
 
+mod builds;
 #[expect(dead_code, reason = "benches/cluster.rs uses the rest")]
 mod process;
 
@@ -9,7 +10,8 @@ use std::io::{self, Write};
 use std::path::Path;
 use std::process::Command;
 
-use process::run_fastest;
+use builds::Build;
+use process::{Run, run_fastest};
 
 /// The fastest run is shown, since neighbours only ever add.
 const RUNS: u32 = 5;
@@ -29,19 +31,25 @@ fn main() -> io::Result<()> {
     writeln!(output, "{} objects in {} files, {} MB", tree.objects, tree.files, tree.bytes / 1_000_000)?;
     let mut reading = Command::new("find");
     reading.arg(folder.path()).args(["-type", "f", "-exec", "cat", "{}", "+"]);
-    let reading = run_fastest(&mut reading, RUNS)?.wall.as_secs_f64();
+    let reading = run_fastest(&mut [reading], RUNS)?[0].wall.as_secs_f64();
     writeln!(output, "`cat` reads them in {reading:.2} s")?;
-    writeln!(output, "| output | wall s | to reading | CPU s | peak MB |")?;
-    writeln!(output, "|---|---|---|---|---|")?;
+    writeln!(output, "| output | build | {} |\n|{}", Run::COLUMNS, "---|".repeat(5))?;
+    let builds = Build::all();
     for format in ["text", "json"] {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_plimsoll"));
-        command.args(["check", "--no-exit-codes", "--output", format]).arg(folder.path());
-        let run = run_fastest(&mut command, RUNS)?;
-        let (wall, processor) = (run.wall.as_secs_f64(), run.processor.as_secs_f64());
-        let (ratio, peak) = (wall / reading, run.memory / 1_000_000);
-        writeln!(output, "| {format} | {wall:.2} | **{ratio:.1}** | {processor:.2} | {peak} |")?;
+        let mut commands: Vec<Command> =
+            builds.iter().map(|build| check(build, folder.path(), &["--output", format])).collect();
+        let runs = run_fastest(&mut commands, RUNS)?;
+        for (build, run) in builds.iter().zip(&runs) {
+            writeln!(output, "| {format} | {} | {} |", build.name, run.cells(&runs[0]))?;
+        }
     }
     measure_comparison(folder.path(), &mut output)
+}
+
+fn check(build: &Build, folder: &Path, options: &[&str]) -> Command {
+    let mut command = Command::new(&build.program);
+    command.args(["check", "--no-exit-codes", "--ruleset", build.ruleset]).args(options).arg(folder);
+    command
 }
 
 /// Measures `--before` beside a plain `check`, for a change that upgrades one Redis in a hundred.
@@ -59,10 +67,10 @@ fn measure_comparison(folder: &Path, output: &mut impl Write) -> io::Result<()> 
             }
         }
     }
-    let mut command = Command::new(env!("CARGO_BIN_EXE_plimsoll"));
-    command.args(["check", "--no-exit-codes"]).arg(folder);
-    let plain = run_fastest(&mut command, RUNS)?.wall.as_secs_f64();
-    let compared = run_fastest(command.args(["--before", "HEAD"]), RUNS)?.wall.as_secs_f64();
+    let build = Build::current();
+    let runs = run_fastest(&mut [check(&build, folder, &[]), check(&build, folder, &["--before", "HEAD"])], RUNS)?;
+    let plain = runs[0].wall.as_secs_f64();
+    let compared = runs[1].wall.as_secs_f64();
     writeln!(output, "`--before HEAD` takes {compared:.2} s, **{:.2}** times a plain `check`", compared / plain)
 }
 

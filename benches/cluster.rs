@@ -1,12 +1,13 @@
 //! A create on a real API server: without a hook, with an empty hook, and with Plimsoll; then beside many workloads.
 //!
 //! All are measured in turn on one API server, each in a namespace of its own: registrations select namespaces by
-//! label, so nothing has to be registered anew between two rounds. The empty hook is registered for the same calls as
-//! Plimsoll, with the same match conditions, TLS stack and certificate, and allows at once. Without etcd,
+//! label, so nothing has to be registered anew between two rounds. The empty hook has no match conditions, uses
+//! Plimsoll's TLS stack and certificate, and allows at once. Without etcd,
 //! kube-apiserver and kubectl (`make control-plane`) nothing is measured, and the output says so.
-//! `cargo bench --bench cluster -- crowds` leaves the first part out.
+//! `cargo bench --bench cluster -- crowds` leaves the first part out, and `-- creates` the second.
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a benchmark may end at an error")]
 
+mod builds;
 #[path = "cluster/hook.rs"]
 mod hook;
 #[path = "cluster/load.rs"]
@@ -20,6 +21,7 @@ mod support;
 use std::io::{self, Write};
 use std::time::{Duration, Instant};
 
+use builds::Build;
 use hook::EmptyHook;
 use load::{Cost, Load, Work};
 use process::Process;
@@ -33,38 +35,23 @@ const ROUNDS: usize = 3;
 /// Creates before anything is measured: then connections are open, and match conditions compiled.
 const WARM_UP: usize = 40;
 /// Objects of one round, all clients together.
-const CREATES: usize = 200;
-const ARGUMENTS: [&str; 4] = ["--profile", "baseline", "--mode", "enforce"];
+const CREATES: usize = 96;
 /// What makes a StatefulSet one of Redis, and what another says instead.
 const WORDS: [(&str, &str); 3] = [("redis", "nginx"), ("sentinel", "companion"), ("6379", "8080")];
 
-/// Which webhook is asked in a namespace.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Hook {
-    Absent,
-    Empty,
-    Plimsoll,
+/// A namespace, and the process of the webhook that is asked in it.
+struct Hook {
+    namespace: String,
+    process: Option<Process>,
 }
 
-impl Hook {
-    const ALL: [Self; 3] = [Self::Absent, Self::Empty, Self::Plimsoll];
+/// Returns the options of `serve`. The tests would switch most rules off if these began with `--profile`.
+fn options(build: &Build) -> [&str; 4] {
+    ["--ruleset", build.ruleset, "--profile=baseline", "--mode=enforce"]
+}
 
-    /// The namespace in which it is asked; its registration bears the same name.
-    fn namespace(self) -> &'static str {
-        match self {
-            Self::Absent => "without-hook",
-            Self::Empty => hook::NAME,
-            Self::Plimsoll => "with-plimsoll",
-        }
-    }
-
-    fn process(self) -> Option<Process> {
-        match self {
-            Self::Absent => None,
-            Self::Empty => Process::child(self.namespace()),
-            Self::Plimsoll => Process::child("plimsoll"),
-        }
-    }
+fn find_process(build: &Build) -> Process {
+    Process::await_child(&format!("webhook-{}", build.name))
 }
 
 fn main() -> io::Result<()> {
@@ -80,19 +67,29 @@ fn main() -> io::Result<()> {
         Process::await_child("kube-controller-manager").terminate();
     }
     let objects = Objects::read()?;
-    let mut plimsoll = Webhook::start(cluster, Hook::Plimsoll.namespace(), &ARGUMENTS);
-    let empty = EmptyHook::start(cluster, Hook::Plimsoll.namespace());
-    cluster.namespace(Hook::Absent.namespace());
-    empty.cover(cluster, Hook::Empty.namespace(), &objects.scripted);
-    plimsoll.namespace(Hook::Plimsoll.namespace());
-    plimsoll.await_index();
-    for hook in Hook::ALL {
-        store(cluster, hook.namespace(), &objects.surroundings);
+    let mut hooks = vec![Hook { namespace: cluster.namespace("without-hook"), process: None }];
+    let mut webhooks = Vec::new();
+    for build in Build::all() {
+        let webhook = Webhook::start_program(cluster, &build.name, build.program.clone(), &options(&build));
+        hooks.push(Hook { namespace: webhook.namespace(&build.name), process: Some(find_process(&build)) });
+        webhook.await_index();
+        webhooks.push(webhook);
+    }
+    let empty = EmptyHook::start(cluster, &Build::current().name);
+    empty.cover(cluster, hook::NAME, &objects.scripted);
+    hooks.insert(1, Hook { namespace: hook::NAME.to_owned(), process: Process::child(hook::NAME) });
+    for hook in &hooks {
+        store(cluster, &hook.namespace, &objects.surroundings);
     }
     let (load, mut output) = (Load::new(cluster), io::stdout().lock());
     if !arguments.iter().any(|word| word == "crowds") {
-        measure_creates(&mut output, &load, &objects)?;
+        measure_creates(&mut output, &load, &hooks, &objects)?;
     }
+    if arguments.iter().any(|word| word == "creates") {
+        return Ok(());
+    }
+    let mut plimsoll = webhooks.pop().ok_or(io::ErrorKind::NotFound)?;
+    drop((empty, webhooks));
     measure_crowd(&mut output, &plimsoll, &load, &objects)?;
     measure_memory(&mut output, &mut plimsoll, &load, &objects)
 }
@@ -106,7 +103,9 @@ struct Objects {
     /// Its Sentinels are too few, so those of other workloads count.
     two_sentinels: Value,
     plain: Value,
+    /// A ConfigMap that is never stored, and the stored StatefulSet that mounts it.
     redis_conf: Value,
+    reader: Value,
     surroundings: Vec<Value>,
 }
 
@@ -116,9 +115,10 @@ impl Objects {
         let with_new_scripts = serde_json::from_str(&scripted.to_string().replace(r#".sh"]"#, r#".sh","SERIAL"]"#))?;
         let (two_sentinels, around_two) = release(include_str!("../tests/fixtures/releases/two-sentinels.yaml"));
         let (plain, around_plain) = release(&named(include_str!("check/redis.yaml"), "plain"));
-        let redis_conf = around_plain[0].clone();
-        let surroundings = [around_scripted, around_two, around_plain].concat();
-        Ok(Self { scripted, with_new_scripts, two_sentinels, plain, redis_conf, surroundings })
+        let (reader, mut around_reader) = release(&named(include_str!("check/redis.yaml"), "reader"));
+        let redis_conf = around_reader.remove(0);
+        let surroundings = [around_scripted, around_two, around_plain, vec![reader.clone()]].concat();
+        Ok(Self { scripted, with_new_scripts, two_sentinels, plain, redis_conf, reader, surroundings })
     }
 }
 
@@ -127,7 +127,7 @@ fn named(text: &str, name: &str) -> String {
     text.replace("namespace: NAMESPACE, ", "").replace("NAMESPACE", "default").replace("NAME", name)
 }
 
-fn measure_creates(output: &mut impl Write, load: &Load, objects: &Objects) -> io::Result<()> {
+fn measure_creates(output: &mut impl Write, load: &Load, hooks: &[Hook], objects: &Objects) -> io::Result<()> {
     let columns = "p50 ms | p99 ms | API server CPU ms | hook CPU ms | look-ups | p50 to no hook | p50 to empty hook";
     writeln!(output, "| create | clients | hook | {columns} |\n|{}", "---|".repeat(10))?;
     let config_map = documents(&named(include_str!("check/configmap.yaml"), "web")).remove(0);
@@ -143,22 +143,26 @@ fn measure_creates(output: &mut impl Write, load: &Load, objects: &Objects) -> i
         ("Redis, known scripts", &objects.scripted, 1, false),
         ("Redis, known scripts", &objects.scripted, 8, false),
         ("Redis, new scripts", &objects.with_new_scripts, 1, false),
+        ("a ConfigMap that a Redis reads", &objects.redis_conf, 1, false),
         ("another StatefulSet", &stranger(&objects.scripted), 1, false),
         ("another ConfigMap", &config_map, 1, false),
         ("another Service", &service, 1, false),
         ("another Pod", &pod, 1, false),
     ] {
-        let costs = measure(load, &Work { namespace: "", object, clients, count: CREATES, is_busy });
-        write_rows(output, &format!("{name} | {clients}"), &costs)?;
+        let costs = measure(load, hooks, &Work { namespace: "", object, clients, count: CREATES, is_busy });
+        write_rows(output, &format!("{name} | {clients}"), hooks, &costs)?;
     }
     Ok(())
 }
 
-/// Measures a redis.conf beside 1,000 large StatefulSets, against one in an empty namespace.
+/// Measures the redis.conf of a Redis beside 1,000 large StatefulSets, and beside none.
 fn measure_crowd(output: &mut impl Write, plimsoll: &Webhook, load: &Load, objects: &Objects) -> io::Result<()> {
     let namespaces = [plimsoll.namespace("empty"), plimsoll.cluster.namespace("crowded")];
     load.store(&namespaces[1], &stranger(&objects.scripted), 1000);
     plimsoll.cover(&namespaces[1]);
+    for namespace in &namespaces {
+        store(plimsoll.cluster, namespace, std::slice::from_ref(&objects.reader));
+    }
     writeln!(
         output,
         "\n| redis.conf, clients | p50 ms alone | beside 1,000 | ratio | slowest ms |\n|---|---|---|---|---|"
@@ -187,39 +191,40 @@ fn measure_memory(output: &mut impl Write, plimsoll: &mut Webhook, load: &Load, 
         load.store(&namespace, &objects.scripted, 200);
         load.store(&namespace, &stranger(&objects.scripted), 704);
     }
-    let followed = Process::await_child("plimsoll").peak_memory() >> 20;
+    let build = Build::current();
+    let followed = find_process(&build).peak_memory() >> 20;
     let began = Instant::now();
-    plimsoll.restart(&ARGUMENTS, Hook::Plimsoll.namespace());
+    plimsoll.restart(&options(&build), &build.name);
     plimsoll.await_index();
-    let (took, listed) = (began.elapsed(), Process::await_child("plimsoll").peak_memory() >> 20);
+    let (took, listed) = (began.elapsed(), find_process(&build).peak_memory() >> 20);
     writeln!(output, "\n10,000 workloads, 2,000 of them Redis: the hook peaks at {followed} MiB over the whole run")?;
     writeln!(output, "a new one has indexed them after {took:.0?}, and peaks at {listed} MiB")
 }
 
-/// What the creates with each of [`Hook::ALL`] cost, all rounds together.
-fn measure(load: &Load, work: &Work<'_>) -> [Cost; 3] {
-    let mut costs: [Cost; 3] = Default::default();
-    let processes = Hook::ALL.map(Hook::process);
+/// Measures the creates with each hook, all rounds together.
+fn measure(load: &Load, hooks: &[Hook], work: &Work<'_>) -> Vec<Cost> {
+    let mut costs: Vec<Cost> = hooks.iter().map(|_| Cost::default()).collect();
     for round in 0..=ROUNDS {
-        for (index, hook) in Hook::ALL.into_iter().enumerate() {
+        for (hook, total) in hooks.iter().zip(&mut costs) {
             let count = if round == 0 { WARM_UP } else { work.count };
-            let cost = load.measure(&Work { namespace: hook.namespace(), count, ..*work }, processes[index].as_ref());
+            let cost = load.measure(&Work { namespace: &hook.namespace, count, ..*work }, hook.process.as_ref());
             if round > 0 {
-                costs[index].add(cost);
+                total.add(cost);
             }
         }
     }
     costs
 }
 
-fn write_rows(output: &mut impl Write, name: &str, costs: &[Cost; 3]) -> io::Result<()> {
-    let [absent, empty, _] = costs.each_ref().map(|cost| millis(cost.percentile(50)));
-    for (hook, cost) in Hook::ALL.into_iter().zip(costs) {
+fn write_rows(output: &mut impl Write, name: &str, hooks: &[Hook], costs: &[Cost]) -> io::Result<()> {
+    let absent = millis(costs[0].percentile(50));
+    let empty = millis(costs[1].percentile(50));
+    for (hook, cost) in hooks.iter().zip(costs) {
         let median = millis(cost.percentile(50));
         writeln!(
             output,
             "| {name} | {} | **{median:.1}** | {:.1} | {:.1} | {:.2} | {:.1} | {:.2} | {:.2} |",
-            hook.namespace().replace('-', " "),
+            hook.namespace,
             millis(cost.percentile(99)),
             millis(cost.api_server / cost.creates()),
             millis(cost.hook / cost.creates()),

@@ -15,7 +15,7 @@ pub(crate) struct Process {
 }
 
 impl Process {
-    /// The child that runs this program, or this command of a program.
+    /// The child that runs this program, or has this name in an argument.
     pub(crate) fn child(name: &str) -> Option<Self> {
         let parent = std::process::id().to_string();
         for entry in fs::read_dir("/proc").ok()?.flatten() {
@@ -70,11 +70,38 @@ pub(crate) struct Run {
     pub(crate) memory: u64,
 }
 
-/// Runs a command several times, and returns the fastest run.
-pub(crate) fn run_fastest(command: &mut Command, runs: u32) -> io::Result<Run> {
-    let mut fastest = run_once(command)?;
+impl Run {
+    /// The headings of [`Self::cells`].
+    pub(crate) const COLUMNS: &str = "wall s | CPU s | peak MB";
+
+    /// Writes its figures for a table, each with its ratio to that of `first`.
+    pub(crate) fn cells(&self, first: &Self) -> String {
+        format!(
+            "{:.2} ({:.2}) | {:.2} ({:.2}) | {:.0} ({:.2})",
+            self.wall.as_secs_f64(),
+            self.wall.div_duration_f64(first.wall),
+            self.processor.as_secs_f64(),
+            self.processor.div_duration_f64(first.processor),
+            self.megabytes(),
+            self.megabytes() / first.megabytes(),
+        )
+    }
+
+    fn megabytes(&self) -> f64 {
+        f64::from(u32::try_from(self.memory / 1000).unwrap_or(u32::MAX)) / 1000.0
+    }
+}
+
+/// Runs the commands in turn several times, so that a noisy moment hits all. Returns the fastest run of each.
+pub(crate) fn run_fastest(commands: &mut [Command], runs: u32) -> io::Result<Vec<Run>> {
+    let mut fastest = commands.iter_mut().map(run_once).collect::<io::Result<Vec<Run>>>()?;
     for _ in 1..runs {
-        fastest = std::cmp::min_by_key(fastest, run_once(command)?, |run| run.wall);
+        for (command, best) in commands.iter_mut().zip(&mut fastest) {
+            let run = run_once(command)?;
+            if run.wall < best.wall {
+                *best = run;
+            }
+        }
     }
     Ok(fastest)
 }
@@ -87,7 +114,7 @@ fn run_once(command: &mut Command) -> io::Result<Run> {
     while child.try_wait()?.is_none() {
         processor = process.cpu_time().max(processor);
         memory = process.peak_memory().max(memory);
-        std::thread::park_timeout(Duration::from_millis(2));
+        std::thread::park_timeout(Duration::from_millis(10));
     }
     let status = child.wait()?;
     assert!(status.success(), "{status}");
@@ -103,6 +130,5 @@ fn fields(id: u32) -> Option<Vec<String>> {
 
 fn runs(id: u32, name: &str) -> bool {
     let line = fs::read_to_string(format!("/proc/{id}/cmdline")).unwrap_or_default();
-    let mut words = line.split('\0').take(2);
-    words.any(|word| word.rsplit('/').next() == Some(name))
+    line.split(['\0', '/']).any(|word| word == name)
 }

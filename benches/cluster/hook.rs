@@ -1,4 +1,4 @@
-//! The empty hook that Plimsoll is measured against. It is registered for the same calls, and allows at once.
+//! The empty hook that Plimsoll is measured against. It has no match conditions, and allows every create at once.
 
 use std::fs;
 use std::io::{self, Write as _};
@@ -36,7 +36,7 @@ pub(crate) struct EmptyHook {
 }
 
 impl EmptyHook {
-    /// Starts it and registers it as the webhook of the tests `like` is registered.
+    /// Starts it and registers it with the certificate of the webhook of the tests `like`.
     pub(crate) fn start(cluster: &ControlPlane, like: &str) -> Self {
         // Its certificate is good for every webhook on the loopback.
         let folder = cluster.folder().join(format!("webhook-{like}"));
@@ -72,14 +72,17 @@ impl EmptyHook {
     }
 }
 
-/// A registration as the API server has it, for another address.
+/// Makes a registration with one webhook out of one that the API server has.
 fn configuration(text: &str, address: SocketAddr) -> Value {
     let stored: Value = serde_json::from_str(text).unwrap();
-    let mut webhooks = stored["webhooks"].clone();
-    for webhook in webhooks.as_array_mut().unwrap() {
-        let path = webhook["clientConfig"]["url"].as_str().unwrap().rsplit('/').next().unwrap();
-        webhook["clientConfig"]["url"] = json!(format!("https://{address}/{path}"));
-    }
+    let config = &stored["webhooks"][0]["clientConfig"];
+    let path = config["url"].as_str().unwrap().rsplit('/').next().unwrap();
+    let webhooks = json!([{
+        "name": "empty.plimsoll.example", "admissionReviewVersions": ["v1"], "sideEffects": "None",
+        "clientConfig": {"url": format!("https://{address}/{path}"), "caBundle": config["caBundle"]},
+        "namespaceSelector": {"matchLabels": {LABEL: NAME}},
+        "rules": [{"operations": ["CREATE"], "apiGroups": ["", "apps"], "apiVersions": ["v1"], "resources": ["*"]}],
+    }]);
     json!({
         "apiVersion": stored["apiVersion"], "kind": stored["kind"],
         "metadata": {"name": stored["metadata"]["name"]}, "webhooks": webhooks,

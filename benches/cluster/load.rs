@@ -79,7 +79,7 @@ pub(crate) struct Load {
 pub(crate) struct Work<'a> {
     /// The namespace.
     pub(crate) namespace: &'a str,
-    /// The object; each gets a name of its own, and its number in place of `SERIAL`.
+    /// The object; each but a ConfigMap gets a name of its own, and its number in place of `SERIAL`.
     pub(crate) object: &'a Value,
     /// Clients at once, each with one request in flight.
     pub(crate) clients: usize,
@@ -187,7 +187,10 @@ async fn create_in_turn(
     for number in numbers {
         let mut object = work.object.clone();
         object["metadata"]["namespace"] = json!(work.namespace);
-        object["metadata"]["name"] = json!(format!("{base}-{number}"));
+        // A workload finds its ConfigMap by name.
+        if object["kind"] != "ConfigMap" {
+            object["metadata"]["name"] = json!(format!("{base}-{number}"));
+        }
         let body = object.to_string().replace("SERIAL", &number.to_string()).into_bytes();
         let (latency, _) = send(&client, Method::POST, &(path(work) + query), body).await;
         latencies.push(latency);

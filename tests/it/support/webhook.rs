@@ -47,6 +47,7 @@ pub(crate) struct Webhook {
     pub(crate) cluster: &'static ControlPlane,
     name: String,
     folder: PathBuf,
+    program: PathBuf,
     arguments: Vec<String>,
     server: Option<Server>,
     listen: SocketAddr,
@@ -84,6 +85,16 @@ pub(crate) fn with_controllers(test: &str) -> Option<&'static ControlPlane> {
 impl Webhook {
     /// Starts `plimsoll serve` with these arguments, waits until it is ready, and registers it.
     pub(crate) fn start(cluster: &'static ControlPlane, name: &str, arguments: &[&str]) -> Self {
+        Self::start_program(cluster, name, env!("CARGO_BIN_EXE_plimsoll").into(), arguments)
+    }
+
+    /// The same with any build of Plimsoll.
+    pub(crate) fn start_program(
+        cluster: &'static ControlPlane,
+        name: &str,
+        program: PathBuf,
+        arguments: &[&str],
+    ) -> Self {
         install(cluster);
         if let ["--profile", profile, ..] = arguments {
             restrict(cluster, name, profile);
@@ -94,8 +105,16 @@ impl Webhook {
         write_kubeconfig(cluster, &folder);
         let nowhere = SocketAddr::from(([127, 0, 0, 1], 0));
         let arguments = arguments.iter().map(|&argument| argument.to_owned()).collect();
-        let mut webhook =
-            Self { cluster, name: name.to_owned(), folder, arguments, server: None, listen: nowhere, metrics: nowhere };
+        let mut webhook = Self {
+            cluster,
+            name: name.to_owned(),
+            folder,
+            program,
+            arguments,
+            server: None,
+            listen: nowhere,
+            metrics: nowhere,
+        };
         webhook.serve();
         webhook.register();
         webhook
@@ -104,7 +123,8 @@ impl Webhook {
     fn serve(&mut self) {
         let log = self.folder.join("plimsoll.log");
         drop(fs::remove_file(&log));
-        let mut command = self.cluster.place.command(env!("CARGO_BIN_EXE_plimsoll"));
+        let mut command = self.cluster.place.command(&self.program);
+        command.env("MIMALLOC_PURGE_DELAY", "0").env("MIMALLOC_ALLOW_THP", "0"); // As the shipped Deployment does.
         let path = |file: &str| self.folder.join(file);
         command.arg("serve").arg("--listen").arg(self.listen.to_string());
         command.args(["--metrics-listen", "127.0.0.1:0", "--log-format", "json", "--shutdown-delay", "0"]);
