@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::Shop;
 use crate::support::command::{plimsoll, root};
-use crate::support::left_out::left_out;
+use crate::support::left_out::{first_or_all, left_out};
 use crate::support::operators::{edited, resources_to_fix};
 use crate::support::releases::documents;
 
@@ -24,22 +24,26 @@ fn recorded(test: &str) -> Vec<PathBuf> {
         return Vec::new();
     };
     let cases = operators.flatten().filter_map(|operator| fs::read_dir(operator.path()).ok()).flatten();
-    cases.flatten().map(|case| case.path()).collect()
+    let mut folders: Vec<PathBuf> = cases.flatten().map(|case| case.path()).collect();
+    folders.sort();
+    folders
 }
 
 fn read(folder: &std::path::Path, file: &str) -> Vec<Value> {
     documents(&fs::read_to_string(folder.join(file)).unwrap())
 }
 
-/// Calls `law` with each resource, in a namespace that holds its ConfigMaps, under each profile.
+/// Calls `law` with each resource, in a namespace that holds its ConfigMaps, under each profile. Outside
+/// `make test-all` the resources take turns with the profiles.
 fn for_each_resource(test: &str, law: impl Fn(&mut Shop, &Value, &str)) {
-    let profiles = PROFILES.map(|profile| (profile, Policies::profile(profile).unwrap()));
+    let mut profiles = PROFILES.map(|profile| (profile, Policies::profile(profile).unwrap()));
     let own = resources_to_fix().into_iter().map(|resource| vec![resource]);
     for objects in own.chain(recorded(test).iter().map(|folder| read(folder, "resource.yaml"))) {
+        profiles.rotate_left(1);
         let (others, resources): (Vec<Value>, Vec<Value>) =
             objects.into_iter().partition(|one| one["apiVersion"] == "v1");
         for (resource, (profile, policies)) in
-            resources.iter().flat_map(|one| profiles.iter().map(move |with| (one, with)))
+            resources.iter().flat_map(|one| first_or_all(&profiles).map(move |with| (one, with)))
         {
             let name =
                 format!("{}/{} under {profile}", resource["metadata"]["namespace"], resource["metadata"]["name"]);
