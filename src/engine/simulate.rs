@@ -86,7 +86,7 @@ pub(crate) fn ask(
     Simulation { scope: Scope::All, ..Simulation::of_outcomes(policies, inventory, &[]) }.ask(object, old)
 }
 
-/// Simulates requests for one workload. They share its models and look-ups.
+/// Simulates requests for one workload. They share its models, but no look-ups: each must see only what the webhook would.
 pub(crate) struct Simulation<'a> {
     policies: &'a Policies,
     inventory: &'a dyn Inventory,
@@ -94,25 +94,16 @@ pub(crate) struct Simulation<'a> {
     references: &'a [Lookup],
     scope: Scope<'static>,
     cache: WorkloadCache,
-    /// The look-ups of the requests so far.
-    seen: Snapshot,
 }
 
 impl<'a> Simulation<'a> {
     /// Returns one that tells what is patched, denied and withheld. It leaves out other warnings.
     pub(crate) fn of_outcomes(policies: &'a Policies, inventory: &'a dyn Inventory, references: &'a [Lookup]) -> Self {
-        Self {
-            policies,
-            inventory,
-            references,
-            scope: Scope::Outcome(&[]),
-            cache: WorkloadCache::default(),
-            seen: Snapshot::new(),
-        }
+        Self { policies, inventory, references, scope: Scope::Outcome(&[]), cache: WorkloadCache::default() }
     }
 
     /// Creates `object`, or updates `old` to it.
-    pub(crate) fn ask(&mut self, object: &Arc<Value>, old: Option<&Arc<Value>>) -> Outcome {
+    pub(crate) fn ask(&self, object: &Arc<Value>, old: Option<&Arc<Value>>) -> Outcome {
         let Self { policies, inventory, scope, .. } = *self;
         // No request brings planned values in its template, and a policy may refuse to plan them again.
         let object = &if old.is_some() { plan::folded(object) } else { plan::as_written(object) };
@@ -125,13 +116,13 @@ impl<'a> Simulation<'a> {
             user: usual_user(object).unwrap_or_else(|| "kubernetes-admin".to_owned()),
         };
         let mut fetch = |lookup: &Lookup| inventory.answer(lookup);
-        let mut seen = std::mem::take(&mut self.seen);
+        let mut seen = Snapshot::new();
         if let Some(budget) = inventory.budget() {
             seen.draw_on(budget.clone()); // It is a part of the review that asks.
         }
         let mutation = Resolution::new(policies.clone(), Hook::Mutate, request.clone(), seen);
         let mut mutation = mutation.with_cache(self.cache.clone()).with_scope(scope);
-        for lookup in std::mem::take(&mut self.references) {
+        for lookup in self.references {
             mutation.record(lookup.clone(), fetch(lookup));
         }
         let mutated = mutation.finish(&mut fetch);
@@ -144,9 +135,7 @@ impl<'a> Simulation<'a> {
         let stored = plan::unfolded(&request.object);
         // What one hook has looked up and read serves the other.
         let validation = Resolution::new(policies.clone(), Hook::Validate, request, mutation.into_seen());
-        let mut validation = validation.with_cache(self.cache.clone()).with_scope(scope);
-        let verdict = validation.finish(&mut fetch);
-        self.seen = validation.into_seen();
+        let verdict = validation.with_cache(self.cache.clone()).with_scope(scope).finish(&mut fetch);
         Outcome {
             denied: list_rules(&verdict.judged, Action::Deny),
             warned: list_rules(&verdict.judged, Action::Warn),

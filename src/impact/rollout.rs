@@ -35,7 +35,7 @@ fn next_rollout(policies: &Policies, reach: &Reach, workload: &ManifestWorkload)
         return Some(Rollout { outcome, adoptable: Vec::new(), side_effects: SideEffects::default() });
     }
     let references = if workload.component().is_some() { &[] } else { workload.workload.references.as_slice() };
-    let mut simulation = Simulation::of_outcomes(policies, workload.manifests(), references);
+    let simulation = Simulation::of_outcomes(policies, workload.manifests(), references);
     let mut outcome = simulation.ask(&restarted, Some(stored));
     let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
     let mut adoptable = outcome.take_adoptable(policies, policy, stored);

@@ -74,3 +74,16 @@ fn a_maxmemory_that_a_new_workload_would_get_is_no_denial_in_the_forecast() {
     assert!(answer.out.contains("could be enforced without a denial: shop"), "{}", answer.out);
     assert!(!answer.out.contains("if recreated"), "{}", answer.out);
 }
+
+#[test]
+fn adoption_promises_what_the_rollout_of_an_adopted_workload_does() {
+    let defaults = json!({"type": "Container", "default": {"memory": "512Mi"}, "defaultRequest": {"memory": "128Mi"}});
+    let metadata = json!({"name": "defaults", "namespace": "shop"});
+    let range = json!({"apiVersion": "v1", "kind": "LimitRange", "metadata": metadata, "spec": {"limits": [defaults]}});
+    let mut set = statefulset("cart").namespace("shop").build();
+    let audit = ["audit", "-A", "-o", "json", "--from-dump", "-"];
+    let before = piped(&audit, json!([range, set]).to_string()).json();
+    set["metadata"]["annotations"] = json!({"plimsoll.dev/adopt": "true"});
+    let adopted = piped(&audit, json!([range, set]).to_string()).json();
+    assert_eq!(before["adoptable"][0]["rules"], adopted["rollouts"][0]["patched"]);
+}
