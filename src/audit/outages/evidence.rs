@@ -16,8 +16,11 @@ use crate::manifests::ManifestSet;
 
 /// The requests that run side by side.
 const AT_ONCE: usize = 8;
-/// The most objects whose Events are read, with one request each. The others are explained by their statuses.
+/// The most lists of Events that are read. Other objects are explained by their statuses.
 const MAX_EVENT_LISTS: usize = 300;
+
+/// For more objects of a namespace, one list serves all: the API server reads all its Events for each list anyway.
+const MAX_LISTS_IN_NAMESPACE: usize = 10;
 const CLAIM: &str = "PersistentVolumeClaim";
 
 /// The state of a cluster at one time.
@@ -122,7 +125,8 @@ impl Evidence {
             }
         }
         objects.retain(|object| is_subdomain(&object.name));
-        let requests: Vec<_> = objects.iter().take(MAX_EVENT_LISTS).map(|object| list_events(reader, object)).collect();
+        let groups = group_for_lists(&objects);
+        let requests: Vec<_> = groups.iter().take(MAX_EVENT_LISTS).map(|group| list_events(reader, group)).collect();
         let mut lists = stream::iter(requests).buffer_unordered(AT_ONCE);
         while let Some(events) = lists.next().await {
             match events {
@@ -221,12 +225,35 @@ async fn list_namespace<'a>(reader: &ClusterReader, namespace: &'a str) -> Liste
     Listed { namespace, pods, claims }
 }
 
-async fn list_events(reader: &ClusterReader, object: &ObjectRef) -> Result<Vec<Event>, ReadError> {
-    let scope = ListScope { namespace: object.namespace.clone(), selector: String::new() };
-    let fields = format!("involvedObject.kind={},involvedObject.name={}", object.kind, object.name);
-    reader
-        .list_by_fields(&Kind::EVENT, &scope, Some(&fields), |item| Event::read(&item_of_list(&Kind::EVENT, item)?))
-        .await
+/// Groups the objects whose Events are read in one list, and keeps their order of urgency.
+fn group_for_lists(objects: &[ObjectRef]) -> Vec<Vec<&ObjectRef>> {
+    let mut by_namespace: HashMap<&str, Vec<&ObjectRef>> = HashMap::new();
+    for object in objects {
+        by_namespace.entry(&object.namespace).or_default().push(object);
+    }
+    let mut groups = Vec::new();
+    for object in objects {
+        let namespace = object.namespace.as_str();
+        match by_namespace.get(namespace) {
+            Some(all) if all.len() <= MAX_LISTS_IN_NAMESPACE => groups.push(vec![object]),
+            _ => groups.extend(by_namespace.remove(namespace)),
+        }
+    }
+    groups
+}
+
+/// Lists the Events of some objects of one namespace.
+async fn list_events(reader: &ClusterReader, objects: &[&ObjectRef]) -> Result<Vec<Event>, ReadError> {
+    let [first, others @ ..] = objects else { return Ok(Vec::new()) };
+    let scope = ListScope { namespace: first.namespace.clone(), selector: String::new() };
+    let fields =
+        others.is_empty().then(|| format!("involvedObject.kind={},involvedObject.name={}", first.kind, first.name));
+    let wanted: BTreeSet<_> = objects.iter().map(|object| (&object.kind, &object.name)).collect();
+    let keep = |item: &str| {
+        let event = Event::read(&item_of_list(&Kind::EVENT, item)?)?;
+        wanted.contains(&(&event.regarding.kind, &event.regarding.name)).then_some(event)
+    };
+    reader.list_by_fields(&Kind::EVENT, &scope, fields.as_deref(), keep).await
 }
 
 fn is_unbound(claim: &Value) -> bool {

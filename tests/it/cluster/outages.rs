@@ -44,6 +44,34 @@ fn an_unbound_claim_too_few_nodes_and_a_refused_pod_are_named() {
     has_all(without_events.out, &[UNBOUND, TOO_FEW]).unwrap();
 
     follow_continuously(&cluster, &namespace);
+    explain_many_from_one_list(&cluster);
+}
+
+fn explain_many_from_one_list(cluster: &ControlPlane) {
+    let namespace = cluster.namespace("many");
+    let mut workloads = Vec::new();
+    for number in 0..11 {
+        let mut refused = statefulset(&format!("refused-{number}")).build();
+        refused["spec"]["template"]["spec"]["priorityClassName"] = json!(format!("absent-{number}-class"));
+        workloads.push(refused);
+    }
+    cluster.apply(&namespace, &json!({"apiVersion": "v1", "kind": "List", "items": workloads}).to_string());
+    let audit = || plimsoll(cluster, &["audit", "-n", &namespace, "--all"]).out;
+    wait_until("the reason of each", PATIENCE, || {
+        move_times_back(cluster, &namespace);
+        let out = audit();
+        (0..11).try_for_each(|number| has_all(out.clone(), &[&format!("{REFUSED}-{number}-class")]))
+    });
+    let before = count_event_lists(cluster);
+    audit();
+    assert_eq!(count_event_lists(cluster) - before, 1);
+}
+
+fn count_event_lists(cluster: &ControlPlane) -> u64 {
+    let metrics = cluster.kubectl(&["get", "--raw", "/metrics"], "").done();
+    let parts = ["apiserver_request_total{", r#"resource="events""#, r#"scope="namespace""#, r#"verb="LIST""#];
+    let lines = metrics.lines().filter(|line| parts.iter().all(|part| line.contains(part)));
+    lines.map(|line| line.rsplit(' ').next().unwrap().parse::<u64>().unwrap()).sum()
 }
 
 fn follow_continuously(cluster: &ControlPlane, namespace: &str) {
