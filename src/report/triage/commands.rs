@@ -39,8 +39,9 @@ impl Commands {
         format!("{} -c {} --previous", self.kubectl("logs", pod), shell_word(container))
     }
 
-    pub(super) fn set_limit(&self, workload: &ObjectRef, container: &str, limit: &str) -> String {
-        format!("{} -c {} --limits=memory={limit}", self.kubectl("set resources", workload), shell_word(container))
+    pub(super) fn set_memory(&self, workload: &ObjectRef, container: &str, size: &str) -> String {
+        let command = self.kubectl("set resources", workload);
+        format!("{command} -c {} --limits=memory={size} --requests=memory={size}", shell_word(container))
     }
 }
 

@@ -114,7 +114,7 @@ impl Subject<'_> {
         let delete =
             if object.kind == "StatefulSet" { format!(" (delete Pod {} afterwards)", pod.name) } else { String::new() };
         let doubled = size::rounded_up(limit.saturating_mul(2));
-        (format!("{raise}{delete}{then}"), commands.set_limit(object, &container.name, &doubled))
+        (format!("{raise}{delete}{then}"), commands.set_memory(object, &container.name, &doubled))
     }
 
     /// Finds a fatal finding of a workload that should run, and that has no step for dying.
