@@ -163,6 +163,9 @@ impl Init {
         if survey.servers.iter().any(servers::Server::needs_declaration) {
             say_below("It lists the servers whose purpose you have not declared yet.")?;
         }
+        if survey.servers.iter().any(servers::Server::is_inferred_queue) {
+            say_below("Declare each inferred queue there, or `check` passes although it can lose jobs.")?;
+        }
         Ok(())
     }
 

@@ -170,6 +170,10 @@ impl Server {
         !self.is_declared() && !self.known.as_ref().is_some_and(|known| known.source.is_seen_at_admission())
     }
 
+    pub(super) fn is_inferred_queue(&self) -> bool {
+        !self.is_declared() && self.known.as_ref().is_some_and(|known| known.value == Purpose::Queue)
+    }
+
     /// Returns its name and its purpose.
     pub(super) fn describe(&self) -> String {
         match (self.answer, &self.known) {
