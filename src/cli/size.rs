@@ -5,11 +5,14 @@ use std::process::ExitCode;
 
 use clap::{Args, ValueEnum};
 
+use super::args::cluster_settings::ClusterSettingsArgs;
 use super::args::running::AccessArgs;
+use super::args::settings::FILE;
 use super::args::text_file;
 use super::failure::Failure;
 use super::output::{print_bytes, print_document};
 use crate::kubernetes::is_label;
+use crate::policy::ALL_PROFILE_NAMES;
 use crate::purpose::Purpose;
 use crate::sizing::{self, Document, Given, Load, PersistenceKind, Profile, Sizes, TopologyKind};
 
@@ -26,13 +29,16 @@ const POLICIES: [&str; 8] = [
 
 #[derive(Debug, Args)]
 pub(crate) struct Size {
+    #[command(flatten)]
+    settings: ClusterSettingsArgs,
+
     /// The memory that the data set takes in Redis, over all shards, such as 4Gi or 500mb.
     #[arg(long, visible_alias = "data-set", value_name = "SIZE", value_parser = sizing::parse_data_size)]
     data: Option<u64>,
     /// The use of the server: cache, queue or store. It chooses the persistence and the eviction policy.
     #[arg(long, value_name = "PURPOSE")]
     purpose: Option<Purpose>,
-    /// The profile that the sizes are for [default: production; without persistence cache].
+    /// The profile that the sizes are for [default: that of plimsoll.toml, else production; without persistence cache].
     #[arg(long, value_name = "NAME", value_enum)]
     profile: Option<Profile>,
     /// Room for growth on top of that, in percent [default: 25].
@@ -101,7 +107,8 @@ impl Size {
         if !is_label(&self.name) {
             return Err(Failure::Usage("--name: write lower-case letters, digits and dashes".to_owned()));
         }
-        let load = Load::new(self.given().or(self.measure()?)).map_err(|error| Failure::Usage(error.to_string()))?;
+        let given = self.given(self.choose_profile()?);
+        let load = Load::new(given.or(self.measure()?)).map_err(|error| Failure::Usage(error.to_string()))?;
         let sizes = Sizes::of(load);
         match (&self.chart, self.output) {
             (Some(chart), _) => {
@@ -117,11 +124,24 @@ impl Size {
         Ok(ExitCode::SUCCESS)
     }
 
-    fn given(&self) -> Given {
+    fn choose_profile(&self) -> Result<Option<Profile>, Failure> {
+        if self.profile.is_some() {
+            return Ok(self.profile);
+        }
+        let Some(name) = self.settings.load_profile() else { return Ok(None) };
+        match Profile::from_str(&name, false) {
+            Ok(profile) => Ok(Some(profile)),
+            Err(_) => {
+                Err(Failure::Usage(format!("{FILE}: unknown profile; write one of {}", ALL_PROFILE_NAMES.join(", "))))
+            }
+        }
+    }
+
+    fn given(&self, profile: Option<Profile>) -> Given {
         Given {
             data_bytes: self.data,
             purpose: self.purpose,
-            profile: self.profile,
+            profile,
             growth_percent: self.growth,
             writes_per_second: self.writes,
             commands_per_second: self.commands,

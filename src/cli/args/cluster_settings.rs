@@ -1,4 +1,4 @@
-//! The part of plimsoll.toml that `audit` and `adopt` follow: its ruleset and its profile.
+//! The part of plimsoll.toml that `audit`, `adopt` and `size` follow: its ruleset and its profile.
 
 use clap::Args;
 
@@ -34,12 +34,18 @@ impl ClusterSettingsArgs {
             return Ok(LocalPolicies { policies: flags.load()?, takes_installed_write_to: false });
         };
         let merged = flags.with_settings(&settings)?;
-        if let Some(path) = &settings.path
-            && merged.repeat() != flags.repeat()
-        {
-            print_note(format!("using {} ({})", merged.name(), path.strip_prefix(".").unwrap_or(path).display()));
+        if merged.repeat() != flags.repeat() {
+            note_use(&settings, &merged.name());
         }
         Ok(LocalPolicies { policies: merged.load()?, takes_installed_write_to: !self.given.contains("write_to") })
+    }
+
+    /// Returns the profile of plimsoll.toml, and says so if there is one.
+    pub(crate) fn load_profile(&self) -> Option<String> {
+        let settings = self.read_shared()?;
+        let profile = settings.file.profile.clone()?;
+        note_use(&settings, &format!("profile {profile}"));
+        Some(profile)
     }
 
     fn read_shared(&self) -> Option<Settings> {
@@ -55,6 +61,12 @@ impl ClusterSettingsArgs {
                 None
             }
         }
+    }
+}
+
+fn note_use(settings: &Settings, used: &str) {
+    if let Some(path) = &settings.path {
+        print_note(format!("using {used} ({})", path.strip_prefix(".").unwrap_or(path).display()));
     }
 }
 

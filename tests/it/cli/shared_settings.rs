@@ -61,3 +61,20 @@ fn audit_and_adopt_say_whether_they_use_the_file() {
         assert!(err.contains("plimsoll.toml:1:11: ") && err.contains("this run ignores the file"), "{err}");
     }
 }
+
+#[test]
+fn size_follows_the_profile_of_the_file() {
+    for (settings, options, limit) in [
+        (SETTINGS, "", "10Gi"),
+        (SETTINGS, " --no-config", "8Gi"),
+        (SETTINGS, " --profile baseline", "8Gi"),
+        ("ruleset = '0.3'\nprofile = 'resilient'", "", "8Gi"),
+    ] {
+        let answer =
+            with_settings(settings).plimsoll(&format!("size --data 6Gi --purpose cache --growth 0 -o json{options}"));
+        assert_eq!(answer.json()["resources"]["limits"]["memory"], limit, "{settings}{options}");
+        assert_eq!(answer.err.contains("using profile resilient (plimsoll.toml)"), limit == "10Gi", "{}", answer.err);
+    }
+    let wrong = with_settings("ruleset = '0.4'\nprofile = 'resilent'").plimsoll("size --data 6Gi");
+    assert!(wrong.code == 2 && wrong.err.contains("plimsoll.toml: unknown profile"), "{}", wrong.err);
+}
