@@ -97,6 +97,10 @@ impl<'a> Shown<'a> {
         }
     }
 
+    pub(super) fn mark_unsafe(&mut self) {
+        self.fix = self.fix.map(|(_, advice)| (Applicability::Unsafe, advice));
+    }
+
     pub(super) fn of_saved(finding: &'a SavedFinding, address: usize, repeats: Option<&str>) -> Self {
         Self {
             address,

@@ -258,6 +258,12 @@ impl Report {
         self.passed_over += diagnostics.len();
     }
 
+    /// Returns true if `plimsoll fix` makes a fix only with `--unsafe`, although the webhook may make it on a create.
+    fn needs_unsafe(&self, reported: &ReportedWorkload, finding: &Finding) -> bool {
+        let fixes = reported.spot.as_ref().and_then(|spot| self.fixes.get(spot));
+        fixes.and_then(|fixes| fixes.get(&finding.fingerprint())) == Some(&Applicability::Unsafe)
+    }
+
     pub(crate) fn add_fixes(&mut self, preview: FixPreview) {
         self.generated = preview.generated;
         for (reported, fixes) in self.workloads.iter().zip(preview.fixes) {

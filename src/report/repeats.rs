@@ -32,6 +32,7 @@ struct Key<'a> {
     grade: [&'static str; 2],
     /// The workload's name, if the finding is in the file of a chart or release that may make several.
     name: Option<&'a str>,
+    suppressed_by: Option<&'a str>,
 }
 
 /// One finding, on a workload that starts in `file`.
@@ -63,6 +64,21 @@ impl Repeats {
         Self::group(all, copies)
     }
 
+    /// Finds the repeats among the findings that are suppressed in the same way.
+    pub(super) fn of_suppressed(report: &Report) -> Self {
+        let mut all = Vec::new();
+        for reported in &report.workloads {
+            let Some(start) = &reported.spot else { continue };
+            for found in reported.findings.iter().filter(|found| !found.counts()) {
+                let Some(mut key) = Key::of_located(found) else { continue };
+                key.suppressed_by = found.judged.suppressed_by.as_deref();
+                let workload = &reported.workload.object;
+                all.push((key, Occurrence { address: address_of(found), workload, file: &start.file }));
+            }
+        }
+        Self::group(all, Vec::new())
+    }
+
     pub(super) fn of_saved<'a>(findings: impl IntoIterator<Item = &'a SavedFinding>) -> Self {
         let mut all = Vec::new();
         for finding in findings {
@@ -82,6 +98,9 @@ impl Repeats {
                     let mut shown = Shown::of_located(found, address_of(found), self.list(found));
                     if is_brief {
                         shown.shorten_advice(report);
+                    }
+                    if is_brief && report.needs_unsafe(reported, &found.judged.finding) {
+                        shown.mark_unsafe();
                     }
                     member.findings.push(shown);
                 }
@@ -214,7 +233,7 @@ impl<'a> Key<'a> {
         words: [&'a str; 4],
         (severity, action): (Severity, Action),
     ) -> Self {
-        Self { file, position, words, grade: [severity.name(), action.name()], name: None }
+        Self { file, position, words, grade: [severity.name(), action.name()], name: None, suppressed_by: None }
     }
 }
 

@@ -16,7 +16,7 @@ use crate::report::page::{BOLD, DIM, Page, counted, fill};
 use crate::report::repeats::Repeats;
 use crate::report::saved::{describe_unread_redis, introduce_fix};
 use crate::report::{Gate, LocatedFinding, NewerAction, Report, ReportedWorkload};
-use crate::rules::{Finding, Severity};
+use crate::rules::{Applicability, Finding, Severity};
 
 /// The indentation of what belongs to a finding: that of its rule id.
 const INDENT: usize = 10;
@@ -73,18 +73,18 @@ impl Report {
                 // Findings name their own files, but not the overlay or release that they are rendered by.
                 let spot = reported.spot.as_ref().filter(|spot| !text.is_brief || self.rendered.contains(spot));
                 page.title(&reported.workload.title(), spot)?;
-                page.findings(&shown, text, &repeats)?;
+                page.findings(Some(reported), &shown, text, &repeats)?;
             }
         }
         for found in &self.exceptions {
             page.title(&found.judged.finding.at.object, None)?;
-            page.findings(&[found], text, &repeats)?;
+            page.findings(None, &[found], text, &repeats)?;
         }
         page.folded(&folded)?;
         page.quiet_section("Not determined", self, &repeats, |found| found.counts() && found.is_unknown())?;
         page.advice_on_unknown(self)?;
         // A baseline may hold hundreds: the summary counts them.
-        page.quiet_section("Suppressed", self, &repeats, |found| {
+        page.quiet_section("Suppressed", self, &Repeats::of_suppressed(self), |found| {
             found.judged.suppressed_by.as_deref().is_some_and(|by| !(is_folded && by == "baseline"))
         })?;
         page.repairs(&self.repairs)?;
@@ -112,7 +112,7 @@ impl Report {
         page.fleet(self)?;
         for found in &self.exceptions {
             page.title(&found.judged.finding.at.object, None)?;
-            page.findings(&[found], text, &Repeats::default())?;
+            page.findings(None, &[found], text, &Repeats::default())?;
         }
         page.repairs(&self.repairs)?;
         page.rollouts(self, Naming::Denied)?;
@@ -123,17 +123,29 @@ impl Report {
 }
 
 impl Page<'_> {
-    fn findings(&mut self, findings: &[&LocatedFinding], text: &ReportText, repeats: &Repeats) -> io::Result<()> {
+    fn findings(
+        &mut self,
+        reported: Option<&ReportedWorkload>,
+        findings: &[&LocatedFinding],
+        text: &ReportText,
+        repeats: &Repeats,
+    ) -> io::Result<()> {
         if !text.is_brief {
             return findings.iter().try_for_each(|located| self.finding(located, text.report, repeats));
         }
         for located in findings {
-            self.brief_finding(located, text, repeats)?;
+            self.brief_finding(reported, located, text, repeats)?;
         }
         writeln!(self.out)
     }
 
-    fn brief_finding(&mut self, located: &LocatedFinding, text: &ReportText, repeats: &Repeats) -> io::Result<()> {
+    fn brief_finding(
+        &mut self,
+        reported: Option<&ReportedWorkload>,
+        located: &LocatedFinding,
+        text: &ReportText,
+        repeats: &Repeats,
+    ) -> io::Result<()> {
         let report = text.report;
         let finding = &located.judged.finding;
         let spot = match &located.spot {
@@ -155,7 +167,9 @@ impl Page<'_> {
             // A fix that is safe for a new server need not be safe for a running one.
             let action = if report.is_left_at_rollout(finding) { Action::Warn } else { located.judged.action };
             let advice = report.word_briefly(&fix.description);
-            self.advice(located, introduce_fix(fix.applicability, action), advice)?;
+            let is_unsafe = reported.is_some_and(|reported| report.needs_unsafe(reported, finding));
+            let applicability = if is_unsafe { Applicability::Unsafe } else { fix.applicability };
+            self.advice(located, introduce_fix(applicability, action), advice)?;
         }
         for sentence in repeats.list_merged(located) {
             self.wrapped(&sentence, INDENT)?;

@@ -33,6 +33,14 @@ Deployment shop/cache
 }
 
 #[test]
+fn a_step_that_fix_leaves_to_unsafe_is_not_called_safe() {
+    let master = REDIS.replace("limits: {memory: 256Mi}", "limits: {memory: 4Gi}").replace("cache", "cart-master");
+    let replica = master.replace("master", "replica").replace("4Gi", "2Gi");
+    let out = Repository::new(&[("master.yaml", &master), ("replica.yaml", &replica)]).check(". --ruleset 0.4").out;
+    assert_eq!(out.matches("fix (unsafe): raise the request").count(), 2, "{out}");
+}
+
+#[test]
 fn details_are_shown_on_request_and_under_older_rulesets() {
     let repository = unbounded();
     for (options, expected) in [

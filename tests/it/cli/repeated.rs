@@ -62,6 +62,23 @@ fn a_line_under_three_overlays_is_one_finding() {
 }
 
 #[test]
+fn a_suppressed_line_under_two_overlays_is_shown_once() {
+    let bad = REDIS.replace("192mb", "4gb");
+    let ignore = "commonAnnotations: {plimsoll.dev/ignore: maxmemory-above-ratio}\n";
+    let files = [("base/kustomization.yaml", "resources: [cache.yaml]\n"), ("base/cache.yaml", bad.as_str())];
+    let Some(repository) = Repository::with_tools("repeated::suppressed", &files) else { return };
+    for (name, more) in [("a", ignore), ("b", ignore), ("c", "")] {
+        repository
+            .write(&format!("{name}/kustomization.yaml"), &format!("namespace: {name}\nresources: [../base]\n{more}"));
+    }
+    let out = repository.check(".").out;
+    let (counted, suppressed) = out.split_once("\nSuppressed\n").unwrap();
+    assert!(counted.contains("Deployment c/cache") && counted.contains("maxmemory-above-ratio"), "{out}");
+    assert_eq!(suppressed.matches("maxmemory-above-ratio").count(), 1, "{out}");
+    assert!(suppressed.contains("in 2 overlays: a, b"), "{out}");
+}
+
+#[test]
 fn a_finding_in_a_chart_points_at_its_own_template_or_value() {
     let files = [CHART, ("templates/redis.yaml", TEMPLATE), ("values.yaml", VALUES)];
     let Some(repository) = Repository::with_tools("repeated::template", &files) else { return };
