@@ -30,7 +30,7 @@ enum What {
     /// What Plimsoll wrote into a workload, as lines for its manifest: a patch that Kustomize takes as it is.
     ///
     /// Once the manifest says the same, Plimsoll can go. Deploying these lines restarts the Pods under `writeTo: pods`, or if
-    /// their order differs from the stored one (docs/install.md).
+    /// you change the order of the arguments (docs/install.md).
     Values(Box<Values>),
     /// The manifests to install Plimsoll in a mode, or to go on to the next: observe, warn, enforce.
     ///
