@@ -19,9 +19,9 @@ try:
 	@$(or $(CARGO_TARGET_DIR),target)/debug/plimsoll try --ruleset latest
 
 # Many tests wait for a server, so even two processors have room for four.
-test: export RUST_TEST_THREADS ?= $(shell n=$$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN); echo $$((n < 4 ? 4 : n)))
+test test-all: export RUST_TEST_THREADS ?= $(shell n=$$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN); echo $$((n < 4 ? 4 : n)))
 # The API servers and kubectl spend much of their time collecting garbage.
-test: export GOGC ?= 400
+test test-all: export GOGC ?= 400
 test: programs
 	@cargo test --no-fail-fast; code=$$?; tests/left-out.sh; exit $$code
 

@@ -36,7 +36,8 @@ stage() {
             fi
             # Shared servers run until their process ends, so the node gets a process of its own.
             long_tests "$folder" --skip node:: || code=1
-            long_tests "$folder" node:: || code=1
+            # Its tests keep the processors busy, so no more of them run at once than there are processors.
+            (unset RUST_TEST_THREADS && long_tests "$folder" node::) || code=1
             return $code
             ;;
         pinned) on_kubernetes kubernetes ;;
