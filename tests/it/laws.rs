@@ -18,6 +18,7 @@ use crate::support::namespace::Namespace;
 use crate::support::releases::{
     Release, chart_cases, corpus_releases, own_cases, own_releases, rendered_charts, shared_cases,
 };
+use crate::support::warning::reports_unfixed;
 
 mod amounts;
 mod doors;
@@ -165,8 +166,7 @@ fn is_mended(judged: &Judged) -> bool {
 /// What both hooks did about a finding, by what is left of it and what was said.
 fn done(finding: &Finding, mutated: &Verdict, validated: &Verdict) -> Action {
     let told = format!("{}: ", finding.rule);
-    let mut warnings =
-        mutated.warnings.iter().filter(|warning| !warning.contains("; fixed: ") && !warning.contains(": cost: "));
+    let mut warnings = mutated.warnings.iter().filter(|warning| reports_unfixed(warning));
     let is_told = warnings.any(|warning| warning.starts_with(&told));
     let left = validated.judged.iter().find(|judged| judged.finding.is_same(finding)).map(|judged| judged.action);
     if let Some(action) = left.max(is_told.then_some(Action::Warn)) {

@@ -23,4 +23,5 @@ pub(crate) mod serving;
 pub(crate) mod stalls;
 pub(crate) mod statefulset;
 pub(crate) mod terminal;
+pub(crate) mod warning;
 pub(crate) mod webhook;

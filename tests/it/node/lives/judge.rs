@@ -2,6 +2,7 @@
 
 use super::life::Step;
 use super::walk::Outcome;
+use crate::support::warning::reports_unfixed;
 
 /// What is right once a step is done: what the step says, else what was right before it.
 #[derive(Debug, Clone, Default)]
@@ -87,7 +88,7 @@ pub(super) fn denials(outcome: &Outcome) -> Vec<String> {
 pub(super) fn warnings(outcome: &Outcome) -> Vec<String> {
     let answer = answer(outcome);
     let mut rules = Vec::new();
-    for line in answer.lines().filter(|line| !line.contains("; fixed: ")) {
+    for line in answer.lines().filter(|line| reports_unfixed(line)) {
         let Some((rule, _)) = line.split_once("Warning: ").and_then(|(_, told)| told.split_once(':')) else { continue };
         if !rule.contains(' ') && !rules.iter().any(|known| known == rule) {
             rules.push(rule.to_owned());
