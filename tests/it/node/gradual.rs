@@ -57,7 +57,8 @@ fn assert_unrelated_policy_changes_no_template(cluster: &ControlPlane) {
     create_redis(cluster, "pilot", "cart").done();
     let template = || cluster.get("sts", "pilot", "cart")["spec"]["template"].clone();
     let before = template();
-    assert!(before["metadata"]["annotations"]["plimsoll.dev/plan"].as_str().unwrap().contains("pubsub"), "{before}");
+    // Only a named ruleset turns snapshots off, so the value would go if the policy dropped the ruleset.
+    assert!(before["metadata"]["annotations"]["plimsoll.dev/plan"].as_str().unwrap().contains("\"save\""), "{before}");
     assert_eq!(cluster.apply("default", UNRELATED_POLICY).stderr, "");
     cluster.kubectl(&["wait", "redispolicy/quieter", "--for=jsonpath={.status.mode}=enforce"], "").done();
     cluster.kubectl(&["rollout", "restart", "sts/cart", "-n", "pilot"], "").done();
@@ -78,7 +79,7 @@ fn assert_commands_know_the_installation(cluster: &ControlPlane) {
     }
     let impact = ["policy", "impact", "baseline", "--against=cluster", "-n", "pilot"];
     assert!(plimsoll(cluster, &impact).done().contains("2 workloads: as before"));
-    assert!(plimsoll(cluster, &[&impact[..], &["-o", "json"]].concat()).done().contains("subscriber-buffer-not-sized"));
+    assert!(plimsoll(cluster, &[&impact[..], &["-o", "json"]].concat()).done().contains("snapshot-not-kept"));
     let log = cluster.kubectl(&["logs", "deployment/plimsoll", "-n", SYSTEM], "").done();
     assert!(log.contains("plimsoll.dev/mode=warn has no effect"), "{log}");
 }
