@@ -4,6 +4,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use serde_json::Value;
+
 use crate::support::command::{plimsoll, root};
 use crate::support::left_out::left_out;
 
@@ -26,6 +28,19 @@ pub(super) fn list_comments(text: &str) -> Vec<&str> {
         comments.extend(line.strip_prefix('#').or_else(|| Some(line.split_once(" # ")?.1)));
     }
     comments
+}
+
+/// Returns true if the output of `fix` names a large step, and the finding is that step or depends on it.
+fn waits_for_large_step(finding: &Value, output: &str) -> bool {
+    let [rule, subject] = ["rule", "subject"].map(|field| finding[field].as_str().unwrap());
+    let is_named = |rule: &str| output.contains(&format!("\n  {rule} ({subject})\n    the request "));
+    if rule != "maxmemory-missing" {
+        return is_named(rule);
+    }
+    // A maxmemory waits with its first limit, or with the request that its operator demands.
+    let advice = finding["fix"]["description"].as_str().unwrap_or_default();
+    output.contains("was no ceiling:")
+        || (advice.contains("first raise the memory request") && is_named("memory-request-below-limit"))
 }
 
 /// Fixes a copy of a file. Returns whether that changed it, or the part of the law that is broken.
@@ -56,14 +71,7 @@ fn fix_copy(original: &Path, options: &[&str]) -> Result<bool, String> {
     let report = plimsoll(&[&["check", name, "-o", "json"], policy.as_slice()].concat()).json();
     for finding in report["findings"].as_array().unwrap().iter().filter(|finding| finding["suppressedBy"].is_null()) {
         let is_over_quota = answer.out.contains(&format!("{} is not fixed: ", finding["rule"].as_str().unwrap()));
-        let heading = format!(
-            "\n  {} ({})\n    the request ",
-            finding["rule"].as_str().unwrap(),
-            finding["subject"].as_str().unwrap()
-        );
-        // A maxmemory waits with its first limit.
-        let waits = finding["rule"] == "maxmemory-missing" && answer.out.contains("was no ceiling:");
-        if !options.contains(&"--unsafe") && (waits || answer.out.contains(&heading)) {
+        if !options.contains(&"--unsafe") && waits_for_large_step(finding, &answer.out) {
             continue;
         }
         if (finding["fix"]["applicability"] == "safe" && !is_over_quota) || finding["action"] == "mutate" {
@@ -95,6 +103,13 @@ fn holds_in(folder: &Path, options: &[&str]) {
 #[ignore = "long: `make test-all` runs it"]
 fn the_law_holds_for_all_fixtures() {
     holds_in(&root().join("tests/fixtures"), &[]);
+}
+
+#[test]
+fn a_maxmemory_that_waits_for_the_request_is_written_with_it() {
+    let file = root().join("tests/fixtures/operators/to-fix.yaml");
+    assert_eq!(fix_copy(&file, &[]), Ok(true));
+    assert_eq!(fix_copy(&file, &["--unsafe"]), Ok(true));
 }
 
 #[test]
