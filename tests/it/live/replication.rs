@@ -20,6 +20,15 @@ fn wait_for(server: &Redis, field: &str, value: &str) {
     });
 }
 
+/// Writes a key and waits for both replicas' offsets, because the audit takes a replica at offset 0 to be loading.
+fn await_first_acknowledgements(master: &Redis) {
+    master.cli(&["set", "key", "first"]);
+    wait_until("the replicas' acknowledgements", PATIENCE, || {
+        let now = master.cli(&["info", "replication"]);
+        if now.matches("state=online").count() == 2 && !now.contains(",offset=0,") { Ok(()) } else { Err(now) }
+    });
+}
+
 #[test]
 fn ten_audits_of_a_busy_master_with_two_replicas_find_nothing() {
     for (name, program) in first_or_all(servers_at_hand(TEST)) {
@@ -29,6 +38,7 @@ fn ten_audits_of_a_busy_master_with_two_replicas_find_nothing() {
             wait_for(replica, "master_link_status", "up");
             replica.settle();
         }
+        await_first_acknowledgements(&master);
         let addresses = [master.address(), replicas[0].address(), replicas[1].address()];
         let is_writing = AtomicBool::new(true);
         // About 4 MB a second: sixty backlogs between two acknowledgements.
@@ -51,8 +61,9 @@ fn ten_audits_of_a_busy_master_with_two_replicas_find_nothing() {
         signal(&process, "-STOP");
         write(&master, (0..100).map(|_| "key".to_owned()), 20_000);
         let found = messages(&audit(&addresses[..1], &[]));
+        let replication = master.cli(&["info", "replication"]);
         signal(&process, "-CONT");
-        assert!(found[LAG].contains("mb behind"), "{name}: {found:#?}");
+        assert!(found.get(LAG).is_some_and(|lag| lag.contains("mb behind")), "{name}: {found:#?}\n{replication}");
     }
 }
 
