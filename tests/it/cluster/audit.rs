@@ -36,7 +36,9 @@ fn findings(answer: &Answer) -> Findings {
 
 /// Runs a command that judges, as JSON, by a policy of its own: those of the cluster are other tests'.
 fn judge(cluster: &ControlPlane, arguments: &[&str]) -> Answer {
-    let policy = cluster.folder().join("audit-policy.yaml");
+    // Tests run at once, so a shared file could be read while another test rewrites it.
+    let folder = tempfile::tempdir().unwrap();
+    let policy = folder.path().join("audit-policy.yaml");
     // Only a cluster proves that an object is missing; files and dumps don't.
     let text = "{apiVersion: plimsoll.dev/v1alpha1, kind: RedisPolicy, metadata: {name: tests}, spec: {extends: baseline, rules: \
                 {network-policy-missing: 'off', exporter-missing: 'off', monitor-missing: 'off', alerts-missing: 'off'}}}";
