@@ -4,6 +4,9 @@
 {{- ternary $name (print "plimsoll-" $name) (hasPrefix "plimsoll" $name) | trunc 48 | trimAll "-" -}}
 {{- end -}}
 
+{{/* The rulesets, oldest first. Not every version brings one. */}}
+{{- define "plimsoll.rulesets" -}}0.1 0.2 0.3 0.4{{- end -}}
+
 {{/* The labels of an object. Takes (list $ APP). Selectors use only APP, as the plain manifests do: they are immutable. */}}
 {{- define "plimsoll.labels" -}}
 {{- $ := first . -}}

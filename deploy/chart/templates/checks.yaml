@@ -1,5 +1,5 @@
 {{- /* Mistakes that involve several values or need a reason; values.schema.json finds the others. */ -}}
-{{- $rulesets := list "0.1" "0.2" "0.3" "0.4" -}}
+{{- $rulesets := include "plimsoll.rulesets" . | splitList " " -}}
 {{- $whyNotLatest := printf "with `latest`, an upgrade would start to deny workloads; write the number, which is %s" (last $rulesets) -}}
 {{- $ruleset := toString .Values.ruleset -}}
 {{- if eq $ruleset "latest" -}}

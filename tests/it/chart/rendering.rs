@@ -11,6 +11,7 @@ use super::lifecycle::exclusive;
 use crate::support::chart::{CHART, ChartRelease, helms};
 use crate::support::command::{plimsoll, root};
 use crate::support::control_plane::{Ran, run, tool};
+use crate::support::policy::NEWEST_RULESET;
 use crate::support::releases::documents;
 
 const EVERYTHING: &str = "audit.enabled=true,audit.live.enabled=true,audit.live.credentialsSecret=passwords,\
@@ -134,11 +135,10 @@ fn the_chart_has_the_version_ruleset_and_profiles_of_the_program() {
 
 #[test]
 fn the_newest_ruleset_needs_no_quotes() {
-    let newest = env!("CARGO_PKG_VERSION").rsplit_once('.').unwrap().0;
-    let values = format!("ruleset={newest},policies.all.ruleset={newest}");
+    let values = format!("ruleset={NEWEST_RULESET},policies.all.ruleset={NEWEST_RULESET}");
     for helm in helms("the_newest_ruleset_needs_no_quotes") {
         let of_number = template(helm, "plimsoll", "guard", &["--set-json", &values]).done();
-        assert!(of_number.contains(&format!("--ruleset={newest}\n")));
+        assert!(of_number.contains(&format!("--ruleset={NEWEST_RULESET}\n")));
         assert_eq!(of_number, template(helm, "plimsoll", "guard", &["--set-string", &values]).done());
     }
 }

@@ -3,6 +3,7 @@
 use serde_json::json;
 
 use crate::support::command::{piped, plimsoll};
+use crate::support::policy::NEWEST_RULESET;
 use crate::support::repository::{REDIS, Repository};
 
 #[test]
@@ -106,7 +107,7 @@ fn a_profile_does_what_its_page_says() {
 #[test]
 fn a_ruleset_lists_the_rules_that_it_adds() {
     let overview = plimsoll(&["explain", "rulesets"]).out;
-    let newest: u16 = env!("CARGO_PKG_VERSION_MINOR").parse().unwrap();
+    let newest: u16 = NEWEST_RULESET.strip_prefix("0.").unwrap().parse().unwrap();
     for minor in 1..=newest {
         assert!(overview.contains(&format!("## 0.{minor}\n")), "{overview}");
         let page = plimsoll(&["explain", &format!("0.{minor}")]).out;

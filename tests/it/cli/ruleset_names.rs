@@ -3,10 +3,10 @@
 use plimsoll::policy::Policies;
 use serde_json::{Value, json};
 
+use crate::support::policy::NEWEST_RULESET;
 use crate::support::repository::{REDIS, Repository};
 use crate::support::terminal::at_terminal;
 
-const NEWEST: &str = concat!(env!("CARGO_PKG_VERSION_MAJOR"), ".", env!("CARGO_PKG_VERSION_MINOR"));
 const CHECK: &str = "check redis.yaml --profile resilient -o json";
 
 fn policy(ruleset: &str) -> Value {
@@ -24,7 +24,9 @@ fn latest_and_a_bare_number_name_the_same_rules_as_the_flag() {
     let findings = |options: &str| repository.plimsoll(&format!("{CHECK} {options}")).json()["findings"].take();
     assert_ne!(findings("--ruleset latest"), findings("--ruleset 0.3"));
     // As a float, 0.10 would be the oldest ruleset.
-    for (written, flag) in [("'latest'", NEWEST), (NEWEST, "latest"), ("0.3 # pinned", "0.3"), ("0.10", "0.10")] {
+    for (written, flag) in
+        [("'latest'", NEWEST_RULESET), (NEWEST_RULESET, "latest"), ("0.3 # pinned", "0.3"), ("0.10", "0.10")]
+    {
         repository.write("plimsoll.toml", &format!("ruleset = {written}\n"));
         assert_eq!(findings(""), findings(&format!("--no-config --ruleset {flag}")), "{written}");
     }
@@ -34,7 +36,7 @@ fn latest_and_a_bare_number_name_the_same_rules_as_the_flag() {
 fn generators_write_the_number_of_latest() {
     for what in ["manifests --mode observe", "audit"] {
         let generated = Repository::new(&[]).plimsoll(&format!("generate {what} --ruleset latest"));
-        assert!(generated.out.contains(&format!("--ruleset={NEWEST}")), "{}", generated.err);
+        assert!(generated.out.contains(&format!("--ruleset={NEWEST_RULESET}")), "{}", generated.err);
     }
 }
 
@@ -44,7 +46,7 @@ fn the_webhook_and_policies_refuse_latest_with_the_reason() {
         let refused = with_policy("latest").plimsoll(command);
         let text = refused.out + &refused.err;
         assert!(
-            refused.code == 2 && text.contains("an upgrade would start to deny") && text.contains(NEWEST),
+            refused.code == 2 && text.contains("an upgrade would start to deny") && text.contains(NEWEST_RULESET),
             "{text}"
         );
     }
@@ -58,14 +60,14 @@ fn a_misspelt_ruleset_is_told_the_valid_ones() {
         for options in [String::new(), format!("--no-config --ruleset {}", written.trim_matches('\''))] {
             let refused = repository.check(&format!(". {options}"));
             assert!(refused.code == 2 && refused.err.contains("the rulesets are 0.1, 0.2, 0.3"), "{}", refused.err);
-            assert!(refused.err.contains(&format!("should use {NEWEST}")), "{}", refused.err);
+            assert!(refused.err.contains(&format!("should use {NEWEST_RULESET}")), "{}", refused.err);
         }
     }
 }
 
 #[test]
 fn an_unknown_number_warns_once_and_fails_nothing() {
-    for (number, warnings) in [("9.9", 1), ("0.0", 1), ("0.1", 0), (NEWEST, 0)] {
+    for (number, warnings) in [("9.9", 1), ("0.0", 1), ("0.1", 0), (NEWEST_RULESET, 0)] {
         for command in [
             "check redis.yaml --fail-on deny --ruleset NUMBER",
             "check redis.yaml --fail-on deny --policy policy.yaml",
@@ -86,7 +88,7 @@ fn an_unknown_number_warns_once_and_fails_nothing() {
 #[test]
 fn only_a_terminal_is_told_of_a_newer_ruleset() {
     let repository = Repository::new(&[("redis.yaml", REDIS)]);
-    let note = format!("the newest is {NEWEST}");
+    let note = format!("the newest is {NEWEST_RULESET}");
     for command in ["check .", "fix . --diff", "audit --from-dump redis.yaml"] {
         for (options, notes) in [("", 1), ("--ruleset 0.3", 1), ("--ruleset latest", 0)] {
             let command = format!("{command} {options}");

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use assert_cmd::Command;
 
 use crate::support::control_plane::shared;
-use crate::support::policy::file_with_only;
+use crate::support::policy::{NEWEST_RULESET, file_with_only};
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -57,8 +57,7 @@ fn make_try_tells_the_whole_story_under_the_newest_ruleset() {
     let makefile = std::fs::read_to_string(root().join("Makefile")).unwrap();
     let options = makefile.lines().find_map(|line| line.split_once("/plimsoll try")).unwrap().1;
     let text = tries(&options.split_whitespace().collect::<Vec<_>>(), "").text;
-    let newest = env!("CARGO_PKG_VERSION").rsplit_once('.').unwrap().0;
-    assert_eq!(text.matches(&format!(", ruleset {newest})\n")).count(), 3, "{text}");
+    assert_eq!(text.matches(&format!(", ruleset {NEWEST_RULESET})\n")).count(), 3, "{text}");
     let verdicts: Vec<&str> = text.lines().filter_map(|line| line.strip_prefix("  statefulset.apps/cart ")).collect();
     let created = "created, changed on its way in";
     assert_eq!(verdicts, [created, "refused", "in your manifest:", created, "unchanged"]);

@@ -12,13 +12,13 @@ use serde_json::json;
 
 use super::{for_each_workload, is_checked_at_admission};
 use crate::support::namespace::{Namespace, resolve};
+use crate::support::policy::NEWEST_RULESET;
 
 /// Returns a profile under the newest ruleset, so that no rule is off for its age.
 fn newest(profile: &str) -> Policies {
-    let ruleset = concat!(env!("CARGO_PKG_VERSION_MAJOR"), ".", env!("CARGO_PKG_VERSION_MINOR"));
     let policy = json!({
         "apiVersion": "plimsoll.dev/v1alpha1", "kind": "RedisPolicy", "metadata": {"name": "newest"},
-        "spec": {"extends": profile, "ruleset": ruleset},
+        "spec": {"extends": profile, "ruleset": NEWEST_RULESET},
     });
     Policies::parse(&[("newest.json".to_owned(), policy.to_string())]).unwrap()
 }

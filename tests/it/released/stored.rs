@@ -15,6 +15,7 @@ use crate::support::command::{piped, root};
 use crate::support::left_out::left_out;
 use crate::support::namespace::Namespace;
 use crate::support::plans::plan_of;
+use crate::support::policy::NEWEST_RULESET;
 use crate::support::releases::documents;
 
 const SHARED: &str = "../shared";
@@ -108,16 +109,15 @@ fn shared_objects(test: &str) -> Option<Vec<Stored>> {
 
 /// The policies that a cluster may have after an upgrade, by name: each profile, without a ruleset and with the newest.
 static POLICIES: LazyLock<Vec<(String, Policies)>> = LazyLock::new(|| {
-    let ruleset = concat!(env!("CARGO_PKG_VERSION_MAJOR"), ".", env!("CARGO_PKG_VERSION_MINOR"));
     let mut all = Vec::new();
     for profile in PROFILE_NAMES {
         all.push((profile.to_owned(), Policies::profile(profile).unwrap()));
         let policy = json!({
             "apiVersion": "plimsoll.dev/v1alpha1", "kind": "RedisPolicy", "metadata": {"name": "newest"},
-            "spec": {"extends": profile, "ruleset": ruleset},
+            "spec": {"extends": profile, "ruleset": NEWEST_RULESET},
         });
         let policies = Policies::parse(&[("newest.json".to_owned(), policy.to_string())]).unwrap();
-        all.push((format!("{profile} with ruleset {ruleset}"), policies));
+        all.push((format!("{profile} with ruleset {NEWEST_RULESET}"), policies));
     }
     all
 });

@@ -9,6 +9,7 @@ use plimsoll::{report, rules};
 use serde_json::Value;
 
 use crate::support::command::{plimsoll, root};
+use crate::support::policy::NEWEST_RULESET;
 use crate::support::renewal::{assert_file_holds, is_blessing};
 
 #[test]
@@ -64,10 +65,9 @@ fn the_schema_of_inspect_is_up_to_date() {
 
 /// A profile with the full action of every rule.
 fn profile(name: &str) -> (&str, Policies) {
-    let ruleset = concat!(env!("CARGO_PKG_VERSION_MAJOR"), ".", env!("CARGO_PKG_VERSION_MINOR"));
     let policy = format!(
         "{{apiVersion: plimsoll.dev/v1alpha1, kind: RedisPolicy, metadata: {{name: {name}}}, \
-         spec: {{extends: {name}, ruleset: '{ruleset}'}}}}"
+         spec: {{extends: {name}, ruleset: '{NEWEST_RULESET}'}}}}"
     );
     (name, Policies::parse(&[(name.to_owned(), policy)]).unwrap())
 }

@@ -7,11 +7,11 @@ use std::fs;
 use std::os::unix::fs::symlink;
 
 use crate::support::command::Answer;
+use crate::support::policy::NEWEST_RULESET;
 use crate::support::repository::{REDIS, Repository};
 
 /// `jobs/bullmq-redis`, whose label suggests a queue, `shop/cart` and `web/pages`.
 const SERVERS: &str = include_str!("../../../fixtures/init/redis.yaml");
-const NEWEST: &str = concat!(env!("CARGO_PKG_VERSION_MAJOR"), ".", env!("CARGO_PKG_VERSION_MINOR"));
 const VALUES: &str = "plimsoll-values.yaml";
 const WORKFLOW: &str = ".github/workflows/plimsoll.yml";
 
@@ -50,7 +50,7 @@ fn purposes(repository: &Repository, arguments: &str) -> Vec<String> {
 fn the_defaults_pin_the_newest_ruleset_and_declare_no_guess() {
     let repository = three_servers();
     init(&repository, "");
-    assert_eq!(settings(&repository), format!("ruleset = '{NEWEST}'\nprofile = 'resilient'").parse().unwrap());
+    assert_eq!(settings(&repository), format!("ruleset = '{NEWEST_RULESET}'\nprofile = 'resilient'").parse().unwrap());
     assert_eq!(fs::read_dir(repository.root()).unwrap().count(), 3, "nothing else is written");
     assert_eq!(purposes(&repository, "."), ["queue by labels", "", ""]);
 

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use super::{NEWEST, VALUES, WORKFLOW, init, read, three_servers};
+use super::{NEWEST_RULESET, VALUES, WORKFLOW, init, read, three_servers};
 use crate::support::chart::{CHART, helms};
 use crate::support::command::root;
 use crate::support::control_plane::tool;
@@ -37,8 +37,8 @@ fn the_values_agree_with_existing_settings() {
         for (settings, options) in [
             ("", "--profile=baseline"),
             ("ruleset = 0.3\nprofile = 'cache'", "--profile=cache --ruleset=0.3"),
-            ("ruleset = 'latest'", &format!("--profile=baseline --ruleset={NEWEST}")),
-            ("ruleset = '9.9'", &format!("--profile=baseline --ruleset={NEWEST}")),
+            ("ruleset = 'latest'", &format!("--profile=baseline --ruleset={NEWEST_RULESET}")),
+            ("ruleset = '9.9'", &format!("--profile=baseline --ruleset={NEWEST_RULESET}")),
         ] {
             let repository = Repository::new(&[("plimsoll.toml", settings)]);
             init(&repository, "--webhook");
@@ -54,7 +54,10 @@ fn the_audit_agrees_with_the_webhook_that_the_values_install() {
         repository.write("argo.yaml", APPLICATION);
         init(&repository, "--webhook");
         let rendered = render(helm, &repository);
-        assert_eq!(webhook_options(&rendered), format!("--profile=resilient --ruleset={NEWEST} --write-to=pods"));
+        assert_eq!(
+            webhook_options(&rendered),
+            format!("--profile=resilient --ruleset={NEWEST_RULESET} --write-to=pods")
+        );
         repository.write("installed.yaml", &rendered);
         for (options, differs) in [("", false), ("--no-config", true)] {
             let err = repository.plimsoll(&format!("audit -A {options} --from-dump installed.yaml redis.yaml")).err;
