@@ -20,7 +20,7 @@ use super::no_verdict::{NoVerdict, Unanswered};
 use super::policy_review::{
     decide_unparsed, is_policy_object, policy_review_verdict, read_changed_policy, refuse_large_exception,
 };
-use super::preview::{Decision, Preview};
+use super::preview::{Preview, VerdictWithPreview};
 use super::related_workloads::{forget_workloads, name_in_workloads};
 use super::request::{Scale, has_long_name, may_concern_redis, read_request};
 use crate::cluster::{IndexedLookups, WorkloadIndex};
@@ -84,7 +84,7 @@ pub(super) struct Call<'a> {
 
 impl Call<'_> {
     /// The verdict; nothing where there was nothing to decide.
-    pub(super) async fn verdict(&self) -> Result<Option<Decision>, NoVerdict> {
+    pub(super) async fn verdict(&self) -> Result<Option<VerdictWithPreview>, NoVerdict> {
         let Self { request, resources, .. } = *self;
         let is_policy = is_policy_object(request);
         if is_policy && let Some(verdict) = decide_unparsed(self.hook, request) {
@@ -131,7 +131,7 @@ impl Call<'_> {
     }
 
     /// The verdict on a scale. Its `claim` is exchanged for that of the workload, which may be far larger.
-    async fn review_scale(&self, claim: Claim) -> Result<Option<Decision>, NoVerdict> {
+    async fn review_scale(&self, claim: Claim) -> Result<Option<VerdictWithPreview>, NoVerdict> {
         if self.hook == Hook::Mutate {
             return Ok(None); // A scale is never patched.
         }
@@ -147,7 +147,7 @@ impl Call<'_> {
     }
 
     /// Decides a request. A validation takes over the look-ups of the mutation before it.
-    async fn decide(&self, request: Request) -> Result<Decision, NoVerdict> {
+    async fn decide(&self, request: Request) -> Result<VerdictWithPreview, NoVerdict> {
         let is_dry_run = self.request.dry_run.unwrap_or(false);
         let key = RequestKey::new(&request, is_dry_run);
         let handover = &self.resources.handover;
@@ -181,7 +181,7 @@ impl Call<'_> {
             let call = Call { deadline, timeout, policies, budget, ..*self };
             preview = Some(call.ask_both_hooks(request, seen, &mut found).await.unwrap_or_else(|_| Preview::failed()));
         }
-        Ok(Decision { verdict, preview })
+        Ok(VerdictWithPreview { verdict, preview })
     }
 
     /// Tells the Events and the index of a request that may be stored.

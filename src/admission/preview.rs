@@ -5,12 +5,12 @@ use super::outcome::Outcome;
 use crate::engine::{Request, Verdict};
 
 /// A verdict, with its preview if one was made.
-pub(super) struct Decision {
+pub(super) struct VerdictWithPreview {
     pub(super) verdict: Verdict,
     pub(super) preview: Option<Preview>,
 }
 
-impl From<Verdict> for Decision {
+impl From<Verdict> for VerdictWithPreview {
     fn from(verdict: Verdict) -> Self {
         Self { verdict, preview: None }
     }

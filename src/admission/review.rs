@@ -21,7 +21,7 @@ use super::limits::compute_pool::EndingBudget;
 use super::metrics::{Metrics, ReviewCount, hook_name};
 use super::no_verdict::{NoVerdict, Unanswered};
 use super::outcome::Outcome;
-use super::preview::{Decision, Preview};
+use super::preview::{Preview, VerdictWithPreview};
 use super::request::is_from_audit;
 use crate::cluster::WorkloadIndex;
 use crate::engine::{Hook, Verdict};
@@ -119,7 +119,7 @@ impl Reviewer {
         let (mut found, mut previewed) = (RuleActions::default(), None);
         let (outcome, answer) = match call.verdict().await {
             Ok(None) => (Outcome::Skipped, envelope::write_verdict(&request.uid, &Verdict::default())),
-            Ok(Some(Decision { verdict, preview })) => {
+            Ok(Some(VerdictWithPreview { verdict, preview })) => {
                 previewed = preview;
                 if verdict.unsettled {
                     metrics.count_unsettled();

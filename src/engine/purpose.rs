@@ -10,7 +10,7 @@ use crate::workload::Workload;
 
 /// Returns the declared purpose, or else the inferred one. Sentinels alone have none.
 pub(super) fn find_purpose(policies: &Policies, policy: &Policy, scene: &Scene) -> Option<KnownPurpose> {
-    if scene.workload().servers().next().is_none() && !scene.workload().is_other_server() {
+    if scene.workload().servers().next().is_none() && !scene.workload().is_dragonfly() {
         return None;
     }
     // `check` simulates admission, and must not know more there than the webhook would.

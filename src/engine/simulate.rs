@@ -63,7 +63,7 @@ impl Outcome {
             let mut one = Assessment::new(policy, finding.into());
             one.check_delivery(&owned);
             if one.is_due(policies) {
-                adoptable.insert(one.finding.rule.to_string());
+                adoptable.insert(one.violation.rule.to_string());
             }
         }
         if self.denied.is_subset(&adoptable) { adoptable.into_iter().collect() } else { Vec::new() }

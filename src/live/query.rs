@@ -128,7 +128,7 @@ impl Observation {
     pub(crate) fn add_to(self, workload: &mut Workload) {
         // Dragonfly gives its INFO Redis' names, but has its own allocator, snapshots and flags.
         let is_dragonfly = self.servers.iter().any(|server| server.answers.info.text("dragonfly_version").is_some());
-        if is_dragonfly || workload.is_other_server() {
+        if is_dragonfly || workload.is_dragonfly() {
             let needs = Needs::thing("a Redis server: the rules on running servers do not hold for Dragonfly");
             return workload.add_unasked(needs.because("the rules on running servers do not hold for Dragonfly"));
         }

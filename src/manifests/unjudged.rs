@@ -102,7 +102,7 @@ fn may_hide_server(container: &Value) -> bool {
 /// Whether the Pods of a template run Redis, or may, whatever the kind of the object that holds it.
 fn runs_redis(object: &Value) -> bool {
     match read_template(object) {
-        Some(Reading::Workload(workload)) => !workload.is_other_server(),
+        Some(Reading::Workload(workload)) => !workload.is_dragonfly(),
         Some(Reading::Undecided(_)) => true,
         Some(Reading::NotRedis) | None => false,
     }

@@ -97,9 +97,7 @@ pub(crate) trait ConfiguredRule: Debug + Send + Sync {
 /// Returns false for a rule of Redis' on another server: that has the group of rules with its flavour's name,
 /// and the rules on changes and on operators, which judge objects.
 pub(super) fn applies_to(rule: &RuleInfo, workload: &Workload) -> bool {
-    !workload.is_other_server()
-        || rule.group == workload.flavour.name()
-        || matches!(rule.group, "changes" | "operators")
+    !workload.is_dragonfly() || rule.group == workload.flavour.name() || matches!(rule.group, "changes" | "operators")
 }
 
 /// A [`SceneRule`] as a [`ConfiguredRule`].

@@ -84,11 +84,11 @@ impl Workload {
 
     /// Lists the containers that run Dragonfly; none in a Pod that also runs Redis.
     pub(crate) fn dragonflies(&self) -> impl Iterator<Item = &Container> {
-        self.containers.iter().filter(|container| self.is_other_server() && container.is_dragonfly())
+        self.containers.iter().filter(|container| self.is_dragonfly() && container.is_dragonfly())
     }
 
     /// Returns true if it runs Dragonfly and no Redis. Only Dragonfly's rules judge it, and nothing patches it.
-    pub(crate) fn is_other_server(&self) -> bool {
+    pub(crate) fn is_dragonfly(&self) -> bool {
         self.flavour.name() == dragonfly::NAME
     }
 

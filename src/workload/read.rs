@@ -89,7 +89,7 @@ pub(super) fn follow_startups<'a>(pod: &'a Pod<'a>) -> Vec<Startup<'a>> {
 pub(super) fn read_workload(pod: &Pod, starts: Vec<Startup>) -> Reading {
     let mut reading = read_model(pod, starts);
     if let Reading::Workload(workload) = &mut reading
-        && !workload.is_other_server()
+        && !workload.is_dragonfly()
         && has_unknown_start(workload)
         && !waits_for_config_map(pod, workload)
     {

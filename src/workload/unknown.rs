@@ -14,7 +14,7 @@ use crate::needs::{Name, Needs};
 /// The facts that could not be seen, each once.
 pub(crate) fn unknown_facts(workload: &Workload) -> Vec<UnknownFact> {
     let mut facts = Facts(Vec::new());
-    if workload.is_other_server() {
+    if workload.is_dragonfly() {
         // Its maxmemory is in flags, which the model does not keep. No rule asks for its other facts.
         facts.0.extend(workload.unknown.iter().filter(|unknown| unknown.fact == FactName::MaxmemoryBytes).cloned());
         add_memory(&mut facts, workload);

@@ -69,7 +69,7 @@ pub(super) fn read_servers(args: &ProjectArgs, ruleset: Ruleset) -> Result<Surve
     let mut servers = Vec::new();
     for manifest in project.sets().flat_map(ManifestSet::workloads) {
         // Sentinels alone have no purpose.
-        if manifest.workload.servers().next().is_some() || manifest.workload.is_other_server() {
+        if manifest.workload.servers().next().is_some() || manifest.workload.is_dragonfly() {
             servers.push(Server::read(&manifest, &policies));
         }
     }

@@ -16,7 +16,7 @@ pub(crate) struct Assessment<'p> {
     /// The index of the component.
     pub(crate) part: usize,
     pub(crate) policy: &'p Policy,
-    pub(crate) finding: Violation,
+    pub(crate) violation: Violation,
     /// The fact that it assumes. Such a finding is never denied.
     pub(crate) assumed: Option<FactName>,
     /// True for a memory request that has run as it is. It is not denied.
@@ -67,12 +67,12 @@ impl Write {
 
 impl<'p> Assessment<'p> {
     /// Takes in the finding of a rule.
-    pub(crate) fn new(policy: &'p Policy, mut finding: Violation) -> Self {
+    pub(crate) fn new(policy: &'p Policy, mut violation: Violation) -> Self {
         Self {
             part: 0,
             policy,
-            assumed: if finding.is_assumed() { finding.fact.take() } else { None },
-            finding,
+            assumed: if violation.is_assumed() { violation.fact.take() } else { None },
+            violation,
             is_excused: false,
             is_unschedulable: false,
             is_withheld: false,
@@ -88,8 +88,8 @@ impl<'p> Assessment<'p> {
 
     /// Returns the violation, in which a `fact` without `needs` means that it is assumed.
     pub(crate) fn into_violation(mut self) -> Violation {
-        self.finding.fact = self.assumed.or(self.finding.fact);
-        self.finding
+        self.violation.fact = self.assumed.or(self.violation.fact);
+        self.violation
     }
 
     /// Returns the finding as it is released.
@@ -105,7 +105,7 @@ impl<'p> Assessment<'p> {
 
     /// Leaves the fix to the user.
     pub(crate) fn withhold(&mut self, why: &str, is_adoptable: bool) {
-        if let Some(fix) = &mut self.finding.fix {
+        if let Some(fix) = &mut self.violation.fix {
             fix.applicability = Applicability::Unsafe;
             fix.withheld = Some(Withheld { why: why.to_owned(), is_adoptable });
         }
@@ -113,12 +113,12 @@ impl<'p> Assessment<'p> {
 
     /// Returns the directive whose absence is the finding.
     pub(crate) fn added_directive(&self) -> Option<&'static str> {
-        rules::entry(&self.finding.rule)?.info.adds_directive
+        rules::entry(&self.violation.rule)?.info.adds_directive
     }
 
     /// Returns the directive with which it matters: it is reported where a fix adds that one.
     pub(crate) fn reported_with(&self) -> Option<&'static str> {
-        rules::entry(&self.finding.rule)?.info.reported_with
+        rules::entry(&self.violation.rule)?.info.reported_with
     }
 
     pub(crate) fn writes_to(&self, field: &Field) -> bool {
@@ -126,26 +126,26 @@ impl<'p> Assessment<'p> {
     }
 
     pub(crate) fn is_safe(&self) -> bool {
-        self.finding.fix.as_ref().is_some_and(|fix| fix.applicability == Applicability::Safe)
+        self.violation.fix.as_ref().is_some_and(|fix| fix.applicability == Applicability::Safe)
     }
 
     /// Returns true if the policy says `mutate` for it.
     pub(crate) fn is_asked_for(&self) -> bool {
-        self.policy.action_on(&self.finding).0 == Action::Mutate
+        self.policy.action_on(&self.violation).0 == Action::Mutate
     }
 
     pub(crate) fn edits(&self) -> &[Edit] {
-        self.finding.fix.as_ref().map_or(&[], |fix| &fix.edits)
+        self.violation.fix.as_ref().map_or(&[], |fix| &fix.edits)
     }
 
     /// Returns the title of the exception that covers it.
     pub(crate) fn exception(&self, policies: &Policies) -> Option<String> {
-        policies.excepted(self.policy, &self.finding).map(Exception::title)
+        policies.excepted(self.policy, &self.violation).map(Exception::title)
     }
 
     /// Returns true if the policy allows its fix, in whatever mode and object.
     pub(crate) fn is_allowed(&self, policies: &Policies) -> bool {
-        let Some(fix) = &self.finding.fix else { return false };
+        let Some(fix) = &self.violation.fix else { return false };
         let is_forbidden = fix.no_room.is_some() || (fix.replaces && self.policy.replaces == Replaces::Deny);
         self.is_safe() && self.is_asked_for() && !is_forbidden && self.exception(policies).is_none()
     }
@@ -158,7 +158,7 @@ impl<'p> Assessment<'p> {
 
     /// Returns true if its fix changes another object: no admission call writes to the cluster.
     pub(crate) fn touches_others(&self) -> bool {
-        let own = &self.finding.workload;
+        let own = &self.violation.workload;
         self.edits().iter().any(|edit| matches!(edit, Edit::Set { object: Some(object), .. } if object != own))
     }
 

@@ -18,7 +18,7 @@ use crate::rules::{Applicability, Door, Edit, Stage};
 impl Assessor<'_, '_> {
     /// Trusts the fixes that give a server over its old data what it ran with before its workload was deleted.
     pub(super) fn give_back(&self, one: &mut Assessment, part: &Part) {
-        let Some(ran) = self.find_last_run(part, &one.finding.subject) else { return };
+        let Some(ran) = self.find_last_run(part, &one.violation.subject) else { return };
         if one.is_safe() || one.is_request_read {
             return;
         }
@@ -30,12 +30,12 @@ impl Assessor<'_, '_> {
                 let before = ran.config.as_ref().map(|config| config.directive(name));
                 before.is_some_and(|before| before.value().is_some_and(|before| before.value == *value))
             }
-            [Edit::Set { value, .. }, ..] if stage_of(&one.finding) == Some(Stage::Limit) => {
+            [Edit::Set { value, .. }, ..] if stage_of(&one.violation) == Some(Stage::Limit) => {
                 ran.memory.limit_bytes().is_some_and(|before| Some(before) <= bytes(value))
             }
             _ => false,
         };
-        if has_run && let Some(fix) = &mut one.finding.fix {
+        if has_run && let Some(fix) = &mut one.violation.fix {
             (fix.applicability, fix.withheld) = (Applicability::Safe, None);
         }
     }
@@ -44,9 +44,9 @@ impl Assessor<'_, '_> {
     /// that turns out to be below the data.
     pub(super) fn keep_revision(&self, one: &mut Assessment) {
         let Some(revision) = self.revision else { return };
-        let is_limit = stage_of(&one.finding) == Some(Stage::Limit) && one.is_asked_for();
+        let is_limit = stage_of(&one.violation) == Some(Stage::Limit) && one.is_asked_for();
         let Some(path) = one.added_directive().or(is_limit.then_some(LIMIT)) else { return };
-        if revision.ran_without(&Key { container: one.finding.subject.clone(), path: path.to_owned() }) {
+        if revision.ran_without(&Key { container: one.violation.subject.clone(), path: path.to_owned() }) {
             one.is_withheld = true;
             if !one.edits().is_empty() {
                 one.withhold("this revision ran without it", false);
@@ -59,8 +59,8 @@ impl Assessor<'_, '_> {
         if self.door != Door::Admission || !is_opted_out(resource) || !one.is_asked_for() || one.edits().is_empty() {
             return;
         }
-        let (_, otherwise) = one.policy.action(&one.finding.rule, one.finding.severity);
-        let replaces = one.finding.fix.as_ref().is_some_and(|fix| fix.replaces);
+        let (_, otherwise) = one.policy.action(&one.violation.rule, one.violation.severity);
+        let replaces = one.violation.fix.as_ref().is_some_and(|fix| fix.replaces);
         let is_demanded = otherwise == Action::Deny || (replaces && one.policy.replaces == Replaces::Deny);
         if !is_demanded || self.policies.mode(one.policy) != Mode::Enforce {
             one.is_opted_out = true;

@@ -15,7 +15,7 @@ use crate::rules::{ADOPT, Edit, Finding, Measurement, Violation, is_unbounded};
 impl Assessor<'_, '_> {
     /// Withholds a first maxmemory that is below the measured data.
     pub(super) fn keep_measured_data(&self, one: &mut Assessment, resource: &Value, part: &Part) {
-        let Some((container, bytes)) = self.find_first_bound(&one.finding, part) else { return };
+        let Some((container, bytes)) = self.find_first_bound(&one.violation, part) else { return };
         let Some(measurement) = self.find_measurement(resource) else { return };
         let Some(data) = measurement.data.get(container).filter(|data| **data > bytes) else { return };
         let why = format!(

@@ -95,7 +95,7 @@ impl<'p> Assessor<'p, '_> {
         for one in found {
             // `fix` may still write the directive into a ConfigMap.
             if !one.is_delivered && self.scope.is_judged() {
-                one.finding.leave_to_user();
+                one.violation.leave_to_user();
             }
         }
     }

@@ -47,7 +47,7 @@ impl Assessor<'_, '_> {
         part: &Part,
         purpose: &KnownPurpose,
     ) {
-        let Some(server) = part.model.servers().find(|server| server.name == assessment.finding.subject) else {
+        let Some(server) = part.model.servers().find(|server| server.name == assessment.violation.subject) else {
             return;
         };
         if !would_wake_eviction(assessment.policy, purpose, server)
@@ -57,9 +57,9 @@ impl Assessor<'_, '_> {
             return;
         }
         if assessment.is_allowed(self.policies) {
-            assessment.finding.purpose_source = Some(purpose.source);
+            assessment.violation.purpose_source = Some(purpose.source);
         }
-        assessment.finding.remarks.push(Remark::Caveat(WAKES_EVICTION.to_owned()));
+        assessment.violation.remarks.push(Remark::Caveat(WAKES_EVICTION.to_owned()));
         assessment.withhold(&format!("this {} would evict keys", purpose.value), false);
     }
 
@@ -82,7 +82,7 @@ pub(crate) fn would_wake_eviction(policy: &Policy, purpose: &KnownPurpose, serve
 /// Withholds the directives that drop data from a server whose purpose is misspelt: it may be a queue.
 pub(super) fn keep_data_if_misspelt(assessment: &mut Assessment, context: &Context, object: &Value) {
     let [Edit::Directive { container, name, .. }] = assessment.edits() else { return };
-    let mut costs = assessment.finding.remarks.iter().filter_map(Remark::cost);
+    let mut costs = assessment.violation.remarks.iter().filter_map(Remark::cost);
     let drops_data = costs.any(|cost| matches!(cost, Cost::Evicts(_) | Cost::WakesEviction(_) | Cost::NoSnapshots));
     if !drops_data || context.owned.contains(container, name) || !ruleset::follows_purposes(assessment.policy.ruleset) {
         return;
@@ -108,19 +108,19 @@ fn is_first_bound(edit: &Edit, context: &Context, server: &Container) -> bool {
 /// Drops the findings that a purpose makes pointless. Those that the policy denies stay: anybody can write an annotation.
 pub(super) fn drop_waived(assessments: &mut Vec<Assessment>, policy: &Policy, purpose: &KnownPurpose) {
     let is_cache = purpose.may_lose_keys() && ruleset::follows_purposes(policy.ruleset);
-    assessments.retain(|Assessment { finding, .. }| {
-        let is_needless = is_cache && rules::entry(&finding.rule).is_some_and(|entry| entry.is_about_durability);
-        !(finding.is_waived || is_needless) || policy.may_deny(finding)
+    assessments.retain(|Assessment { violation, .. }| {
+        let is_needless = is_cache && rules::entry(&violation.rule).is_some_and(|entry| entry.is_about_durability);
+        !(violation.is_waived || is_needless) || policy.may_deny(violation)
     });
     // An eviction policy that the policy adds itself wins over the usual one of a cache.
     let adds_eviction = |assessment: &Assessment| assessment.added_directive() == Some(MAXMEMORY_POLICY);
     let has_own = assessments.iter().any(|assessment| {
         adds_eviction(assessment)
-            && assessment.finding.purpose_source.is_none()
+            && assessment.violation.purpose_source.is_none()
             && assessment.is_asked_for()
             && !assessment.edits().is_empty()
     });
     if has_own {
-        assessments.retain(|assessment| !adds_eviction(assessment) || assessment.finding.purpose_source.is_none());
+        assessments.retain(|assessment| !adds_eviction(assessment) || assessment.violation.purpose_source.is_none());
     }
 }

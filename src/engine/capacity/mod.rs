@@ -38,11 +38,11 @@ impl Assessor<'_, '_> {
             let is_applied = one.is_allowed(self.policies);
             let mut fixed = held.clone();
             let is_left = !is_applied && namespace.unseen.is_some();
-            if is_left || patch::apply_fix(&mut fixed, Some(workload), &one.finding) != Ok(true) {
+            if is_left || patch::apply_fix(&mut fixed, Some(workload), &one.violation) != Ok(true) {
                 continue;
             }
             if let Some(why) = namespace.refusal(&held, &fixed) {
-                one.finding.fix = one.finding.fix.take().map(|fix| Fix { no_room: Some(why), ..fix });
+                one.violation.fix = one.violation.fix.take().map(|fix| Fix { no_room: Some(why), ..fix });
             } else if is_applied {
                 held = fixed;
             }

@@ -25,7 +25,7 @@ impl Assessor<'_, '_> {
         let Some(old) = old else { return }; // A component that is added has no Pods.
         let object = part.object(resource);
         for one in found.iter_mut().filter(|one| one.is_safe()) {
-            let Some((key, at)) = raised_request(&one.finding, object) else { continue };
+            let Some((key, at)) = raised_request(&one.violation, object) else { continue };
             let request = at.find(object).and_then(bytes);
             if self.obeys_request && request < stored_request(old.object(stored), &key) {
                 one.withhold("a Pod waits for a node; delete it if it stays Pending", false);
@@ -40,7 +40,7 @@ impl Assessor<'_, '_> {
                 continue;
             };
             if let Some(entry) = revision.mark.entries.get(&key).filter(|entry| request < bytes(&entry.set)) {
-                raise_at_most(&mut one.finding, &entry.set);
+                raise_at_most(&mut one.violation, &entry.set);
             } else {
                 one.withhold("this revision ran with it", false);
                 one.is_excused = true;
@@ -51,7 +51,7 @@ impl Assessor<'_, '_> {
     /// Withholds the raise of a request that was below its limit before the workload was deleted.
     fn keep_last_requests(&self, found: &mut [Assessment], resource: &Value, part: &Part) {
         for one in found.iter_mut().filter(|one| one.is_safe()) {
-            let Some((key, _)) = raised_request(&one.finding, part.object(resource)) else { continue };
+            let Some((key, _)) = raised_request(&one.violation, part.object(resource)) else { continue };
             let Some(ran) = self.find_last_run(part, &key.container).map(|ran| &ran.memory) else { continue };
             let was_lower = ran.request.as_ref().is_some_and(|request| Some(request.bytes) < ran.limit_bytes());
             if was_lower && derivation_for(one.policy, resource).existing != Existing::AtRollout {

@@ -48,15 +48,15 @@ impl<'a> Assessor<'_, 'a> {
                 }
                 (refusal, _) => refusal,
             };
-            if let (Some(fix), Some(why)) = (&mut one.finding.fix, refusal) {
+            if let (Some(fix), Some(why)) = (&mut one.violation.fix, refusal) {
                 fix.no_room = Some(why);
                 one.is_unschedulable = true;
-                refused.push(one.finding.subject.clone());
+                refused.push(one.violation.subject.clone());
             }
         }
         // No maxmemory can be derived while the first limit is withheld.
         for one in found.iter_mut().filter(|one| one.added_directive() == Some(MAXMEMORY)) {
-            let mut servers = part.model.servers().filter(|server| server.name == one.finding.subject);
+            let mut servers = part.model.servers().filter(|server| server.name == one.violation.subject);
             one.is_excused |= servers.any(|it| it.memory.limit_bytes().is_none() && refused.contains(&it.name));
         }
     }
@@ -98,7 +98,7 @@ impl<'a> Assessor<'_, 'a> {
     }
 
     fn refusal_by_autoscaler(&self, one: &Assessment, part: &Part) -> Option<String> {
-        let scaler = self.find_autoscaler(part, &one.finding.subject)?;
+        let scaler = self.find_autoscaler(part, &one.violation.subject)?;
         let mut edits = one.edits().iter();
         let sets_limit =
             edits.any(|edit| matches!(edit, Edit::Set { at, .. } if at.as_str().ends_with("/limits/memory")));
@@ -114,20 +114,20 @@ impl<'a> Assessor<'_, 'a> {
 
     /// Says why a fix fits no node, unless it can be cut down to the stored request. `held` has the fixes before it.
     fn fit_to_nodes(&self, one: &mut Assessment, held: &mut Cow<Value>, part: &Part, nodes: &Nodes) -> Option<String> {
-        let stored = self.stored_object(part).and_then(|stored| request_in(stored, &one.finding.subject));
-        let is_lowered = request_in(held, &one.finding.subject).and_then(bytes) < stored.and_then(bytes);
+        let stored = self.stored_object(part).and_then(|stored| request_in(stored, &one.violation.subject));
+        let is_lowered = request_in(held, &one.violation.subject).and_then(bytes) < stored.and_then(bytes);
         // Memory may have become free since the mutation withheld this raise.
         one.is_excused |= one.is_safe() && stored.is_some() && !is_lowered;
         let is_applied = one.is_allowed(self.policies);
         let why = try_fix(one, held, nodes, is_applied)?;
         let mut as_stored = one.clone();
-        if let (Some(fix), Some(stored), true) = (&mut as_stored.finding.fix, stored, is_lowered)
+        if let (Some(fix), Some(stored), true) = (&mut as_stored.violation.fix, stored, is_lowered)
             && let [Edit::Set { value, .. }] = fix.edits.as_mut_slice()
             && bytes(stored) < bytes(value)
         {
             value.clone_from(stored);
             fix.description = format!("raise the request to {}, with which it ran", plain(stored));
-            as_stored.finding.remarks.retain(|remark| !matches!(remark, Remark::MoreToSchedule { .. }));
+            as_stored.violation.remarks.retain(|remark| !matches!(remark, Remark::MoreToSchedule { .. }));
             if try_fix(&as_stored, held, nodes, is_applied).is_none() {
                 *one = as_stored;
                 return None;
@@ -155,7 +155,7 @@ impl<'a> Assessor<'_, 'a> {
 /// Says why the Pods of `held` would fit no node after a fix. Otherwise a fix that `is_applied` is written into `held`.
 fn try_fix(one: &Assessment, held: &mut Cow<Value>, nodes: &Nodes, is_applied: bool) -> Option<String> {
     let mut fixed = Value::clone(held);
-    patch::apply_fix(&mut fixed, None, &one.finding).ok()?;
+    patch::apply_fix(&mut fixed, None, &one.violation).ok()?;
     let each = nodes.request_of(&fixed);
     let refusal = if each > nodes.request_of(held) { nodes.refusal(each) } else { None };
     if refusal.is_none() && is_applied {

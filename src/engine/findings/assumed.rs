@@ -17,21 +17,21 @@ pub(super) fn mark_assumed<'p>(
     let proven = check(&proven);
     if workload.rests_on_link() && !follows_links(policy.ruleset) {
         // Older rulesets keep the fixes that they gave without the link.
-        for Assessment { finding, .. } in &mut findings {
-            match proven.iter().find(|other| other.needs.is_none() && other.is_same(finding)) {
-                Some(other) => finding.clone_from(other),
-                None => finding.since = Some(Ruleset::first_with(follows_links)),
+        for Assessment { violation, .. } in &mut findings {
+            match proven.iter().find(|other| other.needs.is_none() && other.is_same(violation)) {
+                Some(other) => violation.clone_from(other),
+                None => violation.since = Some(Ruleset::first_with(follows_links)),
             }
         }
     }
     let assuming = describe_assumptions(workload.assumed_facts().flat_map(|assumed| &assumed.assumptions));
-    for Assessment { finding, assumed, .. } in findings.iter_mut().filter(|one| one.finding.needs.is_none()) {
+    for Assessment { violation, assumed, .. } in findings.iter_mut().filter(|one| one.violation.needs.is_none()) {
         // A policy may deny by severity, so that has to be proven too.
         if !proven
             .iter()
-            .any(|other| other.needs.is_none() && other.is_same(finding) && other.severity >= finding.severity)
+            .any(|other| other.needs.is_none() && other.is_same(violation) && other.severity >= violation.severity)
         {
-            finding.remarks.push(Remark::Assumption(assuming.clone()));
+            violation.remarks.push(Remark::Assumption(assuming.clone()));
             *assumed = workload.assumed_facts().next().map(|assumed| assumed.unknown.fact);
         }
     }

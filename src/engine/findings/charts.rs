@@ -38,7 +38,7 @@ impl<'a> ChartWording<'a> {
             && let Some(chart) = Self::of(assessor, resource, None)
         {
             for one in found {
-                chart.rewrite(&mut one.finding);
+                chart.rewrite(&mut one.violation);
             }
         }
     }

@@ -85,7 +85,7 @@ pub(crate) fn evaluate<'p>(policy: &'p Policy, scene: &Scene, scope: Scope) -> V
         distrust_read_request(one, workload);
         // Admission has no answers of servers, so its simulation must not use them.
         if door == Door::Cluster {
-            crate::rules::distrust_maxmemory_below_data(&mut one.finding, workload);
+            crate::rules::distrust_maxmemory_below_data(&mut one.violation, workload);
         }
     }
     if scope.is_judged() && policy.custom.iter().any(|rule| rule.action() != Action::Off) {
@@ -95,7 +95,7 @@ pub(crate) fn evaluate<'p>(policy: &'p Policy, scene: &Scene, scope: Scope) -> V
         let unknown = unknown_facts(policy, scene, scope, &found);
         found.extend(unknown.into_iter().map(|finding| Assessment::new(policy, finding)));
     }
-    found.sort_by(|Assessment { finding: one, .. }, Assessment { finding: other, .. }| {
+    found.sort_by(|Assessment { violation: one, .. }, Assessment { violation: other, .. }| {
         let by_urgency = Urgency::of(&one.rule, one.severity).cmp(&Urgency::of(&other.rule, other.severity));
         by_urgency.then_with(|| (&one.rule, &one.subject).cmp(&(&other.rule, &other.subject)))
     });
@@ -133,7 +133,7 @@ fn run_custom_rules(
 
 /// A request that a container reads may be what its maxmemory is made of: then it is for people to change.
 fn distrust_read_request(one: &mut Assessment, workload: &Workload) {
-    let Some(fix) = one.finding.fix.as_mut().filter(|fix| fix.applicability == Applicability::Safe) else { return };
+    let Some(fix) = one.violation.fix.as_mut().filter(|fix| fix.applicability == Applicability::Safe) else { return };
     for container in workload.redis_containers() {
         let request = container.at.join("resources/requests/memory");
         let changes_request = fix.edits.iter().any(|edit| matches!(edit, Edit::Set { at, .. } if *at == request));
@@ -144,7 +144,7 @@ fn distrust_read_request(one: &mut Assessment, workload: &Workload) {
     }
     if one.is_request_read {
         let caveat = "a resourceFieldRef passes the request to the container, so check its use first";
-        one.finding.remarks.push(Remark::Caveat(caveat.to_owned()));
+        one.violation.remarks.push(Remark::Caveat(caveat.to_owned()));
     }
 }
 
@@ -193,14 +193,14 @@ fn unknown_facts(policy: &Policy, scene: &Scene, scope: Scope, found: &[Assessme
 /// Lists the active rules that say nothing because the cause of these facts hides their input.
 fn list_silent_rules(policy: &Policy, scene: &Scene, facts: &[FactName], found: &[Assessment]) -> Vec<&'static str> {
     let mut silent = Vec::new();
-    if scene.workload().is_other_server() {
+    if scene.workload().is_dragonfly() {
         return silent;
     }
     for setting in policy.active_at(scene.context().door) {
         let id = setting.info.id;
         let input = crate::rules::entry(id).and_then(|entry| entry.input);
         let is_hidden = input.is_some_and(|input| input.is_hidden_with(facts, scene));
-        if is_hidden && found.iter().all(|one| one.finding.rule != id) {
+        if is_hidden && found.iter().all(|one| one.violation.rule != id) {
             silent.push(id);
         }
     }

@@ -47,13 +47,13 @@ pub(crate) fn judge_change(
             action = Action::Audit; // The webhook sees a new workload, or no request at all.
         }
         if let Some(assuming) = changed.provenance.assuming {
-            assessment.finding.remarks.push(Remark::Assumption(assuming.to_owned()));
+            assessment.violation.remarks.push(Remark::Assumption(assuming.to_owned()));
         }
         let mut weight = Weight::default();
-        if assessment.finding.severity >= Severity::Medium {
+        if assessment.violation.severity >= Severity::Medium {
             weight.counted_action = Some(Action::Deny); // Harm fails the run under `--fail-on` too.
         }
-        let assumed = AssumedFault::of(&assessment.finding);
+        let assumed = AssumedFault::of(&assessment.violation);
         let exception = assessment.exception(policies);
         let mut judged = Judged::new(assessment.into_finding(), changed.provenance.cap(action), exception);
         mark_ignored(vec![&mut judged], changed.workload, changed.resource);
@@ -66,10 +66,10 @@ pub(crate) fn judge_change(
 /// Returns the strongest action that the webhook takes on an update with this finding.
 fn find_action(policies: &Policies, policy: &Policy, assessment: &Assessment) -> Action {
     let at_door =
-        rules::entry(&assessment.finding.rule).map_or(Action::Audit, |entry| entry.info.doors.admission.into());
+        rules::entry(&assessment.violation.rule).map_or(Action::Audit, |entry| entry.info.doors.admission.into());
     let mut cap = at_door.min(policies.mode(policy).cap()).max(Action::Audit);
     if assessment.assumed.is_some() {
         cap = cap.min(Action::Warn);
     }
-    policy.action_on(&assessment.finding).0.min(cap)
+    policy.action_on(&assessment.violation).0.min(cap)
 }

@@ -30,7 +30,7 @@ impl Creation {
     /// Creates the object of a component by whoever usually makes one like it, to learn the actions for `found`.
     pub(crate) fn simulate(assessor: &Assessor, object: &Value, part: &Part, found: &[Assessment]) -> Self {
         let Assessor { policies, surroundings, lifecycle, .. } = *assessor;
-        let ids: Vec<&str> = found.iter().map(|assessment| assessment.finding.rule.as_str()).collect();
+        let ids: Vec<&str> = found.iter().map(|assessment| assessment.violation.rule.as_str()).collect();
         let mut request = Request {
             operation: Operation::Create,
             subresource: None,
@@ -66,19 +66,20 @@ impl Creation {
 
     /// What becomes of a finding on the object as it is written.
     pub(crate) fn action_for(&self, one: &Assessment, part: &Part) -> Action {
-        let Assessment { policy, finding, .. } = one;
-        let reported = action_in(&self.mutated.judged, finding).filter(|action| *action != Action::Mutate);
-        if let Some(action) = action_in(&self.validated.judged, finding).max(reported) {
+        let Assessment { policy, violation, .. } = one;
+        let reported = action_in(&self.mutated.judged, violation).filter(|action| *action != Action::Mutate);
+        if let Some(action) = action_in(&self.validated.judged, violation).max(reported) {
             return action;
         }
-        let action = if finding.needs.is_some() { Action::Audit } else { policy.action_on(finding).0 };
-        let is_checked = rules::entry(&finding.rule).is_none_or(|entry| is_gone_only_if_fixed(entry.info));
+        let action = if violation.needs.is_some() { Action::Audit } else { policy.action_on(violation).0 };
+        let is_checked = rules::entry(&violation.rule).is_none_or(|entry| is_gone_only_if_fixed(entry.info));
         // What is gone was fixed, if only by what fixed something else: a limit that is derived gives a maxmemory.
-        let is_fixed = is_checked && action > Action::Off && finding.needs.is_none() && !self.mutated.patch.is_empty();
-        let is_unpatched = self.mutated.judged.iter().all(|fixed| fixed.finding.rule != finding.rule);
+        let is_fixed =
+            is_checked && action > Action::Off && violation.needs.is_none() && !self.mutated.patch.is_empty();
+        let is_unpatched = self.mutated.judged.iter().all(|fixed| fixed.finding.rule != violation.rule);
         // Without the replicas the peak is lower, so the finding may be gone though nothing was done about it.
-        let rests_on_followers = one.has_followers && finding.rests_on_replicas;
-        let rests_on_files = finding.purpose_source.is_some_and(|source| !source.is_seen_at_admission());
+        let rests_on_followers = one.has_followers && violation.rests_on_replicas;
+        let rests_on_files = violation.purpose_source.is_some_and(|source| !source.is_seen_at_admission());
         let is_unseen = (rests_on_followers || rests_on_files) && is_unpatched;
         if !is_fixed || is_unseen {
             return action.min(Action::Audit);

@@ -50,21 +50,21 @@ pub(crate) struct Weight {
 impl Weight {
     /// Weighs a finding on a workload, for which the webhook takes `action`.
     pub(super) fn of(policies: &Policies, assessment: &Assessment, workload: &Workload, action: Action) -> Self {
-        let Assessment { policy, finding, .. } = assessment;
+        let Assessment { policy, violation, .. } = assessment;
         let mut weight = Self {
             counted_action: None,
-            ruleset_to_count: policy.ruleset_to_count(finding),
-            ruleset_to_raise: policy.ruleset_to_raise(finding),
+            ruleset_to_count: policy.ruleset_to_count(violation),
+            ruleset_to_raise: policy.ruleset_to_raise(violation),
         };
-        let is_proven = finding.needs.is_none() && assessment.assumed.is_none();
-        let is_denied = policy.action_on(finding).0 == Action::Deny && policies.mode(policy).cap() == Action::Deny;
+        let is_proven = violation.needs.is_none() && assessment.assumed.is_none();
+        let is_denied = policy.action_on(violation).0 == Action::Deny && policies.mode(policy).cap() == Action::Deny;
         if ruleset::counts_denials_in_files(policy.ruleset) && is_denied && is_proven && action != Action::Mutate {
             weight.counted_action = Some(Action::Deny);
-        } else if !ruleset::counts_unnamed_services(policy.ruleset) && is_in_unnamed_service(finding, workload) {
+        } else if !ruleset::counts_unnamed_services(policy.ruleset) && is_in_unnamed_service(violation, workload) {
             weight.counted_action = Some(Action::Audit);
         }
-        let gate = ruleset::counts_unknown_facts_of_other_servers;
-        if finding.needs.is_some() && workload.is_other_server() && !gate(policy.ruleset) {
+        let gate = ruleset::counts_unknown_facts_of_dragonfly;
+        if violation.needs.is_some() && workload.is_dragonfly() && !gate(policy.ruleset) {
             weight.ruleset_to_count = Some(Ruleset::first_with(gate));
         }
         weight

@@ -42,20 +42,20 @@ pub(crate) struct Fixable {
 impl Fixable {
     /// Returns `None` if the finding is off, ignored or excepted, or if a person has to fix it.
     fn new(policies: &Policies, object: &Value, mut one: Assessment, chart: Option<&ChartWording>) -> Option<Self> {
-        let Assessment { policy, finding, .. } = &one;
-        let has_edits = finding.fix.as_ref()?.applicability != Applicability::Display && !one.edits().is_empty();
-        let counts = policy.action(&finding.rule, finding.severity).0 != Action::Off
-            && policy.unnamed_widening(finding).is_none()
-            && !is_ignored(object, &finding.rule)
+        let Assessment { policy, violation, .. } = &one;
+        let has_edits = violation.fix.as_ref()?.applicability != Applicability::Display && !one.edits().is_empty();
+        let counts = policy.action(&violation.rule, violation.severity).0 != Action::Off
+            && policy.unnamed_widening(violation).is_none()
+            && !is_ignored(object, &violation.rule)
             && one.exception(policies).is_none();
         let has_place = one.is_delivered || policy.delivery == DeliveryMode::ConfigMap;
         (has_edits && counts && has_place && maker_kind(object).is_none()).then(|| Self {
-            values: chart.and_then(|chart| chart.values_for(&one.finding)),
+            values: chart.and_then(|chart| chart.values_for(&one.violation)),
             needs_config_map: !one.is_delivered,
-            purpose_source: one.finding.purpose_source,
+            purpose_source: one.violation.purpose_source,
             fields: one.writes.drain(..).map(|write| (write.field, write.value)).collect(),
-            container: one.finding.container.clone(),
-            costs: one.finding.take_costs(),
+            container: one.violation.container.clone(),
+            costs: one.violation.take_costs(),
             finding: one.into_finding(),
         })
     }
@@ -82,7 +82,7 @@ pub(crate) fn find_fixable(
     with_assessor(policies, resource, inventory, |assessor| {
         let chart = ChartWording::of(&assessor, resource, provenance.parent_chart);
         let mut assessments = Assessor { scope: Scope::Staged, ..assessor }.assess(resource);
-        assessments.retain(|assessment| provenance.find_ignored(&assessment.finding.rule).is_none());
+        assessments.retain(|assessment| provenance.find_ignored(&assessment.violation.rule).is_none());
         assessments.into_iter().filter_map(|one| Fixable::new(policies, object, one, chart.as_ref())).collect()
     })
 }

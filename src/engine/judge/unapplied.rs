@@ -11,10 +11,10 @@ use crate::rules::{self, Applicability};
 
 /// Why a safe fix is not applied when the workload is created, and what would apply it; nothing for a fix that is not safe.
 pub(crate) fn why_unapplied(policies: &Policies, one: &Assessment, object: &Value) -> Option<String> {
-    let Assessment { policy, finding, .. } = one;
-    let fix = finding.fix.as_ref().filter(|fix| fix.applicability == Applicability::Safe)?;
-    let action = policy.action(&finding.rule, finding.severity).0;
-    if let Some(why) = why_never_patched(&finding.workload) {
+    let Assessment { policy, violation, .. } = one;
+    let fix = violation.fix.as_ref().filter(|fix| fix.applicability == Applicability::Safe)?;
+    let action = policy.action(&violation.rule, violation.severity).0;
+    if let Some(why) = why_never_patched(&violation.workload) {
         return Some(why);
     }
     if let Some(kind) = maker_kind(object) {
@@ -33,8 +33,8 @@ pub(crate) fn why_unapplied(policies: &Policies, one: &Assessment, object: &Valu
         return Some(format!("policy {name} is in mode `{}`, and only `enforce` applies a fix", mode.name()));
     }
     if one.touches_others() {
-        let kind = rules::entry(&finding.rule).and_then(|entry| entry.info.fixes_kind).unwrap_or("other object");
-        return Some(format!("it is applied when the {kind} is created, not with the {}", finding.workload.kind));
+        let kind = rules::entry(&violation.rule).and_then(|entry| entry.info.fixes_kind).unwrap_or("other object");
+        return Some(format!("it is applied when the {kind} is created, not with the {}", violation.workload.kind));
     }
     if let Some(why) = &fix.no_room {
         return Some(why.clone());

@@ -74,25 +74,25 @@ pub(super) fn judge_first(assessor: &Assessor, resource: Resource, provenance: &
             None
         };
         match &chart {
-            Some(chart) if action == Action::Mutate => chart.rewrite_applied(&mut one.finding),
-            Some(chart) => chart.rewrite(&mut one.finding),
+            Some(chart) if action == Action::Mutate => chart.rewrite_applied(&mut one.violation),
+            Some(chart) => chart.rewrite(&mut one.violation),
             None => {}
         }
         if let (Some(chart), Some(values)) = (&chart, provenance.values) {
-            chart.name_ignored_values(&mut one.finding, values, provenance.unread_keys);
+            chart.name_ignored_values(&mut one.violation, values, provenance.unread_keys);
         }
         if maker_kind(object).is_some() {
-            one.finding.fix = one.finding.fix.take().map(|fix| Fix::display(&fix.description));
+            one.violation.fix = one.violation.fix.take().map(|fix| Fix::display(&fix.description));
         }
         let patches = build_patches(&one, &part.model, object, assessor.surroundings.inventory);
         let suppressed_by = one.exception(policies);
         if let Some(assuming) = provenance.assuming {
-            one.finding.remarks.push(Remark::Assumption(assuming.to_owned()));
+            one.violation.remarks.push(Remark::Assumption(assuming.to_owned()));
         }
         let action = provenance.cap(action);
-        let assumed = AssumedFault::of(&one.finding);
+        let assumed = AssumedFault::of(&one.violation);
         let rewordings =
-            if ruleset::prints_briefly(one.policy.ruleset) { one.finding.word_briefly() } else { Vec::new() };
+            if ruleset::prints_briefly(one.policy.ruleset) { one.violation.word_briefly() } else { Vec::new() };
         let mut weight = Weight::of(policies, &one, &part.model, action);
         if provenance.is_newly_judged && !ruleset::follows_deployments(one.policy.ruleset) {
             weight.ruleset_to_count = Some(Ruleset::first_with(ruleset::follows_deployments));
@@ -105,7 +105,7 @@ pub(super) fn judge_first(assessor: &Assessor, resource: Resource, provenance: &
 
 /// The fix of a finding as one patch for each object that it touches, without a mark.
 fn build_patches(one: &Assessment, workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Vec<ObjectPatch> {
-    let finding = &one.finding;
+    let finding = &one.violation;
     let Some(fix) = finding.fix.as_ref().filter(|fix| fix.applicability != Applicability::Display) else {
         return Vec::new();
     };

@@ -36,11 +36,11 @@ pub(crate) struct Bound {
 impl Bounds<'_> {
     /// Replaces the fix of a missing maxmemory where a rollback decides the value, or where the server would lose its bound.
     pub(crate) fn adjust_fix(&self, one: &mut Assessment, workload: &Workload) {
-        let server = workload.servers().find(|server| server.name == one.finding.subject);
+        let server = workload.servers().find(|server| server.name == one.violation.subject);
         let (Some(server), Some(MAXMEMORY)) = (server, one.added_directive()) else { return };
         let (bound, reason) = match self.of_revision(workload, server) {
             Some(bound) => (bound, "this revision ran with it"),
-            None if one.is_safe() || self.is_left_alone(&one.finding) => return,
+            None if one.is_safe() || self.is_left_alone(&one.violation) => return,
             None => match self.no_lower_than(bound_of(self.old, &server.name), workload, server) {
                 Some(bound) => (bound, "it had a maxmemory before"),
                 None => return,
@@ -120,15 +120,15 @@ impl Bound {
             value = value.derived(limit, by);
         }
         let trusted = Context::new(Door::Admission, Lifecycle::Creating, one.policy.derivation);
-        one.finding.set_fix(Proposal::directive(&trusted, server, MAXMEMORY, value, Vec::new()));
-        one.finding.take_costs(); // The server has run with a maxmemory.
+        one.violation.set_fix(Proposal::directive(&trusted, server, MAXMEMORY, value, Vec::new()));
+        one.violation.take_costs(); // The server has run with a maxmemory.
     }
 }
 
 /// Replaces the fix of a missing maxmemory if the server had one before its workload was deleted.
 pub(crate) fn give_maxmemory_back(one: &mut Assessment, workload: &Workload, ran: &Container) {
     let bounds = Bounds { policy: one.policy, old: None, is_old_uncertain: false, revision: None, is_marked: false };
-    if let Some(server) = workload.servers().find(|server| server.name == one.finding.subject)
+    if let Some(server) = workload.servers().find(|server| server.name == one.violation.subject)
         && let Some(bound) = bounds.no_lower_than(read_bound(ran), workload, server)
     {
         bound.replace_fix(one, server, "it had a maxmemory before");

@@ -21,7 +21,7 @@ pub(crate) fn patch_service(policies: &Policies, review: &Review) -> Verdict {
         .iter()
         .flat_map(|related| assessor.assess_workload(&related.object, &related.workload))
         .collect();
-    found.retain(|one| one.finding.at.object == own);
+    found.retain(|one| one.violation.at.object == own);
     // A set that is there already knows more than the Service tells: a mapped port, or a variable in use.
     if found.iter().all(Assessment::is_safe) {
         found.extend(unnamed_findings(policies, &request.target.namespace, &request.object));

@@ -29,7 +29,7 @@ use crate::workload::{Surroundings, Workload};
 /// Returns the changes to a workload; `None` if the fixes do not settle.
 pub(super) fn patch_template<'p>(policies: &'p Policies, mut review: Review) -> Option<Mutation<'p>> {
     let received = &review.request.object;
-    let part = review.new.pop().filter(|part| !part.model.is_other_server());
+    let part = review.new.pop().filter(|part| !part.model.is_dragonfly());
     let Some(part) = part else { return Some(take_back(policies, review)) };
     let policy = part.policy(policies, received);
     if !may_be_patched(&part.model) || (policies.mode(policy) != Mode::Enforce && !review.has_owned_values()) {

@@ -14,7 +14,7 @@ use crate::engine::assess::assessor::Assessor;
 use crate::engine::findings::evaluate::Scope;
 use crate::engine::message;
 use crate::engine::message::warning::{Applied, warn_of_fixed, warn_of_unfixed};
-use crate::engine::operator::rollout::Plan;
+use crate::engine::operator::rollout::FieldChanges;
 use crate::engine::request::review::{Earlier, Review};
 use crate::engine::verdict::{Hook, Judged, Request, Verdict};
 use crate::patch::ownership;
@@ -65,7 +65,7 @@ fn patch_workload(policies: &Policies, review: Review) -> Verdict {
         Some(operator) => {
             let assessor = Assessor { scope: Scope::Builtin, ..review.assessor(policies) };
             let assessor = Assessor { stored: assessor.stored.map(|stored| intent.before(stored)), ..assessor };
-            Plan::new(&assessor, operator, &request.object).map(Plan::into_mutation)
+            FieldChanges::new(&assessor, operator, &request.object).map(FieldChanges::into_mutation)
         }
         None => patch_template(policies, review),
     };
@@ -85,7 +85,7 @@ fn patch_workload(policies: &Policies, review: Review) -> Verdict {
     verdict.warnings.extend(warnings);
     for assessment in left {
         if is_reported(policies, &assessment, &fixed) {
-            verdict.warnings.extend(warn_of_unfixed(&assessment.finding, &request.target, &|_| {}));
+            verdict.warnings.extend(warn_of_unfixed(&assessment.violation, &request.target, &|_| {}));
             verdict.judged.push(Judged::new(assessment.into_finding(), Action::Warn, None));
         }
     }
@@ -100,7 +100,7 @@ fn drop_repeated_cost(policies: &Policies, fixed: &mut [Violation], left: &[Asse
     let mut told = Vec::new();
     for assessment in left {
         if assessment.added_directive() == Some(MAXMEMORY_POLICY) && assessment.exception(policies).is_none() {
-            told.push(assessment.finding.subject.clone());
+            told.push(assessment.violation.subject.clone());
         }
     }
     for violation in fixed.iter().filter(|violation| adds(violation, MAXMEMORY_POLICY)) {
@@ -119,12 +119,12 @@ fn adds(fixed: &Violation, directive: &str) -> bool {
 
 /// Returns true if a finding matters with the directive that a fix has added.
 fn comes_with(left: &Assessment, fixed: &Violation) -> bool {
-    left.finding.subject == fixed.subject && left.reported_with().is_some_and(|directive| adds(fixed, directive))
+    left.violation.subject == fixed.subject && left.reported_with().is_some_and(|directive| adds(fixed, directive))
 }
 
 /// Returns true for such a finding if the policy only audits it.
 fn is_reported(policies: &Policies, left: &Assessment, fixed: &[Violation]) -> bool {
     fixed.iter().any(|violation| comes_with(left, violation))
-        && left.policy.action_on(&left.finding).0 == Action::Audit
+        && left.policy.action_on(&left.violation).0 == Action::Audit
         && left.exception(policies).is_none()
 }

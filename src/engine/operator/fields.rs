@@ -42,7 +42,7 @@ fn expanded_of<'a>(one: &Assessment, resource: Resource<'a>) -> Option<&'a Expan
 }
 
 fn choose_fields(one: &mut Assessment, resource: &Value, expanded: &Expanded) {
-    let Some(fix) = &mut one.finding.fix else { return };
+    let Some(fix) = &mut one.violation.fix else { return };
     let writes: Result<Vec<Write>, Option<String>> =
         fix.edits.iter().map(|edit| write_for(edit, one.is_delivered, resource, expanded)).collect();
     match writes {

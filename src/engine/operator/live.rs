@@ -25,7 +25,7 @@ impl Assessor<'_, '_> {
             return;
         }
         if !one.is_safe() {
-            if let Some(withheld) = one.finding.fix.as_mut().and_then(|fix| fix.withheld.as_mut()) {
+            if let Some(withheld) = one.violation.fix.as_mut().and_then(|fix| fix.withheld.as_mut()) {
                 withheld.is_adoptable = false;
             }
             return;
@@ -144,7 +144,7 @@ impl Assessor<'_, '_> {
 
 /// Finds the live field of a maxmemory that a finding wants to follow the limit.
 fn find_following_field(one: &Assessment, resource: Resource) -> Option<Field> {
-    let name = rules::entry(&one.finding.rule)?.info.follows_limit?;
+    let name = rules::entry(&one.violation.rule)?.info.follows_limit?;
     let fields = resource.parts.get(one.part)?.directive_fields(resource.object, name);
     fields.into_iter().find(|field| field.is_live() && field.get(resource.object).is_some())
 }

@@ -39,7 +39,7 @@ impl Assessor<'_, '_> {
         let mut refusals: BTreeMap<Field, Option<String>> = BTreeMap::new();
         // A field that one of its readers can't run with is raised for none.
         for one in found.iter().filter(|one| one.is_unschedulable) {
-            let why = one.finding.fix.as_ref().and_then(|fix| fix.no_room.clone());
+            let why = one.violation.fix.as_ref().and_then(|fix| fix.no_room.clone());
             refusals.extend(one.writes.first().map(|write| (write.field.clone(), why)));
         }
         for one in found {
@@ -53,7 +53,7 @@ impl Assessor<'_, '_> {
                 }
                 refusal
             });
-            if let Some(fix) = &mut one.finding.fix {
+            if let Some(fix) = &mut one.violation.fix {
                 fix.no_room.clone_from(refusal);
             }
         }
@@ -108,7 +108,7 @@ impl Assessor<'_, '_> {
         let assessor = Assessor { surroundings: self.surroundings.with(&inventory), stored: stored.as_ref(), ..*self };
         let mut one = one.clone();
         assessor.check_room(std::slice::from_mut(&mut one), &object, &part.model);
-        one.finding.fix.take()?.no_room
+        one.violation.fix.take()?.no_room
     }
 }
 
@@ -123,7 +123,7 @@ fn with_pods_of<'p>(object: &Value, parts: impl Iterator<Item = &'p Part>) -> Va
 fn apply_to_readers(objects: &mut [Arc<Value>], one: &Assessment, readers: &[(usize, &Part)]) {
     for (index, _) in readers {
         let Some(object) = objects.get_mut(*index) else { continue };
-        let mut finding = one.finding.clone();
+        let mut finding = one.violation.clone();
         finding.workload = ObjectRef::of(object);
         let _ = patch::apply_fix(Arc::make_mut(object), None, &finding); // Then its Pods count as they are.
     }

@@ -19,7 +19,7 @@ use crate::patch::resource::{Draft, Entries, Marked, exposes_mark, hide_mark, ho
 use crate::patch::stages::{by_stage, settle, stage_of};
 
 /// The result of a mutation.
-pub(crate) struct Plan<'p> {
+pub(crate) struct FieldChanges<'p> {
     /// The resource to store.
     object: Value,
     /// The mark before.
@@ -30,7 +30,7 @@ pub(crate) struct Plan<'p> {
     left: Vec<Assessment<'p>>,
 }
 
-impl<'p> Plan<'p> {
+impl<'p> FieldChanges<'p> {
     /// Computes the resource to store; `None` if the fixes do not settle.
     pub(crate) fn new(assessor: &Assessor<'p, '_>, operator: &'static dyn Operator, received: &Value) -> Option<Self> {
         let mut carried = Carried::new(operator, assessor.stored, received);
@@ -58,7 +58,9 @@ impl<'p> Plan<'p> {
         for one in self.applied {
             let is_known = one.writes.iter().all(|write| {
                 restores(write, &self.before.owned, &owned)
-                    || fixed.iter().any(|other| other.finding.rule == one.finding.rule && other.writes_to(&write.field))
+                    || fixed
+                        .iter()
+                        .any(|other| other.violation.rule == one.violation.rule && other.writes_to(&write.field))
             });
             if !is_known {
                 fixed.push(one);
@@ -108,7 +110,7 @@ fn apply_fixes<'p>(
         found = assessor.assess(Resource { object: &carried.draft.object, parts: &parts });
         let mut due: Vec<&Assessment> = found.iter().filter(|one| may_apply(assessor, carried, &parts, one)).collect();
         due.retain(|one| one.writes.iter().all(|write| !useless.contains(&write.field)));
-        let Some(due) = by_stage(due, |one| stage_of(&one.finding)).next() else { return false };
+        let Some(due) = by_stage(due, |one| stage_of(&one.violation)).next() else { return false };
         useless.extend(write_stage(&mut carried.draft, due, applied));
         true
     });

@@ -15,7 +15,7 @@ impl Assessor<'_, '_> {
     pub(super) fn word_for_resource(&self, one: &mut Assessment, resource: Resource) {
         let Some(part) = resource.parts.get(one.part) else { return };
         let Some(expanded) = part.expanded.as_deref() else { return };
-        for remark in &mut one.finding.remarks {
+        for remark in &mut one.violation.remarks {
             if let Remark::MoreToSchedule { pods, .. } = remark {
                 *pods = part.pods();
             }
@@ -27,7 +27,7 @@ impl Assessor<'_, '_> {
         if !one.is_delivered {
             one.writes.clear();
         }
-        if let (Some(fix), Some(description)) = (&mut one.finding.fix, description) {
+        if let (Some(fix), Some(description)) = (&mut one.violation.fix, description) {
             *fix = if one.writes.is_empty() {
                 Fix { needs: fix.needs.take(), ..Fix::display(&description) }
             } else {
@@ -36,7 +36,7 @@ impl Assessor<'_, '_> {
         }
         // The API server cuts a long warning, and the fix names the field already.
         let names_field = self.door != Door::Admission || one.writes.is_empty();
-        move_to_resource(&mut one.finding, &expanded.component, names_field);
+        move_to_resource(&mut one.violation, &expanded.component, names_field);
     }
 
     /// Describes a fix that sets a field, and keeps the remarks that hold there.
@@ -47,10 +47,10 @@ impl Assessor<'_, '_> {
         resource: Resource,
         part: &Part,
     ) -> Option<String> {
-        let fix = assessment.finding.fix.as_ref()?;
+        let fix = assessment.violation.fix.as_ref()?;
         let Expanded { operator, component, .. } = part.expanded.as_deref()?;
         if !assessment.is_delivered && fix.by_hand.is_some() && reads_own_file_last(part, component) {
-            assessment.finding.leave_to_user();
+            assessment.violation.leave_to_user();
             return None;
         }
         let field = &write.field;
@@ -59,8 +59,8 @@ impl Assessor<'_, '_> {
             (Value::String(value), Some(name)) => {
                 // The field may take another value than the component would.
                 let reasons = explain_sum(assessment, write, part).unwrap_or_default();
-                assessment.finding.drop_explanations();
-                assessment.finding.remarks.splice(..0, reasons);
+                assessment.violation.drop_explanations();
+                assessment.violation.remarks.splice(..0, reasons);
                 let option = if field.is_live() { "" } else { "--" };
                 format!("add `{option}{name} {value}` to {path}")
             }
@@ -68,7 +68,7 @@ impl Assessor<'_, '_> {
             _ => self.describe(assessment, &format!(" in {path}"), resource, part)?,
         };
         if let Some(condition) = operator.condition(resource.object, field) {
-            assessment.finding.remarks.push(Remark::FixAssumption(format!("but {condition}")));
+            assessment.violation.remarks.push(Remark::FixAssumption(format!("but {condition}")));
         }
         Some(description)
     }
@@ -77,7 +77,7 @@ impl Assessor<'_, '_> {
     fn advise(&self, assessment: &mut Assessment, resource: Resource, part: &Part) -> Option<String> {
         let in_fields = match (&assessment.obstacle, assessment.edits()) {
             (Some(Obstacle::RefusedLine(line)), _) => {
-                assessment.finding.remarks.retain(|remark| !remark.is_about_fix());
+                assessment.violation.remarks.retain(|remark| !remark.is_about_fix());
                 return Some(format!("first correct {}: it is refused, and no later line is sent", field_name(line)));
             }
             (Some(Obstacle::Other(_)), [Edit::Directive { name, value, .. }])
@@ -89,29 +89,29 @@ impl Assessor<'_, '_> {
             (None, _) => list_steps(assessment, part.component()?),
         };
         if in_fields.is_some() {
-            assessment.finding.drop_explanations();
+            assessment.violation.drop_explanations();
         }
         if let Some(Obstacle::Other(why)) = &assessment.obstacle {
-            assessment.finding.remarks.push(Remark::Caveat(why.clone()));
+            assessment.violation.remarks.push(Remark::Caveat(why.clone()));
         }
         in_fields.or_else(|| self.describe(assessment, "", resource, part))
     }
 
     /// Returns the rule's own description, with `place` naming the field that is set.
     fn describe(&self, one: &Assessment, place: &str, resource: Resource, part: &Part) -> Option<String> {
-        let fix = one.finding.fix.as_ref()?;
+        let fix = one.violation.fix.as_ref()?;
         let resources = part.component()?.field_of(&Pointer::new(CONTAINER).key("resources"));
         let resources = resources.map_or_else(|| "resources".to_owned(), |field| field_name(&field));
         let terms = ResourceFix {
             context: &self.context(resource.object, part),
             workload: &part.model,
-            finding: &one.finding,
+            finding: &one.violation,
 
             is_early: self.is_early(one, resource),
         };
-        let setting = one.policy.active_at(self.door).find(|setting| one.finding.rule == *setting.info.id);
+        let setting = one.policy.active_at(self.door).find(|setting| one.violation.rule == *setting.info.id);
         let own = setting.and_then(|setting| setting.check.describe_in_resource(&terms));
-        Some(match (own, one.finding.remedies.as_slice()) {
+        Some(match (own, one.violation.remedies.as_slice()) {
             (Some(own), _) => own,
             (None, []) => format!("{}{place}", fix.description),
             (None, remedies) => rules::word_for_fields(remedies, &resources) + place,
@@ -132,7 +132,7 @@ fn explain_sum(one: &Assessment, write: &Write, part: &Part) -> Option<Vec<Remar
 
 /// Names the fields to set; `None` if the resource lacks one for an edit.
 fn list_steps(assessment: &Assessment, component: &Component) -> Option<String> {
-    if let Some(Switch { field, value, .. }) = find_switch(&assessment.finding, component) {
+    if let Some(Switch { field, value, .. }) = find_switch(&assessment.violation, component) {
         return Some(format!("set {} to {value}", field_name(field)));
     }
     let mut steps = Vec::new();

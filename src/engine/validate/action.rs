@@ -13,11 +13,11 @@ use crate::policy::{Action, Replaces};
 /// The policy's action, capped by the door and by the ratchet. Off for what is not this request's doing.
 pub(super) fn action_at_admission(review: &Review, one: &Assessment, before: &Before) -> Action {
     let is_created = review.request.operation == Operation::Create;
-    let is_old = before.holds(&one.finding) || (one.is_excused && !review.past.is_forgeable);
+    let is_old = before.holds(&one.violation) || (one.is_excused && !review.past.is_forgeable);
     if is_old && review.kind.is_judged_by_workloads() {
         return Action::Off;
     }
-    if one.finding.needs.is_some() && is_created && review.kind == RequestKind::Workload {
+    if one.violation.needs.is_some() && is_created && review.kind == RequestKind::Workload {
         return Action::Warn;
     }
     let action = action_when_new(review, one);
@@ -27,15 +27,15 @@ pub(super) fn action_at_admission(review: &Review, one: &Assessment, before: &Be
 
 /// The policy's action, capped by the door: what a finding gets if nothing of its workload ran yet.
 pub(super) fn action_when_new(review: &Review, one: &Assessment) -> Action {
-    let action = action_without_fix(one).min(strongest_action(review.kind, review.request, &one.finding));
+    let action = action_without_fix(one).min(strongest_action(review.kind, review.request, &one.violation));
     // A Service is never denied, so the answer is the same whichever of the two objects comes second.
-    let is_of_service = review.new.get(one.part).is_some_and(|part| is_in_unnamed_service(&one.finding, &part.model));
+    let is_of_service = review.new.get(one.part).is_some_and(|part| is_in_unnamed_service(&one.violation, &part.model));
     if is_of_service { action.min(Action::Warn) } else { action }
 }
 
 /// The policy's action for a remaining finding: a fixable one follows `otherwise`.
 pub(super) fn action_without_fix(one: &Assessment) -> Action {
-    if one.finding.needs.is_some() {
+    if one.violation.needs.is_some() {
         return Action::Audit;
     }
     let action = action_of_policy(one);
@@ -43,15 +43,15 @@ pub(super) fn action_without_fix(one: &Assessment) -> Action {
 }
 
 fn action_of_policy(one: &Assessment) -> Action {
-    let Assessment { policy, finding, .. } = one;
-    let (action, otherwise) = policy.action_on(finding);
+    let Assessment { policy, violation, .. } = one;
+    let (action, otherwise) = policy.action_on(violation);
     if action != Action::Mutate {
         return action;
     }
-    if finding.fix.as_ref().is_some_and(|fix| fix.no_room.is_some()) {
+    if violation.fix.as_ref().is_some_and(|fix| fix.no_room.is_some()) {
         return otherwise.min(Action::Warn); // The user can't write either what the namespace does not hold.
     }
-    let replaces = finding.fix.as_ref().is_some_and(|fix| fix.replaces) && one.is_safe();
+    let replaces = violation.fix.as_ref().is_some_and(|fix| fix.replaces) && one.is_safe();
     if replaces && policy.replaces == Replaces::Deny { Action::Deny } else { otherwise }
 }
 
@@ -78,7 +78,7 @@ mod tests {
             let policy = policies.of(&Target::namespace("shop"));
             let assessment = Assessment::new(policy, violation.clone().since(since));
             assert_eq!(action_without_fix(&assessment), action, "{since} under {named:?}");
-            assert_eq!(policy.ruleset_to_count(&assessment.finding), waits_for, "{since} under {named:?}");
+            assert_eq!(policy.ruleset_to_count(&assessment.violation), waits_for, "{since} under {named:?}");
         }
     }
 }

@@ -5,7 +5,7 @@
 //! its next rollout follows the policy's `existing`, and its creator learns how to have it fixed then.
 
 use crate::engine::assess::assessment::Assessment;
-use crate::engine::operator::rollout::Plan;
+use crate::engine::operator::rollout::FieldChanges;
 use crate::engine::request::kind::{RequestKind, why_never_patched};
 use crate::engine::request::review::Review;
 use crate::engine::verdict::Operation;
@@ -26,9 +26,11 @@ pub(super) fn explain_unmutated(policies: &Policies, review: &Review, found: &mu
         return;
     }
     if let Some(operator) = review.operator {
-        let Some(plan) = Plan::new(&review.assessor(policies), operator, &request.object) else { return };
+        let Some(plan) = FieldChanges::new(&review.assessor(policies), operator, &request.object) else { return };
         let lost = Marked::of(&request.object).waiting;
-        for one in found.iter_mut().filter(|one| plan.applied.iter().any(|fixed| fixed.finding.is_same(&one.finding))) {
+        for one in
+            found.iter_mut().filter(|one| plan.applied.iter().any(|fixed| fixed.violation.is_same(&one.violation)))
+        {
             let is_pruned = lost.keys().any(|field| one.writes_to(field));
             one.withhold(if is_pruned { "the operator's CRD has no such field" } else { NO_ANSWER }, false);
         }
@@ -38,10 +40,10 @@ pub(super) fn explain_unmutated(policies: &Policies, review: &Review, found: &mu
     if request.target.kind == "Pod" || Record::of(&request.object).is_some() {
         return;
     }
-    for Assessment { policy, finding, .. } in found.iter_mut().filter(|one| one.is_due(policies)) {
-        let is_kept = rules::entry(&finding.rule).is_some_and(|entry| entry.info.fix == FixSafety::SafeOnCreate)
+    for Assessment { policy, violation, .. } in found.iter_mut().filter(|one| one.is_due(policies)) {
+        let is_kept = rules::entry(&violation.rule).is_some_and(|entry| entry.info.fix == FixSafety::SafeOnCreate)
             && policy.derivation.existing != Existing::AtRollout;
-        if let Some(fix) = &mut finding.fix {
+        if let Some(fix) = &mut violation.fix {
             fix.withheld = Some(match why_never_patched(&request.target) {
                 Some(why) => Withheld { why, is_adoptable: false },
                 None => Withheld { why: NO_ANSWER.to_owned(), is_adoptable: is_kept },

@@ -92,13 +92,13 @@ fn judge_findings(
             continue;
         }
         if (mode != Mode::Enforce || !one.is_asked_for())
-            && let Some(fix) = &mut one.finding.fix
+            && let Some(fix) = &mut one.violation.fix
         {
             fix.withheld = None; // The policy does not ask for the fix.
         }
         let suppressed_by = one.exception(policies);
-        if review.is_worded() && action >= Action::Warn && !one.finding.remarks.is_empty() {
-            violations.push(one.finding.clone());
+        if review.is_worded() && action >= Action::Warn && !one.violation.remarks.is_empty() {
+            violations.push(one.violation.clone());
         }
         judged.push(Judged::new(one.into_finding(), action, suppressed_by));
     }
@@ -165,7 +165,7 @@ fn workload_findings<'p>(policies: &'p Policies, review: &Review) -> Findings<'p
     let mut now = assessor.assess(review.resource());
     // What no active rule needs was not looked up, so nobody has to hear that it could not be seen.
     now.retain(|one| {
-        let unseen = one.finding.needs.as_ref();
+        let unseen = one.violation.needs.as_ref();
         unseen.is_none_or(|it| LookupNeeds::of_hook(Hook::Validate, policies, one.policy, request).include_unseen(it))
     });
     ChartWording::rewrite_all(&assessor, review.resource(), &mut now);
@@ -195,12 +195,15 @@ fn find_before(policies: &Policies, review: &Review, now: &[Assessment]) -> Befo
     }
     let mut before = Before { found: find(&assessor, stored, &old), ..Before::default() };
     // A component that is added, such as embedded Sentinels, may have what the same field gave others.
-    for Assessment { part, finding, .. } in now {
+    for Assessment { part, violation, .. } in now {
         let is_added = review.new.get(*part).is_some_and(|part| find_part(&old, part.name()).is_none());
         if is_added
-            && before.found.iter().any(|old| old.rule == finding.rule && old.at == finding.at && finding.gap <= old.gap)
+            && before
+                .found
+                .iter()
+                .any(|old| old.rule == violation.rule && old.at == violation.at && violation.gap <= old.gap)
         {
-            before.returned.push(Finding::clone(finding));
+            before.returned.push(Finding::clone(violation));
         }
     }
     if review.kind != RequestKind::Workload {
@@ -208,7 +211,7 @@ fn find_before(policies: &Policies, review: &Review, now: &[Assessment]) -> Befo
     }
     let (Some(rollout), Some(old)) = (RolloutHistory::of(review), old.first()) else { return before };
     before.at_rollout = rollout.part_at_rollout(&old.model).map(|part| find(&assessor, stored, &[part]));
-    if denied.iter().any(|one| !before.holds(&one.finding)) {
+    if denied.iter().any(|one| !before.holds(&one.violation)) {
         for (object, part) in rollout.returned_parts() {
             before.returned.extend(find(&assessor, &object, &[part]));
         }

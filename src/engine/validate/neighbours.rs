@@ -45,7 +45,7 @@ pub(super) fn neighbour_findings<'a>(policies: &'a Policies, review: &Review) ->
         };
         let resource = Resource { object, parts: &parts };
         let mut seen = assessor.assess(resource);
-        seen.retain(|one| one.finding.needs.is_none());
+        seen.retain(|one| one.violation.needs.is_none());
         ChartWording::rewrite_all(&assessor, resource, &mut seen);
         findings.now.extend(seen);
         let earlier = Vec::from_iter(before.read_workload(object).map(Part::plain));
@@ -58,7 +58,7 @@ pub(super) fn neighbour_findings<'a>(policies: &'a Policies, review: &Review) ->
         let resource = Resource { object, parts: &parts };
         let assessor =
             Assessor { lifecycle: Lifecycle::MayHoldData, ..Assessor::new(policies, review.surroundings.with(&after)) };
-        findings.now.extend(assessor.assess(resource).into_iter().filter(|one| one.finding.needs.is_none()));
+        findings.now.extend(assessor.assess(resource).into_iter().filter(|one| one.violation.needs.is_none()));
         let found = Assessor { surroundings: before, ..assessor }.assess(resource);
         findings.before.found.extend(found.into_iter().map(Assessment::into_finding));
     }

@@ -22,6 +22,6 @@ pub(super) fn mark_withheld(policies: &Policies, review: &Review, found: &mut [A
     let as_new = mutate(policies, Review::read(Hook::Mutate, review.request, review.surroundings, earlier));
     for one in found {
         let mut fixed = as_new.judged.iter().filter(|judged| judged.action == Action::Mutate);
-        one.is_withheld |= fixed.any(|judged| judged.finding.rule == one.finding.rule);
+        one.is_withheld |= fixed.any(|judged| judged.finding.rule == one.violation.rule);
     }
 }

@@ -182,7 +182,7 @@ impl CustomRule {
 
     /// Adds a finding where the workload does not hold what the rule says, or where that can't be told.
     pub(crate) fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
-        if workload.is_other_server() {
+        if workload.is_dragonfly() {
             return; // Custom rules are written for Redis' model.
         }
         match self.expression.holds(context) {

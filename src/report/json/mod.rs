@@ -41,7 +41,7 @@ impl<'a> Models<'a> {
     fn new(models: impl Iterator<Item = (&'a Model, &'a Usage)>) -> Self {
         let mut all = Self { version: VERSION, workloads: Vec::new(), dragonflies: Vec::new() };
         for (model, usage) in models {
-            let list = if model.workload.is_other_server() { &mut all.dragonflies } else { &mut all.workloads };
+            let list = if model.workload.is_dragonfly() { &mut all.dragonflies } else { &mut all.workloads };
             list.push(ModelView::new(model, usage));
         }
         all

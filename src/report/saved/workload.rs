@@ -76,7 +76,7 @@ impl SavedWorkload {
         let workload = &reported.workload;
         let mut labels = reported.labels.clone();
         labels.extend(workload.component().map(|made| (COMPONENT.to_owned(), made.name.clone())));
-        if workload.is_other_server() {
+        if workload.is_dragonfly() {
             labels.insert(OTHER_SERVER.to_owned(), workload.flavour.name().to_owned());
         }
         Self {

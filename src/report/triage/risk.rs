@@ -21,8 +21,8 @@ impl Assessed {
         let counts = [Severity::High, Severity::Medium, Severity::Low]
             .map(|severity| list_known(reported).filter(|finding| finding.severity == severity).count());
         let [high, ..] = counts;
-        let is_unseen = (workload.redis_containers().next().is_none() && !workload.is_other_server())
-            || (workload.is_other_server() && !workload.unknown.is_empty())
+        let is_unseen = (workload.redis_containers().next().is_none() && !workload.is_dragonfly())
+            || (workload.is_dragonfly() && !workload.unknown.is_empty())
             || workload.servers().any(|it| it.config.as_ref().is_none_or(|config| config.maxmemory.needs().is_some()));
         let risk = if incidents.iter().any(Incident::is_deadly) || find_high(reported, Harm::Outage).is_some() {
             Risk::Dying

@@ -6,7 +6,7 @@ use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{AddressLoss, Answer, LostAddress, Port, Scene, Way};
+use crate::rules::scene::{AddressLoss, Answer, LostAddress, Port, Scene, StartVariant};
 use crate::rules::violation::Violation;
 
 rule! {
@@ -154,7 +154,7 @@ fn check_login<'a>(scene: &Scene<'a>, old_scene: &Scene<'a>) -> Option<Violation
     let server = scene.workload().servers().next()?;
     let predecessor = scene.predecessor(server)?;
     let old = old_scene.auth(predecessor);
-    let passwords = [predecessor, server].map(|side| Way::all(side).next()?.lines("requirepass")?.last());
+    let passwords = [predecessor, server].map(|side| StartVariant::all(side).next()?.lines("requirepass")?.last());
     let new = scene.auth(server);
     let demand = if old.password == Answer::No && new.password == Answer::Yes {
         "a password"

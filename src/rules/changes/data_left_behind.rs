@@ -6,7 +6,7 @@ use crate::rules::info::{Door, Doors, FixSafety, Strongest};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{DataFate, DataHome, LastingVolume, Scene, Succession, Way};
+use crate::rules::scene::{DataFate, DataHome, LastingVolume, Scene, StartVariant, Succession};
 use crate::rules::violation::Violation;
 
 rule! {
@@ -149,7 +149,7 @@ fn locate(scene: &Scene, succession: &Succession, directive: Option<&str>) -> Pl
     let (Some(server), true) = (succession.new, scene.is_updated()) else {
         return workload.place(Pointer::new("/metadata/name"));
     };
-    if let (Some(directive), Some(way)) = (directive, Way::all(server).next()) {
+    if let (Some(directive), Some(way)) = (directive, StartVariant::all(server).next()) {
         return way.place_of(directive);
     }
     let volume = server.storage.as_ref().and_then(|storage| storage.volume.value());

@@ -9,7 +9,7 @@ use crate::rules::info::FixSafety;
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{MountedFile, Scene, Way};
+use crate::rules::scene::{MountedFile, Scene, StartVariant};
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, is_known_image};
 
@@ -77,7 +77,7 @@ fn reads_no_file(scene: &Scene, server: &Container) -> bool {
     let is_read_whole = server.config.as_ref().is_some_and(|config| config.unseen.is_none());
     is_read_whole
         && scene.operator_kind().is_none()
-        && Way::all(server).all(|way| {
+        && StartVariant::all(server).all(|way| {
             way.files().is_some_and(<[String]>::is_empty)
                 && (!way.is_scripted_by_image(scene.container(server)) || is_known_image(&server.image))
         })
@@ -125,7 +125,7 @@ fn is_named_by(container: &Value, name: &str) -> bool {
 
 fn describe_fix(scene: &Scene, server: &Container, path: &str) -> String {
     let container = scene.container(server);
-    let is_scripted = Way::all(server).any(|way| way.is_scripted_by_image(container));
+    let is_scripted = StartVariant::all(server).any(|way| way.is_scripted_by_image(container));
     let file = if path.starts_with('/') { path } else { "the file's path" };
     if is_scripted && server.image.contains("bitnami") {
         "mount it as overrides.conf in the image's folder mounted-etc, such as /opt/bitnami/redis/mounted-etc"

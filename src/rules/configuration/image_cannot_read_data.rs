@@ -6,7 +6,7 @@ use crate::rules::info::{Door, Doors, FixSafety};
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Scene, Way, Written};
+use crate::rules::scene::{Scene, StartVariant, Written};
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Persistence};
 
@@ -156,7 +156,7 @@ fn formats_of((product, numbers): (Product, Numbers)) -> Option<(u16, u16)> {
 /// An append-only file without its preamble holds only commands.
 fn writes_rdb(server: &Container, persistence: Persistence) -> bool {
     persistence == Persistence::Rdb
-        || Way::all(server).all(|way| {
+        || StartVariant::all(server).all(|way| {
             let preamble = way.value("aof-use-rdb-preamble");
             preamble == Written::Unset || preamble.is("yes")
         })
@@ -164,7 +164,7 @@ fn writes_rdb(server: &Container, persistence: Persistence) -> bool {
 
 fn may_be_relaxed(server: &Container, (product, _): (Product, Numbers)) -> bool {
     product == Product::Valkey
-        && Way::all(server).any(|way| {
+        && StartVariant::all(server).any(|way| {
             let check = way.value("rdb-version-check");
             check != Written::Unset && !check.is("strict")
         })

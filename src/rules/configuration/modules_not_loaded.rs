@@ -6,7 +6,7 @@ use crate::rules::info::FixSafety;
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Commands, Scene, Way};
+use crate::rules::scene::{Commands, Scene, StartVariant};
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, split_image};
 
@@ -80,7 +80,7 @@ fn may_load_modules(scene: &Scene, server: &Container) -> bool {
     let names_program = !list(scene.container(server), "/command").is_empty();
     let own_starts = ["entrypoint.sh", "redis-stack-server", "loadmodule", "module load"];
     scene.operator_kind().is_some()
-        || Way::all(server).any(|way| way.lines("loadmodule").is_none_or(|mut lines| lines.next().is_some()))
-        || (names_program && Way::all(server).any(|way| way.is_scripted_by_image(scene.container(server))))
+        || StartVariant::all(server).any(|way| way.lines("loadmodule").is_none_or(|mut lines| lines.next().is_some()))
+        || (names_program && StartVariant::all(server).any(|way| way.is_scripted_by_image(scene.container(server))))
         || !scene.scripts(Commands::All).lack(&own_starts)
 }

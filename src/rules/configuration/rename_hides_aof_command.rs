@@ -6,7 +6,7 @@ use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Scene, Way};
+use crate::rules::scene::{Scene, StartVariant};
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Persistence};
 
@@ -119,8 +119,8 @@ impl SceneRule for RenameHidesAofCommand {
     }
 }
 
-fn read_renames(server: &Container) -> Option<(Way<'_>, Vec<&Applied>)> {
-    let way = Way::all(server).next()?;
+fn read_renames(server: &Container) -> Option<(StartVariant<'_>, Vec<&Applied>)> {
+    let way = StartVariant::all(server).next()?;
     Some((way, way.lines("rename-command")?.collect()))
 }
 

@@ -8,7 +8,7 @@ use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Scene, Way, mount_at};
+use crate::rules::scene::{Scene, StartVariant, mount_at};
 use crate::rules::violation::{Message, Violation};
 use crate::workload::Role;
 
@@ -61,7 +61,8 @@ impl SceneRule for SentinelConfigReadOnly {
             return; // An operator copies the file itself.
         }
         for sentinel in workload.containers.iter().filter(|container| container.role == Role::Sentinel) {
-            let mounts = Way::all(sentinel).map(|way| find_read_only_mount(scene, scene.container(sentinel), way));
+            let mounts =
+                StartVariant::all(sentinel).map(|way| find_read_only_mount(scene, scene.container(sentinel), way));
             let Some(mounts) = mounts.collect::<Option<Vec<_>>>() else { continue };
             let Some((index, source)) = mounts.first() else { continue };
             let message = Message::in_container(
@@ -77,7 +78,7 @@ impl SceneRule for SentinelConfigReadOnly {
 }
 
 /// Returns the index of the mount that holds the main file, and why that is read-only.
-fn find_read_only_mount(scene: &Scene, container: &Value, way: Way) -> Option<(usize, &'static str)> {
+fn find_read_only_mount(scene: &Scene, container: &Value, way: StartVariant) -> Option<(usize, &'static str)> {
     const SOURCES: [(&str, &str); 4] = [
         ("configMap", "a ConfigMap"),
         ("secret", "a Secret"),

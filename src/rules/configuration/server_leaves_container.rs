@@ -8,7 +8,7 @@ use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{MountedFile, Scene, Way};
+use crate::rules::scene::{MountedFile, Scene, StartVariant};
 use crate::rules::violation::{Message, Violation};
 
 rule! {
@@ -55,8 +55,8 @@ impl SceneRule for ServerLeavesContainer {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for redis in workload.redis_containers() {
-            let Some(first) = Way::all(redis).next() else { continue };
-            if !Way::all(redis)
+            let Some(first) = StartVariant::all(redis).next() else { continue };
+            if !StartVariant::all(redis)
                 .all(|way| way.value("daemonize").is("yes") && ends_container(scene, scene.container(redis), way))
             {
                 continue;
@@ -71,7 +71,7 @@ impl SceneRule for ServerLeavesContainer {
     }
 }
 
-fn ends_container<'a>(scene: &Scene<'a>, container: &'a Value, way: Way) -> bool {
+fn ends_container<'a>(scene: &Scene<'a>, container: &'a Value, way: StartVariant) -> bool {
     if way.is_scripted_by_image(container) {
         return false;
     }

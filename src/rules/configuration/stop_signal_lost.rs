@@ -9,7 +9,7 @@ use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Commands, Scene, Way, Written};
+use crate::rules::scene::{Commands, Scene, StartVariant, Written};
 use crate::rules::violation::{Message, Violation};
 use crate::shell::{Link, base_name, mentions_server, outline};
 use crate::workload::{Container, Persistence, split_image};
@@ -89,7 +89,7 @@ fn keeps_shell(scene: &Scene, server: &Container) -> bool {
     let container = scene.container(server);
     let line = [words(container, "/command"), words(container, "/args")].concat();
     let Some((program, arguments)) = line.split_first() else { return false };
-    let lacks_exec = Way::all(server).all(|way| !way.is_main_process());
+    let lacks_exec = StartVariant::all(server).all(|way| !way.is_main_process());
     let shell = base_name(program);
     if !matches!(shell, "sh" | "dash" | "ash" | "bash") {
         return lacks_exec && runs_mounted_script(scene, container, program);
@@ -109,7 +109,10 @@ fn keeps_shell(scene: &Scene, server: &Container) -> bool {
     let ends_in_compound = shell == "bash" && matches!(script.split_whitespace().last(), Some("fi" | "esac"));
     let is_in_file = !mentions_server(script) && runs_mounted_script(scene, container, script);
     lacks_exec
-        && (ends_in_compound || is_in_file || pipes_server(script) || Way::all(server).all(|way| !way.is_awaited()))
+        && (ends_in_compound
+            || is_in_file
+            || pipes_server(script)
+            || StartVariant::all(server).all(|way| !way.is_awaited()))
 }
 
 /// Returns true if a script ends by piping the server's output to another program, such as `tee`.
@@ -142,7 +145,7 @@ fn has_dash(image: &str) -> bool {
 
 /// Returns true if a trap or a hook may save the data, or if the server would not save on SIGTERM either.
 fn is_stopped_otherwise(scene: &Scene, server: &Container) -> bool {
-    Way::all(server).any(|way| way.value("shutdown-on-sigterm") != Written::Unset)
+    StartVariant::all(server).any(|way| way.value("shutdown-on-sigterm") != Written::Unset)
         || scene.scripts(Commands::Start).mentions("trap ")
         || !scene.scripts(Commands::Stop).lack(&["shutdown", "save", "kill"])
 }

@@ -8,7 +8,7 @@ use crate::rules::profile::{DENY, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
 use crate::rules::ruleset::Ruleset;
-use crate::rules::scene::{Scene, Way};
+use crate::rules::scene::{Scene, StartVariant};
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Directives, Workload};
 
@@ -116,7 +116,7 @@ fn report_missing_variable(scene: &Scene, redis: &Container) -> Option<Violation
 /// Reports a conflict if each way to start has one, and no script may mend it or start another server.
 fn report_conflict(scene: &Scene, redis: &Container) -> Option<Violation> {
     let mut first = None;
-    for way in Way::all(redis) {
+    for way in StartVariant::all(redis) {
         let conflict = way.conflict()?;
         if way.is_scripted_by_image(scene.container(redis)) || !(way.is_main_process() || way.is_awaited()) {
             return None;

@@ -8,7 +8,7 @@ use crate::rules::info::{Doors, FixSafety, Stage};
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Direction, Scene, Way, Written};
+use crate::rules::scene::{Direction, Scene, StartVariant, Written};
 use crate::rules::violation::Violation;
 use crate::workload::{Container, Role, Topology};
 
@@ -117,7 +117,7 @@ fn find_blocked_peers(scene: &Scene, direction: Direction) -> Option<Violation> 
 /// Returns the port on which a container talks to its peers, its name, and the harm of blocking it.
 fn peer_port(scene: &Scene, redis: &Container) -> Option<(u16, &'static str, &'static str)> {
     let auth = scene.auth(redis);
-    let way = Way::all(redis).next()?;
+    let way = StartVariant::all(redis).next()?;
     let uses_tls = way.value(if redis.role == Role::Sentinel { "tls-replication" } else { "tls-cluster" }).is("yes");
     let port = if uses_tls { auth.tls_port.number()? } else { auth.ports().next()? };
     if redis.role == Role::Sentinel {

@@ -10,7 +10,7 @@ use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{MountedFile, Scene, Variable, Way, Written, is_internal_balancer};
+use crate::rules::scene::{MountedFile, Scene, StartVariant, Variable, Written, is_internal_balancer};
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Topology};
 
@@ -76,7 +76,7 @@ impl SceneRule for ClusterNotReachableByPod {
         let is_judged = workload.topology == Topology::Cluster && scene.operator_kind().is_none();
         let Some(server) = workload.servers().next().filter(|_| is_judged) else { return };
         let problems: Option<Vec<_>> =
-            Way::all(server).map(|way| Some((way, hostname_problem(scene, server, way)?))).collect();
+            StartVariant::all(server).map(|way| Some((way, hostname_problem(scene, server, way)?))).collect();
         if let Some((way, problem)) = problems.as_ref().and_then(|problems| problems.first()) {
             let message = Message::in_container(
                 &server.name,
@@ -86,7 +86,7 @@ impl SceneRule for ClusterNotReachableByPod {
             let place = way.place_of("cluster-preferred-endpoint-type");
             findings.push(Self::finding(workload, "hostname", place, message).fix(fix));
         } else if let Some(service) = find_shared_entrance(scene, server)
-            && Way::all(server).all(|way| announces_inner_address(scene, server, way))
+            && StartVariant::all(server).all(|way| announces_inner_address(scene, server, way))
         {
             let message = format!(
                 "Service {} routes external clients to the Cluster, whose nodes redirect them to addresses inside Kubernetes",
@@ -110,7 +110,7 @@ fn find_shared_entrance<'a>(scene: &Scene<'a>, server: &Container) -> Option<&'a
 }
 
 /// Returns true if the node is known to announce its Pod's IP or a name of the cluster's DNS.
-fn announces_inner_address(scene: &Scene, server: &Container, way: Way) -> bool {
+fn announces_inner_address(scene: &Scene, server: &Container, way: StartVariant) -> bool {
     let container = scene.container(server);
     // Bitnami's script takes the address from a variable; Valkey can announce another one to clients.
     if (way.is_scripted_by_image(container) && json::mentions(container, "ANNOUNCE_"))
@@ -133,7 +133,7 @@ fn announces_inner_address(scene: &Scene, server: &Container, way: Way) -> bool 
 
 /// Returns an announced address with `${NAME}` for its variables. The grammar drops such a line where the directive takes only
 /// host names or IPs; then the one place that writes it tells the value.
-fn announced(scene: &Scene, server: &Container, way: Way, name: &str) -> Option<String> {
+fn announced(scene: &Scene, server: &Container, way: StartVariant, name: &str) -> Option<String> {
     if let Written::Text(value) | Written::Open(value) = way.value(name) {
         return Some(value.to_owned());
     }
@@ -154,7 +154,7 @@ fn announced(scene: &Scene, server: &Container, way: Way, name: &str) -> Option<
     })
 }
 
-fn hostname_problem(scene: &Scene, server: &Container, way: Way) -> Option<&'static str> {
+fn hostname_problem(scene: &Scene, server: &Container, way: StartVariant) -> Option<&'static str> {
     if !way.value("cluster-preferred-endpoint-type").is("hostname") || way.is_scripted_by_image(scene.container(server))
     {
         return None;

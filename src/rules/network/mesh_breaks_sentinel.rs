@@ -5,7 +5,7 @@ use crate::rules::info::FixSafety;
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Scene, Way, Written};
+use crate::rules::scene::{Scene, StartVariant, Written};
 use crate::rules::violation::Violation;
 use crate::workload::{Container, Role, Topology};
 
@@ -86,7 +86,7 @@ impl SceneRule for MeshBreaksSentinel {
 
 /// Returns true if a container is known to announce no address of its own. Bitnami's scripts announce one.
 fn announces_nothing(scene: &Scene, redis: &Container) -> bool {
-    Way::all(redis).all(|way| {
+    StartVariant::all(redis).all(|way| {
         let is_silent = if redis.role == Role::Sentinel {
             way.lines("sentinel").is_some_and(|mut lines| !lines.any(|line| line.is_sentinel("announce-ip")))
         } else {

@@ -8,7 +8,7 @@ use crate::rules::info::FixSafety;
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{MountedFile, Scene, Way, Written, is_headless, service_selects};
+use crate::rules::scene::{MountedFile, Scene, StartVariant, Written, is_headless, service_selects};
 use crate::rules::violation::Violation;
 use crate::workload::{Config, Container, Role, Topology, Workload};
 
@@ -93,7 +93,7 @@ impl SceneRule for ServiceMixesRoles {
 }
 
 fn may_accept_writes(server: &Container) -> bool {
-    Way::all(server).any(|way| {
+    StartVariant::all(server).any(|way| {
         let read_only = way.value("replica-read-only");
         way.value("active-replica").is("yes") || !(read_only == Written::Unset || read_only.is("yes"))
     })

@@ -70,7 +70,7 @@ rule! {
 impl SceneRule for OperatorRefusesResource {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         for finding in scene.note_findings(&Self::INFO, NoteKind::Refused) {
-            findings.push(if scene.workload().is_other_server() { finding.since(Ruleset::V0_4) } else { finding });
+            findings.push(if scene.workload().is_dragonfly() { finding.since(Ruleset::V0_4) } else { finding });
         }
     }
 }

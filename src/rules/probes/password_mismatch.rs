@@ -9,7 +9,7 @@ use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Host, Scene, Variable, Way, runs_bitnami_script};
+use crate::rules::scene::{Host, Scene, StartVariant, Variable, runs_bitnami_script};
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Probe, Workload, is_known_image};
 
@@ -137,9 +137,9 @@ fn find_password<'a>(redis: &'a Container, container: &Value) -> Option<(&'a App
     if !is_known_image(&redis.image) && list(container, "/command").is_empty() {
         return None;
     }
-    let first = Way::all(redis).next()?;
+    let first = StartVariant::all(redis).next()?;
     let line = first.lines("requirepass")?.last()?;
-    for way in Way::all(redis) {
+    for way in StartVariant::all(redis) {
         let has_users = way.lines("user")?.chain(way.lines("aclfile")?).next().is_some();
         if has_users || way.is_scripted_by_image(container) || way.lines("requirepass")?.last()?.words != line.words {
             return None;

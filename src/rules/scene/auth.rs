@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::answers::{Answer, Auth, Port, demands_certificates};
 use super::auth_variables::ImageVariables;
 use super::lists::Scene;
-use super::ways::{Way, Written};
+use super::ways::{StartVariant, Written};
 use crate::kubernetes::json;
 use crate::redis::{Anonymous, Applied, Password, anonymous_rights, read_acl_file};
 use crate::workload::{Container, Role};
@@ -20,11 +20,14 @@ impl<'a> Scene<'a> {
     }
 
     fn read_auth(&self, redis: &Container) -> Auth {
-        Way::all(redis).map(|way| self.auth_of_way(redis, way)).reduce(Auth::shared_with).unwrap_or(Auth::UNKNOWN)
+        StartVariant::all(redis)
+            .map(|way| self.auth_of_way(redis, way))
+            .reduce(Auth::shared_with)
+            .unwrap_or(Auth::UNKNOWN)
     }
 
     /// Returns the answers for one way to start.
-    pub(crate) fn auth_of_way(&self, redis: &Container, way: Way) -> Auth {
+    pub(crate) fn auth_of_way(&self, redis: &Container, way: StartVariant) -> Auth {
         let container = self.container(redis);
         let is_sentinel = redis.role == Role::Sentinel;
         let tls_port = read_port(way.value("tls-port"), Port::Closed);
@@ -45,7 +48,7 @@ impl<'a> Scene<'a> {
     }
 
     /// Reads the ACL file of a way as `user` lines; `None` if it has none, or if the text is unknown.
-    pub(crate) fn acl_file(&self, container: &'a Value, way: Way) -> Option<Vec<Applied>> {
+    pub(crate) fn acl_file(&self, container: &'a Value, way: StartVariant) -> Option<Vec<Applied>> {
         let Written::Text(path) = way.value("aclfile") else { return None };
         self.read_users(container, path)
     }
@@ -56,7 +59,7 @@ impl<'a> Scene<'a> {
         Some(read_acl_file(path, file.text()?))
     }
 
-    fn wants_password(&self, container: &'a Value, way: Way) -> Answer {
+    fn wants_password(&self, container: &'a Value, way: StartVariant) -> Answer {
         let rights = match way.value("aclfile") {
             // An ACL file replaces the user `default` even if it does not declare it: `requirepass` is lost then.
             Written::Text(path) if !path.is_empty() => match self.acl_file(container, way) {
@@ -87,11 +90,11 @@ impl<'a> Scene<'a> {
             .any(|field| ["setuser", "SETUSER"].iter().any(|word| json::mentions(field, word)))
     }
 
-    fn has_password(&self, way: Way, name: &str) -> Answer {
+    fn has_password(&self, way: StartVariant, name: &str) -> Answer {
         way.lines(name).map_or(Answer::Unknown, |lines| self.gives_password(lines.last()))
     }
 
-    fn has_auth_pass(&self, way: Way) -> Answer {
+    fn has_auth_pass(&self, way: StartVariant) -> Answer {
         let Some(mut lines) = way.lines("sentinel") else { return Answer::Unknown };
         self.gives_password(lines.find(|line| line.is_sentinel("auth-pass")))
     }

@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::answers::{Answer, Auth, Port, demands_certificates};
 use super::lists::Scene;
 use super::variables::Variable;
-use super::ways::{Way, Written};
+use super::ways::{StartVariant, Written};
 use crate::kubernetes::{list, text};
 use crate::workload::{Container, Role};
 
@@ -15,7 +15,7 @@ impl Scene<'_> {
     /// Names the variable for TLS without which Bitnami's entrypoint exits, after the prefix of its product.
     pub(crate) fn missing_tls_variable(&self, redis: &Container) -> Option<String> {
         let container = self.container(redis);
-        let variables = ImageVariables::of(self, redis, Way::all(redis).next()?);
+        let variables = ImageVariables::of(self, redis, StartVariant::all(redis).next()?);
         let runs_entrypoint = ["/command", "/args"].iter().all(|field| list(container, field).is_empty());
         let own = if variables.is_sentinel { "SENTINEL_" } else { "" };
         let is_on = matches!(variables.get(&format!("{own}TLS_ENABLED")), Variable::Text(value) if is_yes(value));
@@ -40,7 +40,7 @@ pub(super) struct ImageVariables<'s, 'a> {
 }
 
 impl<'s, 'a> ImageVariables<'s, 'a> {
-    pub(super) fn of(scene: &'s Scene<'a>, redis: &Container, way: Way) -> Self {
+    pub(super) fn of(scene: &'s Scene<'a>, redis: &Container, way: StartVariant) -> Self {
         let first = way.files().and_then(<[String]>::first);
         let has_own_file =
             first.is_some_and(|path| path.contains("/mounted-etc/") && !path.ends_with("overrides.conf"));

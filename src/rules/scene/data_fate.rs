@@ -2,7 +2,7 @@
 
 use super::data_home::DataHome;
 use super::lists::Scene;
-use super::ways::{Way, Written};
+use super::ways::{StartVariant, Written};
 use crate::workload::{Container, Persistence, Role, Workload};
 
 /// A server before a change, with its successor.
@@ -102,7 +102,7 @@ fn find_renamed_file(old: &Container, new: &Container, persistence: Persistence)
         _ => &[("appendfilename", "appendonly.aof"), ("appenddirname", "appendonlydir")],
     };
     for (directive, default) in directives {
-        let names = [old, new].map(|server| match Way::all(server).next()?.value(directive) {
+        let names = [old, new].map(|server| match StartVariant::all(server).next()?.value(directive) {
             Written::Unset => Some(*default),
             Written::Text(name) => Some(name),
             _ => None,

@@ -9,7 +9,7 @@ use super::probes::Host;
 use super::replication::StartsAs;
 use super::scripts::Commands;
 use super::services::is_headless;
-use super::ways::{Way, Written};
+use super::ways::{StartVariant, Written};
 use crate::kubernetes::{Place, list};
 use crate::redis::{Applied, Job, Word, has_placeholder};
 use crate::workload::{Config, Container, Role, Topology};
@@ -27,7 +27,7 @@ pub(crate) struct Link<'a> {
     /// The port as it is written, which may be that of a Service.
     pub(super) port: Option<u16>,
     pub(crate) at: Place,
-    way: Way<'a>,
+    way: StartVariant<'a>,
 }
 
 impl Link<'_> {
@@ -51,7 +51,7 @@ impl<'a> Scene<'a> {
     /// Lists the links of a server or Sentinel. A way that starts a master for good has none.
     pub(crate) fn links(&self, redis: &'a Container) -> Vec<Link<'a>> {
         let mut links = Vec::new();
-        for (way, host) in Way::all(redis).zip(redis.config.iter().flat_map(Config::master_hosts)) {
+        for (way, host) in StartVariant::all(redis).zip(redis.config.iter().flat_map(Config::master_hosts)) {
             let variables =
                 way.is_scripted_by_image(self.container(redis)).then(|| ImageVariables::of(self, redis, way));
             let port_of_image = variables.as_ref().and_then(ImageVariables::master_port);
@@ -131,7 +131,7 @@ impl<'a> Scene<'a> {
         master.refusal_by_master(self.caller(redis, link.way, self.arrival_port(link, &master)))
     }
 
-    fn caller(&self, redis: &'a Container, way: Way<'a>, port: Option<u16>) -> Caller<'a> {
+    fn caller(&self, redis: &'a Container, way: StartVariant<'a>, port: Option<u16>) -> Caller<'a> {
         let mut uses_tls = match way.value("tls-replication") {
             written if written.is("yes") => Answer::Yes,
             Written::Unset | Written::Text(_) => Answer::No,
@@ -155,7 +155,7 @@ impl<'a> Scene<'a> {
     }
 
     /// Returns the user of `masteruser` or `sentinel auth-user`; `None` if it is unknown.
-    fn master_user(&self, redis: &Container, way: Way<'a>) -> Option<&'a [u8]> {
+    fn master_user(&self, redis: &Container, way: StartVariant<'a>) -> Option<&'a [u8]> {
         let line = if redis.role == Role::Server {
             way.lines("masteruser")?.last()
         } else if let Some(mut lines) = way.lines("sentinel") {

@@ -6,7 +6,7 @@ use super::answers::{Answer, Port};
 use super::auth_variables::ImageVariables;
 use super::lists::Scene;
 use super::scripts::Commands;
-use super::ways::{Way, Written};
+use super::ways::{StartVariant, Written};
 use crate::redis::{Applied, Denial, Job, Product, find_denial, release_of};
 use crate::workload::{Config, Container, Role, is_known_image};
 
@@ -40,14 +40,14 @@ pub(crate) enum Refusal {
 impl<'a> Scene<'a> {
     /// Returns why a server or Sentinel refuses a client; `None` unless that holds for every way to start it.
     pub(crate) fn refusal(&self, redis: &Container, caller: Caller) -> Option<Refusal> {
-        shared(Way::all(redis).map(|way| self.refusal_in(redis, way, caller)))
+        shared(StartVariant::all(redis).map(|way| self.refusal_in(redis, way, caller)))
     }
 
     /// Returns the same for the workload's master; for all its servers, where none is known to start as one.
     pub(super) fn refusal_by_master(&self, caller: Caller) -> Option<Refusal> {
         let (mut masters, mut replicas) = (Vec::new(), Vec::new());
         for server in self.workload().servers() {
-            for (way, host) in Way::all(server).zip(server.config.iter().flat_map(Config::master_hosts)) {
+            for (way, host) in StartVariant::all(server).zip(server.config.iter().flat_map(Config::master_hosts)) {
                 let answers = if host.is_none() { &mut masters } else { &mut replicas };
                 answers.push(self.refusal_in(server, way, caller));
             }
@@ -56,7 +56,7 @@ impl<'a> Scene<'a> {
         shared(answers.into_iter())
     }
 
-    fn refusal_in(&self, redis: &Container, way: Way, caller: Caller) -> Option<Refusal> {
+    fn refusal_in(&self, redis: &Container, way: StartVariant, caller: Caller) -> Option<Refusal> {
         let auth = self.auth_of_way(redis, way);
         let is_tls_port = match caller.port {
             Some(port) if auth.tls_port == Port::Open(port) => Answer::Yes,
@@ -93,7 +93,7 @@ impl<'a> Scene<'a> {
     }
 
     /// Returns the `user` lines of a way, from its ACL file or its configuration.
-    fn users(&self, redis: &Container, way: Way) -> Option<Vec<Applied>> {
+    fn users(&self, redis: &Container, way: StartVariant) -> Option<Vec<Applied>> {
         let container: &'a Value = self.container(redis);
         match way.value("aclfile") {
             Written::Unset if way.is_scripted_by_image(container) => {
@@ -106,14 +106,14 @@ impl<'a> Scene<'a> {
     }
 
     /// Returns true if a module may authenticate clients, or a script of the Pod may change the users.
-    fn may_change_users(&self, way: Way) -> bool {
+    fn may_change_users(&self, way: StartVariant) -> bool {
         let scripts = self.scripts(Commands::All);
         way.lines_read().iter().any(|line| line.name == "loadmodule") || !scripts.lack(&["setuser", "acl load"])
     }
 }
 
 /// Returns false if a declared user is known to start without channels, as it does from Redis 7.0 on.
-fn may_give_channels(redis: &Container, way: Way) -> bool {
+fn may_give_channels(redis: &Container, way: StartVariant) -> bool {
     match way.value("acl-pubsub-default") {
         Written::Unset => {
             release_of(&redis.image).is_none_or(|(product, numbers)| product == Product::KeyDb || numbers.major < 7)

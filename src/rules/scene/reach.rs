@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::answers::{Answer, Port};
 use super::lists::Scene;
-use super::ways::{Way, Written};
+use super::ways::{StartVariant, Written};
 use crate::kubernetes::{Place, list, text};
 use crate::redis::{Product, release_of};
 use crate::workload::Container;
@@ -46,7 +46,7 @@ impl Scene<'_> {
     /// Returns the `bind` line of a server that other Pods can't reach by this family, in any way to start.
     pub(crate) fn bind_without(&self, redis: &Container, family: IpFamily) -> Option<Place> {
         let mut first = None;
-        for way in Way::all(redis) {
+        for way in StartVariant::all(redis) {
             let bind = way.lines("bind")?.last()?;
             let may_listen = bind.words.iter().any(|word| word.text().is_none_or(|it| may_be_reached_by(it, family)));
             if may_listen || way.is_scripted_by_image(self.container(redis)) {
@@ -60,14 +60,14 @@ impl Scene<'_> {
     /// Returns why a server accepts only local connections, with the line; `None` unless that holds for every way to start.
     pub(crate) fn local_only(&self, redis: &Container) -> Option<(LocalOnly, Place)> {
         let mut first = None;
-        for way in Way::all(redis) {
+        for way in StartVariant::all(redis) {
             let (reason, directive) = self.local_only_in(redis, way)?;
             first.get_or_insert_with(|| (reason, way.place_of(directive)));
         }
         first
     }
 
-    fn local_only_in(&self, redis: &Container, way: Way) -> Option<(LocalOnly, &'static str)> {
+    fn local_only_in(&self, redis: &Container, way: StartVariant) -> Option<(LocalOnly, &'static str)> {
         let reason = if binds_loopback(way) {
             (LocalOnly::Loopback, "bind")
         } else if way.value("port").is("0") && self.auth_of_way(redis, way).tls_port == Port::Closed {
@@ -94,7 +94,7 @@ fn may_be_reached_by(address: &str, family: IpFamily) -> bool {
     }
 }
 
-fn binds_loopback(way: Way) -> bool {
+fn binds_loopback(way: StartVariant) -> bool {
     let Some(bind) = way.lines("bind").and_then(Iterator::last) else { return false };
     let mut addresses = bind.words.iter().map(|word| word.text().unwrap_or_default().trim_start_matches('-'));
     !bind.words.is_empty()
@@ -102,7 +102,7 @@ fn binds_loopback(way: Way) -> bool {
 }
 
 /// Docker's images compile protected mode off, so only a written `yes` counts. Before Redis 7.0 any `bind` lifts it.
-fn is_protected(redis: &Container, way: Way) -> bool {
+fn is_protected(redis: &Container, way: StartVariant) -> bool {
     if !way.value("protected-mode").is("yes") {
         return false;
     }

@@ -6,7 +6,7 @@ use super::lists::Scene;
 use super::mounts::mount_at;
 use super::scripts::{Commands, Scripts};
 use super::variables::Variable;
-use super::ways::Way;
+use super::ways::StartVariant;
 use crate::kubernetes::{json, list, text};
 use crate::workload::Container;
 
@@ -26,7 +26,7 @@ impl Scene<'_> {
     pub(crate) fn lacks_sentinel_line(&self, sentinel: &Container, directive: &str) -> bool {
         let container = self.container(sentinel);
         let mut is_open = false;
-        for way in Way::all(sentinel) {
+        for way in StartVariant::all(sentinel) {
             let has_line = way.lines_read().iter().any(|line| line.is_sentinel(directive));
             if has_line || way.files().is_none() || way.is_scripted_by_image(container) {
                 return false;

@@ -8,7 +8,7 @@ use crate::workload::{Config, Container, LoadedWay};
 
 /// One way to start a server or Sentinel.
 #[derive(Clone, Copy)]
-pub(crate) struct Way<'a> {
+pub(crate) struct StartVariant<'a> {
     config: &'a Config,
     way: &'a LoadedWay,
 }
@@ -29,7 +29,7 @@ impl Written<'_> {
     }
 }
 
-impl<'a> Way<'a> {
+impl<'a> StartVariant<'a> {
     /// Lists the ways of a server or Sentinel: at least one. Other containers have none.
     pub(crate) fn all(container: &'a Container) -> impl Iterator<Item = Self> {
         container.config.iter().flat_map(|config| config.directives.ways.iter().map(move |way| Self { config, way }))

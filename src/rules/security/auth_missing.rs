@@ -8,7 +8,7 @@ use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::ruleset::Ruleset;
-use crate::rules::scene::{Answer, Port, Scene, Variable, Way, Written};
+use crate::rules::scene::{Answer, Port, Scene, StartVariant, Variable, Written};
 use crate::rules::violation::{Message, Violation};
 use crate::workload::Container;
 
@@ -63,7 +63,7 @@ impl SceneRule for AuthMissing {
             if auth.password != Answer::No || !has_open_port || scene.local_only(server).is_some() {
                 continue;
             }
-            let Some(way) = Way::all(server).next() else { continue };
+            let Some(way) = StartVariant::all(server).next() else { continue };
             let (directive, cause, fix) = explain(scene, server, way);
             let message = Message::of_container(
                 &server.name,
@@ -79,7 +79,7 @@ impl SceneRule for AuthMissing {
 }
 
 /// Returns the directive at fault, the words that name the cause, and the fix.
-fn explain(scene: &Scene, server: &Container, way: Way) -> (&'static str, &'static str, &'static str) {
+fn explain(scene: &Scene, server: &Container, way: StartVariant) -> (&'static str, &'static str, &'static str) {
     const BY_OPTION: &str = "add `--requirepass $(REDIS_PASSWORD)`, with the variable from a Secret";
     const BY_ACL: &str = "give the user default a password, or write `user default off`";
     let container = scene.container(server);

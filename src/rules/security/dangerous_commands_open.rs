@@ -6,7 +6,7 @@ use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
-use crate::rules::scene::Way;
+use crate::rules::scene::StartVariant;
 use crate::rules::violation::{Message, Violation};
 use crate::workload::Workload;
 
@@ -60,7 +60,7 @@ impl ModelRule for DangerousCommandsOpen {
         for server in workload.servers() {
             let (mut names, mut harms, mut place) = (Vec::new(), Vec::new(), None);
             for (name, harm) in SWITCHES {
-                if let Some(way) = Way::all(server).find(|way| way.value(name).is("yes")) {
+                if let Some(way) = StartVariant::all(server).find(|way| way.value(name).is("yes")) {
                     names.push(format!("`{name} yes`"));
                     harms.push(harm);
                     place.get_or_insert_with(|| way.place_of(name));

@@ -9,7 +9,7 @@ use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{MountedFile, Scene, Variable, Way};
+use crate::rules::scene::{MountedFile, Scene, StartVariant, Variable};
 use crate::rules::violation::Violation;
 use crate::workload::{Container, Role};
 
@@ -121,7 +121,7 @@ fn add_variables(places: &mut Vec<Place>, scene: &Scene, container: &Container) 
 }
 
 fn add_directives(places: &mut Vec<Place>, scene: &Scene, redis: &Container) {
-    for way in Way::all(redis) {
+    for way in StartVariant::all(redis) {
         for line in way.lines_read().iter().filter(|line| is_literal(line)) {
             if !(line.has_password(ASSUMED_PASSWORD) && scene.takes_secrets()) {
                 places.push(way.place(line));

@@ -5,7 +5,7 @@ use crate::rules::info::{Doors, FixSafety, Strongest};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Scene, StartsAs, Way};
+use crate::rules::scene::{Scene, StartVariant, StartsAs};
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Persistence, VolumeSource};
 
@@ -94,7 +94,7 @@ impl SceneRule for AofEnabledOverRdb {
                 "appendonly is turned on, so the next start ignores the snapshot and the server comes up empty",
             );
             let fix = "first run `CONFIG SET appendonly yes` on each server, and wait until INFO shows aof_rewrite_in_progress:0";
-            let at = Way::all(server)
+            let at = StartVariant::all(server)
                 .next()
                 .map_or_else(|| workload.place(server.at.clone()), |way| way.place_of("appendonly"));
             findings.push(Self::finding(workload, &server.name, at, message).fix(Fix::display(fix)));

@@ -6,7 +6,7 @@ use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, DENY, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Scene, StartsAs, Way, keeps_nothing};
+use crate::rules::scene::{Scene, StartVariant, StartsAs, keeps_nothing};
 use crate::rules::violation::{Message, Violation};
 
 rule! {
@@ -83,7 +83,9 @@ impl SceneRule for EmptyMasterWipesReplicas {
             &server.name,
             format!("persistence is off, so {when}a restarted master is empty and its replicas drop their data too"),
         );
-        let at = Way::all(server).next().map_or_else(|| workload.place(server.at.clone()), |way| way.place_of("save"));
+        let at = StartVariant::all(server)
+            .next()
+            .map_or_else(|| workload.place(server.at.clone()), |way| way.place_of("save"));
         let fix = Fix::display("set `appendonly yes` or save points, with a claim at the data directory");
         let severity = if Scene::is_cache(workload, server) { Severity::Low } else { Severity::High };
         findings.push(Self::finding(workload, &server.name, at, message).severity(severity).fix(fix));

@@ -9,7 +9,7 @@ use crate::rules::profile::{OFF, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::ruleset::follows_purposes;
-use crate::rules::scene::{Scene, StartsAs, Way, keeps_nothing};
+use crate::rules::scene::{Scene, StartVariant, StartsAs, keeps_nothing};
 use crate::rules::violation::{Message, Violation};
 
 rule! {
@@ -65,8 +65,9 @@ impl SceneRule for PersistenceOff {
                 return;
             }
             let message = Message::in_container(&server.name, "persistence is off, so each restart loses all keys");
-            let at =
-                Way::all(server).next().map_or_else(|| workload.place(server.at.clone()), |way| way.place_of("save"));
+            let at = StartVariant::all(server)
+                .next()
+                .map_or_else(|| workload.place(server.at.clone()), |way| way.place_of("save"));
             let advice = if follows_purposes(scene.ruleset()) {
                 &format!("{TURN_ON_AOF}; the data directory needs a claim")
             } else {

@@ -7,7 +7,7 @@ use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::ruleset::Ruleset;
-use crate::rules::scene::{Commands, Scene, Scripts, Way, Written};
+use crate::rules::scene::{Commands, Scene, Scripts, StartVariant, Written};
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Topology};
 
@@ -98,7 +98,9 @@ impl SceneRule for ClusterLosesPeers {
         if workload.topology != Topology::Cluster || scene.operator_kind().is_some() {
             return;
         }
-        let Some((server, way)) = workload.servers().find_map(|server| Some((server, Way::all(server).next()?))) else {
+        let Some((server, way)) =
+            workload.servers().find_map(|server| Some((server, StartVariant::all(server).next()?)))
+        else {
             return;
         };
         let file = match way.value("cluster-config-file") {
@@ -152,7 +154,7 @@ fn edits_file(scripts: &Scripts, file: &str) -> bool {
     scripts.lines().any(|line| line.contains(&name) && !line.contains("cluster-config-file"))
 }
 
-fn has_changing_address(scene: &Scene, server: &Container, way: Way, scripts: &Scripts) -> bool {
+fn has_changing_address(scene: &Scene, server: &Container, way: StartVariant, scripts: &Scripts) -> bool {
     let announced = match way.value("cluster-announce-ip") {
         Written::Unset => None,
         Written::Text(address) | Written::Open(address) => Some(address),

@@ -7,7 +7,7 @@ use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Scene, StartsAs, Way};
+use crate::rules::scene::{Scene, StartVariant, StartsAs};
 use crate::rules::violation::Violation;
 use crate::workload::{Topology, Workload};
 
@@ -107,7 +107,8 @@ fn find_priority(scene: &Scene) -> Option<Place> {
 /// Returns the place of a priority of 0, if every way to start a replica has it.
 fn find_zero(workload: &Workload) -> Option<Place> {
     let server = workload.servers().next()?;
-    let mut ways: Vec<(Way, Option<&str>)> = Way::all(server).zip(server.config.as_ref()?.master_hosts()).collect();
+    let mut ways: Vec<(StartVariant, Option<&str>)> =
+        StartVariant::all(server).zip(server.config.as_ref()?.master_hosts()).collect();
     if ways.iter().any(|(_, host)| host.is_some()) {
         ways.retain(|(_, host)| host.is_some());
     }

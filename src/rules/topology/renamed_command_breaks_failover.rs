@@ -7,7 +7,7 @@ use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Commands, Scene, Way};
+use crate::rules::scene::{Commands, Scene, StartVariant};
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Role, Topology};
 
@@ -116,7 +116,7 @@ impl SceneRule for RenamedCommandBreaksFailover {
 /// Lists the needed commands that a server renames, each once.
 fn read_renamed(server: &Container) -> Vec<Renamed<'_>> {
     let mut renamed: Vec<Renamed> = Vec::new();
-    for way in Way::all(server) {
+    for way in StartVariant::all(server) {
         for line in way.lines_read().iter().filter(|line| line.name == "rename-command") {
             let [Some(old), Some(new_name)] = [0, 1].map(|index| line.words.get(index)?.text()) else { continue };
             let Some(command) = NEEDED.into_iter().find(|command| command.eq_ignore_ascii_case(old)) else { continue };
@@ -145,7 +145,7 @@ fn is_unknown_in(scene: &Scene, renamed: &Renamed) -> bool {
     if sentinels.clone().all(|sentinel| scene.lacks_sentinel_line(sentinel, "rename-command")) {
         return true;
     }
-    for way in sentinels.flat_map(Way::all) {
+    for way in sentinels.flat_map(StartVariant::all) {
         let Some(lines) = way.lines("sentinel") else { return false };
         for line in lines.filter(|line| line.is_sentinel("rename-command")) {
             let [Some(old), Some(new_name)] = [2, 3].map(|index| line.words.get(index)?.text()) else { return false };

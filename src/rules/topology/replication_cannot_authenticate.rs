@@ -10,7 +10,7 @@ use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::ruleset::Ruleset;
-use crate::rules::scene::{Answer, Commands, Refusal, Scene, StartsAs, Way, Written};
+use crate::rules::scene::{Answer, Commands, Refusal, Scene, StartVariant, StartsAs, Written};
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Config, Container, Role, Topology};
 
@@ -164,7 +164,7 @@ fn describe(refusal: Refusal, role: Role) -> Option<(String, String)> {
 
 fn check_server(scene: &Scene, server: &Container) -> Option<Fault> {
     let master_password = OnceCell::new();
-    for (way, host) in Way::all(server).zip(server.config.as_ref()?.master_hosts()) {
+    for (way, host) in StartVariant::all(server).zip(server.config.as_ref()?.master_hosts()) {
         let auth = scene.auth_of_way(server, way);
         // A replica with both has the master's settings, as a rule: no other workload is read for it.
         if auth.master_auth == Answer::Unknown || (auth.master_auth, auth.password) == (Answer::Yes, Answer::Yes) {
@@ -234,7 +234,7 @@ fn password_of_master(scene: &Scene) -> Answer {
 fn password_of_own_master(scene: &Scene) -> Answer {
     let mut answers = Vec::new();
     for server in scene.workload().servers() {
-        for (way, host) in Way::all(server).zip(server.config.iter().flat_map(Config::master_hosts)) {
+        for (way, host) in StartVariant::all(server).zip(server.config.iter().flat_map(Config::master_hosts)) {
             answers.push((host.is_none(), scene.auth_of_way(server, way).password));
         }
     }

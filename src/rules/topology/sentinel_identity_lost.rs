@@ -5,7 +5,7 @@ use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Commands, Scene, Way};
+use crate::rules::scene::{Commands, Scene, StartVariant};
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Role, split_image};
 
@@ -71,14 +71,14 @@ impl SceneRule for SentinelIdentityLost {
             return;
         }
         for sentinel in workload.containers.iter().filter(|container| container.role == Role::Sentinel) {
-            let loses_file = Way::all(sentinel).all(|way| loses_file(scene, sentinel, way));
+            let loses_file = StartVariant::all(sentinel).all(|way| loses_file(scene, sentinel, way));
             if !loses_file || !scene.lacks_sentinel_line(sentinel, "myid") {
                 continue;
             }
             let scripts = scene.scripts(Commands::All);
             // A line that a script writes only sometimes is not among those that were read.
             let is_stranger = is_before_7(&sentinel.image)
-                || Way::all(sentinel).all(|way| match read_announced(way) {
+                || StartVariant::all(sentinel).all(|way| match read_announced(way) {
                     None if scripts.mentions("sentinel announce-ip") => false,
                     announced => scene.announces_pod_ip(sentinel, announced, &scripts),
                 });
@@ -99,11 +99,11 @@ impl SceneRule for SentinelIdentityLost {
 }
 
 /// A file straight from a ConfigMap does not count: that Sentinel does not start at all.
-fn loses_file(scene: &Scene, sentinel: &Container, way: Way) -> bool {
+fn loses_file(scene: &Scene, sentinel: &Container, way: StartVariant) -> bool {
     way.files().and_then(<[String]>::first).is_some_and(|file| scene.ends_with_pod(sentinel, file))
 }
 
-fn read_announced(way: Way<'_>) -> Option<&str> {
+fn read_announced(way: StartVariant<'_>) -> Option<&str> {
     way.lines_read().iter().rfind(|line| line.is_sentinel("announce-ip"))?.words.get(1)?.text()
 }
 

@@ -9,7 +9,7 @@ use crate::needs::Needs;
 use crate::redis::{self, Loaded, Origin, Server};
 use crate::shell::{After, SEVERAL_SERVERS};
 use crate::workload::start::Startup;
-use crate::workload::start::way::{Way, WayFiles};
+use crate::workload::start::way::{StartCommand, WayFiles};
 
 /// What one way to start comes to.
 #[derive(Debug, Clone)]
@@ -36,7 +36,7 @@ pub(crate) struct LoadedWay {
 }
 
 impl LoadedWay {
-    pub(crate) fn read(start: &Startup, way: &Way, sentinel: bool) -> Self {
+    pub(crate) fn read(start: &Startup, way: &StartCommand, sentinel: bool) -> Self {
         let world = start.world();
         let files = WayFiles { world: &world, way };
         let Command { mut words, written, hidden, is_made, is_of_image } = Command::read(start, &files, sentinel);

@@ -9,7 +9,7 @@ use crate::redis::{Loaded, Origin};
 use crate::workload::flavours::flags_variable;
 use crate::workload::start::Startup;
 use crate::workload::start::entrypoint::Written;
-use crate::workload::start::way::Way;
+use crate::workload::start::way::StartCommand;
 
 /// From the places of the grammar to places in objects.
 #[derive(Debug)]
@@ -37,7 +37,7 @@ struct File {
 
 impl Places {
     /// The places of one way to start, whose words are at `written`.
-    pub(crate) fn new(start: &Startup, (way, written): (&Way, Option<Written>), loaded: &Loaded) -> Self {
+    pub(crate) fn new(start: &Startup, (way, written): (&StartCommand, Option<Written>), loaded: &Loaded) -> Self {
         let mut files = BTreeMap::new();
         for path in &loaded.files {
             if !files.contains_key(path)

@@ -14,7 +14,7 @@ use crate::workload::flags::is_scripted;
 use crate::workload::flavours;
 use crate::workload::resources::read_cpu_limit;
 use crate::workload::start::Startup;
-use crate::workload::start::way::Way;
+use crate::workload::start::way::StartCommand;
 
 /// What was read, and what later steps need of it.
 pub(crate) struct Read {
@@ -46,7 +46,7 @@ impl Read {
 /// Reads the configuration of one container.
 pub(crate) fn read_config(start: &Startup, sentinel: bool) -> Read {
     let process = &start.process;
-    let unfollowed = [Way::default()];
+    let unfollowed = [StartCommand::default()];
     let given = if process.ways.is_empty() { &unfollowed } else { process.ways.as_slice() };
     let ways: Vec<LoadedWay> = given.iter().map(|way| LoadedWay::read(start, way, sentinel)).collect();
     let is_unfollowed = process.ways.is_empty() && process.scripted && !flavours::makes_command_line(process);

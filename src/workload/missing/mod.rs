@@ -20,7 +20,7 @@ use super::role::Role;
 use super::start::Startup;
 use super::start::pod::Pod;
 use super::start::prepared::Prepared;
-use super::start::way::Way;
+use super::start::way::StartCommand;
 use crate::kubernetes::{Inventory, ObjectRef, Place, Recorder, list, text, words};
 use crate::redis::{Applied, Loaded, Stage};
 
@@ -99,7 +99,7 @@ fn find_in_container(start: &Startup, model: Option<&Container>) -> Option<Missi
     None
 }
 
-fn find_in_way(start: &Startup, way: &Way, role: Role) -> Option<MissingFile> {
+fn find_in_way(start: &Startup, way: &StartCommand, role: Role) -> Option<MissingFile> {
     // Another image's entrypoint may change the command line.
     if way.is_of_image || !(start.process.has_command || is_stock_server(text(start.container, "/image"))) {
         return None;

@@ -8,7 +8,7 @@ use crate::redis::has_placeholder;
 use crate::shell::normalise;
 use crate::workload::start::Startup;
 use crate::workload::start::pod_scripts::{said_by, scripts_behind};
-use crate::workload::start::way::Way;
+use crate::workload::start::way::StartCommand;
 
 /// The reason why a file can't be used.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -25,7 +25,7 @@ pub(crate) enum Absence {
 }
 
 /// Returns why nothing is at an absolute path once the scripts of `ways` have run; `None` if something may be there.
-pub(super) fn find_absence(start: &Startup, ways: &[Way], path: &str) -> Option<Absence> {
+pub(super) fn find_absence(start: &Startup, ways: &[StartCommand], path: &str) -> Option<Absence> {
     if !path.starts_with('/') || path.contains("..") || has_placeholder(path.as_bytes()) {
         return None;
     }
@@ -59,7 +59,7 @@ pub(super) fn find_absence(start: &Startup, ways: &[Way], path: &str) -> Option<
 }
 
 /// Returns true if a start script or a hook may have put something at a path.
-pub(super) fn may_be_made(start: &Startup, ways: &[Way], path: &str) -> bool {
+pub(super) fn may_be_made(start: &Startup, ways: &[StartCommand], path: &str) -> bool {
     if ways.is_empty() {
         return false;
     }

@@ -8,7 +8,7 @@ use crate::shell::base_name;
 use crate::workload::start::Startup;
 use crate::workload::start::filesystem::Found;
 use crate::workload::start::pod_scripts::said_by;
-use crate::workload::start::way::Way;
+use crate::workload::start::way::StartCommand;
 
 const BITNAMI_SCRIPTS: &str = "/opt/bitnami/scripts/";
 
@@ -34,7 +34,7 @@ pub(super) fn find_in_entrypoint(start: &Startup) -> Option<MissingProgram> {
 }
 
 /// Judges a command that the runtime executes after the scripts of `ways`.
-pub(super) fn find_in_command(start: &Startup, ways: &[Way], command: &[String]) -> Option<MissingProgram> {
+pub(super) fn find_in_command(start: &Startup, ways: &[StartCommand], command: &[String]) -> Option<MissingProgram> {
     let (program, arguments) = command.split_first()?;
     let first_word = program.split_whitespace().next()?;
     if has_placeholder(first_word.as_bytes()) || program.starts_with(['$', '{', '<', '(']) || program.starts_with("[[")
@@ -73,7 +73,7 @@ fn read_deciding_command(script: &str) -> Vec<String> {
 }
 
 /// Judges a program by its name or path, and a mounted script also by its mode and its first line.
-pub(super) fn find_program(start: &Startup, ways: &[Way], program: &str) -> Option<MissingProgram> {
+pub(super) fn find_program(start: &Startup, ways: &[StartCommand], program: &str) -> Option<MissingProgram> {
     let mut name = program.to_owned();
     if let Found::File(script) = start.mounts.find(program) {
         if !start.mounts.is_executable(program) && !has_mode(start, program) {
@@ -107,7 +107,7 @@ fn has_mode(start: &Startup, path: &str) -> bool {
     })
 }
 
-pub(super) fn find_file(start: &Startup, ways: &[Way], path: &str) -> Option<MissingProgram> {
+pub(super) fn find_file(start: &Startup, ways: &[StartCommand], path: &str) -> Option<MissingProgram> {
     Some(MissingProgram { name: path.to_owned(), absence: find_absence(start, ways, path)? })
 }
 

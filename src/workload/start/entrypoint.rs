@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::container::ContainerWorld;
 use super::environment::{MAX_WORDS_BYTES, too_long};
 use super::first_start::{Volumes, follow_first_start};
-use super::way::{Way, WayFiles};
+use super::way::{StartCommand, WayFiles};
 use crate::budget::estimate_bytes;
 use crate::kubernetes::{ObjectRef, Place, Pointer, json, list, text};
 use crate::needs::Needs;
@@ -45,7 +45,7 @@ pub(crate) struct Process {
     /// Programs of the script that were not followed.
     pub(crate) runs: Vec<String>,
     /// Each way in which it starts a server; one of them happens.
-    pub(crate) ways: Vec<Way>,
+    pub(crate) ways: Vec<StartCommand>,
     /// What may change a running server's configuration.
     pub(crate) changes: Option<Needs>,
     /// Files of which something else than a server reads the text: they have to stay as they are.
@@ -61,7 +61,7 @@ impl Process {
 
     /// Whether every way to start that was found starts a Sentinel.
     pub(crate) fn starts_sentinel(&self) -> bool {
-        self.scripted && !self.ways.is_empty() && self.ways.iter().all(Way::is_sentinel)
+        self.scripted && !self.ways.is_empty() && self.ways.iter().all(StartCommand::is_sentinel)
     }
 }
 
@@ -147,7 +147,7 @@ pub(crate) fn follow_entrypoint(world: &ContainerWorld, volumes: &Volumes, at: &
     let directory = world.directory.map(str::to_owned);
     if line.is_for_image() {
         let written = Some(Written { skipped: 0, command: 0 });
-        let mut way = Way::of_image(&line.words, files, directory);
+        let mut way = StartCommand::of_image(&line.words, files, directory);
         let argv = way.argv.clone();
         let replaced = world.images.replaced_start(text(world.mounts.container, "/image"));
         if let Some(needs) = replaced.filter(|_| !line.words.is_empty()) {
@@ -164,7 +164,7 @@ pub(crate) fn follow_entrypoint(world: &ContainerWorld, volumes: &Volumes, at: &
         Invocation { mode: RunMode::Entrypoint, words: line.words.clone(), directory, files, has_stdin };
     let mut outcome = world.run(&invocation).outcome;
     let may_be_kept = follow_first_start(world, volumes, &mut invocation, &mut outcome);
-    let mut ways = outcome.starts.iter().map(Way::of_start);
+    let mut ways = outcome.starts.iter().map(StartCommand::of_start);
     if ways.any(|way| WayFiles { world, way: &way }.is_blurred()) {
         invocation.mode = RunMode::EntrypointByPaths;
         outcome = world.meter().run_within_part(|| world.run(&invocation).outcome).unwrap_or(outcome);
@@ -192,7 +192,7 @@ fn read_unfollowed(line: &CommandLine, directory: Option<String>) -> Process {
     if !line.words.first().and_then(Text::known).is_some_and(|program| is_server(base_name(program))) {
         return Process { has_command, scripted: true, unseen: Some(Needs::Budget), ..Process::default() };
     }
-    let way = Way::of_image(&line.words, Shared::default(), directory);
+    let way = StartCommand::of_image(&line.words, Shared::default(), directory);
     let written = Some(Written { skipped: 0, command: line.command });
     Process { argv: way.argv.clone(), has_command, written, ways: vec![way], ..Process::default() }
 }
@@ -223,9 +223,9 @@ fn read_outcome(world: &ContainerWorld, line: &CommandLine, outcome: Outcome, at
         if start.is_of_image {
             process.runs.extend(start.words.first().and_then(Text::known).map(str::to_owned));
         }
-        process.ways.push(Way::of_start(start));
+        process.ways.push(StartCommand::of_start(start));
     }
-    if !process.ways.iter().all(Way::is_sentinel) {
+    if !process.ways.iter().all(StartCommand::is_sentinel) {
         // A Sentinel beside a server, or in its place, says nothing of how the server is configured.
         process.ways.retain(|way| !way.is_sentinel());
     }

@@ -12,7 +12,7 @@ use self::images::{Images, directory_of};
 use self::pod::Pod;
 use self::prepared::Prepared;
 use self::sidecar::says_sentinel;
-use self::way::{Way, WayFiles};
+use self::way::{StartCommand, WayFiles};
 use crate::kubernetes::Pointer;
 use crate::shell::AtPath;
 
@@ -104,7 +104,7 @@ impl<'a> Startup<'a> {
     }
 
     /// The file of an object that a file begins with, in one of its ways to start.
-    pub(crate) fn source_of(&self, way: &Way, path: &str) -> Option<Source<'a>> {
+    pub(crate) fn source_of(&self, way: &StartCommand, path: &str) -> Option<Source<'a>> {
         let origin = self.origin_of(way, path)?;
         match self.mounts.find(&origin) {
             Found::File(source) => Some(source),
@@ -113,7 +113,7 @@ impl<'a> Startup<'a> {
     }
 
     /// The path of that file.
-    pub(crate) fn origin_of(&self, way: &Way, path: &str) -> Option<String> {
+    pub(crate) fn origin_of(&self, way: &StartCommand, path: &str) -> Option<String> {
         let world = self.world();
         match (WayFiles { world: &world, way }).look(path) {
             AtPath::File(content) => content.origin.as_deref().map(str::to_owned),

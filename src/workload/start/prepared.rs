@@ -11,7 +11,7 @@ use super::images::{Images, directory_of};
 use super::pod::Pod;
 use super::pod_scripts::{said_by, scripts_behind};
 use super::sidecar::find_main_container;
-use super::way::{Way, WayFiles};
+use super::way::{StartCommand, WayFiles};
 use crate::kubernetes::{Pointer, list, member, text};
 use crate::shell::{Files, Invocation, Outcome, RunMode, Shared, World};
 use crate::workload::assumption::Assumption;
@@ -106,7 +106,7 @@ fn follow_container(world: &ContainerWorld, volumes: &Volumes) -> Option<Shared<
 /// Returns true if joined branches are why a configuration file that a script makes is unknown.
 fn is_blurred(world: &ContainerWorld, outcome: &Outcome) -> bool {
     let Some(files) = &outcome.files else { return false };
-    let way = Way { files: files.clone(), ..Way::default() };
+    let way = StartCommand { files: files.clone(), ..StartCommand::default() };
     list_made_configuration(outcome).any(|path| WayFiles { world, way: &way }.is_blurred_file(path))
 }
 

@@ -13,7 +13,7 @@ const WORK_OF_DIRECTIVE: usize = 800;
 
 /// One way in which a container starts its server.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Way {
+pub(crate) struct StartCommand {
     /// The program and its words, or the words for the image's own program or start script; what is not known of one reads
     /// `${…}`.
     pub(crate) argv: Vec<String>,
@@ -35,7 +35,7 @@ pub(crate) struct Way {
     pub(crate) is_of_image: bool,
 }
 
-impl Way {
+impl StartCommand {
     /// The way of an image's own entrypoint with these words.
     pub(super) fn of_image(words: &[Text], files: Shared<Files>, directory: Option<String>) -> Self {
         let (argv, hidden) = render_arguments(words, &[], true);
@@ -147,7 +147,7 @@ pub(crate) fn shown(text: &Text) -> String {
 /// The files of a server, as it finds them when it starts.
 pub(crate) struct WayFiles<'w, 's, 'a> {
     pub(crate) world: &'w ContainerWorld<'s, 'a>,
-    pub(crate) way: &'w Way,
+    pub(crate) way: &'w StartCommand,
 }
 
 impl WayFiles<'_, '_, '_> {
