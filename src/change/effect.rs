@@ -188,7 +188,7 @@ fn add_data(change: &mut Change, workload: &ManifestWorkload, before: Before) {
 fn add_harm(change: &mut Change, harm: &Decision) {
     let finding = &harm.judged.finding;
     let is_certain = finding.severity == Severity::High;
-    match rules::entry(&finding.rule).and_then(|entry| entry.change_harm) {
+    match rules::entry(&finding.rule).and_then(|entry| entry.traits.change_harm) {
         Some(ChangeHarm::Refused) => change.refused |= is_certain,
         Some(ChangeHarm::NotLoaded) if change.restarts => {
             change.data = change.data.max(Some(if is_certain { DataOutcome::NotLoaded } else { DataOutcome::AtRisk }));

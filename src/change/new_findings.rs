@@ -44,7 +44,7 @@ pub(super) fn drop_old(
 
 /// Returns true for a flaw of the release that a moving tag is pinned to. That tag may have meant the same release.
 fn is_shown_by_pinning(finding: &Finding, old: &Workload, new: &Workload) -> bool {
-    let stops_server = rules::entry(&finding.rule).is_none_or(|entry| entry.harm.is_some());
+    let stops_server = rules::entry(&finding.rule).is_none_or(|entry| entry.traits.harm.is_some());
     let mut containers = old.redis_containers().zip(new.redis_containers());
     !stops_server
         && containers.any(|(old, new)| finding.at.at == new.at.key("image") && is_pinned_to(&old.image, &new.image))
@@ -80,7 +80,7 @@ pub(super) fn drop_fresh_volume(decisions: &mut Vec<Decision>, old: &Workload, n
 }
 
 fn harm_of(finding: &Finding) -> Option<Harm> {
-    rules::entry(&finding.rule)?.harm
+    rules::entry(&finding.rule)?.traits.harm
 }
 
 /// Returns true if a limit rises, no request falls and no maxmemory changes. Gaps to the limit then grow, but no risk does.

@@ -123,7 +123,7 @@ impl<'a> Shown<'a> {
     }
 
     fn same_cause(&self) -> Option<SameCause> {
-        rules::entry(self.rule)?.same_cause
+        rules::entry(self.rule)?.traits.same_cause
     }
 
     /// Returns true if it goes away when another finding on its workload is fixed, or has to wait for that.

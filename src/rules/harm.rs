@@ -1,6 +1,6 @@
 //! The harm that a rule's findings lead to. The audit ranks workloads by it, and joins what has happened to its likely cause.
 
-/// The visible outcome of a finding. A rule names it in its line of the table.
+/// The visible outcome of a finding. A rule names it in its `RuleTraits`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Harm {
     /// The kernel kills the container for lack of memory.

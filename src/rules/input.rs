@@ -3,7 +3,7 @@
 use super::scene::{Answer, Scene};
 use crate::workload::FactName;
 
-/// The input of a rule, named in its line of the table.
+/// The input of a rule, named in its `RuleTraits`.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Input {
     Fact(FactName),

@@ -1,5 +1,5 @@
-//! What is wrong with a workload: one rule a file, each with its documentation, parameters, check, fix and tests, and with
-//! all that other rooms have to know of it ([`RuleInfo`]).
+//! The rules, which find the faults of a workload. Each has one file with its page, parameters, check and fix, and with
+//! the facts that other modules need of it ([`RuleInfo`] and `RuleTraits`).
 //!
 //! To add a rule: write its file in the folder of its group; there add `mod x;` and one line to `RULES`. Rules see the
 //! model and the `Scene` around it; they don't know policies, doors or the network.
@@ -55,6 +55,7 @@ mod testing;
 #[cfg(test)]
 mod tests;
 mod topology;
+mod traits;
 mod violation;
 mod weak_points;
 mod withheld;
@@ -81,7 +82,6 @@ pub use self::maxmemory::headroom::{Demand, Peak, Writes};
 pub use self::maxmemory::ratio::Ratio;
 pub(crate) use self::maxmemory::resilient::Buffer;
 pub(crate) use self::measurement::{MEASURED, Measurement, SetMaxmemory};
-pub(crate) use self::memory::memory_limit_missing::give_first_limit;
 pub use self::notice::{
     EXCEPTION_EXPIRED, EXCEPTION_EXPIRING, EXCEPTION_UNUSED, IGNORE_UNUSED, NOTICES, Notice, UNKNOWN_FACT, notice,
 };
@@ -131,20 +131,25 @@ pub fn all() -> Vec<RuleInfo> {
     entries().map(|entry| *entry.info).collect()
 }
 
-/// Other names that users may write for a rule, each with the rule's id.
-pub(crate) const ALIASES: [(&str, &str); 1] = [("deployment-splits-data", "servers-split-data")];
-
 /// Returns the id that findings carry, for an id or an alias that a user wrote.
 pub(crate) fn resolve_alias(id: &str) -> &str {
-    ALIASES.iter().find(|(alias, _)| *alias == id).map_or(id, |(_, rule)| rule)
+    entry(id).map_or(id, |entry| entry.info.id)
 }
 
 /// The rule of this id or alias.
 #[must_use]
 pub fn entry(id: &str) -> Option<&'static Entry> {
-    static BY_ID: LazyLock<HashMap<&str, &Entry>> =
-        LazyLock::new(|| entries().map(|entry| (entry.info.id, entry)).collect());
-    BY_ID.get(resolve_alias(id)).copied()
+    static BY_ID: LazyLock<HashMap<&str, &Entry>> = LazyLock::new(|| {
+        let mut by_id = HashMap::new();
+        for entry in entries() {
+            by_id.insert(entry.info.id, entry);
+            if let Some(alias) = entry.traits.alias {
+                by_id.insert(alias, entry);
+            }
+        }
+        by_id
+    });
+    BY_ID.get(id).copied()
 }
 
 /// The place of a finding in every list. The lowest comes first.
@@ -157,7 +162,7 @@ pub(crate) enum Urgency {
 
 impl Urgency {
     pub(crate) fn of(rule: &str, severity: Severity) -> Self {
-        if severity == Severity::High && entry(rule).and_then(|entry| entry.harm).is_some_and(Harm::is_fatal) {
+        if severity == Severity::High && entry(rule).and_then(|entry| entry.traits.harm).is_some_and(Harm::is_fatal) {
             return Self::Fatal;
         }
         Self::Other(std::cmp::Reverse(severity))

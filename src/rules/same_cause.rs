@@ -1,6 +1,6 @@
 //! The ways in which the findings of a rule share a cause with others. Reports for people show them as one.
 
-/// Declared in a rule's line of the table.
+/// Declared in a rule's `RuleTraits`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum SameCause {
     /// Its finding follows from this rule's finding on the same container.

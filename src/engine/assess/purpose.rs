@@ -109,7 +109,8 @@ fn is_first_bound(edit: &Edit, context: &Context, server: &Container) -> bool {
 pub(super) fn drop_waived(assessments: &mut Vec<Assessment>, policy: &Policy, purpose: &KnownPurpose) {
     let is_cache = purpose.may_lose_keys() && ruleset::follows_purposes(policy.ruleset);
     assessments.retain(|Assessment { violation, .. }| {
-        let is_needless = is_cache && rules::entry(&violation.rule).is_some_and(|entry| entry.is_about_durability);
+        let is_needless =
+            is_cache && rules::entry(&violation.rule).is_some_and(|entry| entry.traits.is_about_durability);
         !(violation.is_waived || is_needless) || policy.may_deny(violation)
     });
     // An eviction policy that the policy adds itself wins over the usual one of a cache.

@@ -74,7 +74,7 @@ impl<'a> ChartWording<'a> {
     /// Says first that a server's size is the chart's default, since the advice would fit it to that size.
     fn name_preset(&self, finding: &mut Violation) {
         let is_about_memory = rules::entry(&finding.rule)
-            .is_some_and(|entry| entry.info.group == "memory" && entry.harm != Some(Harm::FailedStart));
+            .is_some_and(|entry| entry.info.group == "memory" && entry.traits.harm != Some(Harm::FailedStart));
         if is_about_memory
             && finding.severity == Severity::High
             && let Some(preset) = self.chart_fix(finding).and_then(|fix| fix.preset())
@@ -122,7 +122,7 @@ impl<'a> ChartWording<'a> {
         {
             finding.remarks.push(Remark::IgnoredValue(format!("{prefix}{ignored}")));
         }
-        if !entry.follows_resources {
+        if !entry.traits.follows_resources {
             return;
         }
         let Some(ignored) = self.release.find_ignored_size(values, prefix, unread_keys) else { return };

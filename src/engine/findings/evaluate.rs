@@ -198,7 +198,7 @@ fn list_silent_rules(policy: &Policy, scene: &Scene, facts: &[FactName], found: 
     }
     for setting in policy.active_at(scene.context().door) {
         let id = setting.info.id;
-        let input = crate::rules::entry(id).and_then(|entry| entry.input);
+        let input = crate::rules::entry(id).and_then(|entry| entry.traits.input);
         let is_hidden = input.is_some_and(|input| input.is_hidden_with(facts, scene));
         if is_hidden && found.iter().all(|one| one.violation.rule != id) {
             silent.push(id);

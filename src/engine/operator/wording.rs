@@ -170,7 +170,7 @@ fn locate(finding: &Finding, component: &Component) -> Place {
 
 /// The field that turns on what the finding misses, if the operator can provide that.
 fn find_switch<'c>(finding: &Finding, component: &'c Component) -> Option<&'c Switch> {
-    let feature = rules::entry(&finding.rule)?.feature?;
+    let feature = rules::entry(&finding.rule)?.traits.feature?;
     component.switches.iter().find(|switch| switch.feature == feature)
 }
 

@@ -69,7 +69,8 @@ impl LookupNeeds {
                 action => action == Action::Deny,
             });
         }
-        for entry in rules::entries().filter(|entry| entry.lists_services && entry.info.doors.include(Door::Admission))
+        for entry in
+            rules::entries().filter(|entry| entry.traits.lists_services && entry.info.doors.include(Door::Admission))
         {
             let setting = policy.rules.get(entry.info.id);
             needs.services |=

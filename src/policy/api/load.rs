@@ -153,7 +153,7 @@ impl Policy {
 
     /// Lists the rules that are not off and that `check --before` runs on a change.
     pub(crate) fn active_on_changes(&self) -> impl Iterator<Item = &RuleSetting> {
-        let comparing = rules::entries().filter(|entry| entry.change_harm.is_some());
+        let comparing = rules::entries().filter(|entry| entry.traits.change_harm.is_some());
         comparing.filter_map(|entry| self.rules.get(entry.info.id)).filter(|setting| !setting.is_off())
     }
 
@@ -231,9 +231,13 @@ impl Policy {
 
     /// Returns this policy with a size for the servers that have no memory limit.
     pub(crate) fn with_first_limit(&self, bytes: u64) -> Self {
-        let (mut policy, (id, check)) = (self.clone(), rules::give_first_limit(bytes));
-        if let Some(setting) = policy.rules.get_mut(id) {
-            setting.check = check;
+        let mut policy = self.clone();
+        for entry in rules::entries() {
+            if let Some(configure) = entry.traits.with_first_limit
+                && let Some(setting) = policy.rules.get_mut(entry.info.id)
+            {
+                setting.check = configure(bytes);
+            }
         }
         policy
     }

@@ -264,10 +264,10 @@ fn rules_schema(generator: &mut SchemaGenerator) -> Schema {
         let params = entry.schema(generator);
         properties.insert(entry.info.id.to_owned(), rule_schema(entry.info.summary.trim(), &params));
     }
-    for (alias, id) in rules::ALIASES {
-        let Some(entry) = rules::entry(id) else { continue };
+    for entry in rules::entries() {
+        let Some(alias) = entry.traits.alias else { continue };
         let params = entry.schema(generator);
-        properties.insert(alias.to_owned(), rule_schema(&format!("Another name for {id}"), &params));
+        properties.insert(alias.to_owned(), rule_schema(&format!("Another name for {}", entry.info.id), &params));
     }
     json_schema!({"type": "object", "properties": properties, "additionalProperties": false, NOUN: "rule"})
 }

@@ -35,7 +35,8 @@ impl ToText for Topic {
 fn describe_silencing(rule: &RuleInfo) -> String {
     let id = rule.id;
     let mut paragraphs = Vec::new();
-    let is_in_files = rule.doors.files || crate::rules::entry(id).is_some_and(|entry| entry.change_harm.is_some());
+    let is_in_files =
+        rule.doors.files || crate::rules::entry(id).is_some_and(|entry| entry.traits.change_harm.is_some());
     if is_in_files {
         paragraphs.push(format!(
             "In your files, add this to plimsoll.toml. Without `paths` it holds everywhere.\n\
@@ -117,7 +118,7 @@ fn describe_fix(fix: FixSafety) -> &'static str {
 
 fn describe_places(rule: &RuleInfo) -> String {
     let doors = describe_doors(rule.doors);
-    match crate::rules::entry(rule.id).and_then(|entry| entry.change_harm) {
+    match crate::rules::entry(rule.id).and_then(|entry| entry.traits.change_harm) {
         None => doors,
         Some(_) if doors.is_empty() => "by `check --before`".to_owned(),
         Some(_) => format!("{doors}, by `check --before`"),

@@ -15,7 +15,7 @@ pub(in crate::report) struct Folded<'a> {
 }
 
 pub(super) fn harm_of(finding: &Finding) -> Option<Harm> {
-    rules::entry(&finding.rule)?.harm
+    rules::entry(&finding.rule)?.traits.harm
 }
 
 /// Lists the findings that are neither suppressed nor unknown facts.
@@ -87,8 +87,8 @@ pub(in crate::report) fn fold_findings(reported: &ReportedWorkload) -> Vec<Folde
 
 fn name_cause(finding: &Finding) -> &str {
     match rules::entry(&finding.rule) {
-        Some(entry) if entry.harm == Some(Harm::OomKill) => "memory",
-        Some(entry) if entry.harm != Some(Harm::FailedStart) && FOLDED_GROUPS.contains(&entry.info.group) => {
+        Some(entry) if entry.traits.harm == Some(Harm::OomKill) => "memory",
+        Some(entry) if entry.traits.harm != Some(Harm::FailedStart) && FOLDED_GROUPS.contains(&entry.info.group) => {
             entry.info.group
         }
         _ => finding.rule.as_str(),

@@ -1,7 +1,9 @@
 //! A change after which clients no longer reach their server.
 
 use crate::kubernetes::{ObjectRef, Place, Pointer};
+use crate::rules::before::ChangeHarm;
 use crate::rules::finding::{Fix, Severity};
+use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
@@ -73,6 +75,10 @@ rule! {
         doors: Doors::CHANGED_FILES,
         needs: &["Service", "NetworkPolicy"],
         since: (0, 4),
+    }
+    RuleTraits {
+        harm: Some(Harm::Unreachable),
+        change_harm: Some(ChangeHarm::Other),
     }
 }
 

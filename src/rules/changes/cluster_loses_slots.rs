@@ -1,6 +1,7 @@
 //! A Cluster that is scaled in.
 
 use crate::kubernetes::Pointer;
+use crate::rules::before::ChangeHarm;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety, Strongest};
 use crate::rules::profile::{Profiles, WARN};
@@ -61,6 +62,9 @@ rule! {
         doors: Doors { admission: Strongest::Warn, ..Doors::ADMISSION },
         at_scale: Strongest::Warn,
         since: (0, 4),
+    }
+    RuleTraits {
+        change_harm: Some(ChangeHarm::PartLost),
     }
 }
 

@@ -1,6 +1,7 @@
 //! A change after which a server no longer loads or saves its files.
 
 use crate::kubernetes::{Place, Pointer, is_same_namespace, text};
+use crate::rules::before::ChangeHarm;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Door, Doors, FixSafety, Strongest};
 use crate::rules::profile::{Profiles, WARN};
@@ -62,6 +63,10 @@ rule! {
         profiles: Profiles::all(WARN),
         doors: Doors { admission: Strongest::Warn, ..Doors::ADMISSION },
         since: (0, 4),
+    }
+    RuleTraits {
+        change_harm: Some(ChangeHarm::Other),
+        is_about_durability: true,
     }
 }
 

@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use crate::kubernetes::{CLAIM_SIZE, ObjectRef, Place, RefusedChange, field, list_refused_changes};
+use crate::rules::before::ChangeHarm;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
@@ -68,6 +69,9 @@ rule! {
         doors: Doors::CHANGED_FILES,
         needs: &["NetworkPolicy"],
         since: (0, 4),
+    }
+    RuleTraits {
+        change_harm: Some(ChangeHarm::Refused),
     }
 }
 

@@ -5,16 +5,12 @@ mod cluster_loses_slots;
 mod data_left_behind;
 mod immutable_field_changed;
 
-use super::before::ChangeHarm;
-use super::harm::Harm;
 use super::registry::Entry;
 
 /// The rules of this group, in the order of every table that we print.
 pub(crate) const RULES: &[Entry] = &[
-    Entry::with_scene::<immutable_field_changed::ImmutableFieldChanged>().judging_changes(ChangeHarm::Refused),
-    Entry::with_scene::<data_left_behind::DataLeftBehind>().judging_changes(ChangeHarm::Other).about_durability(),
-    Entry::with_scene::<cluster_loses_slots::ClusterLosesSlots>().judging_changes(ChangeHarm::PartLost),
-    Entry::with_scene::<clients_cut_off::ClientsCutOff>()
-        .leads_to(Harm::Unreachable)
-        .judging_changes(ChangeHarm::Other),
+    Entry::with_scene::<immutable_field_changed::ImmutableFieldChanged>(),
+    Entry::with_scene::<data_left_behind::DataLeftBehind>(),
+    Entry::with_scene::<cluster_loses_slots::ClusterLosesSlots>(),
+    Entry::with_scene::<clients_cut_off::ClientsCutOff>(),
 ];

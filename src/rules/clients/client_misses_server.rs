@@ -4,6 +4,7 @@ use serde_json::Value;
 
 use crate::kubernetes::{ClientRole, Keys, Kind, Place, Seen, json, list, text};
 use crate::rules::finding::{Fix, Severity};
+use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
@@ -91,6 +92,9 @@ rule! {
         doors: Doors::FILES_AND_CLUSTER,
         needs: &["Service"],
         since: (0, 4),
+    }
+    RuleTraits {
+        harm: Some(Harm::Unreachable),
     }
 }
 

@@ -1,6 +1,7 @@
 //! A program, file or folder that a container needs and does not have.
 
 use crate::rules::finding::{Fix, Severity};
+use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
@@ -55,6 +56,9 @@ rule! {
         profiles: Profiles::all(WARN),
         doors: Doors::FILES_AND_CLUSTER,
         since: (0, 4),
+    }
+    RuleTraits {
+        harm: Some(Harm::FailedStart),
     }
 }
 

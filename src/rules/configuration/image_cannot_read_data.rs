@@ -1,7 +1,9 @@
 //! An update to a server that refuses the files of its predecessor.
 
 use crate::redis::{Numbers, Product, release_of};
+use crate::rules::before::ChangeHarm;
 use crate::rules::finding::{Fix, Severity};
+use crate::rules::harm::Harm;
 use crate::rules::info::{Door, Doors, FixSafety};
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
@@ -88,6 +90,10 @@ rule! {
         profiles: Profiles::all(WARN).production(WARN.by_severity(&[(Severity::High, ProfileAction::Deny)])),
         doors: Doors::ADMISSION,
         since: (0, 2),
+    }
+    RuleTraits {
+        harm: Some(Harm::FailedStart),
+        change_harm: Some(ChangeHarm::NotLoaded),
     }
 }
 

@@ -12,23 +12,19 @@ mod sentinel_config_read_only;
 mod server_leaves_container;
 mod stop_signal_lost;
 
-use super::before::ChangeHarm;
-use super::harm::Harm;
 use super::registry::Entry;
 
 /// The rules of this group, in the order of every table that we print.
 pub(crate) const RULES: &[Entry] = &[
-    Entry::with_scene::<server_leaves_container::ServerLeavesContainer>().leads_to(Harm::FailedStart),
-    Entry::with_scene::<sentinel_config_read_only::SentinelConfigReadOnly>().leads_to(Harm::FailedStart),
-    Entry::with_scene::<root_cannot_start::RootCannotStart>().leads_to(Harm::FailedStart),
-    Entry::with_scene::<pod_cannot_start::PodCannotStart>().leads_to(Harm::FailedStart),
-    Entry::with_scene::<file_missing::FileMissing>().leads_to(Harm::FailedStart),
-    Entry::with_scene::<stop_signal_lost::StopSignalLost>().about_durability(),
+    Entry::with_scene::<server_leaves_container::ServerLeavesContainer>(),
+    Entry::with_scene::<sentinel_config_read_only::SentinelConfigReadOnly>(),
+    Entry::with_scene::<root_cannot_start::RootCannotStart>(),
+    Entry::with_scene::<pod_cannot_start::PodCannotStart>(),
+    Entry::with_scene::<file_missing::FileMissing>(),
+    Entry::with_scene::<stop_signal_lost::StopSignalLost>(),
     Entry::with_scene::<modules_not_loaded::ModulesNotLoaded>(),
     Entry::with_scene::<config_file_not_read::ConfigFileNotRead>(),
-    Entry::with_scene::<image_cannot_read_data::ImageCannotReadData>()
-        .leads_to(Harm::FailedStart)
-        .judging_changes(ChangeHarm::NotLoaded),
-    Entry::with_scene::<rename_hides_aof_command::RenameHidesAofCommand>().judging_changes(ChangeHarm::NotLoaded),
+    Entry::with_scene::<image_cannot_read_data::ImageCannotReadData>(),
+    Entry::with_scene::<rename_hides_aof_command::RenameHidesAofCommand>(),
     Entry::with_scene::<purpose_not_readable::PurposeNotReadable>(),
 ];

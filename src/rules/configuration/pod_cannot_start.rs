@@ -5,6 +5,7 @@ use serde_json::Value;
 use crate::kubernetes::{Pointer, command_line, list, text};
 use crate::redis::has_placeholder;
 use crate::rules::finding::{Fix, Severity};
+use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
@@ -59,6 +60,9 @@ rule! {
         profiles: Profiles::all(WARN),
         doors: Doors::FILES_AND_CLUSTER,
         since: (0, 4),
+    }
+    RuleTraits {
+        harm: Some(Harm::FailedStart),
     }
 }
 

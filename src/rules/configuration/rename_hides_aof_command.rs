@@ -1,6 +1,7 @@
 //! An update that takes away a command which the append-only file may hold.
 
 use crate::redis::{Applied, has_placeholder};
+use crate::rules::before::ChangeHarm;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
@@ -76,6 +77,9 @@ rule! {
         profiles: Profiles::all(WARN).cache(AUDIT),
         doors: Doors::ADMISSION,
         since: (0, 2),
+    }
+    RuleTraits {
+        change_harm: Some(ChangeHarm::NotLoaded),
     }
 }
 

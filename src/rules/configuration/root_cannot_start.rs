@@ -2,6 +2,7 @@
 
 use crate::kubernetes::{list, text};
 use crate::rules::finding::{Fix, Severity};
+use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
@@ -55,6 +56,9 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN),
         since: (0, 3),
+    }
+    RuleTraits {
+        harm: Some(Harm::FailedStart),
     }
 }
 

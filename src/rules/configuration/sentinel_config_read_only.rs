@@ -4,6 +4,7 @@ use serde_json::Value;
 
 use crate::kubernetes::member;
 use crate::rules::finding::{Fix, Severity};
+use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles};
 use crate::rules::registry::rule;
@@ -51,6 +52,9 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(DENY),
         since: (0, 2),
+    }
+    RuleTraits {
+        harm: Some(Harm::FailedStart),
     }
 }
 

@@ -58,6 +58,9 @@ rule! {
         profiles: Profiles::all(WARN).cache(AUDIT),
         since: (0, 3),
     }
+    RuleTraits {
+        is_about_durability: true,
+    }
 }
 
 impl SceneRule for StopSignalLost {

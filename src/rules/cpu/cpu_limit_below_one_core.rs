@@ -60,6 +60,10 @@ rule! {
         profiles: Profiles::all(AUDIT).production(WARN).cache(WARN),
         since: (0, 2),
     }
+    RuleTraits {
+        in_values: Some(in_values),
+        follows_resources: true,
+    }
 }
 
 impl SceneRule for CpuLimitBelowOneCore {
@@ -107,7 +111,7 @@ fn is_small(server: &Container) -> bool {
 }
 
 /// Names the values of a chart that fix it.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     Some(chart.advise(&chart.word_remedy(&Remedy::SetCpuLimit(1))?))
 }
 

@@ -75,6 +75,10 @@ rule! {
         stage: Some(Stage::Request),
         since: (0, 2),
     }
+    RuleTraits {
+        in_values: Some(in_values),
+        follows_resources: true,
+    }
 }
 
 impl SceneRule for CpuRequestLow {
@@ -109,7 +113,7 @@ impl SceneRule for CpuRequestLow {
 }
 
 /// Names the values of a chart that fix it.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     chart.word_remedies()
 }
 

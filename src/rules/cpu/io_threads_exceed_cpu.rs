@@ -51,6 +51,10 @@ rule! {
         profiles: Profiles::all(AUDIT).production(WARN).cache(WARN),
         since: (0, 2),
     }
+    RuleTraits {
+        in_values: Some(in_values),
+        follows_resources: true,
+    }
 }
 
 impl SceneRule for IoThreadsExceedCpu {
@@ -82,7 +86,7 @@ impl SceneRule for IoThreadsExceedCpu {
 }
 
 /// Names the values of a chart that fix it.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     chart.word_remedies()
 }
 

@@ -7,9 +7,8 @@ mod io_threads_exceed_cpu;
 use super::registry::Entry;
 
 /// The rules of this group, in the order of every table that we print.
-#[rustfmt::skip]
 pub(crate) const RULES: &[Entry] = &[
-    Entry::with_scene::<cpu_request_low::CpuRequestLow>().with_values(cpu_request_low::in_values).following_resources(),
-    Entry::with_scene::<cpu_limit_below_one_core::CpuLimitBelowOneCore>().with_values(cpu_limit_below_one_core::in_values).following_resources(),
-    Entry::with_scene::<io_threads_exceed_cpu::IoThreadsExceedCpu>().with_values(io_threads_exceed_cpu::in_values).following_resources(),
+    Entry::with_scene::<cpu_request_low::CpuRequestLow>(),
+    Entry::with_scene::<cpu_limit_below_one_core::CpuLimitBelowOneCore>(),
+    Entry::with_scene::<io_threads_exceed_cpu::IoThreadsExceedCpu>(),
 ];

@@ -1,6 +1,7 @@
 //! A Dragonfly that can be reached from outside the cluster, without a password or without TLS.
 
 use crate::rules::finding::Severity;
+use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::network::exposed_outside::{DENY_UNLESS_PRIVATE, find_entrances};
 use crate::rules::profile::{Profiles, WARN};
@@ -54,6 +55,10 @@ rule! {
         profiles: Profiles::all(WARN).production(DENY_UNLESS_PRIVATE).cache(DENY_UNLESS_PRIVATE),
         needs: &["Service"],
         since: (0, 3),
+    }
+    RuleTraits {
+        harm: Some(Harm::Intrusion),
+        lists_services: true,
     }
 }
 

@@ -1,6 +1,7 @@
 //! A Dragonfly without a memory limit.
 
 use crate::rules::finding::Severity;
+use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
@@ -48,6 +49,9 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(DENY),
         since: (0, 3),
+    }
+    RuleTraits {
+        harm: Some(Harm::OomKill),
     }
 }
 

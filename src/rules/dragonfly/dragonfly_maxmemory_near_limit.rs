@@ -2,6 +2,7 @@
 
 use crate::rules::finding::Severity;
 use crate::rules::gap::share;
+use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
@@ -53,6 +54,9 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(WARN.by_severity(&[(Severity::High, ProfileAction::Deny)])),
         since: (0, 3),
+    }
+    RuleTraits {
+        harm: Some(Harm::OomKill),
     }
 }
 

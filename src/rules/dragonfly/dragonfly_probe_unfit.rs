@@ -2,6 +2,7 @@
 
 use crate::kubernetes::{Pointer, list, words};
 use crate::rules::finding::Severity;
+use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
@@ -49,6 +50,9 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(AUDIT).production(WARN),
         since: (0, 3),
+    }
+    RuleTraits {
+        harm: Some(Harm::ProbeKill),
     }
 }
 

@@ -9,19 +9,16 @@ mod dragonfly_password_in_plain_text;
 mod dragonfly_probe_unfit;
 mod dragonfly_request_below_limit;
 
-use super::harm::Harm;
 use super::registry::Entry;
 
 /// The rules of this group, in the order of every table that we print.
 pub(crate) const RULES: &[Entry] = &[
-    Entry::with_scene::<dragonfly_cannot_start::DragonflyCannotStart>().leads_to(Harm::FailedStart),
-    Entry::with_scene::<dragonfly_limit_missing::DragonflyLimitMissing>().leads_to(Harm::OomKill),
+    Entry::with_scene::<dragonfly_cannot_start::DragonflyCannotStart>(),
+    Entry::with_scene::<dragonfly_limit_missing::DragonflyLimitMissing>(),
     Entry::with_scene::<dragonfly_request_below_limit::DragonflyRequestBelowLimit>(),
-    Entry::with_scene::<dragonfly_maxmemory_near_limit::DragonflyMaxmemoryNearLimit>().leads_to(Harm::OomKill),
-    Entry::with_scene::<dragonfly_probe_unfit::DragonflyProbeUnfit>().leads_to(Harm::ProbeKill),
+    Entry::with_scene::<dragonfly_maxmemory_near_limit::DragonflyMaxmemoryNearLimit>(),
+    Entry::with_scene::<dragonfly_probe_unfit::DragonflyProbeUnfit>(),
     Entry::with_scene::<dragonfly_auth_missing::DragonflyAuthMissing>(),
     Entry::with_scene::<dragonfly_password_in_plain_text::DragonflyPasswordInPlainText>(),
-    Entry::with_scene::<dragonfly_exposed_outside::DragonflyExposedOutside>()
-        .listing_services()
-        .leads_to(Harm::Intrusion),
+    Entry::with_scene::<dragonfly_exposed_outside::DragonflyExposedOutside>(),
 ];

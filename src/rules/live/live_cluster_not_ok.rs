@@ -2,6 +2,7 @@
 
 use crate::rules::context::Context;
 use crate::rules::finding::Severity;
+use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::live_check::{Wrong, check_running, uncovered_slots};
 use crate::rules::profile::{AUDIT, Profiles};
@@ -49,6 +50,9 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(AUDIT),
         doors: Doors::CLUSTER,
+    }
+    RuleTraits {
+        harm: Some(Harm::Outage),
     }
 }
 

@@ -4,6 +4,7 @@ use crate::kubernetes::Quantity;
 use crate::rules::context::Context;
 use crate::rules::finding::Severity;
 use crate::rules::gap::share;
+use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::live_check::{Wrong, check_running, config_set, current_limit, outgrows_limit};
 use crate::rules::maxmemory::existing::Existing;
@@ -59,6 +60,9 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(AUDIT),
         doors: Doors::CLUSTER,
+    }
+    RuleTraits {
+        harm: Some(Harm::OomKill),
     }
 }
 

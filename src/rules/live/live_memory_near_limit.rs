@@ -4,6 +4,7 @@ use crate::kubernetes::Quantity;
 use crate::rules::context::Context;
 use crate::rules::finding::Severity;
 use crate::rules::gap::share;
+use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::live_check::{Wrong, check_running, current_limit, outgrows_limit, percent};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
@@ -58,6 +59,9 @@ rule! {
         profiles: Profiles::all(AUDIT),
         doors: Doors::CLUSTER,
         since: (0, 2),
+    }
+    RuleTraits {
+        harm: Some(Harm::OomKill),
     }
 }
 

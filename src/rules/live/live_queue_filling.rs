@@ -3,6 +3,7 @@
 use crate::purpose::{KnownPurpose, Purpose};
 use crate::rules::finding::Severity;
 use crate::rules::gap::share;
+use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::live_check::{Wrong, check_running, config_set, current_limit, percent};
 use crate::rules::maxmemory::headroom::floor_of_use;
@@ -57,6 +58,9 @@ rule! {
         profiles: Profiles::all(AUDIT),
         doors: Doors::CLUSTER,
         since: (0, 4),
+    }
+    RuleTraits {
+        harm: Some(Harm::Outage),
     }
 }
 

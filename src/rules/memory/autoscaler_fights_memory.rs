@@ -2,6 +2,7 @@
 
 use crate::kubernetes::{ObjectRef, Place, Pointer};
 use crate::rules::finding::{Fix, Severity};
+use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
@@ -73,6 +74,9 @@ rule! {
         doors: Doors::FILES_AND_CLUSTER,
         needs: &["VerticalPodAutoscaler", "HorizontalPodAutoscaler"],
         since: (0, 2),
+    }
+    RuleTraits {
+        harm: Some(Harm::OomKill),
     }
 }
 

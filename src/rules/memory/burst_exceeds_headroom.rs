@@ -2,6 +2,7 @@
 
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::finding::Severity;
+use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
@@ -63,6 +64,11 @@ rule! {
         profiles: Profiles::all(AUDIT).production(WARN),
         since: (0, 3),
     }
+    RuleTraits {
+        harm: Some(Harm::OomKill),
+        in_values: Some(in_values),
+        follows_resources: true,
+    }
 }
 
 impl SceneRule for BurstExceedsHeadroom {
@@ -80,7 +86,7 @@ impl SceneRule for BurstExceedsHeadroom {
 
 /// Names the values of a chart that fix it.
 #[expect(clippy::unnecessary_wraps, reason = "the table of rules takes this signature")]
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     Some(chart.make_room())
 }
 

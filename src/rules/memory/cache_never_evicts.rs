@@ -55,6 +55,9 @@ rule! {
         reported_with: Some(MAXMEMORY),
         since: (0, 4),
     }
+    RuleTraits {
+        in_values: Some(in_values),
+    }
 }
 
 impl SceneRule for CacheNeverEvicts {
@@ -81,6 +84,6 @@ impl SceneRule for CacheNeverEvicts {
 }
 
 /// Names the values of a chart that fix it.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     chart.set_directive()
 }

@@ -3,7 +3,9 @@
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
+use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, Strongest};
+use crate::rules::input::Input;
 use crate::rules::profile::{DENY, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
@@ -67,6 +69,11 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(DENY),
         at_config_map: Strongest::Deny,
+    }
+    RuleTraits {
+        harm: Some(Harm::FailedStart),
+        input: Some(Input::Configuration),
+        in_values: Some(in_values),
     }
 }
 
@@ -133,7 +140,7 @@ fn report_conflict(scene: &Scene, redis: &Container) -> Option<Violation> {
 }
 
 /// Names the value of a chart that holds the line.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     let problems = &chart.container.config.as_ref()?.problems;
     let problem = problems.iter().find(|problem| problem.place == chart.finding.at);
     let directive = problem.and_then(|problem| problem.directive.as_deref());

@@ -56,6 +56,9 @@ rule! {
         stage: Some(Stage::Limit),
         since: (0, 4),
     }
+    RuleTraits {
+        in_values: Some(in_values),
+    }
 }
 
 impl SceneRule for EvictionDropsData {
@@ -92,6 +95,6 @@ impl SceneRule for EvictionDropsData {
 }
 
 /// Names the values of a chart that fix it.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     chart.set_directive()
 }

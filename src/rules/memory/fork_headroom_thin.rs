@@ -7,6 +7,7 @@ use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::directive::DirectiveValue;
 use crate::rules::finding::{Applicability, Severity};
 use crate::rules::gap::share;
+use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::maxmemory::headroom::{Demand, Writes};
 use crate::rules::maxmemory::size;
@@ -78,6 +79,11 @@ rule! {
             .production(WARN.by_severity(&[(Severity::Info, ProfileAction::Audit)]).params(&[("critical", "true")])),
         stage: Some(Stage::Maxmemory),
         since: (0, 2),
+    }
+    RuleTraits {
+        harm: Some(Harm::OomKill),
+        in_values: Some(in_values),
+        follows_resources: true,
     }
 }
 
@@ -160,7 +166,7 @@ fn make_room(scene: &Scene, server: &Container, demand: Demand, (maxmemory, limi
 
 /// Names the values of a chart that fix it.
 #[expect(clippy::unnecessary_wraps, reason = "the table of rules takes this signature")]
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     Some(chart.make_room())
 }
 

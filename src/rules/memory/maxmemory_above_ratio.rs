@@ -5,7 +5,9 @@ use crate::rules::context::Context;
 use crate::rules::directive::DirectiveValue;
 use crate::rules::finding::Severity;
 use crate::rules::gap::share;
+use crate::rules::harm::Harm;
 use crate::rules::info::{AtResize, FixSafety, Stage, Strongest};
+use crate::rules::input::Input;
 use crate::rules::maxmemory::headroom::floor_of_use;
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{DENY, Profiles, WARN};
@@ -16,7 +18,7 @@ use crate::rules::rule::ModelRule;
 use crate::rules::ruleset::judges_by_resilient_line;
 use crate::rules::scene::Scene;
 use crate::rules::violation::{Message, Violation};
-use crate::workload::{Container, Workload};
+use crate::workload::{Container, FactName, Workload};
 
 rule! {
     /// maxmemory leaves too little of the memory limit
@@ -60,6 +62,12 @@ rule! {
         stage: Some(Stage::Maxmemory),
         // High: what even an idle server needs does not fit.
         at_resize: AtResize { high: Strongest::Deny, lower: Strongest::Warn },
+    }
+    RuleTraits {
+        harm: Some(Harm::OomKill),
+        input: Some(Input::Fact(FactName::MaxmemoryBytes)),
+        in_values: Some(in_values),
+        follows_resources: true,
     }
 }
 
@@ -153,7 +161,7 @@ fn lower_maxmemory(context: &Context, workload: &Workload, server: &Container, m
 }
 
 /// Names the values of a chart that fix it.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     if chart.context.is_running_pod(chart.workload) {
         return None;
     }

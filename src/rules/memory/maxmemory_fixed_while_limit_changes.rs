@@ -64,6 +64,9 @@ rule! {
         doors: Doors::ADMISSION,
         at_resize: AtResize { high: Strongest::Warn, lower: Strongest::Warn },
     }
+    RuleTraits {
+        in_values: Some(in_values),
+    }
 }
 
 impl ModelRule for MaxmemoryFixedWhileLimitChanges {
@@ -122,7 +125,7 @@ fn find_maxmemory(server: &Container) -> Option<(u64, crate::kubernetes::Place)>
 }
 
 /// Names the values of a chart that fix it.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     if chart.context.is_running_pod(chart.workload) {
         return None;
     }

@@ -1,20 +1,24 @@
 //! A Redis server without maxmemory.
 
+use super::memory_limit_missing::MemoryLimitMissing;
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::directive::DirectiveValue;
 use crate::rules::finding::Severity;
+use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, Stage};
+use crate::rules::input::Input;
 use crate::rules::live_check::measure_limit;
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
 use crate::rules::proposal::Proposal;
 use crate::rules::registry::rule;
 use crate::rules::remedy::Remedy;
-use crate::rules::rule::ModelRule;
+use crate::rules::rule::{Described, ModelRule};
+use crate::rules::same_cause::SameCause;
 use crate::rules::scene::Scene;
 use crate::rules::violation::{Message, Violation};
-use crate::workload::{Container, Fact, Workload, Wrong};
+use crate::workload::{Container, Fact, FactName, Workload, Wrong};
 
 rule! {
     /// A Redis server has no maxmemory
@@ -64,6 +68,13 @@ rule! {
         profiles: Profiles::all(MUTATE_OR_WARN).production(MUTATE_OR_DENY),
         stage: Some(Stage::Maxmemory),
         adds_directive: Some("maxmemory"),
+    }
+    RuleTraits {
+        harm: Some(Harm::OomKill),
+        input: Some(Input::Fact(FactName::MaxmemoryBytes)),
+        same_cause: Some(SameCause::AsInContainer(MemoryLimitMissing::INFO.id)),
+        in_values: Some(in_values),
+        follows_resources: true,
     }
 }
 
@@ -172,7 +183,7 @@ fn first_step(workload: &Workload, server: &Container, example: &str) -> Remedy 
 }
 
 /// Names the values of a chart that fix it.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     let (context, server) = (chart.context, chart.container);
     let limit = server.memory.limit_bytes();
     let Some(bytes) = limit.and_then(|limit| context.maxmemory_for(chart.workload, server, limit)) else {

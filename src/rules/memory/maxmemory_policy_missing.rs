@@ -3,6 +3,7 @@
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use super::maxmemory_missing::MaxmemoryMissing;
 use crate::purpose::{KnownPurpose, PURPOSE};
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
@@ -14,7 +15,8 @@ use crate::rules::profile::{AUDIT, MUTATE_OR_WARN, Profiles, WARN};
 use crate::rules::proposal::Proposal;
 use crate::rules::registry::rule;
 use crate::rules::remedy::Remedy;
-use crate::rules::rule::ModelRule;
+use crate::rules::rule::{Described, ModelRule};
+use crate::rules::same_cause::SameCause;
 use crate::rules::scene::Scene;
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Persistence, Workload};
@@ -110,6 +112,10 @@ rule! {
         // A server that is given a maxmemory refuses writes from then on, where it was killed before.
         reported_with: Some(size::MAXMEMORY),
     }
+    RuleTraits {
+        same_cause: Some(SameCause::After(MaxmemoryMissing::INFO.id)),
+        in_values: Some(in_values),
+    }
 }
 
 impl ModelRule for MaxmemoryPolicyMissing {
@@ -182,7 +188,7 @@ impl MaxmemoryPolicyMissing {
 }
 
 /// Names the values of a chart that fix it.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     if !chart.finding.remedies.is_empty() {
         return chart.word_remedies();
     }

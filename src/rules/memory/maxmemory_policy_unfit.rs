@@ -74,6 +74,9 @@ rule! {
             .cache(DENY.by_severity(&[(Severity::Info, ProfileAction::Audit)]).params(&[("purpose", "cache")])),
         since: (0, 2),
     }
+    RuleTraits {
+        in_values: Some(in_values),
+    }
 }
 
 impl SceneRule for MaxmemoryPolicyUnfit {
@@ -143,7 +146,7 @@ fn ask_for_declaration(inferred: &KnownPurpose) -> Fix {
 }
 
 /// Names the values of a chart that fix it, if there is only one way.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     chart.word_remedies()
 }
 

@@ -1,5 +1,6 @@
 //! A memory limit that is lowered below the data that a server loads at its start.
 
+use crate::rules::before::ChangeHarm;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::share;
 use crate::rules::info::{Doors, FixSafety};
@@ -88,6 +89,9 @@ rule! {
         reported_with: Some(size::MAXMEMORY),
         doors: Doors::ADMISSION,
         since: (0, 3),
+    }
+    RuleTraits {
+        change_harm: Some(ChangeHarm::NotLoaded),
     }
 }
 

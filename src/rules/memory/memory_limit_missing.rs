@@ -10,6 +10,7 @@ use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::cost::Cost;
 use crate::rules::finding::{Fix, Severity};
+use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::live_check::measure_limit;
 use crate::rules::maxmemory::size;
@@ -19,7 +20,7 @@ use crate::rules::proposal::Proposal;
 use crate::rules::registry::rule;
 use crate::rules::remark::Remark;
 use crate::rules::remedy::Remedy;
-use crate::rules::rule::{ConfiguredRule, Described, ModelRule};
+use crate::rules::rule::{ConfiguredRule, ModelRule};
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Persistence, Storage, Workload};
 
@@ -34,9 +35,9 @@ pub(crate) struct MemoryLimitMissing {
     given: Option<u64>,
 }
 
-/// Returns the rule's id, and the rule that gives a server at least this limit and the same request.
-pub(crate) fn give_first_limit(bytes: u64) -> (&'static str, Arc<dyn ConfiguredRule>) {
-    (MemoryLimitMissing::INFO.id, Arc::new(MemoryLimitMissing { default: None, given: Some(bytes) }))
+/// Returns the rule that gives a server at least this limit and the same request.
+fn with_first_limit(bytes: u64) -> Arc<dyn ConfiguredRule> {
+    Arc::new(MemoryLimitMissing { default: None, given: Some(bytes) })
 }
 
 rule! {
@@ -81,6 +82,12 @@ rule! {
         fix: FixSafety::SafeOnCreate,
         profiles: Profiles::all(MUTATE_OR_WARN).production(MUTATE_OR_DENY),
         stage: Some(Stage::Limit),
+    }
+    RuleTraits {
+        harm: Some(Harm::OomKill),
+        in_values: Some(in_values),
+        with_first_limit: Some(with_first_limit),
+        follows_resources: true,
     }
 }
 
@@ -201,7 +208,7 @@ fn choose_limit(amount: String) -> Proposal {
 }
 
 /// Names the values of a chart that fix it.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     if let Some(limit) = chart.edited("/limits/memory") {
         return Some(chart.set_memory(limit.as_str()?));
     }

@@ -4,6 +4,7 @@ use crate::kubernetes::Quantity;
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
+use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
@@ -50,6 +51,11 @@ rule! {
         severity: Severity::High,
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(DENY),
+    }
+    RuleTraits {
+        harm: Some(Harm::FailedStart),
+        in_values: Some(in_values),
+        follows_resources: true,
     }
 }
 
@@ -112,7 +118,7 @@ fn correct_quantity(malformed: &Malformed) -> Fix {
 }
 
 /// Names the value of a chart that holds the quantity.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     let field = chart.finding.at.at.as_str().strip_prefix(chart.container.at.join("resources").as_str())?;
     Some(chart.point_to(&format!("{}{}", chart.keys.resources, field.replace('/', "."))))
 }

@@ -62,6 +62,10 @@ rule! {
         profiles: Profiles::all(MUTATE_OR_WARN).production(MUTATE_OR_DENY),
         stage: Some(Stage::Request),
     }
+    RuleTraits {
+        in_values: Some(in_values),
+        follows_resources: true,
+    }
 }
 
 impl ModelRule for MemoryRequestBelowLimit {
@@ -189,7 +193,7 @@ fn more_to_schedule(workload: &Workload, bytes: u64) -> Remark {
 }
 
 /// Names the values of a chart that fix it.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     let limit = chart.container.memory.limit_text()?;
     chart.finding.at.at.is_within(&chart.container.at).then(|| chart.set_memory(&limit))
 }

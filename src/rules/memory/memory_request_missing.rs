@@ -1,5 +1,6 @@
 //! A Redis container that asks the scheduler for no memory.
 
+use super::memory_limit_missing::MemoryLimitMissing;
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
@@ -8,7 +9,8 @@ use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
 use crate::rules::proposal::Proposal;
 use crate::rules::registry::rule;
 use crate::rules::remedy::Remedy;
-use crate::rules::rule::ModelRule;
+use crate::rules::rule::{Described, ModelRule};
+use crate::rules::same_cause::SameCause;
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Role, Workload};
 
@@ -51,6 +53,11 @@ rule! {
         profiles: Profiles::all(MUTATE_OR_WARN).production(MUTATE_OR_DENY),
         stage: Some(Stage::Request),
     }
+    RuleTraits {
+        same_cause: Some(SameCause::AsInContainer(MemoryLimitMissing::INFO.id)),
+        in_values: Some(in_values),
+        follows_resources: true,
+    }
 }
 
 impl ModelRule for MemoryRequestMissing {
@@ -90,7 +97,7 @@ impl ModelRule for MemoryRequestMissing {
 }
 
 /// Names the values of a chart that fix it.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     let limit = chart.container.memory.limit_text();
     let is_of_container = chart.finding.at.at.is_within(&chart.container.at);
     is_of_container.then(|| chart.set_memory(limit.as_deref().unwrap_or("the same amount")))

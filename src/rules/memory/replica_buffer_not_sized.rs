@@ -67,6 +67,10 @@ rule! {
         reported_with: Some(size::MAXMEMORY),
         since: (0, 3),
     }
+    RuleTraits {
+        in_values: Some(in_values),
+        follows_resources: true,
+    }
 }
 
 impl SceneRule for ReplicaBufferNotSized {
@@ -109,7 +113,7 @@ fn is_needed(scene: &Scene, server: &Container) -> bool {
 }
 
 /// Names the values of a chart that fix it.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     chart.set_directive()
 }
 

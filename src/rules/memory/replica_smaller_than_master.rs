@@ -6,6 +6,7 @@ use crate::kubernetes::{Quantity, list, text};
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::finding::Severity;
 use crate::rules::gap::share;
+use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::maxmemory::headroom::floor_of_use;
 use crate::rules::maxmemory::size;
@@ -85,6 +86,11 @@ rule! {
         doors: Doors::FILES_AND_CLUSTER,
         since: (0, 2),
     }
+    RuleTraits {
+        harm: Some(Harm::OomKill),
+        in_values: Some(in_values),
+        follows_resources: true,
+    }
 }
 
 impl SceneRule for ReplicaSmallerThanMaster {
@@ -156,7 +162,7 @@ fn sync_buffer(replica: &Container) -> u64 {
 }
 
 /// Names the values of a chart that fix it.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     chart.word_remedies()
 }
 

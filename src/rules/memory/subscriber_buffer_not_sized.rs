@@ -63,6 +63,10 @@ rule! {
         reported_with: Some(size::MAXMEMORY),
         since: (0, 3),
     }
+    RuleTraits {
+        in_values: Some(in_values),
+        follows_resources: true,
+    }
 }
 
 impl SceneRule for SubscriberBufferNotSized {
@@ -84,7 +88,7 @@ impl SceneRule for SubscriberBufferNotSized {
 }
 
 /// Names the values of a chart that fix it.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     chart.set_directive()
 }
 

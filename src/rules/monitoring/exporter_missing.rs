@@ -4,6 +4,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::kubernetes::ClientRole;
+use crate::operators::Feature;
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
@@ -77,6 +78,10 @@ rule! {
         doors: Doors::FILES_AND_CLUSTER,
         since: (0, 2),
     }
+    RuleTraits {
+        in_values: Some(in_values),
+        feature: Some(Feature::Exporter),
+    }
 }
 
 impl SceneRule for ExporterMissing {
@@ -99,7 +104,7 @@ impl SceneRule for ExporterMissing {
 }
 
 /// Names the values of a chart that fix it.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     let switch = chart.key(chart.release.chart.exporter?);
     // The exporter's default image is gone if the server's is.
     let (repository, tag) = split_image(&chart.container.image);

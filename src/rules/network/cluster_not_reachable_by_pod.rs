@@ -6,6 +6,7 @@ use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, is_external, json, said, text};
 use crate::rules::finding::{Fix, Severity};
+use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
@@ -64,6 +65,9 @@ rule! {
         profiles: Profiles::all(WARN).production(DENY),
         needs: &["Service"],
         since: (0, 2),
+    }
+    RuleTraits {
+        harm: Some(Harm::Unreachable),
     }
 }
 

@@ -4,6 +4,7 @@ use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, json, list, text};
 use crate::rules::finding::{Fix, Severity};
+use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, ProfileAction, ProfileSetting, Profiles, WARN};
 use crate::rules::registry::rule;
@@ -69,6 +70,10 @@ rule! {
         profiles: Profiles::all(WARN).production(DENY_UNLESS_PRIVATE).cache(DENY_UNLESS_PRIVATE),
         needs: &["Service"],
         since: (0, 2),
+    }
+    RuleTraits {
+        harm: Some(Harm::Intrusion),
+        lists_services: true,
     }
 }
 

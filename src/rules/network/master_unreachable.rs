@@ -4,6 +4,7 @@ use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, text};
 use crate::rules::finding::{Fix, Severity};
+use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
@@ -72,6 +73,9 @@ rule! {
         doors: Doors::FILES_AND_CLUSTER,
         needs: &["NetworkPolicy", "Service"],
         since: (0, 3),
+    }
+    RuleTraits {
+        harm: Some(Harm::Unreachable),
     }
 }
 

@@ -14,7 +14,6 @@ mod service_mixes_roles;
 mod tls_off;
 mod unreachable_by_clients;
 
-use super::harm::Harm;
 use super::registry::Entry;
 
 /// The rules of this group, in the order of every table that we print.
@@ -22,15 +21,14 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::with_model::<governing_service_missing::GoverningServiceMissing>(),
     Entry::with_model::<governing_service_not_headless::GoverningServiceNotHeadless>(),
     Entry::with_scene::<governing_service_selects_others::GoverningServiceSelectsOthers>(),
-    Entry::with_scene::<not_ready_addresses_hidden::NotReadyAddressesHidden>()
-        .with_values(not_ready_addresses_hidden::in_values),
-    Entry::with_scene::<unreachable_by_clients::UnreachableByClients>().leads_to(Harm::Unreachable),
+    Entry::with_scene::<not_ready_addresses_hidden::NotReadyAddressesHidden>(),
+    Entry::with_scene::<unreachable_by_clients::UnreachableByClients>(),
     Entry::with_scene::<service_mixes_roles::ServiceMixesRoles>(),
-    Entry::with_scene::<cluster_not_reachable_by_pod::ClusterNotReachableByPod>().leads_to(Harm::Unreachable),
+    Entry::with_scene::<cluster_not_reachable_by_pod::ClusterNotReachableByPod>(),
     Entry::with_scene::<cluster_bus_port_blocked::ClusterBusPortBlocked>(),
-    Entry::with_scene::<master_unreachable::MasterUnreachable>().leads_to(Harm::Unreachable),
+    Entry::with_scene::<master_unreachable::MasterUnreachable>(),
     Entry::with_scene::<mesh_breaks_sentinel::MeshBreaksSentinel>(),
-    Entry::with_scene::<exposed_outside::ExposedOutside>().listing_services().leads_to(Harm::Intrusion),
-    Entry::with_scene::<network_policy_missing::NetworkPolicyMissing>().with_values(network_policy_missing::in_values),
+    Entry::with_scene::<exposed_outside::ExposedOutside>(),
+    Entry::with_scene::<network_policy_missing::NetworkPolicyMissing>(),
     Entry::with_scene::<tls_off::TlsOff>(),
 ];

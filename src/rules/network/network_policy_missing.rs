@@ -77,6 +77,9 @@ rule! {
         needs: &["NetworkPolicy"],
         since: (0, 2),
     }
+    RuleTraits {
+        in_values: Some(in_values),
+    }
 }
 
 impl SceneRule for NetworkPolicyMissing {
@@ -117,7 +120,7 @@ fn find_open_port(scene: &Scene, policies: &[&Value]) -> Option<(Place, u16)> {
 }
 
 /// Names the values of a chart that fix it.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     let section = chart.key(chart.keys.network_policy?);
     let name = &chart.workload.object.name;
     let endings = ["-master", "-primary", "-replicas", "-replica", "-slave", "-node"];

@@ -68,6 +68,9 @@ rule! {
         needs: &["Service"],
         since: (0, 2),
     }
+    RuleTraits {
+        in_values: Some(in_values),
+    }
 }
 
 /// Words of a probe that passes only with a peer.
@@ -185,7 +188,7 @@ fn waits_for_dns(start: &str) -> bool {
 }
 
 /// The chart redis-ha has no value for it.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     let note = "chart redis-ha has no value for it: patch the Service, for example with a post-renderer";
     (chart.release.chart.name == "redis-ha").then(|| Advice::Note(note.to_owned()))
 }

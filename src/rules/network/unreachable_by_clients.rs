@@ -4,6 +4,7 @@ use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, list, text};
 use crate::rules::finding::{Fix, Severity};
+use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
@@ -59,6 +60,9 @@ rule! {
         profiles: Profiles::all(WARN).production(WARN.by_severity(&[(Severity::High, ProfileAction::Deny)])),
         needs: &["Service"],
         since: (0, 2),
+    }
+    RuleTraits {
+        harm: Some(Harm::Unreachable),
     }
 }
 

@@ -3,11 +3,10 @@
 pub(crate) mod operator_field_ignored;
 pub(crate) mod operator_refuses_resource;
 
-use super::harm::Harm;
 use super::registry::Entry;
 
 /// The rules of this group, in the order of every table that we print.
 pub(crate) const RULES: &[Entry] = &[
-    Entry::with_scene::<operator_refuses_resource::OperatorRefusesResource>().leads_to(Harm::FailedStart),
+    Entry::with_scene::<operator_refuses_resource::OperatorRefusesResource>(),
     Entry::with_scene::<operator_field_ignored::OperatorFieldIgnored>(),
 ];

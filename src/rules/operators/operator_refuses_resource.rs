@@ -2,6 +2,7 @@
 
 use crate::operators::NoteKind;
 use crate::rules::finding::Severity;
+use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
@@ -64,6 +65,9 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(DENY),
         since: (0, 2),
+    }
+    RuleTraits {
+        harm: Some(Harm::FailedStart),
     }
 }
 

@@ -3,6 +3,7 @@
 use crate::kubernetes::{said, text};
 use crate::rules::chart_fix::{Advice, ChartFix, to_flow_yaml};
 use crate::rules::finding::{Fix, Severity};
+use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
@@ -65,6 +66,10 @@ rule! {
         profiles: Profiles::all(AUDIT).production(WARN).cache(WARN),
         since: (0, 2),
     }
+    RuleTraits {
+        harm: Some(Harm::ProbeKill),
+        in_values: Some(in_values),
+    }
 }
 
 impl SceneRule for LivenessDependsOnOthers {
@@ -102,7 +107,7 @@ fn find_dependency(scene: &Scene, redis: &Container, liveness: &Probe) -> Option
 }
 
 /// Names the values that replace the probe of Bitnami's replicas.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     let prefix = chart.key(chart.keys.probes?);
     let mut probe = chart.container.probes.liveness.as_ref()?.declared.clone();
     let command = probe.pointer_mut("/exec/command")?.as_array_mut()?.last_mut()?;

@@ -7,6 +7,7 @@ use crate::redis::Redacted;
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::share;
+use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, MUTATE_OR_WARN, Profiles, WARN};
@@ -72,6 +73,10 @@ rule! {
         // After `Stage::Probes`: the copy must have the raised timeouts, or a second fix would change an owned value.
         stage: Some(Stage::Network),
         since: (0, 2),
+    }
+    RuleTraits {
+        harm: Some(Harm::ProbeKill),
+        in_values: Some(in_values),
     }
 }
 
@@ -165,7 +170,7 @@ fn wait_for_load(scene: &Scene, server: &Container, liveness: &Probe, load: u64)
 
 /// Names the values of a chart that hold the probe.
 #[expect(clippy::unnecessary_wraps, reason = "the table of rules takes this signature")]
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     Some(chart.keys.probes.map_or_else(|| chart.no_value(), |prefix| chart.point_to(&format!("{prefix}{FIELD}"))))
 }
 

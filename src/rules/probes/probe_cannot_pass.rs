@@ -4,6 +4,7 @@ use serde_json::Value;
 
 use crate::kubernetes::{json, list, member, text};
 use crate::rules::finding::{Fix, Severity};
+use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
@@ -59,6 +60,9 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(DENY),
         since: (0, 2),
+    }
+    RuleTraits {
+        harm: Some(Harm::ProbeKill),
     }
 }
 

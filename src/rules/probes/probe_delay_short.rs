@@ -6,6 +6,7 @@ use serde::Deserialize;
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
+use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{MUTATE_OR_WARN, Profiles};
 use crate::rules::registry::rule;
@@ -69,6 +70,10 @@ rule! {
         profiles: Profiles::all(MUTATE_OR_WARN),
         stage: Some(Stage::Probes),
     }
+    RuleTraits {
+        harm: Some(Harm::ProbeKill),
+        in_values: Some(in_values),
+    }
 }
 
 impl ModelRule for ProbeDelayShort {
@@ -101,7 +106,7 @@ impl ModelRule for ProbeDelayShort {
 }
 
 /// Names the values of a chart that fix it.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     let Some(prefix) = chart.keys.probes else { return Some(chart.no_value()) };
     let prefix = chart.key(prefix);
     let delay = chart.edited("/initialDelaySeconds")?;

@@ -55,6 +55,9 @@ rule! {
         stage: Some(Stage::Probes),
         since: (0, 2),
     }
+    RuleTraits {
+        in_values: Some(in_values),
+    }
 }
 
 impl SceneRule for ProbeMissing {
@@ -92,7 +95,7 @@ fn binds_pod_address(redis: &Container) -> bool {
 
 /// Names the values of a chart that fix it.
 #[expect(clippy::unnecessary_wraps, reason = "the table of rules takes this signature")]
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     Some(match chart.keys.probes.map(|prefix| chart.key(prefix)) {
         Some(prefix) => chart.advise(&format!(
             "set {prefix}readinessProbe.enabled to true and {prefix}readinessProbe.timeoutSeconds to 5"

@@ -6,12 +6,14 @@ use serde::Deserialize;
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
+use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{MUTATE_OR_WARN, Profiles};
 use crate::rules::proposal::Proposal;
 use crate::rules::registry::rule;
 use crate::rules::remark::Remark;
 use crate::rules::rule::ModelRule;
+use crate::rules::same_cause::SameCause;
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{InnerTimeout, Probe, Workload};
 
@@ -81,6 +83,11 @@ rule! {
         fix: FixSafety::Safe,
         profiles: Profiles::all(MUTATE_OR_WARN),
         stage: Some(Stage::Probes),
+    }
+    RuleTraits {
+        harm: Some(Harm::ProbeKill),
+        same_cause: Some(SameCause::AmongItself),
+        in_values: Some(in_values),
     }
 }
 
@@ -167,7 +174,7 @@ fn set_timeout(fix: Fix, probe: &Probe, seconds: i64) -> Fix {
 }
 
 /// Names the value of a chart that fixes it. Charts derive both limits of a probe from that one value.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     let Some(prefix) = chart.keys.probes else { return Some(chart.no_value()) };
     let prefix = chart.key(prefix);
     let (kind, probe) =

@@ -64,6 +64,9 @@ rule! {
         profiles: Profiles::all(AUDIT).production(WARN),
         since: (0, 2),
     }
+    RuleTraits {
+        in_values: Some(in_values),
+    }
 }
 
 const CHECK_LINK: &str =
@@ -146,7 +149,7 @@ fn waits_otherwise(scene: &Scene, server: &Container) -> bool {
 }
 
 /// Names the values of a chart that fix it.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     if !chart.release.chart.is_bitnamis() {
         return None;
     }

@@ -53,6 +53,9 @@ rule! {
         profiles: Profiles::all(AUDIT).production(WARN),
         since: (0, 2),
     }
+    RuleTraits {
+        is_about_durability: true,
+    }
 }
 
 impl SceneRule for TerminationGraceShort {

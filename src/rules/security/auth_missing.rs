@@ -4,6 +4,7 @@ use crate::redis::is_official_image;
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
+use crate::rules::input::Input;
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
@@ -51,6 +52,10 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(DENY),
         since: (0, 2),
+    }
+    RuleTraits {
+        input: Some(Input::Password),
+        in_values: Some(in_values),
     }
 }
 
@@ -124,7 +129,7 @@ fn explain(scene: &Scene, server: &Container, way: StartVariant) -> (&'static st
 }
 
 /// Names the values of a chart that fix it.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     let Some(settings) = chart.release.chart.password else { return chart.lacks_directives() };
     Some(chart.advise(&format!("set {}", chart.list_settings(settings))))
 }

@@ -4,6 +4,7 @@ use crate::kubernetes::{list, text};
 use crate::redis::{DATED_FACTS, GoneFolder, has_placeholder};
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::finding::{Fix, Severity};
+use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
@@ -52,6 +53,10 @@ rule! {
         profiles: Profiles::all(AUDIT).production(WARN).cache(WARN),
         since: (0, 2),
     }
+    RuleTraits {
+        harm: Some(Harm::FailedPull),
+        in_values: Some(in_values),
+    }
 }
 
 const DOCKER_HUB: [&str; 4] = ["docker.io/", "index.docker.io/", "registry-1.docker.io/", "registry.hub.docker.com/"];
@@ -96,7 +101,7 @@ fn find_gone_folder(image: &str) -> Option<&'static GoneFolder> {
 }
 
 /// Names the values of Bitnami's charts, which refuse another repository unless they are told.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     if !chart.release.chart.is_bitnamis() {
         return None;
     }

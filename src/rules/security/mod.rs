@@ -7,16 +7,14 @@ mod image_known_rce;
 mod image_tag_mutable;
 mod password_in_plain_text;
 
-use super::harm::Harm;
-use super::input::Input;
 use super::registry::Entry;
 
 /// The rules of this group, in the order of every table that we print.
 pub(crate) const RULES: &[Entry] = &[
-    Entry::with_scene::<auth_missing::AuthMissing>().reads(Input::Password).with_values(auth_missing::in_values),
+    Entry::with_scene::<auth_missing::AuthMissing>(),
     Entry::with_scene::<password_in_plain_text::PasswordInPlainText>(),
     Entry::with_model::<dangerous_commands_open::DangerousCommandsOpen>(),
     Entry::with_model::<image_tag_mutable::ImageTagMutable>(),
-    Entry::with_scene::<image_gone::ImageGone>().leads_to(Harm::FailedPull).with_values(image_gone::in_values),
+    Entry::with_scene::<image_gone::ImageGone>(),
     Entry::with_scene::<image_known_rce::ImageKnownRce>(),
 ];

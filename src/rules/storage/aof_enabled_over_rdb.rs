@@ -1,5 +1,6 @@
 //! An update that turns the append-only file on over existing snapshots.
 
+use crate::rules::before::ChangeHarm;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety, Strongest};
 use crate::rules::profile::{Profiles, WARN};
@@ -73,6 +74,10 @@ rule! {
         profiles: Profiles::all(WARN),
         doors: Doors { admission: Strongest::Warn, ..Doors::ADMISSION },
         since: (0, 2),
+    }
+    RuleTraits {
+        change_harm: Some(ChangeHarm::Other),
+        is_about_durability: true,
     }
 }
 

@@ -62,6 +62,9 @@ rule! {
         needs: &["CronJob"],
         since: (0, 2),
     }
+    RuleTraits {
+        in_values: Some(in_values),
+    }
 }
 
 const DIRECTIVE: &str = "auto-aof-rewrite-percentage";
@@ -113,7 +116,7 @@ fn may_rewrite(scene: &Scene, job: &Value) -> bool {
 }
 
 /// Names the values of a chart that fix it.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     Some(chart.advise(&format!("set {}", chart.assignment(DIRECTIVE, "100")?)))
 }
 

@@ -89,6 +89,9 @@ rule! {
         needs: &["CronJob", "Schedule", "VolumeSnapshot"],
         since: (0, 2),
     }
+    RuleTraits {
+        is_about_durability: true,
+    }
 }
 
 impl SceneRule for BackupMissing {

@@ -2,6 +2,7 @@
 
 use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
+use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
@@ -51,6 +52,9 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(DENY),
         since: (0, 2),
+    }
+    RuleTraits {
+        harm: Some(Harm::OomKill),
     }
 }
 

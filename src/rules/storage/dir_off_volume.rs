@@ -72,6 +72,9 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(DENY),
     }
+    RuleTraits {
+        is_about_durability: true,
+    }
 }
 
 impl ModelRule for DirOffVolume {

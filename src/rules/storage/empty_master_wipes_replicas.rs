@@ -69,6 +69,10 @@ rule! {
         profiles: Profiles::all(AUDIT).production(DENY),
         since: (0, 2),
     }
+    RuleTraits {
+        in_values: Some(in_values),
+        is_about_durability: true,
+    }
 }
 
 impl SceneRule for EmptyMasterWipesReplicas {
@@ -93,7 +97,7 @@ impl SceneRule for EmptyMasterWipesReplicas {
 }
 
 /// Names the values of a chart that fix it.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     chart.turn_on_snapshots()
 }
 

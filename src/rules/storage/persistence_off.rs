@@ -54,6 +54,10 @@ rule! {
         profiles: Profiles::all(OFF).production(WARN),
         since: (0, 2),
     }
+    RuleTraits {
+        in_values: Some(in_values),
+        is_about_durability: true,
+    }
 }
 
 impl SceneRule for PersistenceOff {
@@ -81,7 +85,7 @@ impl SceneRule for PersistenceOff {
 }
 
 /// Names the values of a chart that fix it.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     chart.turn_on_snapshots()
 }
 

@@ -2,6 +2,7 @@
 
 use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
+use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
@@ -70,6 +71,9 @@ rule! {
         severity: Severity::High,
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN),
+    }
+    RuleTraits {
+        harm: Some(Harm::FailedStart),
     }
 }
 

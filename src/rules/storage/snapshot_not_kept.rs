@@ -66,6 +66,9 @@ rule! {
         adds_directive: Some(SAVE),
         since: (0, 3),
     }
+    RuleTraits {
+        in_values: Some(in_values),
+    }
 }
 
 impl SceneRule for SnapshotNotKept {
@@ -132,7 +135,7 @@ fn by_hand(scene: &Scene, server: &Container) -> Proposal {
 }
 
 /// Names the values of a chart that fix it.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     chart.set_directive()
 }
 

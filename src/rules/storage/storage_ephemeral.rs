@@ -4,18 +4,20 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::kubernetes::{Pointer, field};
+use crate::operators::Feature;
 use crate::purpose::KnownPurpose;
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
+use crate::rules::input::Input;
 use crate::rules::profile::{DENY, OFF, ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::remedy::Remedy;
 use crate::rules::rule::ModelRule;
 use crate::rules::scene::Scene;
 use crate::rules::violation::{Message, Violation};
-use crate::workload::{Container, Fact, Persistence, Storage, VolumeSource, Workload};
+use crate::workload::{Container, Fact, FactName, Persistence, Storage, VolumeSource, Workload};
 
 /// The parameters.
 #[derive(Debug, Default, Deserialize, JsonSchema)]
@@ -97,6 +99,12 @@ rule! {
         profiles: Profiles::all(WARN)
             .production(DENY.by_severity(&[(Severity::Low, ProfileAction::Warn)]).params(&[("evenByDefault", "true")]))
             .cache(OFF),
+    }
+    RuleTraits {
+        input: Some(Input::Fact(FactName::Persistence)),
+        in_values: Some(in_values),
+        feature: Some(Feature::Claim),
+        is_about_durability: true,
     }
 }
 
@@ -191,7 +199,7 @@ fn find_data_loss(storage: &Storage) -> Option<(Option<&Pointer>, &'static str)>
 }
 
 /// Names the values of a chart that fix it.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     let is_claim_only_way = !chart.finding.remedies.is_empty();
     if is_claim_only_way {
         return Some(chart.advise(&format!("set {}", chart.claim_values()?)));

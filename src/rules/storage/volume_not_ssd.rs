@@ -88,6 +88,9 @@ rule! {
         needs: &["StorageClass"],
         since: (0, 2),
     }
+    RuleTraits {
+        is_about_durability: true,
+    }
 }
 
 impl SceneRule for VolumeNotSsd {

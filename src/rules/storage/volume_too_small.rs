@@ -81,6 +81,9 @@ rule! {
         profiles: Profiles::all(AUDIT).production(WARN).cache(OFF),
         needs: &["PersistentVolumeClaim"],
     }
+    RuleTraits {
+        in_values: Some(in_values),
+    }
 }
 
 impl ModelRule for VolumeTooSmall {
@@ -149,7 +152,7 @@ fn grow_claim(source: &VolumeSource, claim: &Claim, needed: u64) -> Remedy {
 }
 
 /// Names the value of a chart that holds the size.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     let key = chart.keys.claim_size?;
     Some(chart.word_remedies().unwrap_or_else(|| chart.point_to(key)))
 }

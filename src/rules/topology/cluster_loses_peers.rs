@@ -77,6 +77,9 @@ rule! {
         doors: Doors::WARN_AT_ADMISSION,
         since: (0, 2),
     }
+    RuleTraits {
+        feature: Some(Feature::NodesFileClaim),
+    }
 }
 
 const FILE_IS_LOST: &str =

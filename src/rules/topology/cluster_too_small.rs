@@ -58,6 +58,9 @@ rule! {
         at_scale: Strongest::Warn,
         since: (0, 2),
     }
+    RuleTraits {
+        in_values: Some(in_values),
+    }
 }
 
 const MIN_MASTERS: u64 = 3;
@@ -103,7 +106,7 @@ fn count_nodes(scene: &Scene, own: u64, needed: u64) -> Option<u64> {
 }
 
 /// Names the values of a chart that fix it.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     matches!(chart.release.chart.name, "redis-cluster" | "valkey-cluster").then(|| chart.point_to("cluster.nodes"))
 }
 

@@ -81,6 +81,9 @@ rule! {
         profiles: Profiles::all(WARN),
         needs: &["PersistentVolumeClaim"],
     }
+    RuleTraits {
+        in_values: Some(in_values),
+    }
 }
 
 impl ModelRule for DeploymentSharesClaim {
@@ -117,7 +120,7 @@ impl ModelRule for DeploymentSharesClaim {
 }
 
 /// Names the values of a chart that fix it.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     Some(chart.advise(&format!("set {} to Recreate", chart.key(chart.keys.strategy?))))
 }
 

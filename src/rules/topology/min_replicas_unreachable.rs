@@ -56,6 +56,9 @@ rule! {
         at_scale: Strongest::Warn,
         since: (0, 2),
     }
+    RuleTraits {
+        in_values: Some(in_values),
+    }
 }
 
 const DIRECTIVE: &str = "min-replicas-to-write";
@@ -128,7 +131,7 @@ fn count_replicas(scene: &Scene, wanted: u64) -> Option<u64> {
 }
 
 /// Names the values of a chart that fix it.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     Some(chart.point_to(&chart.source_of(&chart.finding.at)?.key(DIRECTIVE)))
 }
 

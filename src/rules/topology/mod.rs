@@ -23,43 +23,27 @@ pub(crate) mod servers_split_data;
 mod spread_missing;
 pub(crate) mod too_few_sentinels;
 
-use super::harm::Harm;
-use super::input::Input;
 use super::registry::Entry;
-use super::same_cause::SameCause;
-use crate::operators::Feature;
-use crate::rules::rule::Described;
-use crate::workload::FactName;
 
 /// The rules of this group, in the order of every table that we print.
 pub(crate) const RULES: &[Entry] = &[
-    Entry::with_model::<too_few_sentinels::TooFewSentinels>().with_values(too_few_sentinels::in_values),
-    Entry::with_model::<quorum_not_majority::QuorumNotMajority>()
-        .reads(Input::Fact(FactName::Quorum))
-        .with_cause(SameCause::AsInWorkload(too_few_sentinels::TooFewSentinels::INFO.id))
-        .with_values(quorum_not_majority::in_values),
-    Entry::with_model::<pdb_missing::PdbMissing>()
-        .with_values(pdb_missing::in_values)
-        .fixed_by(Feature::DisruptionBudget),
-    Entry::with_model::<deployment_shares_claim::DeploymentSharesClaim>()
-        .with_values(deployment_shares_claim::in_values),
+    Entry::with_model::<too_few_sentinels::TooFewSentinels>(),
+    Entry::with_model::<quorum_not_majority::QuorumNotMajority>(),
+    Entry::with_model::<pdb_missing::PdbMissing>(),
+    Entry::with_model::<deployment_shares_claim::DeploymentSharesClaim>(),
     Entry::with_model::<servers_share_claim::ServersShareClaim>(),
-    Entry::with_scene::<spread_missing::SpreadMissing>()
-        .fixed_by(Feature::ShardSpread)
-        .leads_to(Harm::NodeLoss)
-        .with_values(spread_missing::in_values),
-    Entry::with_scene::<pdb_allows_quorum_loss::PdbAllowsQuorumLoss>().with_values(pdb_allows_quorum_loss::in_values),
+    Entry::with_scene::<spread_missing::SpreadMissing>(),
+    Entry::with_scene::<pdb_allows_quorum_loss::PdbAllowsQuorumLoss>(),
     Entry::with_scene::<pdb_blocks_drain::PdbBlocksDrain>(),
-    Entry::with_scene::<cluster_too_small::ClusterTooSmall>().with_values(cluster_too_small::in_values),
-    Entry::with_scene::<no_failover::NoFailover>().with_values(no_failover::in_values),
+    Entry::with_scene::<cluster_too_small::ClusterTooSmall>(),
+    Entry::with_scene::<no_failover::NoFailover>(),
     Entry::with_scene::<servers_split_data::ServersSplitData>(),
-    Entry::with_scene::<parallel_start::ParallelStart>().with_values(parallel_start::in_values),
-    Entry::with_scene::<ordered_start_deadlocks::OrderedStartDeadlocks>().leads_to(Harm::Unreachable),
+    Entry::with_scene::<parallel_start::ParallelStart>(),
+    Entry::with_scene::<ordered_start_deadlocks::OrderedStartDeadlocks>(),
     Entry::with_scene::<replication_cannot_authenticate::ReplicationCannotAuthenticate>(),
-    Entry::with_scene::<cluster_loses_peers::ClusterLosesPeers>().fixed_by(Feature::NodesFileClaim),
-    Entry::with_scene::<min_replicas_unreachable::MinReplicasUnreachable>()
-        .with_values(min_replicas_unreachable::in_values),
-    Entry::with_scene::<no_promotable_replica::NoPromotableReplica>().with_values(no_promotable_replica::in_values),
+    Entry::with_scene::<cluster_loses_peers::ClusterLosesPeers>(),
+    Entry::with_scene::<min_replicas_unreachable::MinReplicasUnreachable>(),
+    Entry::with_scene::<no_promotable_replica::NoPromotableReplica>(),
     Entry::with_scene::<renamed_command_breaks_failover::RenamedCommandBreaksFailover>(),
     Entry::with_scene::<sentinel_monitors_service::SentinelMonitorsService>(),
     Entry::with_scene::<sentinel_monitors_pod_ip::SentinelMonitorsPodIp>(),

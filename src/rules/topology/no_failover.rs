@@ -53,6 +53,9 @@ rule! {
         doors: Doors::WARN_AT_ADMISSION,
         since: (0, 2),
     }
+    RuleTraits {
+        in_values: Some(in_values),
+    }
 }
 
 /// The nodes of the smallest Cluster, in which all are masters.
@@ -105,7 +108,7 @@ fn has_only_masters(scene: &Scene) -> bool {
 }
 
 /// Names the values of a chart that fix it.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     let is_cluster = chart.workload.topology == Topology::Cluster;
     if is_cluster != chart.release.chart.name.ends_with("-cluster") {
         return None;

@@ -71,6 +71,9 @@ rule! {
         doors: Doors::WARN_AT_ADMISSION,
         since: (0, 2),
     }
+    RuleTraits {
+        in_values: Some(in_values),
+    }
 }
 
 const DIRECTIVE: &str = "replica-priority";
@@ -117,7 +120,7 @@ fn find_zero(workload: &Workload) -> Option<Place> {
 }
 
 /// Names the values of a chart that fix it.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     Some(chart.advise(&format!("set {}", chart.assignment(DIRECTIVE, "100")?)))
 }
 

@@ -62,6 +62,9 @@ rule! {
         profiles: Profiles::all(AUDIT).production(WARN),
         since: (0, 2),
     }
+    RuleTraits {
+        in_values: Some(in_values),
+    }
 }
 
 /// The words by which a script tells the first Pod from the others.
@@ -91,7 +94,7 @@ fn elects_itself(scene: &Scene) -> bool {
 }
 
 /// Names the values of a chart that fix it.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     let values = format!("set {} to OrderedReady", chart.key("replica.podManagementPolicy"));
     (chart.keys.resources == "replica.resources")
         .then(|| chart.advise_with(&values, "that requires recreating the StatefulSet"))

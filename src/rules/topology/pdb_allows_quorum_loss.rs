@@ -63,6 +63,9 @@ rule! {
         needs: &["PodDisruptionBudget", "HorizontalPodAutoscaler"],
         since: (0, 2),
     }
+    RuleTraits {
+        in_values: Some(in_values),
+    }
 }
 
 impl SceneRule for PdbAllowsQuorumLoss {
@@ -110,7 +113,7 @@ fn loses_quorum(sentinels: &Sentinels, evicted: u64, pods: u64) -> bool {
 }
 
 /// Names the values of a chart whose own budget has a `minAvailable` by default.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     let settings = chart.keys.disruption_budget?;
     let resets_minimum = settings.iter().any(|setting| matches!(setting, ValueSetting::To("pdb.minAvailable", _)));
     if !resets_minimum || !chart.workload.object.name.starts_with(&chart.finding.at.object.name) {

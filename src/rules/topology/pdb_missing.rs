@@ -1,6 +1,7 @@
 //! Several Redis Pods without a PodDisruptionBudget.
 
 use crate::kubernetes::Pointer;
+use crate::operators::Feature;
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
@@ -72,6 +73,10 @@ rule! {
         doors: Doors::FILES_AND_CLUSTER,
         needs: &["PodDisruptionBudget"],
     }
+    RuleTraits {
+        in_values: Some(in_values),
+        feature: Some(Feature::DisruptionBudget),
+    }
 }
 
 impl ModelRule for PdbMissing {
@@ -89,7 +94,7 @@ impl ModelRule for PdbMissing {
 }
 
 /// Names the values of a chart that fix it.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     Some(chart.advise(&format!("set {}", chart.list_settings(chart.keys.disruption_budget?))))
 }
 

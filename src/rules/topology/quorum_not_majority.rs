@@ -1,15 +1,18 @@
 //! A quorum that no number of Sentinels reaches, or that too few do.
 
+use super::too_few_sentinels::TooFewSentinels;
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{FixSafety, Strongest};
+use crate::rules::input::Input;
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
-use crate::rules::rule::ModelRule;
+use crate::rules::rule::{Described, ModelRule};
+use crate::rules::same_cause::SameCause;
 use crate::rules::sentinel_set::counts_on_others;
 use crate::rules::violation::Violation;
-use crate::workload::{Setting, Workload};
+use crate::workload::{FactName, Setting, Workload};
 
 rule! {
     /// The quorum of the Sentinels is not their majority
@@ -84,6 +87,11 @@ rule! {
         profiles: Profiles::all(WARN.by_severity(&[(Severity::High, ProfileAction::Deny)])).cache(WARN),
         at_scale: Strongest::Deny,
     }
+    RuleTraits {
+        input: Some(Input::Fact(FactName::Quorum)),
+        same_cause: Some(SameCause::AsInWorkload(TooFewSentinels::INFO.id)),
+        in_values: Some(in_values),
+    }
 }
 
 impl ModelRule for QuorumNotMajority {
@@ -137,7 +145,7 @@ fn check_quorum(context: &Context, workload: &Workload, quorum: &Setting<u64>, c
 }
 
 /// Names the values of a chart that fix it.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     let quorum = chart.key(chart.release.chart.quorum?);
     let pods = chart.key(chart.release.chart.sentinel_pods?);
     let count = chart.workload.sentinels.as_ref()?.known()?;

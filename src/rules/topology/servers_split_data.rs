@@ -66,6 +66,9 @@ rule! {
         needs: &["Service"],
         since: (0, 2),
     }
+    RuleTraits {
+        alias: Some("deployment-splits-data"),
+    }
 }
 
 /// The words of a script that may join servers at run time.

@@ -6,6 +6,7 @@ use crate::kubernetes::{json, list, selects, text};
 use crate::operators::Feature;
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::finding::{Fix, Severity};
+use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
@@ -64,6 +65,11 @@ rule! {
         profiles: Profiles::all(AUDIT).production(WARN),
         stage: Some(Stage::Topology),
         since: (0, 2),
+    }
+    RuleTraits {
+        harm: Some(Harm::NodeLoss),
+        in_values: Some(in_values),
+        feature: Some(Feature::ShardSpread),
     }
 }
 
@@ -155,7 +161,7 @@ fn add_anti_affinity(scene: &Scene, apart_from: &Value) -> Fix {
 
 /// Names the value of a chart that holds the affinity: beside `resources`, except in redis-ha.
 #[expect(clippy::unnecessary_wraps, reason = "the table of rules takes this signature")]
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     let section = chart.keys.resources.strip_suffix("resources").filter(|_| chart.release.chart.name != "redis-ha");
     let key = format!("{}affinity", chart.key(section.unwrap_or_default()));
     Some(chart.advise(&format!("set a preferred `podAntiAffinity` by `kubernetes.io/hostname` in {key}")))

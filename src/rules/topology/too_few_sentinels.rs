@@ -74,6 +74,9 @@ rule! {
         stage: Some(Stage::Topology),
         at_scale: Strongest::Deny,
     }
+    RuleTraits {
+        in_values: Some(in_values),
+    }
 }
 
 impl ModelRule for TooFewSentinels {
@@ -98,7 +101,7 @@ impl ModelRule for TooFewSentinels {
 }
 
 /// Names the values of a chart that fix it.
-pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn in_values(chart: &ChartFix) -> Option<Advice> {
     let replicas = chart.edited("/spec/replicas")?;
     Some(chart.advise(&format!("set {} to {replicas}", chart.key(chart.release.chart.sentinel_pods?))))
 }

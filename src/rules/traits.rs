@@ -1,0 +1,59 @@
+//! The facts of a rule that the released `RuleInfo` has no field for. A rule declares both in `rule!`.
+
+use std::sync::Arc;
+
+use super::before::ChangeHarm;
+use super::chart_fix::InValues;
+use super::harm::Harm;
+use super::input::Input;
+use super::rule::ConfiguredRule;
+use super::same_cause::SameCause;
+use crate::operators::Feature;
+
+/// The private facts of a rule.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct RuleTraits {
+    /// Another name that users may write for it.
+    pub(crate) alias: Option<&'static str>,
+    /// The harm that its findings lead to.
+    pub(crate) harm: Option<Harm>,
+    /// The harm that it finds in a change; `None` unless it compares two states for `check --before`.
+    pub(crate) change_harm: Option<ChangeHarm>,
+    /// The input without which it is silent.
+    pub(crate) input: Option<Input>,
+    /// The findings with which its own are shown as one.
+    pub(crate) same_cause: Option<SameCause>,
+    /// The function that puts its fix into the values of a chart.
+    pub(crate) in_values: Option<InValues>,
+    /// The feature of an operator that fixes its findings.
+    pub(crate) feature: Option<Feature>,
+    /// The function that configures it with the bytes of `fix --memory`.
+    pub(crate) with_first_limit: Option<fn(u64) -> Arc<dyn ConfiguredRule>>,
+    /// True if admission lists the namespace's Services for it, where a server has no password.
+    pub(crate) lists_services: bool,
+    /// True if its advice is about the container's requests and limits, or derived from them.
+    pub(crate) follows_resources: bool,
+    /// True if its findings matter only for data that must survive a restart. Caches are spared them, unless they are denied.
+    pub(crate) is_about_durability: bool,
+}
+
+impl RuleTraits {
+    pub(crate) const DEFAULT: Self = Self {
+        alias: None,
+        harm: None,
+        change_harm: None,
+        input: None,
+        same_cause: None,
+        in_values: None,
+        feature: None,
+        with_first_limit: None,
+        lists_services: false,
+        follows_resources: false,
+        is_about_durability: false,
+    };
+}
+
+/// A built-in rule; `rule!` implements it.
+pub(crate) trait HasTraits {
+    const TRAITS: RuleTraits;
+}
