@@ -14,7 +14,7 @@ use super::verdict::{FIXED, Hook, Judged, Operation, Request};
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Snapshot, is_updated_in_place};
 use crate::patch::{ownership, plan};
 use crate::policy::{Action, Mode, Policies, Policy};
-use crate::rules::{self, Applicability, Finding};
+use crate::rules::{self, Finding};
 
 /// What it does, by the ids of the rules.
 #[derive(Debug, Default)]
@@ -56,11 +56,9 @@ impl Outcome {
         }
         let owned = ownership::owned_values(old);
         let mut adoptable = BTreeSet::new();
-        for mut finding in withheld {
-            if let Some(fix) = &mut finding.fix {
-                fix.applicability = Applicability::Safe;
-            }
+        for finding in withheld {
             let mut one = Assessment::new(policy, finding.into());
+            one.trust();
             one.check_delivery(&owned);
             if one.is_due(policies) {
                 adoptable.insert(one.violation.rule.to_string());

@@ -2,43 +2,29 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::Pointer;
+use super::hold::{Hold, Obstacle};
 use crate::operators::Field;
 use crate::policy::{Action, DeliveryMode, Exception, Mode, Policies, Policy, Replaces};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{self, Applicability, Derived, Edit, Finding, OwnedValues, Violation, Withheld};
+use crate::rules::{self, Applicability, Derived, Edit, Finding, OwnedValues, Proposal, Violation, Withheld};
 use crate::workload::FactName;
 
 /// A finding on one component.
 #[derive(Clone)]
-#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct Assessment<'p> {
     /// The index of the component.
     pub(crate) part: usize,
     pub(crate) policy: &'p Policy,
+    /// Its fix lacks `withheld` and `no_room`, which [`Assessment::into_violation`] derives from the holds.
     pub(crate) violation: Violation,
     /// The fact that it assumes. Such a finding is never denied.
     pub(crate) assumed: Option<FactName>,
-    /// True for a memory request that has run as it is. It is not denied.
-    pub(crate) is_excused: bool,
-    /// True if its fix is withheld for the nodes or an autoscaler. A value that it set earlier does not stay.
-    pub(crate) is_unschedulable: bool,
-    /// True if Plimsoll leaves it for the sake of old data. It is not denied, whoever may have made that up.
-    pub(crate) is_withheld: bool,
-    /// True if its fix is left out because the workload opts out.
-    pub(crate) is_opted_out: bool,
-    /// False if the policy's `delivery` keeps the directive of its fix out of the object.
-    pub(crate) is_delivered: bool,
+    /// The reasons why its fix is held, in the order in which they were found.
+    pub(crate) holds: Vec<Hold>,
     /// True for a master whose replicas are in another workload. Admission does not see them.
     pub(crate) has_followers: bool,
-    /// True if its fix changes a request that the container reads.
-    pub(crate) is_request_read: bool,
     /// The fields of an operator's resource that its fix sets; empty if that is advice, and for a plain workload.
     pub(crate) writes: Vec<Write>,
-    /// The reason why an operator's resource gets advice instead.
-    pub(crate) obstacle: Option<Obstacle>,
-    /// A warning for a maxmemory that stays lower than the limit allows.
-    pub(crate) held_back: Option<String>,
 }
 
 /// A value for a field.
@@ -47,15 +33,6 @@ pub(crate) struct Write {
     pub(crate) field: Field,
     pub(crate) value: Value,
     pub(crate) derived: Option<Derived>,
-}
-
-/// The reason why a fix is not written to a field.
-#[derive(Debug, Clone)]
-pub(crate) enum Obstacle {
-    /// The operator stops sending at this line.
-    RefusedLine(Pointer),
-    /// Any other, with the way around it.
-    Other(String),
 }
 
 impl Write {
@@ -72,23 +49,23 @@ impl<'p> Assessment<'p> {
             part: 0,
             policy,
             assumed: if violation.is_assumed() { violation.fact.take() } else { None },
+            holds: take_holds(&mut violation),
             violation,
-            is_excused: false,
-            is_unschedulable: false,
-            is_withheld: false,
-            is_opted_out: false,
-            is_delivered: true,
             has_followers: false,
-            is_request_read: false,
             writes: Vec::new(),
-            obstacle: None,
-            held_back: None,
         }
     }
 
     /// Returns the violation, in which a `fact` without `needs` means that it is assumed.
     pub(crate) fn into_violation(mut self) -> Violation {
         self.violation.fact = self.assumed.or(self.violation.fact);
+        // A fix that has become advice has nothing left to hold.
+        if let Some(fix) = &mut self.violation.fix
+            && !fix.edits.is_empty()
+        {
+            fix.withheld = self.holds.iter().rev().find_map(Hold::to_withheld);
+            fix.no_room = self.holds.iter().rev().find_map(Hold::no_room).map(str::to_owned);
+        }
         self.violation
     }
 
@@ -97,18 +74,66 @@ impl<'p> Assessment<'p> {
         self.into_violation().into_finding()
     }
 
+    /// Adds a reason to hold the fix. Users are told the last one.
+    pub(crate) fn hold(&mut self, hold: Hold) {
+        if hold.makes_unsafe()
+            && let Some(fix) = &mut self.violation.fix
+        {
+            fix.applicability = Applicability::Unsafe;
+        }
+        self.holds.push(hold);
+    }
+
     /// Turns the fix into advice.
     pub(crate) fn obstruct(&mut self, obstacle: Obstacle) {
-        self.obstacle = Some(obstacle);
+        self.hold(Hold::Obstacle(obstacle));
         self.writes.clear();
     }
 
     /// Leaves the fix to the user.
     pub(crate) fn withhold(&mut self, why: &str, is_adoptable: bool) {
+        self.hold(Hold::Risk(Withheld { why: why.to_owned(), is_adoptable }));
+    }
+
+    /// Makes the fix Safe, and forgets the risks for which it was withheld.
+    pub(crate) fn trust(&mut self) {
+        self.drop_risks();
         if let Some(fix) = &mut self.violation.fix {
-            fix.applicability = Applicability::Unsafe;
-            fix.withheld = Some(Withheld { why: why.to_owned(), is_adoptable });
+            fix.applicability = Applicability::Safe;
         }
+    }
+
+    /// Replaces the fix, and with it the risks.
+    pub(crate) fn replace_fix(&mut self, proposal: Proposal) {
+        self.drop_risks();
+        self.violation.set_fix(proposal);
+        self.holds.extend(take_holds(&mut self.violation));
+    }
+
+    fn drop_risks(&mut self) {
+        self.holds.retain(|hold| !matches!(hold, Hold::Risk(_)));
+    }
+
+    /// Returns false if the policy's `delivery` keeps the directive of its fix out of the object.
+    pub(crate) fn is_delivered(&self) -> bool {
+        !self.holds.contains(&Hold::NotDelivered)
+    }
+
+    pub(crate) fn is_unschedulable(&self) -> bool {
+        self.holds.iter().any(|hold| matches!(hold, Hold::Unschedulable(_)))
+    }
+
+    /// Says why the namespace or the nodes have no room for the edits of its fix.
+    pub(crate) fn no_room(&self) -> Option<&str> {
+        if self.edits().is_empty() { None } else { self.holds.iter().rev().find_map(Hold::no_room) }
+    }
+
+    /// Returns the reason why an operator's resource gets advice in place of the fix.
+    pub(crate) fn obstacle(&self) -> Option<&Obstacle> {
+        self.holds.iter().find_map(|hold| match hold {
+            Hold::Obstacle(obstacle) => Some(obstacle),
+            _ => None,
+        })
     }
 
     /// Returns the directive whose absence is the finding.
@@ -146,14 +171,15 @@ impl<'p> Assessment<'p> {
     /// Returns true if the policy allows its fix, in whatever mode and object.
     pub(crate) fn is_allowed(&self, policies: &Policies) -> bool {
         let Some(fix) = &self.violation.fix else { return false };
-        let is_forbidden = fix.no_room.is_some() || (fix.replaces && self.policy.replaces == Replaces::Deny);
+        let is_forbidden = self.no_room().is_some() || (fix.replaces && self.policy.replaces == Replaces::Deny);
         self.is_safe() && self.is_asked_for() && !is_forbidden && self.exception(policies).is_none()
     }
 
     /// Returns true if a mutation of its workload may apply the fix.
     pub(crate) fn is_due(&self, policies: &Policies) -> bool {
         let is_enforced = policies.mode(self.policy) == Mode::Enforce;
-        is_enforced && self.is_delivered && self.is_allowed(policies) && !self.touches_others()
+        let is_held = self.holds.iter().any(Hold::stops_mutation);
+        is_enforced && !is_held && self.is_allowed(policies) && !self.touches_others()
     }
 
     /// Returns true if its fix changes another object: no admission call writes to the cluster.
@@ -164,10 +190,100 @@ impl<'p> Assessment<'p> {
 
     /// Notes whether its directive goes into the object: under another `delivery` than `auto`, only if it is owned there.
     pub(crate) fn check_delivery(&mut self, owned: &OwnedValues) {
-        self.is_delivered = self.policy.delivery == DeliveryMode::Auto
+        let is_delivered = self.policy.delivery == DeliveryMode::Auto
             || self.edits().iter().all(|edit| match edit {
                 Edit::Directive { container, name, .. } => owned.contains(container, name),
                 Edit::Set { .. } => true,
             });
+        if !is_delivered {
+            self.hold(Hold::NotDelivered);
+        }
+    }
+}
+
+/// Takes the reasons out of a fix that comes with some.
+fn take_holds(violation: &mut Violation) -> Vec<Hold> {
+    let mut holds = Vec::new();
+    if let Some(fix) = &mut violation.fix {
+        holds.extend(fix.withheld.take().map(Hold::Risk));
+        holds.extend(fix.no_room.take().map(Hold::NoRoom));
+    }
+    holds
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::kubernetes::{ObjectRef, Place, Pointer};
+    use crate::policy::Target;
+    use crate::rules::Applicability::{Safe, Unsafe};
+    use crate::rules::{Fix, Identity, Severity};
+
+    fn raise_request() -> Fix {
+        Fix::new(Safe, "raise the request").add(Pointer::new("/request"), "1Gi")
+    }
+
+    fn assess(policies: &Policies, fix: Fix) -> Assessment<'_> {
+        let workload = ObjectRef::new("apps/v1", "StatefulSet", "shop", "cart");
+        let at = Place::new(workload.clone(), Pointer::root());
+        let identity = Identity { rule: "memory-request-below-limit".into(), workload, subject: "redis".to_owned() };
+        let violation = Violation::new(identity, Severity::High, at, String::new().into()).fix(fix);
+        Assessment::new(policies.of(&Target::namespace("shop")), violation)
+    }
+
+    fn withheld(why: &str) -> Withheld {
+        Withheld { why: why.to_owned(), is_adoptable: false }
+    }
+
+    #[test]
+    fn each_hold_decides_the_mutation_and_the_released_fix() {
+        let policies = Policies::profile("baseline").unwrap();
+        let opted_out = format!("it is annotated {}", crate::engine::OPT_OUT);
+        for (hold, is_due, applicability, why_withheld, no_room) in [
+            (Hold::Risk(withheld("data")), false, Unsafe, Some("data"), None),
+            (Hold::OptedOut, false, Unsafe, Some(opted_out.as_str()), None),
+            (Hold::RequestRead, false, Unsafe, None, None),
+            (Hold::NotDelivered, false, Safe, None, None),
+            (Hold::NoRoom("quota".to_owned()), false, Safe, None, Some("quota")),
+            (Hold::Unschedulable("nodes".to_owned()), false, Safe, None, Some("nodes")),
+            (Hold::Obstacle(Obstacle::RefusedLine(Pointer::root())), false, Safe, None, None),
+            (Hold::NotMutated(withheld("no answer")), true, Safe, Some("no answer"), None),
+            (Hold::RanAsItIs, true, Safe, None, None),
+            (Hold::OldData, true, Safe, None, None),
+            (Hold::KeptLower("lower".to_owned()), true, Safe, None, None),
+        ] {
+            let mut assessment = assess(&policies, raise_request());
+            assessment.hold(hold.clone());
+            assert_eq!(assessment.is_due(&policies), is_due, "{hold:?}");
+            let fix = assessment.into_finding().fix.unwrap();
+            assert_eq!(fix.applicability, applicability, "{hold:?}");
+            assert_eq!(fix.withheld, why_withheld.map(withheld), "{hold:?}");
+            assert_eq!(fix.no_room.as_deref(), no_room, "{hold:?}");
+        }
+    }
+
+    #[test]
+    fn the_last_risk_is_told_and_trust_lifts_only_risks() {
+        let policies = Policies::profile("baseline").unwrap();
+        let mut assessment = assess(&policies, Fix { withheld: Some(withheld("the rule's")), ..raise_request() });
+        assert!(!assessment.is_due(&policies));
+        assessment.withhold("later", false);
+        assert_eq!(assessment.clone().into_finding().fix.unwrap().withheld, Some(withheld("later")));
+        assessment.trust();
+        assert!(assessment.is_due(&policies));
+        assessment.hold(Hold::NoRoom("quota".to_owned()));
+        assessment.trust();
+        assert!(!assessment.is_due(&policies));
+    }
+
+    #[test]
+    fn a_fix_that_becomes_advice_tells_no_hold() {
+        let policies = Policies::profile("baseline").unwrap();
+        let mut assessment = assess(&policies, raise_request());
+        assessment.withhold("data", false);
+        assessment.hold(Hold::NoRoom("quota".to_owned()));
+        assessment.violation.leave_to_user();
+        assert_eq!(assessment.no_room(), None);
+        assert_eq!(assessment.into_finding().fix, Some(Fix::display("raise the request")));
     }
 }

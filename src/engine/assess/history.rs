@@ -4,8 +4,9 @@ use serde_json::Value;
 
 use super::assessment::Assessment;
 use super::assessor::Assessor;
+use super::hold::Hold;
 use crate::engine::mutate::bounds::give_maxmemory_back;
-use crate::engine::request::intent::{OPT_OUT, is_opted_out};
+use crate::engine::request::intent::is_opted_out;
 use crate::engine::resource::Part;
 use crate::kubernetes::capacity::bytes;
 use crate::patch::Key;
@@ -13,13 +14,13 @@ use crate::patch::ownership::LIMIT;
 use crate::patch::stages::stage_of;
 use crate::policy::{Action, Mode, Replaces};
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{Applicability, Door, Edit, Stage};
+use crate::rules::{Door, Edit, Stage};
 
 impl Assessor<'_, '_> {
     /// Trusts the fixes that give a server over its old data what it ran with before its workload was deleted.
     pub(super) fn give_back(&self, one: &mut Assessment, part: &Part) {
         let Some(ran) = self.find_last_run(part, &one.violation.subject) else { return };
-        if one.is_safe() || one.is_request_read {
+        if one.is_safe() || one.holds.contains(&Hold::RequestRead) {
             return;
         }
         if one.added_directive() == Some(MAXMEMORY) {
@@ -35,8 +36,8 @@ impl Assessor<'_, '_> {
             }
             _ => false,
         };
-        if has_run && let Some(fix) = &mut one.violation.fix {
-            (fix.applicability, fix.withheld) = (Applicability::Safe, None);
+        if has_run {
+            one.trust();
         }
     }
 
@@ -47,7 +48,7 @@ impl Assessor<'_, '_> {
         let is_limit = stage_of(&one.violation) == Some(Stage::Limit) && one.is_asked_for();
         let Some(path) = one.added_directive().or(is_limit.then_some(LIMIT)) else { return };
         if revision.ran_without(&Key { container: one.violation.subject.clone(), path: path.to_owned() }) {
-            one.is_withheld = true;
+            one.hold(Hold::OldData);
             if !one.edits().is_empty() {
                 one.withhold("this revision ran without it", false);
             }
@@ -63,8 +64,7 @@ impl Assessor<'_, '_> {
         let replaces = one.violation.fix.as_ref().is_some_and(|fix| fix.replaces);
         let is_demanded = otherwise == Action::Deny || (replaces && one.policy.replaces == Replaces::Deny);
         if !is_demanded || self.policies.mode(one.policy) != Mode::Enforce {
-            one.is_opted_out = true;
-            one.withhold(&format!("it is annotated {OPT_OUT}"), false);
+            one.hold(Hold::OptedOut);
         }
     }
 }

@@ -4,6 +4,7 @@
 pub(super) mod assessment;
 pub(super) mod assessor;
 mod history;
+pub(super) mod hold;
 mod measured;
 pub(super) mod purpose;
 
@@ -94,7 +95,7 @@ impl<'p> Assessor<'p, '_> {
         self.check_room(found, object, model);
         for one in found {
             // `fix` may still write the directive into a ConfigMap.
-            if !one.is_delivered && self.scope.is_judged() {
+            if !one.is_delivered() && self.scope.is_judged() {
                 one.violation.leave_to_user();
             }
         }

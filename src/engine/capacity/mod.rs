@@ -15,11 +15,12 @@ use serde_json::Value;
 use self::namespace::Namespace;
 use super::assess::assessment::Assessment;
 use super::assess::assessor::{Assessor, Room};
+use super::assess::hold::Hold;
 use super::resource::{Part, Resource};
 use crate::kubernetes::ObjectRef;
 use crate::patch;
 use crate::patch::ownership::{REQUEST, Rollout};
-use crate::rules::{Edit, Fix};
+use crate::rules::Edit;
 use crate::workload::Workload;
 
 /// The paths of a container's memory fields.
@@ -42,7 +43,7 @@ impl Assessor<'_, '_> {
                 continue;
             }
             if let Some(why) = namespace.refusal(&held, &fixed) {
-                one.violation.fix = one.violation.fix.take().map(|fix| Fix { no_room: Some(why), ..fix });
+                one.hold(Hold::NoRoom(why));
             } else if is_applied {
                 held = fixed;
             }

@@ -5,6 +5,7 @@ use serde_json::Value;
 
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
+use crate::engine::assess::hold::Hold;
 use crate::engine::findings::derivation::derivation_for;
 use crate::engine::resource::{Part, find_part};
 use crate::kubernetes::capacity::bytes;
@@ -35,7 +36,9 @@ impl Assessor<'_, '_> {
                 let is_adopted = derivation_for(one.policy, resource).existing == Existing::AtRollout;
                 if !is_adopted && !self.owned_in_stored(stored, resource, old).entries.contains_key(&key) {
                     one.withhold("it might then fit on no node", true);
-                    one.is_excused = stored_request(old.object(stored), &key).is_some_and(|old| request >= Some(old));
+                    if stored_request(old.object(stored), &key).is_some_and(|old| request >= Some(old)) {
+                        one.hold(Hold::RanAsItIs);
+                    }
                 }
                 continue;
             };
@@ -43,7 +46,7 @@ impl Assessor<'_, '_> {
                 raise_at_most(&mut one.violation, &entry.set);
             } else {
                 one.withhold("this revision ran with it", false);
-                one.is_excused = true;
+                one.hold(Hold::RanAsItIs);
             }
         }
     }

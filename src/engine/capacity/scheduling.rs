@@ -9,6 +9,7 @@ use super::nodes::{Nodes, node_lookup};
 use super::wants_more_memory;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::{Assessor, Room};
+use crate::engine::assess::hold::Hold;
 use crate::engine::findings::derivation::derivation_for;
 use crate::engine::resource::{Part, Resource, find_part};
 use crate::kubernetes::capacity::{Pods, bytes};
@@ -48,16 +49,17 @@ impl<'a> Assessor<'_, 'a> {
                 }
                 (refusal, _) => refusal,
             };
-            if let (Some(fix), Some(why)) = (&mut one.violation.fix, refusal) {
-                fix.no_room = Some(why);
-                one.is_unschedulable = true;
+            if let Some(why) = refusal {
+                one.hold(Hold::Unschedulable(why));
                 refused.push(one.violation.subject.clone());
             }
         }
         // No maxmemory can be derived while the first limit is withheld.
         for one in found.iter_mut().filter(|one| one.added_directive() == Some(MAXMEMORY)) {
             let mut servers = part.model.servers().filter(|server| server.name == one.violation.subject);
-            one.is_excused |= servers.any(|it| it.memory.limit_bytes().is_none() && refused.contains(&it.name));
+            if servers.any(|it| it.memory.limit_bytes().is_none() && refused.contains(&it.name)) {
+                one.hold(Hold::RanAsItIs);
+            }
         }
     }
 
@@ -117,7 +119,9 @@ impl<'a> Assessor<'_, 'a> {
         let stored = self.stored_object(part).and_then(|stored| request_in(stored, &one.violation.subject));
         let is_lowered = request_in(held, &one.violation.subject).and_then(bytes) < stored.and_then(bytes);
         // Memory may have become free since the mutation withheld this raise.
-        one.is_excused |= one.is_safe() && stored.is_some() && !is_lowered;
+        if one.is_safe() && stored.is_some() && !is_lowered {
+            one.hold(Hold::RanAsItIs);
+        }
         let is_applied = one.is_allowed(self.policies);
         let why = try_fix(one, held, nodes, is_applied)?;
         let mut as_stored = one.clone();

@@ -17,10 +17,10 @@ pub(super) fn mark_assumed<'p>(
     let proven = check(&proven);
     if workload.rests_on_link() && !follows_links(policy.ruleset) {
         // Older rulesets keep the fixes that they gave without the link.
-        for Assessment { violation, .. } in &mut findings {
-            match proven.iter().find(|other| other.needs.is_none() && other.is_same(violation)) {
-                Some(other) => violation.clone_from(other),
-                None => violation.since = Some(Ruleset::first_with(follows_links)),
+        for assessment in &mut findings {
+            match proven.iter().find(|other| other.needs.is_none() && other.is_same(&assessment.violation)) {
+                Some(other) => *assessment = Assessment::new(policy, other.clone()),
+                None => assessment.violation.since = Some(Ruleset::first_with(follows_links)),
             }
         }
     }

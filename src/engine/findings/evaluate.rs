@@ -5,14 +5,13 @@ use serde_json::Value;
 use super::assumed::mark_assumed;
 use super::causes::group_by_cause;
 use crate::engine::assess::assessment::Assessment;
+use crate::engine::assess::hold::Hold;
 use crate::engine::message::describe_unseen;
 use crate::kubernetes::{Place, text};
 use crate::policy::{Action, Facts, Policies, Policy, RuleSetting, Target};
 use crate::purpose::KnownPurpose;
-use crate::rules::{
-    Applicability, Door, Edit, Identity, Message, Remark, Scene, Severity, Stage, UNKNOWN_FACT, Urgency, Violation,
-};
-use crate::workload::{FactName, Needs, Workload};
+use crate::rules::{Door, Edit, Identity, Message, Remark, Scene, Severity, Stage, UNKNOWN_FACT, Urgency, Violation};
+use crate::workload::{Container, FactName, Needs, Workload};
 
 /// The rules to run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -133,16 +132,13 @@ fn run_custom_rules(
 
 /// A request that a container reads may be what its maxmemory is made of: then it is for people to change.
 fn distrust_read_request(one: &mut Assessment, workload: &Workload) {
-    let Some(fix) = one.violation.fix.as_mut().filter(|fix| fix.applicability == Applicability::Safe) else { return };
-    for container in workload.redis_containers() {
+    let changes_read_request = |container: &Container| {
         let request = container.at.join("resources/requests/memory");
-        let changes_request = fix.edits.iter().any(|edit| matches!(edit, Edit::Set { at, .. } if *at == request));
-        if changes_request && container.memory.is_request_read {
-            fix.applicability = Applicability::Unsafe;
-            one.is_request_read = true;
-        }
-    }
-    if one.is_request_read {
+        container.memory.is_request_read
+            && one.edits().iter().any(|edit| matches!(edit, Edit::Set { at, .. } if *at == request))
+    };
+    if one.is_safe() && workload.redis_containers().any(changes_read_request) {
+        one.hold(Hold::RequestRead);
         let caveat = "a resourceFieldRef passes the request to the container, so check its use first";
         one.violation.remarks.push(Remark::Caveat(caveat.to_owned()));
     }

@@ -48,10 +48,10 @@ impl Fixable {
             && policy.unnamed_widening(violation).is_none()
             && !is_ignored(object, &violation.rule)
             && one.exception(policies).is_none();
-        let has_place = one.is_delivered || policy.delivery == DeliveryMode::ConfigMap;
+        let has_place = one.is_delivered() || policy.delivery == DeliveryMode::ConfigMap;
         (has_edits && counts && has_place && maker_kind(object).is_none()).then(|| Self {
             values: chart.and_then(|chart| chart.values_for(&one.violation)),
-            needs_config_map: !one.is_delivered,
+            needs_config_map: !one.is_delivered(),
             purpose_source: one.violation.purpose_source,
             fields: one.writes.drain(..).map(|write| (write.field, write.value)).collect(),
             container: one.violation.container.clone(),

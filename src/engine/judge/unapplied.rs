@@ -36,8 +36,8 @@ pub(crate) fn why_unapplied(policies: &Policies, one: &Assessment, object: &Valu
         let kind = rules::entry(&violation.rule).and_then(|entry| entry.info.fixes_kind).unwrap_or("other object");
         return Some(format!("it is applied when the {kind} is created, not with the {}", violation.workload.kind));
     }
-    if let Some(why) = &fix.no_room {
-        return Some(why.clone());
+    if let Some(why) = one.no_room() {
+        return Some(why.to_owned());
     }
     (fix.replaces && policy.replaces == Replaces::Deny)
         .then(|| format!("policy {name} replaces no value that you wrote (`replaces: deny`)"))

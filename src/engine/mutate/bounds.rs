@@ -120,7 +120,7 @@ impl Bound {
             value = value.derived(limit, by);
         }
         let trusted = Context::new(Door::Admission, Lifecycle::Creating, one.policy.derivation);
-        one.violation.set_fix(Proposal::directive(&trusted, server, MAXMEMORY, value, Vec::new()));
+        one.replace_fix(Proposal::directive(&trusted, server, MAXMEMORY, value, Vec::new()));
         one.violation.take_costs(); // The server has run with a maxmemory.
     }
 }

@@ -85,8 +85,9 @@ fn patch_workload(policies: &Policies, review: Review) -> Verdict {
     verdict.warnings.extend(warnings);
     for assessment in left {
         if is_reported(policies, &assessment, &fixed) {
-            verdict.warnings.extend(warn_of_unfixed(&assessment.violation, &request.target, &|_| {}));
-            verdict.judged.push(Judged::new(assessment.into_finding(), Action::Warn, None));
+            let violation = assessment.into_violation();
+            verdict.warnings.extend(warn_of_unfixed(&violation, &request.target, &|_| {}));
+            verdict.judged.push(Judged::new(violation.into_finding(), Action::Warn, None));
         }
     }
     if may_warn && is_worded {

@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use crate::engine::assess::assessment::{Assessment, Obstacle, Write};
+use crate::engine::assess::assessment::{Assessment, Write};
 use crate::engine::assess::assessor::{Assessor, Room};
+use crate::engine::assess::hold::Obstacle;
 use crate::engine::resource::{Expanded, Part, Resource, find_readers};
 use crate::kubernetes::Pointer;
 use crate::operators::{Field, choose_field};
@@ -42,9 +43,10 @@ fn expanded_of<'a>(one: &Assessment, resource: Resource<'a>) -> Option<&'a Expan
 }
 
 fn choose_fields(one: &mut Assessment, resource: &Value, expanded: &Expanded) {
+    let is_delivered = one.is_delivered();
     let Some(fix) = &mut one.violation.fix else { return };
     let writes: Result<Vec<Write>, Option<String>> =
-        fix.edits.iter().map(|edit| write_for(edit, one.is_delivered, resource, expanded)).collect();
+        fix.edits.iter().map(|edit| write_for(edit, is_delivered, resource, expanded)).collect();
     match writes {
         Ok(writes) if fix.applicability != Applicability::Display => {
             // The operator's default is not the user's value.

@@ -4,6 +4,7 @@
 use super::live::derive_highest;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
+use crate::engine::assess::hold::Hold;
 use crate::engine::request::intent::is_opted_out;
 use crate::engine::resource::{Part, Resource, expand_parts, find_readers};
 use crate::kubernetes::capacity::bytes;
@@ -104,11 +105,14 @@ fn is_wanted(
     let policies = assessor.policies;
     readers.iter().any(|(index, part)| {
         let mut own = left.iter().filter(|one| {
-            one.part == *index && one.is_asked_for() && !one.is_opted_out && one.exception(policies).is_none()
+            one.part == *index
+                && one.is_asked_for()
+                && !one.holds.contains(&Hold::OptedOut)
+                && one.exception(policies).is_none()
         });
         (policies.mode(assessor.policy_of(&draft.object, part)) != Mode::Enforce && !is_opted_out(&draft.object))
             || own.any(|one| {
-                (one.writes_to(field) && !one.is_unschedulable) || one.added_directive() == Some(field.name())
+                (one.writes_to(field) && !one.is_unschedulable()) || one.added_directive() == Some(field.name())
             })
     })
 }

@@ -5,6 +5,7 @@ use serde_json::Value;
 
 use crate::engine::assess::assessment::{Assessment, Write};
 use crate::engine::assess::assessor::Assessor;
+use crate::engine::assess::hold::Hold;
 use crate::engine::mutate::bounds::{Bound, bound_of, derive};
 use crate::engine::resource::{Part, Resource, find_readers};
 use crate::kubernetes::capacity::{bytes, count_updated};
@@ -21,12 +22,14 @@ impl Assessor<'_, '_> {
     pub(super) fn bound_live_field(&self, one: &mut Assessment, resource: Resource, marked: &Marked) {
         let Some(write) = one.writes.first().filter(|write| write.field.is_live()).cloned() else { return };
         // A limit on an output buffer evicts nothing.
-        if self.is_new() || !one.is_delivered || Buffer::of_directive(write.field.name()).is_some() {
+        if self.is_new() || !one.is_delivered() || Buffer::of_directive(write.field.name()).is_some() {
             return;
         }
         if !one.is_safe() {
-            if let Some(withheld) = one.violation.fix.as_mut().and_then(|fix| fix.withheld.as_mut()) {
-                withheld.is_adoptable = false;
+            for hold in &mut one.holds {
+                if let Hold::Risk(withheld) = hold {
+                    withheld.is_adoptable = false;
+                }
             }
             return;
         }
@@ -44,12 +47,12 @@ impl Assessor<'_, '_> {
         if let Some((kept, wanted)) = bounded.maxmemory().zip(write.maxmemory()).filter(|(kept, wanted)| kept < wanted)
         {
             let [kept, wanted] = [kept, wanted].map(size::directive);
-            one.held_back = Some(format!(
+            one.hold(Hold::KeptLower(format!(
                 "{}: maxmemory is {kept}, not {wanted}: {} reaches the old Pods at once. Raise it when all Pods have \
                  the new limit, or leave that to Plimsoll at the next rollout",
                 ObjectRef::of(resource.object).name,
                 write.field.path()
-            ));
+            )));
         }
         one.writes = vec![bounded];
     }

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
+use crate::engine::assess::hold::Hold;
 use crate::engine::resource::{Part, Resource, expand_parts, find_part, find_readers};
 use crate::kubernetes::capacity::{bytes, count_updated};
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Seen};
@@ -38,8 +39,8 @@ impl Assessor<'_, '_> {
             resource.parts.iter().filter_map(Part::component).map(|it| Arc::clone(&it.object)).collect();
         let mut refusals: BTreeMap<Field, Option<String>> = BTreeMap::new();
         // A field that one of its readers can't run with is raised for none.
-        for one in found.iter().filter(|one| one.is_unschedulable) {
-            let why = one.violation.fix.as_ref().and_then(|fix| fix.no_room.clone());
+        for one in found.iter().filter(|one| one.is_unschedulable()) {
+            let why = one.no_room().map(str::to_owned);
             refusals.extend(one.writes.first().map(|write| (write.field.clone(), why)));
         }
         for one in found {
@@ -53,8 +54,8 @@ impl Assessor<'_, '_> {
                 }
                 refusal
             });
-            if let Some(fix) = &mut one.violation.fix {
-                fix.no_room.clone_from(refusal);
+            if let Some(why) = refusal {
+                one.hold(Hold::NoRoom(why.clone()));
             }
         }
     }
@@ -108,7 +109,7 @@ impl Assessor<'_, '_> {
         let assessor = Assessor { surroundings: self.surroundings.with(&inventory), stored: stored.as_ref(), ..*self };
         let mut one = one.clone();
         assessor.check_room(std::slice::from_mut(&mut one), &object, &part.model);
-        one.violation.fix.take()?.no_room
+        one.no_room().map(str::to_owned)
     }
 }
 

@@ -8,6 +8,7 @@ use super::carry::Carried;
 use super::keep::{fit_amounts, keep_released};
 use crate::engine::assess::assessment::{Assessment, Write};
 use crate::engine::assess::assessor::{Assessor, Owned};
+use crate::engine::assess::hold::Hold;
 use crate::engine::mutate::patched::Mutation;
 use crate::engine::request::intent::is_opted_out;
 use crate::engine::request::past::find_orphan;
@@ -53,7 +54,12 @@ impl<'p> FieldChanges<'p> {
     /// Keeps the fixes that are news, once for each field: they write another value than was owned, or replace another.
     pub(crate) fn into_mutation(self) -> Mutation<'p> {
         let owned = Marked::of(&self.object).owned;
-        let warnings = self.applied.iter().filter_map(|one| one.held_back.clone()).collect();
+        let mut warnings = Vec::new();
+        for hold in self.applied.iter().flat_map(|one| &one.holds) {
+            if let Hold::KeptLower(warning) = hold {
+                warnings.push(warning.clone());
+            }
+        }
         let mut fixed: Vec<Assessment> = Vec::new();
         for one in self.applied {
             let is_known = one.writes.iter().all(|write| {

@@ -3,8 +3,9 @@
 
 use serde_json::Value;
 
-use crate::engine::assess::assessment::{Assessment, Obstacle, Write};
+use crate::engine::assess::assessment::{Assessment, Write};
 use crate::engine::assess::assessor::Assessor;
+use crate::engine::assess::hold::Obstacle;
 use crate::engine::resource::{Expanded, Part, Resource};
 use crate::kubernetes::{Place, Pointer, plain};
 use crate::operators::{CONTAINER, Component, Switch, field_name};
@@ -24,7 +25,7 @@ impl Assessor<'_, '_> {
             Some(write) => self.describe_write(one, &write, resource, part),
             None => self.advise(one, resource, part),
         };
-        if !one.is_delivered {
+        if !one.is_delivered() {
             one.writes.clear();
         }
         if let (Some(fix), Some(description)) = (&mut one.violation.fix, description) {
@@ -49,7 +50,7 @@ impl Assessor<'_, '_> {
     ) -> Option<String> {
         let fix = assessment.violation.fix.as_ref()?;
         let Expanded { operator, component, .. } = part.expanded.as_deref()?;
-        if !assessment.is_delivered && fix.by_hand.is_some() && reads_own_file_last(part, component) {
+        if !assessment.is_delivered() && fix.by_hand.is_some() && reads_own_file_last(part, component) {
             assessment.violation.leave_to_user();
             return None;
         }
@@ -75,7 +76,8 @@ impl Assessor<'_, '_> {
 
     /// Describes a fix that a person has to make, and keeps the remarks that hold for it.
     fn advise(&self, assessment: &mut Assessment, resource: Resource, part: &Part) -> Option<String> {
-        let in_fields = match (&assessment.obstacle, assessment.edits()) {
+        let obstacle = assessment.obstacle().cloned();
+        let in_fields = match (&obstacle, assessment.edits()) {
             (Some(Obstacle::RefusedLine(line)), _) => {
                 assessment.violation.remarks.retain(|remark| !remark.is_about_fix());
                 return Some(format!("first correct {}: it is refused, and no later line is sent", field_name(line)));
@@ -91,8 +93,8 @@ impl Assessor<'_, '_> {
         if in_fields.is_some() {
             assessment.violation.drop_explanations();
         }
-        if let Some(Obstacle::Other(why)) = &assessment.obstacle {
-            assessment.violation.remarks.push(Remark::Caveat(why.clone()));
+        if let Some(Obstacle::Other(why)) = obstacle {
+            assessment.violation.remarks.push(Remark::Caveat(why));
         }
         in_fields.or_else(|| self.describe(assessment, "", resource, part))
     }

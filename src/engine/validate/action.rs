@@ -3,6 +3,7 @@
 use super::caps::strongest_action;
 use super::ratchet::Before;
 use crate::engine::assess::assessment::Assessment;
+use crate::engine::assess::hold::Hold;
 use crate::engine::request::brought_back::BroughtBack;
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::related::is_in_unnamed_service;
@@ -13,7 +14,7 @@ use crate::policy::{Action, Replaces};
 /// The policy's action, capped by the door and by the ratchet. Off for what is not this request's doing.
 pub(super) fn action_at_admission(review: &Review, one: &Assessment, before: &Before) -> Action {
     let is_created = review.request.operation == Operation::Create;
-    let is_old = before.holds(&one.violation) || (one.is_excused && !review.past.is_forgeable);
+    let is_old = before.holds(&one.violation) || (one.holds.contains(&Hold::RanAsItIs) && !review.past.is_forgeable);
     if is_old && review.kind.is_judged_by_workloads() {
         return Action::Off;
     }
@@ -39,7 +40,7 @@ pub(super) fn action_without_fix(one: &Assessment) -> Action {
         return Action::Audit;
     }
     let action = action_of_policy(one);
-    if one.assumed.is_some() || one.is_withheld { action.min(Action::Warn) } else { action }
+    if one.assumed.is_some() || one.holds.contains(&Hold::OldData) { action.min(Action::Warn) } else { action }
 }
 
 fn action_of_policy(one: &Assessment) -> Action {
@@ -48,7 +49,7 @@ fn action_of_policy(one: &Assessment) -> Action {
     if action != Action::Mutate {
         return action;
     }
-    if violation.fix.as_ref().is_some_and(|fix| fix.no_room.is_some()) {
+    if one.no_room().is_some() {
         return otherwise.min(Action::Warn); // The user can't write either what the namespace does not hold.
     }
     let replaces = violation.fix.as_ref().is_some_and(|fix| fix.replaces) && one.is_safe();

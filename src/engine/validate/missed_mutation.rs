@@ -5,6 +5,7 @@
 //! its next rollout follows the policy's `existing`, and its creator learns how to have it fixed then.
 
 use crate::engine::assess::assessment::Assessment;
+use crate::engine::assess::hold::Hold;
 use crate::engine::operator::rollout::FieldChanges;
 use crate::engine::request::kind::{RequestKind, why_never_patched};
 use crate::engine::request::review::Review;
@@ -40,14 +41,12 @@ pub(super) fn explain_unmutated(policies: &Policies, review: &Review, found: &mu
     if request.target.kind == "Pod" || Record::of(&request.object).is_some() {
         return;
     }
-    for Assessment { policy, violation, .. } in found.iter_mut().filter(|one| one.is_due(policies)) {
-        let is_kept = rules::entry(&violation.rule).is_some_and(|entry| entry.info.fix == FixSafety::SafeOnCreate)
-            && policy.derivation.existing != Existing::AtRollout;
-        if let Some(fix) = &mut violation.fix {
-            fix.withheld = Some(match why_never_patched(&request.target) {
-                Some(why) => Withheld { why, is_adoptable: false },
-                None => Withheld { why: NO_ANSWER.to_owned(), is_adoptable: is_kept },
-            });
-        }
+    for one in found.iter_mut().filter(|one| one.is_due(policies)) {
+        let is_kept = rules::entry(&one.violation.rule).is_some_and(|entry| entry.info.fix == FixSafety::SafeOnCreate)
+            && one.policy.derivation.existing != Existing::AtRollout;
+        one.hold(Hold::NotMutated(match why_never_patched(&request.target) {
+            Some(why) => Withheld { why, is_adoptable: false },
+            None => Withheld { why: NO_ANSWER.to_owned(), is_adoptable: is_kept },
+        }));
     }
 }

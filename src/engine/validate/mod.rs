@@ -91,16 +91,15 @@ fn judge_findings(
         if action == Action::Off {
             continue;
         }
-        if (mode != Mode::Enforce || !one.is_asked_for())
-            && let Some(fix) = &mut one.violation.fix
-        {
-            fix.withheld = None; // The policy does not ask for the fix.
+        if mode != Mode::Enforce || !one.is_asked_for() {
+            one.holds.retain(|hold| hold.to_withheld().is_none()); // The policy does not ask for the fix.
         }
         let suppressed_by = one.exception(policies);
-        if review.is_worded() && action >= Action::Warn && !one.violation.remarks.is_empty() {
-            violations.push(one.violation.clone());
+        let violation = one.into_violation();
+        if review.is_worded() && action >= Action::Warn && !violation.remarks.is_empty() {
+            violations.push(violation.clone());
         }
-        judged.push(Judged::new(one.into_finding(), action, suppressed_by));
+        judged.push(Judged::new(violation.into_finding(), action, suppressed_by));
     }
     judged
 }

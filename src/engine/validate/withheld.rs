@@ -3,6 +3,7 @@
 
 use super::action::action_without_fix;
 use crate::engine::assess::assessment::Assessment;
+use crate::engine::assess::hold::Hold;
 use crate::engine::mutate::mutate;
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::{Earlier, Review};
@@ -22,6 +23,8 @@ pub(super) fn mark_withheld(policies: &Policies, review: &Review, found: &mut [A
     let as_new = mutate(policies, Review::read(Hook::Mutate, review.request, review.surroundings, earlier));
     for one in found {
         let mut fixed = as_new.judged.iter().filter(|judged| judged.action == Action::Mutate);
-        one.is_withheld |= fixed.any(|judged| judged.finding.rule == one.violation.rule);
+        if fixed.any(|judged| judged.finding.rule == one.violation.rule) {
+            one.hold(Hold::OldData);
+        }
     }
 }
