@@ -1,5 +1,5 @@
-//! The one assessment, for every door and every kind of resource: run the rules on each component, withhold the fixes that
-//! could do harm, and word what is left.
+//! Assesses a resource, for every door: runs the rules on each component, holds the fixes that could do harm, and fits the
+//! others to the resource.
 
 pub(super) mod assessment;
 pub(super) mod assessor;
@@ -14,21 +14,33 @@ use serde_json::Value;
 
 use self::assessment::Assessment;
 use self::assessor::Assessor;
-use self::purpose::drop_waived;
+use self::purpose::{drop_waived, keep_data_if_misspelt};
 use super::findings::evaluate::evaluate;
 use super::resource::{Part, Resource};
-use crate::rules::Scene;
+use crate::policy::Policy;
+use crate::purpose::KnownPurpose;
+use crate::rules::{Context, Scene};
 use crate::workload::Workload;
+
+/// A component with the facts that the steps of its assessment share.
+struct AssessedPart<'p, 'a> {
+    resource: &'a Value,
+    part: &'a Part,
+    policy: &'p Policy,
+    context: Context<'a>,
+    purpose: Option<KnownPurpose>,
+}
 
 impl<'p> Assessor<'p, '_> {
     /// Lists the findings on all components, with places and fixes in the terms of the resource.
     pub(crate) fn assess(&self, resource: Resource) -> Vec<Assessment<'p>> {
         let mut found = Vec::new();
         for (index, part) in resource.parts.iter().enumerate() {
-            let mut own = self.assess_part(resource.object, part);
-            self.check_scheduling(&mut own, resource, part);
-            found.extend(own.into_iter().map(|one| Assessment { part: index, ..one }));
+            for assessment in self.assess_part(resource, part) {
+                found.push(Assessment { part: index, ..assessment });
+            }
         }
+        // Quotas and an operator's fields are shared, so they need the fixes of all components.
         match resource.parts {
             [Part { model, expanded: None }] => self.fit_to_template(&mut found, resource.object, model),
             _ => self.fit_to_fields(&mut found, resource),
@@ -36,67 +48,85 @@ impl<'p> Assessor<'p, '_> {
         found
     }
 
-    /// The same for a plain workload.
+    /// Lists the findings on a plain workload.
     pub(crate) fn assess_workload(&self, object: &Value, model: &Arc<Workload>) -> Vec<Assessment<'p>> {
         self.assess(Resource { object, parts: &[Part::plain(Arc::clone(model))] })
     }
 
-    /// Runs the rules on a component, and withholds the fixes that could harm what runs.
-    fn assess_part(&self, resource: &Value, part: &Part) -> Vec<Assessment<'p>> {
-        let (policy, context, object) =
-            (self.policy_of(resource, part), self.context(resource, part), part.object(resource));
-        let inventory = self.surroundings.inventory;
-        let purpose = self.purpose_of(policy, &context, resource, part);
-        let mut found = match &part.expanded {
-            None => {
-                let scene = Scene::new(&context, &part.model, object, inventory)
-                    .rendered_with(self.rendering)
-                    .with_purpose(purpose.clone())
-                    .changed_from(self.before(part))
-                    .created_after(self.last_model(part));
-                evaluate(policy, &scene.going_back(self.may_go_back()), self.scope)
-            }
-            Some(expanded) => {
-                let inventory = expanded.component.inventory(inventory);
-                let scene = Scene::new(&context, &part.model, object, &inventory)
-                    .with_purpose(purpose.clone())
-                    .changed_from(self.before(part))
-                    .going_back(self.may_go_back());
-                evaluate(
-                    policy,
-                    &scene.in_resource(&expanded.component).created_after(self.last_model(part)),
-                    self.scope,
-                )
+    /// Lists the findings on one component. Each step may overrule those before it.
+    fn assess_part(&self, resource: Resource, part: &Part) -> Vec<Assessment<'p>> {
+        let policy = self.policy_of(resource.object, part);
+        let context = self.context(resource.object, part);
+        let purpose = self.purpose_of(policy, &context, resource.object, part);
+        let subject = AssessedPart { resource: resource.object, part, policy, context, purpose };
+
+        let mut found = self.run_rules(&subject);
+        self.keep_requests(&mut found, resource.object, part);
+        for assessment in &mut found {
+            self.protect_data(assessment, &subject);
+            // A rollback, an opt-out and a delivery are somebody's choice, which beats our judgement of the data.
+            self.respect_choices(assessment, &subject);
+        }
+        // Only the fixes that are still allowed take room on a node.
+        self.check_scheduling(&mut found, resource, part);
+        found
+    }
+
+    /// Runs the rules, and drops the findings that the purpose makes pointless.
+    fn run_rules(&self, subject: &AssessedPart<'p, '_>) -> Vec<Assessment<'p>> {
+        let AssessedPart { resource, part, policy, context, purpose } = subject;
+        let object = part.object(resource);
+        let with_generated;
+        let scene = match part.component() {
+            None => Scene::new(context, &part.model, object, self.surroundings.inventory).rendered_with(self.rendering),
+            Some(component) => {
+                with_generated = component.inventory(self.surroundings.inventory);
+                Scene::new(context, &part.model, object, &with_generated).in_resource(component)
             }
         };
-        if let Some(purpose) = &purpose {
+        let scene = scene
+            .with_purpose(purpose.clone())
+            .changed_from(self.before(part))
+            .created_after(self.last_model(part))
+            .going_back(self.may_go_back());
+        let mut found = evaluate(policy, &scene, self.scope);
+        if let Some(purpose) = purpose {
             drop_waived(&mut found, policy, purpose);
         }
-        self.keep_requests(&mut found, resource, part);
-        for one in &mut found {
-            self.keep_measured_data(one, resource, part);
-            if let Some(bounds) = self.bounds {
-                bounds.adjust_fix(one, &part.model);
-            }
-            purpose::keep_data_if_misspelt(one, &context, object);
-            self.give_back(one, part);
-            if let Some(purpose) = &purpose {
-                self.keep_eviction_dormant(one, &context, part, purpose);
-            }
-            self.keep_revision(one);
-            self.respect_opt_out(one, resource);
-            one.check_delivery(&context.owned);
-        }
         found
+    }
+
+    /// Holds a fix that could lose data, and trusts one that the server has run with.
+    fn protect_data(&self, assessment: &mut Assessment, subject: &AssessedPart) {
+        let AssessedPart { resource, part, context, purpose, .. } = subject;
+        self.keep_measured_data(assessment, resource, part);
+        // A maxmemory that the server has had beats a measurement.
+        if let Some(bounds) = self.bounds {
+            bounds.adjust_fix(assessment, &part.model);
+        }
+        keep_data_if_misspelt(assessment, context, part.object(resource));
+        // A value from before the workload was deleted lifts all the doubts above.
+        self.give_back(assessment, part);
+        // Nothing may lift this one: the keys of a queue would be gone without an error.
+        if let Some(purpose) = purpose {
+            self.keep_eviction_dormant(assessment, context, part, purpose);
+        }
+    }
+
+    /// Holds a fix that the user or the policy does not want in the object.
+    fn respect_choices(&self, assessment: &mut Assessment, subject: &AssessedPart) {
+        self.keep_revision(assessment);
+        self.respect_opt_out(assessment, subject.resource);
+        assessment.check_delivery(&subject.context.owned);
     }
 
     /// Checks the room for the fixes of a plain workload.
     fn fit_to_template(&self, found: &mut [Assessment], object: &Value, model: &Workload) {
         self.check_room(found, object, model);
-        for one in found {
+        for assessment in found {
             // `fix` may still write the directive into a ConfigMap.
-            if !one.is_delivered() && self.scope.is_judged() {
-                one.violation.leave_to_user();
+            if !assessment.is_delivered() && self.scope.is_judged() {
+                assessment.violation.leave_to_user();
             }
         }
     }
