@@ -37,6 +37,7 @@ mod operators;
 mod order;
 mod other_files;
 mod outages;
+mod outputs;
 mod page;
 mod policy;
 mod reading;
