@@ -7,30 +7,29 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use super::action::Mode;
-use super::api::exception as exception_api;
-use super::api::load::{self, Policy};
 use super::api::matching::{Labels, Target, labels_of};
-use super::api::schema::{EXCEPTION, OnBudget, OnError, POLICY, WriteTo};
-use super::defaults::{Defaults, warn_of_unknown_ruleset};
+use super::api::schema::{OnBudget, OnError, WriteTo};
+use super::defaults::Defaults;
 use super::enforce_label::EnforceLabel;
 use super::exception::Exception;
 use super::ignored::Ignored;
+use super::model::Policy;
 use super::purposes::RepositoryPurposes;
 use super::ruleset_source::RulesetSource;
 use crate::kubernetes::{Inventory, ObjectRef, text};
 use crate::purpose::RepositoryEvidence;
 use crate::rules::{self, Finding, Ruleset};
 use crate::workload::{ImageAliases, Surroundings, Workload};
-use crate::yaml::{Diagnostic, Diagnostics, hint};
+use crate::yaml::hint;
 
 /// The policies in force. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Policies {
     /// Highest priority first.
-    ranked: Arc<[Policy]>,
+    pub(super) ranked: Arc<[Policy]>,
     /// For workloads that none of them matches.
     fallback: Arc<Policy>,
-    fallback_source: RulesetSource,
+    pub(super) fallback_source: RulesetSource,
     pub(crate) exceptions: Arc<[Exception]>,
     pub(crate) ignored: Arc<[Ignored]>,
     pub(crate) repository: Option<Arc<RepositoryPurposes>>,
@@ -45,84 +44,7 @@ pub struct Policies {
     pub(crate) now: Option<Timestamp>,
 }
 
-/// A policy or exception that can't be used.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Refused {
-    /// The object.
-    pub object: ObjectRef,
-    /// What is wrong with it: at least one.
-    pub diagnostics: Vec<Diagnostic>,
-}
-
-/// Why an exception is not in force.
-#[derive(Debug, PartialEq, Eq, thiserror::Error)]
-pub enum InactiveError {
-    /// It can't be read.
-    #[error("it has errors")]
-    Invalid,
-    /// No policy lists its namespace.
-    #[error("no policy honours exceptions of namespace {0}")]
-    NotHonoured(String),
-    /// It has ended.
-    #[error("it has expired")]
-    Expired,
-}
-
-/// The feedback on a policy or exception that is being applied.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Reviewed {
-    /// Why it can't be used.
-    pub diagnostics: Vec<Diagnostic>,
-    /// What its author should know.
-    pub warnings: Vec<String>,
-}
-
 impl Policies {
-    /// A shipped profile: `baseline`, `production`, `cache` or `resilient`.
-    ///
-    /// # Errors
-    /// When there is no profile of that name; the text lists them.
-    pub fn profile(name: &str) -> Result<Self, Diagnostics> {
-        Self::pinned_profile(name, None)
-    }
-
-    /// Loads a shipped profile, pinned to a ruleset if one is given.
-    pub(crate) fn pinned_profile(name: &str, ruleset: Option<Ruleset>) -> Result<Self, Diagnostics> {
-        Ok(Self::over(load::profile(name, ruleset)?))
-    }
-
-    /// Policies and exceptions from files: each is a name to quote and its text (YAML, several documents allowed). Where
-    /// no policy matches, `baseline` holds.
-    ///
-    /// # Errors
-    /// With every error, each with file and line; also where two policies have the same priority.
-    pub fn parse(files: &[(String, String)]) -> Result<Self, Diagnostics> {
-        Self::parse_over(&Defaults::default(), files)
-    }
-
-    /// Reads the same files for an installation with these settings.
-    pub(crate) fn parse_over(defaults: &Defaults, files: &[(String, String)]) -> Result<Self, Diagnostics> {
-        let loaded = super::api::files::read_policies(defaults, files)?;
-        Self::of_files(defaults, loaded.policies, loaded.exceptions)
-    }
-
-    pub(crate) fn of_files(
-        defaults: &Defaults,
-        policies: Vec<Policy>,
-        exceptions: Vec<Exception>,
-    ) -> Result<Self, Diagnostics> {
-        let mut profile = Self::of_defaults(defaults)?;
-        if defaults.ruleset.is_none() {
-            profile.fallback_source = RulesetSource::Unmatched;
-        }
-        Ok(profile.with(policies, exceptions))
-    }
-
-    /// Loads the profile of an installation.
-    pub(crate) fn of_defaults(defaults: &Defaults) -> Result<Self, Diagnostics> {
-        Ok(Self::pinned_profile(&defaults.profile, defaults.ruleset)?.writing_to(defaults.write_to))
-    }
-
     /// Returns the settings for workloads that no policy matches.
     pub(crate) fn defaults(&self) -> Defaults {
         Defaults {
@@ -130,32 +52,6 @@ impl Policies {
             ruleset: self.fallback.ruleset,
             write_to: self.fallback.write_to,
         }
-    }
-
-    /// These policies' fallback and caps with other policies and exceptions: objects of a cluster. What can't be used
-    /// is left out and reported. Of two policies with the same priority the older is used.
-    #[must_use]
-    pub fn of_objects<'a>(&self, objects: impl IntoIterator<Item = &'a Value>) -> (Self, Vec<Refused>) {
-        let mut objects: Vec<&Value> = objects.into_iter().collect();
-        objects.sort_by_cached_key(|object| (read_creation(object), ObjectRef::of(object)));
-        let (mut policies, mut exceptions, mut refused) = (Vec::new(), Vec::new(), Vec::new());
-        let defaults = self.defaults();
-        for object in objects {
-            let name = ObjectRef::of(object);
-            let diagnostics = if name.kind == EXCEPTION {
-                exception_api::exception(object).map(|exception| exceptions.push(exception)).err()
-            } else {
-                let usable = load::policy(&defaults.complete(object)).and_then(|policy| {
-                    match load::clash(policies.iter(), &policy) {
-                        Some(diagnostic) => Err(vec![diagnostic]),
-                        None => Ok(policy),
-                    }
-                });
-                usable.map(|policy| policies.push(policy)).err()
-            };
-            refused.extend(diagnostics.map(|diagnostics| Refused { object: name, diagnostics }));
-        }
-        (self.clone().with(policies, exceptions), refused)
     }
 
     /// These policies, with the exceptions of others beside their own.
@@ -181,7 +77,7 @@ impl Policies {
         Self { evidence: Some(Arc::new(evidence)), ..self.clone() }
     }
 
-    fn over(fallback: Policy) -> Self {
+    pub(super) fn over(fallback: Policy) -> Self {
         Self {
             ranked: Arc::default(),
             fallback: Arc::new(fallback),
@@ -198,7 +94,7 @@ impl Policies {
         }
     }
 
-    fn with(mut self, mut policies: Vec<Policy>, exceptions: Vec<Exception>) -> Self {
+    pub(super) fn with(mut self, mut policies: Vec<Policy>, exceptions: Vec<Exception>) -> Self {
         policies.sort_by_key(|policy| std::cmp::Reverse(policy.priority));
         self.ranked = policies.into();
         self.exceptions = exceptions.into();
@@ -418,49 +314,6 @@ impl Policies {
         let honoured = exceptions.filter(|honoured| honoured.namespaces.iter().any(|name| name == namespace));
         honoured.map(|honoured| honoured.max_days).max()
     }
-
-    /// What there is to say of a `RedisPolicy` or `RedisPolicyException` that is being applied beside these.
-    #[must_use]
-    pub fn review(&self, object: &Value) -> Reviewed {
-        match ObjectRef::of(object).kind.as_str() {
-            POLICY => {
-                let defaults = self.defaults();
-                let diagnostics: Vec<Diagnostic> = match load::policy(&defaults.complete(object)) {
-                    Ok(policy) => {
-                        let others = self.ranked.iter().filter(|other| other.name != policy.name);
-                        load::clash(others, &policy).into_iter().collect()
-                    }
-                    Err(diagnostics) => diagnostics,
-                };
-                let mut warnings = if diagnostics.is_empty() { defaults.warn_of_lowering(object) } else { Vec::new() };
-                warnings.extend(warn_of_unknown_ruleset(object));
-                Reviewed { diagnostics, warnings: warnings.iter().map(ToString::to_string).collect() }
-            }
-            EXCEPTION => match exception_api::exception(object) {
-                Ok(exception) => {
-                    let limits = self.limits(&exception).into_iter();
-                    Reviewed { diagnostics: Vec::new(), warnings: limits.map(|limit| limit.message).collect() }
-                }
-                Err(diagnostics) => Reviewed { diagnostics, warnings: Vec::new() },
-            },
-            _ => Reviewed::default(),
-        }
-    }
-
-    /// Whether an exception is honoured now by any policy, else why not.
-    ///
-    /// # Errors
-    /// With the reason, for its status.
-    pub fn is_active(&self, object: &Value) -> Result<(), InactiveError> {
-        let Ok(exception) = exception_api::exception(object) else { return Err(InactiveError::Invalid) };
-        let namespace = &exception.namespace;
-        let days = self.honoured_days(namespace);
-        let Some(days) = days else { return Err(InactiveError::NotHonoured(namespace.clone())) };
-        match self.now {
-            Some(now) if now < exception.ends(days, now) => Ok(()),
-            _ => Err(InactiveError::Expired),
-        }
-    }
 }
 
 impl ImageAliases for Policies {
@@ -479,9 +332,4 @@ impl ImageAliases for Policies {
         }
         None
     }
-}
-
-/// When a cluster created an object, as it writes times: their order is that of the texts.
-fn read_creation(object: &Value) -> Option<String> {
-    object.pointer("/metadata/creationTimestamp").and_then(Value::as_str).map(str::to_owned)
 }

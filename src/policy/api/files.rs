@@ -3,12 +3,13 @@
 use serde_json::Value;
 
 use super::exception::{exception, twice};
-use super::load::{Policy, clash, policy};
+use super::load::{clash, policy};
 use super::object::wrong_kind;
 use super::schema::{EXCEPTION, POLICY};
 use crate::kubernetes::ObjectRef;
 use crate::policy::defaults::Defaults;
 use crate::policy::exception::Exception;
+use crate::policy::model::Policy;
 use crate::yaml::{Diagnostic, Diagnostics, Document, Path, hint, read_documents};
 
 /// What files hold.

@@ -5,7 +5,7 @@ mod exceptions;
 mod reading;
 
 use super::files::{Loaded, read_policies};
-use super::load::Policy;
+use crate::policy::model::Policy;
 use crate::yaml::Diagnostics;
 
 fn written(spec: &str) -> String {

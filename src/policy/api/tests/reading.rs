@@ -3,8 +3,9 @@
 use super::one;
 use crate::policy::action::{Action, Mode};
 use crate::policy::api::files::read_policies;
-use crate::policy::api::load::{Policy, profile};
+use crate::policy::api::load::profile;
 use crate::policy::api::schema::{DeliveryMode, OnError, Replaces};
+use crate::policy::model::Policy;
 use crate::policy::profiles::{PROFILE_NAMES, PROFILES};
 use crate::rules::{self, Door, Doors, Severity};
 

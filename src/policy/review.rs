@@ -1,0 +1,79 @@
+//! Checks a policy or an exception against those in force, for its author and its status.
+
+use serde_json::Value;
+
+use super::api::exception as exception_api;
+use super::api::load;
+use super::api::schema::{EXCEPTION, POLICY};
+use super::defaults::warn_of_unknown_ruleset;
+use super::set::Policies;
+use crate::kubernetes::ObjectRef;
+use crate::yaml::Diagnostic;
+
+/// Why an exception is not in force.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub enum InactiveError {
+    /// It can't be read.
+    #[error("it has errors")]
+    Invalid,
+    /// No policy lists its namespace.
+    #[error("no policy honours exceptions of namespace {0}")]
+    NotHonoured(String),
+    /// It has ended.
+    #[error("it has expired")]
+    Expired,
+}
+
+/// The feedback on a policy or exception that is being applied.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Reviewed {
+    /// Why it can't be used.
+    pub diagnostics: Vec<Diagnostic>,
+    /// What its author should know.
+    pub warnings: Vec<String>,
+}
+
+impl Policies {
+    /// What there is to say of a `RedisPolicy` or `RedisPolicyException` that is being applied beside these.
+    #[must_use]
+    pub fn review(&self, object: &Value) -> Reviewed {
+        match ObjectRef::of(object).kind.as_str() {
+            POLICY => {
+                let defaults = self.defaults();
+                let diagnostics: Vec<Diagnostic> = match load::policy(&defaults.complete(object)) {
+                    Ok(policy) => {
+                        let others = self.ranked.iter().filter(|other| other.name != policy.name);
+                        load::clash(others, &policy).into_iter().collect()
+                    }
+                    Err(diagnostics) => diagnostics,
+                };
+                let mut warnings = if diagnostics.is_empty() { defaults.warn_of_lowering(object) } else { Vec::new() };
+                warnings.extend(warn_of_unknown_ruleset(object));
+                Reviewed { diagnostics, warnings: warnings.iter().map(ToString::to_string).collect() }
+            }
+            EXCEPTION => match exception_api::exception(object) {
+                Ok(exception) => {
+                    let limits = self.limits(&exception).into_iter();
+                    Reviewed { diagnostics: Vec::new(), warnings: limits.map(|limit| limit.message).collect() }
+                }
+                Err(diagnostics) => Reviewed { diagnostics, warnings: Vec::new() },
+            },
+            _ => Reviewed::default(),
+        }
+    }
+
+    /// Whether an exception is honoured now by any policy, else why not.
+    ///
+    /// # Errors
+    /// With the reason, for its status.
+    pub fn is_active(&self, object: &Value) -> Result<(), InactiveError> {
+        let Ok(exception) = exception_api::exception(object) else { return Err(InactiveError::Invalid) };
+        let namespace = &exception.namespace;
+        let days = self.honoured_days(namespace);
+        let Some(days) = days else { return Err(InactiveError::NotHonoured(namespace.clone())) };
+        match self.now {
+            Some(now) if now < exception.ends(days, now) => Ok(()),
+            _ => Err(InactiveError::Expired),
+        }
+    }
+}
