@@ -1,26 +1,29 @@
-//! All manifests that were given, as one inventory in which what is not among them is absent.
+//! The documents of a run or of one rendering, indexed by name and kind.
 
-use std::collections::hash_map::{Entry, HashMap};
-use std::collections::{BTreeMap, BTreeSet};
+mod duplicates;
+mod inventory;
+mod notes;
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
 use serde_json::Value;
 
+use self::duplicates::find_repeats;
+pub(super) use self::duplicates::folder;
 use super::definitions::drop_schemas;
 use super::document::Document;
-use super::keep::{RedisPods, choose, may_be_redis};
+use super::keep::{RedisPods, choose};
 use super::labels::namespace_labels;
 use super::lists::Lists;
 use super::name_index::{NameIndex, NamesakeIndex};
 use super::read::Manifests;
 use super::render::Origin;
-use super::unjudged::{Reason, Unjudged, find_unjudged_owners, name_unjudged};
+use super::unjudged::{Unjudged, find_unjudged_owners};
 use super::unseen::Unseen;
-use crate::kubernetes::{
-    ClientIndex, Inventory, Kind, KindRole, Lookup, ObjectRef, Seen, index_clients, may_concern_redis,
-};
-use crate::policy::{self, Labels};
+use crate::kubernetes::{ClientIndex, Kind, ObjectRef};
+use crate::policy::Labels;
 use crate::workload::RenderingFacts;
 use crate::yaml::Diagnostic;
 
@@ -175,17 +178,6 @@ impl ManifestSet {
         self.documents_of_kind("Service").filter(|service| pods.may_concern(service))
     }
 
-    /// Forgets the messages about all files but those that `is_wanted` accepts.
-    pub(crate) fn keep_notes(&mut self, is_wanted: impl Fn(&str) -> bool) {
-        self.unjudged.retain(|unjudged| is_wanted(&unjudged.file));
-        let mut others = self.diagnostics.split_off(self.unread_redis);
-        for diagnostics in [&mut self.diagnostics, &mut others, &mut self.repeats, &mut self.notes] {
-            diagnostics.retain(|diagnostic| diagnostic.file.as_deref().is_none_or(&is_wanted));
-        }
-        self.unread_redis = self.diagnostics.len();
-        self.diagnostics.append(&mut others);
-    }
-
     /// Objects of a cluster, of which `objects` were read and these were kept.
     pub(crate) fn of_cluster(kept: Vec<Arc<Value>>, objects: usize, unseen: Unseen) -> Self {
         Self::of_cluster_documents(kept.into_iter().map(Document::of_cluster).collect(), objects, unseen)
@@ -213,51 +205,15 @@ impl ManifestSet {
         Self { unseen: Some(Unseen { kinds, namespace: None }), ..self }
     }
 
-    /// Names each object that may run Redis and is not judged.
-    pub(crate) fn list_passed_over(&self) -> Vec<Diagnostic> {
-        let passed_over = self.unjudged.iter().filter(|unjudged| unjudged.is_passed_over());
-        passed_over.flat_map(|one| name_unjudged(std::slice::from_ref(one))).collect()
-    }
-
     /// Lists the namespaces that its objects name.
     pub(crate) fn list_used_namespaces(&self) -> BTreeSet<&str> {
         let names = self.documents.iter().map(|document| &document.name);
         names.chain(self.unjudged.iter().map(|unjudged| &unjudged.name)).map(|name| name.namespace.as_str()).collect()
     }
 
-    /// Counts the objects that probably run Redis and are not judged.
-    pub(crate) fn count_unjudged_servers(&self) -> usize {
-        self.unjudged.iter().filter(|unjudged| unjudged.is_server()).count()
-    }
-
-    /// Counts those that `--strict` lets pass before ruleset 0.3.
-    pub(crate) fn count_suspected(&self) -> usize {
-        self.unjudged.iter().filter(|unjudged| unjudged.reason == Reason::NewOperator).count()
-    }
-
     /// Whether its objects are those of a cluster, and not of files that somebody edits.
     pub(crate) fn is_of_cluster(&self) -> bool {
         self.unseen.is_some()
-    }
-
-    /// What a look-up sees that finds nothing here.
-    pub(super) fn not_found(&self, lookup: &Lookup) -> Seen<&[Arc<Value>]> {
-        match self.unseen.as_ref().and_then(|unseen| unseen.why(lookup)) {
-            Some(why) => Seen::Unknown(format!("{}: {why}", lookup.needs())),
-            // Another chart, or the cluster, may hold what a workload is configured by.
-            None if self.unseen.is_none() && is_configuration(lookup) => Seen::Unknown(lookup.needs()),
-            None => Seen::Absent,
-        }
-    }
-
-    /// Warns that Plimsoll objects among the manifests have no effect, which is easy to miss.
-    pub(crate) fn find_own_objects(&self) -> Vec<Diagnostic> {
-        let mut diagnostics = Vec::new();
-        for document in self.documents.iter().filter(|document| document.name.group() == policy::GROUP) {
-            let help = "`check` and `try` take it by --policy, `policy impact` as its first file";
-            diagnostics.push(document.diagnostic(format!("{} does not count here: {help}", document.name)));
-        }
-        diagnostics
     }
 
     /// All objects of a kind, in the order of the files.
@@ -298,52 +254,6 @@ impl ManifestSet {
         }
         let mut near = self.namesakes.find_near(name, file).filter_map(|index| self.documents.get(index));
         near.find(|document| document.name == *name)
-    }
-
-    /// Returns false for a document that a later one of its file replaces, or that the last of its name repeats.
-    fn is_listed(&self, document: &Document) -> bool {
-        let near = self.namesakes.find_near(&document.name, &document.file);
-        let mut near = near.filter_map(|index| self.documents.get(index)).filter(|_| document.is_named);
-        let (Some(in_file), Some(last)) = (near.next(), near.last()) else { return true };
-        std::ptr::eq(in_file, document) && (std::ptr::eq(last, document) || last.value() != document.value())
-    }
-
-    /// All objects of a kind in a namespace.
-    pub(super) fn list(&self, kind: &'static Kind, lookup: &Lookup) -> Seen<&[Arc<Value>]> {
-        if *kind == Kind::CLIENTS {
-            return self.clients().get(lookup.namespace()).map_or(Seen::Absent, |clients| Seen::Found(clients));
-        }
-        if self.unseen.as_ref().is_some_and(|unseen| unseen.why(lookup).is_some()) {
-            return self.not_found(lookup); // Part of a list is none.
-        }
-        let Some(list) = self.lists.get(kind) else { return Seen::Absent };
-        list.get_or_init(|| self.index_lists(kind)).get(lookup.namespace(), &self.documents)
-    }
-
-    /// Returns the clients of all Services. It is built only when a rule asks.
-    pub(crate) fn clients(&self) -> &ClientIndex {
-        self.clients.get_or_init(|| {
-            let documents = self.documents.iter();
-            let running = documents.filter(|document| Kind::of(&document.name).is_some_and(Kind::runs_pods));
-            index_clients(running.filter(|document| self.is_listed(document)).map(Document::read_client), self)
-        })
-    }
-
-    fn index_lists(&self, kind: &'static Kind) -> Lists {
-        let documents: Vec<&Document> = if *kind == Kind::REDIS_CANDIDATES {
-            self.candidates().collect()
-        } else if *kind == Kind::SERVICE {
-            self.services().collect()
-        } else {
-            self.documents_of_kind(kind.name).collect()
-        };
-        let mut lists = Lists::new(kind);
-        for document in documents.into_iter().filter(|document| self.is_listed(document)) {
-            if let Some(DocumentId(position)) = self.id_of(document) {
-                lists.add(position, document);
-            }
-        }
-        lists
     }
 
     /// Finds the first document of a name.
@@ -399,65 +309,6 @@ impl ManifestSet {
     }
 }
 
-fn is_configuration(lookup: &Lookup) -> bool {
-    matches!(lookup, Lookup::Object(_)) && lookup.kind().is_some_and(|kind| kind.role == KindRole::Configuration)
-}
-
-/// As nobody in particular sees them: of several objects of one name it means the first.
-impl Inventory for ManifestSet {
-    fn look(&self, lookup: &Lookup) -> Seen<&[Arc<Value>]> {
-        match lookup {
-            Lookup::Object(name) => match self.named(name).next().map(Document::value) {
-                Some(value) if !value.is_null() => Seen::Found(std::slice::from_ref(value)),
-                _ => self.not_found(lookup),
-            },
-            Lookup::All(kind, _) => self.list(kind, lookup),
-            Lookup::Pods(_, _) => self.not_found(lookup),
-        }
-    }
-}
-
 fn place_of(diagnostic: &Diagnostic) -> (Option<&str>, Option<usize>) {
     (diagnostic.file.as_deref(), diagnostic.span.map(|span| span.start.line))
-}
-
-/// What a folder holds is applied together, or is two stages of one application: all of one name are judged, each as if it
-/// counted. The same name in two folders is another cluster's, or another stage's.
-fn find_repeats(documents: &[Document], by_name: &NameIndex) -> Vec<Diagnostic> {
-    let namesakes = by_name.find_shared().into_iter().filter_map(|index| documents.get(index));
-    let mut last: HashMap<(&str, &ObjectRef), &Document> = HashMap::new();
-    let (mut repeats, mut unrelated) = (Vec::new(), Vec::new());
-    for document in namesakes.rev().filter(|document| document.is_named && !document.name.kind.ends_with("Secret")) {
-        match last.entry((folder(&document.file), &document.name)) {
-            Entry::Vacant(free) => drop(free.insert(document)),
-            Entry::Occupied(winner) => {
-                let (name, file, line) = (&document.name, &winner.get().file, winner.get().line);
-                let message =
-                    format!("{name} is defined again at {file}:{line}; applied together, only that one counts");
-                let list = if concerns_server(document) { &mut repeats } else { &mut unrelated };
-                list.push(document.diagnostic(message));
-            }
-        }
-    }
-    repeats.reverse();
-    if let Some(mut first) = unrelated.pop() {
-        if !unrelated.is_empty() {
-            first.message = format!("{} (and {} more without a sign of Redis)", first.message, unrelated.len());
-        }
-        repeats.push(first);
-    }
-    repeats
-}
-
-/// Returns true for a Redis workload, and for an object that seems to belong to one.
-fn concerns_server(document: &Document) -> bool {
-    let Some(object) = document.value.get() else { return may_concern_redis(document.name.name.as_bytes()) };
-    may_concern_redis(document.name.name.as_bytes())
-        || may_be_redis(object)
-        || (document.name.kind == "Service" && may_concern_redis(object.to_string().as_bytes()))
-}
-
-/// The folder that a file is in.
-pub(super) fn folder(file: &str) -> &str {
-    file.rsplit_once('/').map_or("", |(folder, _)| folder)
 }

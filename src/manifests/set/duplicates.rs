@@ -1,0 +1,51 @@
+//! Finds the names that one folder defines more than once.
+
+use std::collections::HashMap;
+use std::collections::hash_map::Entry;
+
+use crate::kubernetes::{ObjectRef, may_concern_redis};
+use crate::manifests::document::Document;
+use crate::manifests::keep::may_be_redis;
+use crate::manifests::name_index::NameIndex;
+use crate::yaml::Diagnostic;
+
+/// What a folder holds is applied together, or is two stages of one application: all of one name are judged, each as if it
+/// counted. The same name in two folders is another cluster's, or another stage's.
+pub(super) fn find_repeats(documents: &[Document], by_name: &NameIndex) -> Vec<Diagnostic> {
+    let namesakes = by_name.find_shared().into_iter().filter_map(|index| documents.get(index));
+    let mut last: HashMap<(&str, &ObjectRef), &Document> = HashMap::new();
+    let (mut repeats, mut unrelated) = (Vec::new(), Vec::new());
+    for document in namesakes.rev().filter(|document| document.is_named && !document.name.kind.ends_with("Secret")) {
+        match last.entry((folder(&document.file), &document.name)) {
+            Entry::Vacant(free) => drop(free.insert(document)),
+            Entry::Occupied(winner) => {
+                let (name, file, line) = (&document.name, &winner.get().file, winner.get().line);
+                let message =
+                    format!("{name} is defined again at {file}:{line}; applied together, only that one counts");
+                let list = if concerns_server(document) { &mut repeats } else { &mut unrelated };
+                list.push(document.diagnostic(message));
+            }
+        }
+    }
+    repeats.reverse();
+    if let Some(mut first) = unrelated.pop() {
+        if !unrelated.is_empty() {
+            first.message = format!("{} (and {} more without a sign of Redis)", first.message, unrelated.len());
+        }
+        repeats.push(first);
+    }
+    repeats
+}
+
+/// Returns true for a Redis workload, and for an object that seems to belong to one.
+fn concerns_server(document: &Document) -> bool {
+    let Some(object) = document.value.get() else { return may_concern_redis(document.name.name.as_bytes()) };
+    may_concern_redis(document.name.name.as_bytes())
+        || may_be_redis(object)
+        || (document.name.kind == "Service" && may_concern_redis(object.to_string().as_bytes()))
+}
+
+/// The folder that a file is in.
+pub(in crate::manifests) fn folder(file: &str) -> &str {
+    file.rsplit_once('/').map_or("", |(folder, _)| folder)
+}
