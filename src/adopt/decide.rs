@@ -45,7 +45,7 @@ pub(super) enum Step {
 
 /// The decision on a workload.
 #[derive(Debug, Clone)]
-pub(super) struct Decision {
+pub(super) struct NextStep {
     pub(super) step: Step,
     pub(super) message: String,
     /// The limit that it needs, in bytes.
@@ -90,7 +90,7 @@ impl Step {
     }
 }
 
-impl Decision {
+impl NextStep {
     fn new(step: Step, message: String) -> Self {
         Self { step, message, limit: None, targets: BTreeMap::new(), restored: BTreeSet::new(), needs_consent: false }
     }
@@ -100,7 +100,7 @@ impl Decision {
     }
 }
 
-pub(super) fn decide(subject: &Subject, servers: &[Server]) -> Decision {
+pub(super) fn decide(subject: &Subject, servers: &[Server]) -> NextStep {
     let mut targets = BTreeMap::new();
     for container in subject.workload.servers() {
         targets.extend(subject.target(&container.name, servers).map(|target| (container.name.clone(), target)));
@@ -124,17 +124,17 @@ pub(super) fn decide(subject: &Subject, servers: &[Server]) -> Decision {
     if let Some(policy) = find_unallowed(subject, servers) {
         wait_for_consent(&mut decision, &policy);
     }
-    Decision { targets, ..decision }
+    NextStep { targets, ..decision }
 }
 
 /// Refuses to wake the eviction policy of a queue or store. `--allow-eviction` is for caches, and covers a whole run.
-fn find_unfit_eviction(subject: &Subject, servers: &[Server]) -> Option<Decision> {
+fn find_unfit_eviction(subject: &Subject, servers: &[Server]) -> Option<NextStep> {
     let purpose = subject.purpose.as_ref().filter(|purpose| purpose.keeps_keys())?;
     let policy = list_dormant(subject, servers).pop_first()?;
     let server = purpose.name_server();
     let message =
         format!("set `maxmemory-policy noeviction` first: with a maxmemory, {server} {}", describe_when_full(&policy));
-    Some(Decision::new(Step::Configure, message))
+    Some(NextStep::new(Step::Configure, message))
 }
 
 /// Lists the runs of the servers that a restart has cost their maxmemory, and whose data is still below it.
@@ -150,7 +150,7 @@ fn list_restorable(subject: &Subject, asked: &[Asked]) -> BTreeSet<String> {
 }
 
 /// Holds back whatever would wake this eviction policy.
-fn wait_for_consent(decision: &mut Decision, policy: &str) {
+fn wait_for_consent(decision: &mut NextStep, policy: &str) {
     let cost = format!("a maxmemory wakes {policy}, and a full server then {}", describe_when_full(policy));
     if matches!(decision.step, Step::AdoptNow | Step::AdoptAtRollout | Step::RollOut) {
         decision.step = Step::NeedsConsent;
@@ -164,7 +164,7 @@ fn wait_for_consent(decision: &mut Decision, policy: &str) {
 }
 
 /// Finds the replica that needs the highest limit, among those that can't hold a full master.
-fn find_small_replica(subject: &Subject, asked: &[Asked]) -> Option<Decision> {
+fn find_small_replica(subject: &Subject, asked: &[Asked]) -> Option<NextStep> {
     let mut decisions = Vec::new();
     for Asked { server, sample, .. } in asked.iter().filter(|asked| subject.ignores_maxmemory(asked.server)) {
         let Some(master) = subject.masters.of(sample) else { continue };
@@ -182,12 +182,12 @@ fn find_small_replica(subject: &Subject, asked: &[Asked]) -> Option<Decision> {
     decisions.into_iter().max_by_key(|decision| decision.limit)
 }
 
-fn find_exclusion(subject: &Subject) -> Option<Decision> {
-    subject.exclusion.as_ref().map(|why| Decision::new(Step::Excluded, format!("left alone: {why}")))
+fn find_exclusion(subject: &Subject) -> Option<NextStep> {
+    subject.exclusion.as_ref().map(|why| NextStep::new(Step::Excluded, format!("left alone: {why}")))
 }
 
 /// A server that was killed for its size restarts small, so its present data proves nothing.
-fn find_oom_kill(subject: &Subject, servers: &[Server]) -> Option<Decision> {
+fn find_oom_kill(subject: &Subject, servers: &[Server]) -> Option<NextStep> {
     for server in servers.iter().filter(|server| server.restarts.was_oom_killed) {
         let is_refilling = server.sample.as_ref().is_ok_and(|sample| {
             sample.maxmemory == 0 && !sample.evicts_any_key() && sample.uptime_seconds < REFILL_SECONDS
@@ -199,9 +199,9 @@ fn find_oom_kill(subject: &Subject, servers: &[Server]) -> Option<Decision> {
     None
 }
 
-fn find_unmeasured(subject: &Subject, servers: &[Server]) -> Option<Decision> {
+fn find_unmeasured(subject: &Subject, servers: &[Server]) -> Option<NextStep> {
     if subject.workload.servers().next().is_none() {
-        return Some(Decision::cannot_ask("it is unknown whether it runs a server; `plimsoll inspect` says why"));
+        return Some(NextStep::cannot_ask("it is unknown whether it runs a server; `plimsoll inspect` says why"));
     }
     let mut runs = BTreeSet::new();
     for server in servers {
@@ -219,20 +219,20 @@ fn find_unmeasured(subject: &Subject, servers: &[Server]) -> Option<Decision> {
             Ok(sample) if !runs.insert(&sample.run) => format!("the port of container {} is unknown", server.container),
             Ok(_) => continue,
         };
-        return Some(Decision::cannot_ask(&why));
+        return Some(NextStep::cannot_ask(&why));
     }
     let pods: BTreeSet<&str> = servers.iter().map(|server| server.pod.as_str()).collect();
     match (u64::try_from(pods.len()).unwrap_or(u64::MAX), subject.expected_pods()) {
-        (0, 0) => Some(Decision::cannot_ask("it is scaled to zero")),
+        (0, 0) => Some(NextStep::cannot_ask("it is scaled to zero")),
         (running, expected) if running < expected => {
-            Some(Decision::cannot_ask(&format!("only {running} of its {expected} Pods run")))
+            Some(NextStep::cannot_ask(&format!("only {running} of its {expected} Pods run")))
         }
         _ => None,
     }
 }
 
 /// Decides on a workload in which every server runs with a maxmemory that this command may not replace.
-fn judge_own_values(subject: &Subject, asked: &[Asked]) -> Option<Decision> {
+fn judge_own_values(subject: &Subject, asked: &[Asked]) -> Option<NextStep> {
     let is_unconfigured = |one: &Asked| subject.container(&one.server.container).is_some_and(is_unbounded);
     // A value that was set by hand needs only the mark, if the webhook would write the same.
     let is_markable = |one: &Asked| is_unconfigured(one) && one.target == Some(one.sample.maxmemory);
@@ -255,16 +255,16 @@ fn judge_own_values(subject: &Subject, asked: &[Asked]) -> Option<Decision> {
             }
             Some(_) if is_unconfigured(one) && subject.resource.is_none() => {
                 let fix = subject.describe_fix(&one.server.container, one.sample.maxmemory);
-                return Some(Decision::new(Step::Configure, format!("{fix}: {reason}, which a restart loses")));
+                return Some(NextStep::new(Step::Configure, format!("{fix}: {reason}, which a restart loses")));
             }
             Some(_) => {}
         }
     }
-    Some(Decision::new(Step::Bounded, "nothing to do: it runs with a maxmemory".to_owned()))
+    Some(NextStep::new(Step::Bounded, "nothing to do: it runs with a maxmemory".to_owned()))
 }
 
 /// Finds the server that needs the highest limit, among those whose data does not fit.
-fn find_misfit(subject: &Subject, asked: &[Asked]) -> Option<Decision> {
+fn find_misfit(subject: &Subject, asked: &[Asked]) -> Option<NextStep> {
     let misfits = asked.iter().filter(|one| one.target.is_none_or(|target| one.needs() > target));
     let one = misfits.max_by_key(|one| one.needs())?;
     let Asked { server, sample, target } = *one;
@@ -281,7 +281,7 @@ fn find_misfit(subject: &Subject, asked: &[Asked]) -> Option<Decision> {
     let derived = container.and_then(|container| subject.derivation.maxmemory_for(&subject.workload, container, now));
     if container.and_then(configured_maxmemory) == Some(target) {
         if limit <= now {
-            return Some(Decision::new(Step::Configure, format!("raise the maxmemory in its configuration: {reason}")));
+            return Some(NextStep::new(Step::Configure, format!("raise the maxmemory in its configuration: {reason}")));
         }
     } else if derived > Some(target) {
         // The webhook's policy gives a smaller share than the one that is known here.
@@ -292,20 +292,20 @@ fn find_misfit(subject: &Subject, asked: &[Asked]) -> Option<Decision> {
 }
 
 /// Chooses the step for a workload whose data fits.
-fn choose_adoption(subject: &Subject, asked: &[Asked]) -> Decision {
+fn choose_adoption(subject: &Subject, asked: &[Asked]) -> NextStep {
     let due: Vec<&Asked> =
         asked.iter().filter(|one| subject.may_set(one.server) && one.target != Some(one.sample.maxmemory)).collect();
     let is_marked = subject.is_adopted && subject.measurement.is_some();
     let Some(first) = due.first() else {
         return if is_marked {
-            Decision::new(Step::Adopted, "adopted".to_owned())
+            NextStep::new(Step::Adopted, "adopted".to_owned())
         } else {
-            Decision::new(Step::AdoptNow, "adopt now".to_owned())
+            NextStep::new(Step::AdoptNow, "adopt now".to_owned())
         };
     };
     let fix = subject.describe_fix(&first.server.container, first.target.unwrap_or(0));
     if let Some(resource) = &subject.resource {
-        return Decision::new(Step::Configure, format!("{fix}: its data fits, and {resource} decides its settings"));
+        return NextStep::new(Step::Configure, format!("{fix}: its data fits, and {resource} decides its settings"));
     }
     let refusing = format!("{} refuses CONFIG", first.server.pod);
     let (step, message) = match (due.iter().any(|one| one.server.takes_config), is_marked) {
@@ -317,7 +317,7 @@ fn choose_adoption(subject: &Subject, asked: &[Asked]) -> Decision {
         (false, false) => (Step::AdoptAtRollout, format!("adopt, then roll it out: {refusing}")),
         (false, true) => (Step::RollOut, format!("adopted; roll it out: {refusing}")),
     };
-    Decision::new(step, message)
+    NextStep::new(step, message)
 }
 
 impl Asked<'_> {
@@ -329,14 +329,14 @@ impl Asked<'_> {
     }
 }
 
-fn advise_limit(subject: &Subject, server: &Server, limit: u64, reason: &str) -> Decision {
+fn advise_limit(subject: &Subject, server: &Server, limit: u64, reason: &str) -> NextStep {
     let amount = Quantity::of_bytes(limit);
     let decision = if subject.limit_of(server).is_some() {
-        Decision::new(Step::RaiseLimit, format!("raise the limit to {amount} first: {reason}"))
+        NextStep::new(Step::RaiseLimit, format!("raise the limit to {amount} first: {reason}"))
     } else {
-        Decision::new(Step::NeedsLimit, format!("needs a limit of {amount}: {reason}"))
+        NextStep::new(Step::NeedsLimit, format!("needs a limit of {amount}: {reason}"))
     };
-    Decision { limit: Some(limit), ..decision }
+    NextStep { limit: Some(limit), ..decision }
 }
 
 /// Finds a round limit from which the policy derives at least this maxmemory.

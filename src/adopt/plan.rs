@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use futures_util::{StreamExt as _, stream};
 use jiff::Timestamp;
 
-use super::decide::{Decision, Step, decide};
+use super::decide::{NextStep, Step, decide};
 use super::masters::Master;
 use super::rollout::{NextRollout, Outlook};
 use super::server::Server;
@@ -41,7 +41,7 @@ pub(super) struct Entry {
     pub(super) subject: Subject,
     pub(super) query: WorkloadQuery,
     pub(super) servers: Vec<Server>,
-    pub(super) decision: Decision,
+    pub(super) decision: NextStep,
     /// The changes that this run has made.
     pub(super) changes: Vec<String>,
     /// The servers that it has skipped, as the plan foresaw.

@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::causes::{describe_neighbour, describe_place};
 use super::differences::{ChangedObject, as_before, reading_context, scene_of};
 use super::pairing::is_replaced;
-use crate::engine::{Decision, restarts_component};
+use crate::engine::{WeighedFinding, restarts_component};
 use crate::kubernetes::{Pointer, field, json, text};
 use crate::manifests::ManifestWorkload;
 use crate::report::{Change, ChangeKind, DataOutcome};
@@ -40,7 +40,7 @@ pub(super) fn describe_update(
     new: &ManifestWorkload,
     file: String,
     changed: &[ChangedObject],
-    harms: &[Decision],
+    harms: &[WeighedFinding],
 ) -> Change {
     let own = changed.iter().find(|object| object.name == *new.name());
     let has_new_template = own.is_some_and(|own| changes_template(new, own));
@@ -185,7 +185,7 @@ fn add_data(change: &mut Change, workload: &ManifestWorkload, before: Before) {
     }
 }
 
-fn add_harm(change: &mut Change, harm: &Decision) {
+fn add_harm(change: &mut Change, harm: &WeighedFinding) {
     let finding = &harm.judged.finding;
     let is_certain = finding.severity == Severity::High;
     match rules::entry(&finding.rule).and_then(|entry| entry.traits.change_harm) {

@@ -11,7 +11,7 @@ mod side;
 use self::differences::{RandomPlaces, as_before, list_changed_objects};
 use self::pairing::{Pair, pair_workloads};
 pub(crate) use self::side::Side;
-use crate::engine::{Decision, judge_change};
+use crate::engine::{WeighedFinding, judge_change};
 use crate::manifests::{ManifestWorkload, judge_workloads, map_in_parallel};
 use crate::report::{Change, ChangeKind, Comparison, DataOutcome};
 use crate::rules::Before;
@@ -22,14 +22,14 @@ pub(crate) struct Compared<'a> {
     /// The workloads after the change, and then the removed ones that have findings.
     pub(crate) workloads: Vec<ManifestWorkload<'a>>,
     /// For each of them, the findings that the change brings or makes worse.
-    pub(crate) decisions: Vec<Vec<Decision>>,
+    pub(crate) decisions: Vec<Vec<WeighedFinding>>,
 }
 
 /// The result for one pair.
 #[derive(Default)]
 struct Outcome {
     change: Option<Change>,
-    harms: Vec<Decision>,
+    harms: Vec<WeighedFinding>,
 }
 
 /// Compares two states. `name` is the user's name for the old one.
@@ -40,7 +40,7 @@ pub(crate) fn compare<'a>(name: &str, old: Side<'a>, new: Side<'a>) -> Compared<
     let old_decisions = judge_workloads(old.policies, &old.workloads);
     let mut decisions = judge_workloads(new.policies, &new.workloads);
     let mut comparison = Comparison::new(name, &old.gaps, &new.gaps);
-    let mut harms_of_removed: Vec<Vec<Decision>> = vec![Vec::new(); old.workloads.len()];
+    let mut harms_of_removed: Vec<Vec<WeighedFinding>> = vec![Vec::new(); old.workloads.len()];
     for (pair, Outcome { change, harms }) in pairs.into_iter().zip(outcomes) {
         match pair {
             Pair::Removed(index) => harms_of_removed[index] = harms,

@@ -9,7 +9,7 @@ use super::excerpts::ExcerptReader;
 use super::newer_ruleset::add_newer_actions;
 use super::progress;
 use super::purposes::note_older_ruleset;
-use crate::engine::{self, Decision, Judged};
+use crate::engine::{self, Judged, WeighedFinding};
 use crate::impact::measure_creation;
 use crate::kubernetes::{Place, Pointer, Snapshot};
 use crate::manifests::{ManifestWorkload, judge_workloads, locate_in_manifests};
@@ -23,7 +23,7 @@ use crate::yaml::Location;
 struct JudgedWorkload<'a> {
     workload: ManifestWorkload<'a>,
     root: Place,
-    decisions: Vec<Decision>,
+    decisions: Vec<WeighedFinding>,
 }
 
 /// How much is found out about places in files.
@@ -55,7 +55,7 @@ pub(crate) fn report_workloads(
 pub(super) fn report_decisions(
     objects: usize,
     workloads: Vec<ManifestWorkload>,
-    decisions: Vec<Vec<Decision>>,
+    decisions: Vec<Vec<WeighedFinding>>,
     policies: &Policies,
     detail: Detail,
 ) -> Report {
@@ -72,7 +72,7 @@ pub(super) fn report_decisions(
 pub(super) fn add_decisions(
     report: &mut Report,
     workloads: Vec<ManifestWorkload>,
-    decisions: Vec<Vec<Decision>>,
+    decisions: Vec<Vec<WeighedFinding>>,
     policies: &Policies,
     detail: Detail,
 ) {
@@ -106,7 +106,7 @@ pub(super) fn add_decisions(
             report.writes.insert(workload.workload.object.clone(), given);
         }
         let mut findings = Vec::with_capacity(decisions.len());
-        for Decision { judged, .. } in decisions {
+        for WeighedFinding { judged, .. } in decisions {
             let found = with_locations(judged, &mut locations);
             findings.push(report::LocatedFinding { edits: edits.next().unwrap_or_default(), ..found });
         }
@@ -117,8 +117,8 @@ pub(super) fn add_decisions(
 }
 
 /// Notes in the report what each finding assumes and how it counts for the exit code.
-fn record_decisions(report: &mut Report, decisions: &[Vec<Decision>]) {
-    for Decision { judged, weight, assumed, rewordings } in decisions.iter().flatten() {
+fn record_decisions(report: &mut Report, decisions: &[Vec<WeighedFinding>]) {
+    for WeighedFinding { judged, weight, assumed, rewordings } in decisions.iter().flatten() {
         for rewording in rewordings {
             report.brief_sentences.insert(rewording.usual.clone(), rewording.brief.clone());
         }
@@ -133,7 +133,7 @@ fn record_decisions(report: &mut Report, decisions: &[Vec<Decision>]) {
         }
     }
     // Two environments may share a fingerprint.
-    for Decision { judged, weight, .. } in decisions.iter().flatten() {
+    for WeighedFinding { judged, weight, .. } in decisions.iter().flatten() {
         if weight.ruleset_to_count.is_none() && !report.advisory.is_empty() {
             report.advisory.remove(&judged.finding.fingerprint());
         }
@@ -201,7 +201,7 @@ fn collect_excerpts(found: &[JudgedWorkload], locations: &[Option<Location>], de
     let mut locations = locations.iter();
     for JudgedWorkload { workload, decisions, .. } in found {
         locations.next();
-        for Decision { judged: Judged { finding, .. }, .. } in decisions {
+        for WeighedFinding { judged: Judged { finding, .. }, .. } in decisions {
             for (place, location) in places(finding).zip(&mut locations) {
                 if let Some(location) = location {
                     reader.add((workload, place), location, finding.quoted.as_deref());

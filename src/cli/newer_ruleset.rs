@@ -1,6 +1,6 @@
 //! Finds out what newer rulesets would do, by judging the workloads concerned again.
 
-use crate::engine::{Decision, Judged};
+use crate::engine::{Judged, WeighedFinding};
 use crate::manifests::{ManifestWorkload, map_in_parallel};
 use crate::policy::{Action, Policies, Target};
 use crate::report::{NewerAction, NewerActions};
@@ -13,7 +13,7 @@ pub(crate) fn add_newer_actions(
     actions: &mut NewerActions,
     policies: &Policies,
     workloads: &[ManifestWorkload],
-    decisions: &[Vec<Decision>],
+    decisions: &[Vec<WeighedFinding>],
 ) {
     for ruleset in Ruleset::AFTER_FIRST {
         let mut concerned: Vec<_> = workloads.iter().zip(decisions).collect();
@@ -38,7 +38,11 @@ pub(crate) fn add_newer_actions(
 }
 
 /// Lists the findings that wait for a ruleset and have a stronger action among `raised`, each with that action.
-fn find_stronger<'a>(raised: &[Judged], decisions: &'a [Decision], ruleset: Ruleset) -> Vec<(&'a Finding, Action)> {
+fn find_stronger<'a>(
+    raised: &[Judged],
+    decisions: &'a [WeighedFinding],
+    ruleset: Ruleset,
+) -> Vec<(&'a Finding, Action)> {
     let mut stronger = Vec::new();
     for then in raised {
         let mut waiting = decisions.iter().filter(|decision| decision.weight.ruleset_to_raise == Some(ruleset));

@@ -44,7 +44,6 @@ mod verdict;
 pub(crate) use self::changes::changed_paths;
 pub(crate) use self::children::Standing;
 pub(crate) use self::judge::change::judge_change;
-pub(crate) use self::judge::decision::{AssumedFault, Decision};
 pub use self::judge::exceptions::exception_findings;
 pub(crate) use self::judge::fixable::{Fixable, find_fixable, find_fixable_in_service};
 pub use self::judge::ignore::{IGNORE, suppress, unknown_words};
@@ -53,6 +52,7 @@ pub(crate) use self::judge::ignore::{
 };
 pub(crate) use self::judge::provenance::Provenance;
 pub(crate) use self::judge::resource::{ResourcePart, is_of_running_server, judge_component, merge_unused_ignores};
+pub(crate) use self::judge::weighed::{AssumedFault, WeighedFinding};
 pub use self::judge::workload::judge;
 pub(crate) use self::message::quotes::Quotes;
 pub use self::message::{ReportedFinding, group_findings};

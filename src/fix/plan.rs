@@ -100,7 +100,7 @@ pub(super) struct ObjectChange {
 }
 
 #[derive(Default)]
-pub(super) struct Plan {
+pub(super) struct PlannedFixes {
     /// In the order in which the fixes were applied.
     pub(super) changes: Vec<ObjectChange>,
     /// The changed objects as they were read.
@@ -131,7 +131,7 @@ enum Step {
     Done,
 }
 
-impl Plan {
+impl PlannedFixes {
     /// Takes back all earlier fixes, and applies those that are selected.
     pub(super) fn run(&mut self, set: &mut ManifestSet, policies: &Policies, selection: &Selection) {
         let mut starts_over = true;

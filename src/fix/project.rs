@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use super::overlays::fix_overlays;
-use super::plan::{Plan, Selection};
+use super::plan::{PlannedFixes, Selection};
 use super::run::{Outcome, fix_manifests};
 use crate::manifests::Project;
 use crate::policy::Policies;
@@ -29,7 +29,7 @@ pub(crate) fn fix_project(
     outcome.append(std::mem::take(&mut overlays.outcome));
     for (index, (rendering, patched)) in project.renderings.iter_mut().zip(patched).enumerate() {
         outcome.is_partial |= rendering.unread_redis > 0 || !rendering.list_passed_over().is_empty();
-        let mut plan = Plan::default();
+        let mut plan = PlannedFixes::default();
         plan.run(rendering, policies, selection);
         for sentence in std::mem::take(&mut plan.over_quota) {
             if !outcome.over_quota.contains(&sentence) {
@@ -61,7 +61,7 @@ fn fix_plain(project: &mut Project, policies: &Policies, selection: &Selection) 
     }
     let mut outcome = fix_manifests(&mut project.plain, policies, &unpatched, &[]);
     if !unpatched.skipped.is_empty() {
-        let mut plan = Plan::default();
+        let mut plan = PlannedFixes::default();
         plan.run(&mut project.plain, policies, selection);
         outcome.patched = plan.into_needed(&project.plain);
         outcome.patched.retain(|needed| unpatched.skipped.contains(&needed.owner));

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use super::cause::Cause;
 use super::file::{Changed, EditedFile, edit_file};
-use super::plan::{Applied, Plan, Selection};
+use super::plan::{Applied, PlannedFixes, Selection};
 use super::proof::FindingId;
 use super::replace::replace_file;
 use super::sealed::find_owner;
@@ -95,7 +95,7 @@ pub(crate) fn fix_manifests(
     selection: &Selection,
     stdin: &[u8],
 ) -> Outcome {
-    let (mut plan, mut refused, mut in_refused) = (Plan::default(), Vec::new(), Vec::new());
+    let (mut plan, mut refused, mut in_refused) = (PlannedFixes::default(), Vec::new(), Vec::new());
     let files = loop {
         plan.run(set, policies, selection);
         let (files, errors) = edit_files(set, &plan, selection, stdin);
@@ -115,7 +115,7 @@ pub(crate) fn fix_manifests(
         let cause = Cause::NoEffect { workload: fixable.finding.workload.clone().into(), rule: rule.clone() };
         refused.extend(set.document(*owner).map(|document| cause.refuse(&document.file)));
     }
-    let Plan { applied, unsafe_left, over_quota, withheld, added_memory, .. } = plan;
+    let PlannedFixes { applied, unsafe_left, over_quota, withheld, added_memory, .. } = plan;
     let is_partial = set.unread_redis > 0 || !set.list_passed_over().is_empty();
     let applied = applied.into_values().collect();
     Outcome {
@@ -134,7 +134,7 @@ pub(crate) fn fix_manifests(
 
 fn edit_files(
     set: &ManifestSet,
-    plan: &Plan,
+    plan: &PlannedFixes,
     selection: &Selection,
     stdin: &[u8],
 ) -> (Vec<EditedFile>, Vec<Diagnostic>) {

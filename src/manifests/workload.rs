@@ -18,7 +18,8 @@ use super::resource::{Part, has_resource, read_parts};
 use super::set::{DocumentId, ManifestSet};
 use super::subchart::RenderedChart;
 use crate::engine::{
-    self, Decision, Fixable, IGNORE, IGNORE_REASON, Judged, Provenance, ResourcePart, Standing, as_its_maker_leaves_it,
+    self, Fixable, IGNORE, IGNORE_REASON, Judged, Provenance, ResourcePart, Standing, WeighedFinding,
+    as_its_maker_leaves_it,
 };
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Place, Pointer};
 use crate::operators::{Component, Note};
@@ -96,7 +97,7 @@ fn sees_workload(workloads: &[ManifestWorkload], one: usize, other: usize) -> bo
 }
 
 /// Judges workloads, each as [`ManifestWorkload::judge`] does.
-pub(crate) fn judge_workloads(policies: &Policies, workloads: &[ManifestWorkload]) -> Vec<Vec<Decision>> {
+pub(crate) fn judge_workloads(policies: &Policies, workloads: &[ManifestWorkload]) -> Vec<Vec<WeighedFinding>> {
     let mut judged = map_in_parallel(workloads, |workload| workload.decide(policies));
     let mut start = 0;
     for of_document in workloads.chunk_by(|one, other| std::ptr::eq(one.document, other.document)) {
@@ -266,7 +267,7 @@ impl<'a> ManifestWorkload<'a> {
         self.decide(policies).into_iter().map(|decision| decision.judged).collect()
     }
 
-    fn decide(&self, policies: &Policies) -> Vec<Decision> {
+    fn decide(&self, policies: &Policies) -> Vec<WeighedFinding> {
         self.decide_with(policies, |policies, part| engine::judge_component(policies, part, &self.inventory))
     }
 
@@ -274,8 +275,8 @@ impl<'a> ManifestWorkload<'a> {
     pub(crate) fn decide_with(
         &self,
         policies: &Policies,
-        judge: impl FnOnce(&Policies, ResourcePart) -> Vec<Decision>,
-    ) -> Vec<Decision> {
+        judge: impl FnOnce(&Policies, ResourcePart) -> Vec<WeighedFinding>,
+    ) -> Vec<WeighedFinding> {
         let policies = &*self.add_evidence(policies);
         let ignored = self.list_ignored(policies);
         let chart = self.find_chart();
@@ -288,7 +289,7 @@ impl<'a> ManifestWorkload<'a> {
             provenance: Provenance { rendering: Some(&rendering), ..self.provenance(&ignored, &chart) },
         };
         let mut decisions = judge(policies, part);
-        for Decision { judged, .. } in &mut decisions {
+        for WeighedFinding { judged, .. } in &mut decisions {
             if judged.suppressed_by.is_none() {
                 let ignored = self.find_ignored_at(policies, &judged.finding.rule, &judged.finding.at);
                 judged.suppressed_by = ignored.map(|ignored| ignored.by.clone());

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use super::decision::{AssumedFault, Decision, Weight};
 use super::ignore::mark_ignored;
 use super::resource::ResourcePart;
+use super::weighed::{AssumedFault, WeighedFinding, Weight};
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::{Assessor, Compared};
 use crate::engine::findings::evaluate::Scope;
@@ -21,7 +21,7 @@ pub(crate) fn judge_change(
     changed: ResourcePart,
     before: Before,
     inventory: &dyn Inventory,
-) -> Vec<Decision> {
+) -> Vec<WeighedFinding> {
     let part = match changed.component {
         Some(component) => Part::of_component(component.clone(), changed.workload.clone(), Vec::new()),
         None => Part::plain(Arc::new(changed.workload.clone())),
@@ -58,7 +58,7 @@ pub(crate) fn judge_change(
         let mut judged = Judged::new(assessment.into_finding(), changed.provenance.cap(action), exception);
         mark_ignored(vec![&mut judged], changed.workload, changed.resource);
         changed.provenance.suppress(&mut judged);
-        decisions.push(Decision { judged, weight, assumed, rewordings: Vec::new() });
+        decisions.push(WeighedFinding { judged, weight, assumed, rewordings: Vec::new() });
     }
     decisions
 }

@@ -3,11 +3,11 @@
 mod at_rest;
 pub(super) mod change;
 mod creation;
-pub(super) mod decision;
 pub(super) mod exceptions;
 pub(super) mod fixable;
 pub(super) mod ignore;
 pub(super) mod provenance;
 pub(super) mod resource;
 mod unapplied;
+pub(super) mod weighed;
 pub(super) mod workload;

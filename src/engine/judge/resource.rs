@@ -3,9 +3,9 @@
 use serde_json::Value;
 
 use super::at_rest::with_assessor;
-use super::decision::{Decision, Weight};
 use super::ignore::mark_ignored;
 use super::provenance::Provenance;
+use super::weighed::{WeighedFinding, Weight};
 use super::workload::{judge_first, judge_plain};
 use crate::engine::children::Standing;
 use crate::engine::resource::{Part, Resource, expand_parts};
@@ -31,7 +31,11 @@ pub(crate) struct ResourcePart<'a> {
 /// Judges a component. The findings are on the resource, and those that its annotation ignores are marked.
 ///
 /// `inventory` is the one around the resource.
-pub(crate) fn judge_component(policies: &Policies, part: ResourcePart, inventory: &dyn Inventory) -> Vec<Decision> {
+pub(crate) fn judge_component(
+    policies: &Policies,
+    part: ResourcePart,
+    inventory: &dyn Inventory,
+) -> Vec<WeighedFinding> {
     let mut decisions = match part.component {
         Some(component) => judge_in_resource(policies, part, component, inventory),
         None => judge_plain(policies, part.workload, part.resource, inventory, &part.provenance),
@@ -46,7 +50,7 @@ pub(crate) fn judge_component(policies: &Policies, part: ResourcePart, inventory
             unused.at = component.locate(&unused.at);
             unused.workload = component.resource.clone();
         }
-        decisions.push(Decision {
+        decisions.push(WeighedFinding {
             judged: Judged::new(unused, Action::Audit, None),
             weight: Weight::default(),
             assumed: None,
@@ -64,7 +68,7 @@ fn judge_in_resource(
     part: ResourcePart,
     component: &Component,
     inventory: &dyn Inventory,
-) -> Vec<Decision> {
+) -> Vec<WeighedFinding> {
     let ResourcePart { resource: object, workload, .. } = part;
     if component.is_twin && workload.live.is_empty() {
         return Vec::new();
@@ -83,10 +87,10 @@ fn judge_in_resource(
 
 /// Reports a word of the ignore annotation once, and only if it suppresses nothing in any component. `components` holds the
 /// findings on each component of one resource, without twins.
-pub(crate) fn merge_unused_ignores(components: &mut [Vec<Decision>]) {
+pub(crate) fn merge_unused_ignores(components: &mut [Vec<WeighedFinding>]) {
     let Some((first, others)) = components.split_first_mut() else { return };
     for other in others {
-        first.retain(|Decision { judged, .. }| {
+        first.retain(|WeighedFinding { judged, .. }| {
             judged.finding.rule != IGNORE_UNUSED
                 || other.iter().any(|decision| decision.judged.finding.is_same(&judged.finding))
         });

@@ -7,9 +7,9 @@ use serde_json::Value;
 
 use super::at_rest::with_assessor;
 use super::creation::Creation;
-use super::decision::{AssumedFault, Decision, Weight};
 use super::provenance::Provenance;
 use super::unapplied::why_unapplied;
+use super::weighed::{AssumedFault, WeighedFinding, Weight};
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::findings::charts::ChartWording;
@@ -39,7 +39,7 @@ pub(super) fn judge_plain(
     object: &Value,
     inventory: &dyn Inventory,
     provenance: &Provenance,
-) -> Vec<Decision> {
+) -> Vec<WeighedFinding> {
     let part = Part::plain(Arc::new(as_its_maker_leaves_it(workload, object).into_owned()));
     let policy = Some(policies.of(&Target::workload(workload, object)));
     let resource = Resource { object, parts: &[part] };
@@ -49,7 +49,7 @@ pub(super) fn judge_plain(
 }
 
 /// Judges the first component of a resource. The others may share its fields.
-pub(super) fn judge_first(assessor: &Assessor, resource: Resource, provenance: &Provenance) -> Vec<Decision> {
+pub(super) fn judge_first(assessor: &Assessor, resource: Resource, provenance: &Provenance) -> Vec<WeighedFinding> {
     let (policies, object) = (assessor.policies, resource.object);
     let mut found = Assessor { rendering: provenance.rendering, ..*assessor }.assess(resource);
     found.retain(|one| one.part == 0);
@@ -98,7 +98,7 @@ pub(super) fn judge_first(assessor: &Assessor, resource: Resource, provenance: &
             weight.ruleset_to_count = Some(Ruleset::first_with(ruleset::follows_deployments));
         }
         let judged = Judged { patches, unapplied, ..Judged::new(one.into_finding(), action, suppressed_by) };
-        decisions.push(Decision { judged: judged.warn_of_no_room(), weight, assumed, rewordings });
+        decisions.push(WeighedFinding { judged: judged.warn_of_no_room(), weight, assumed, rewordings });
     }
     decisions
 }

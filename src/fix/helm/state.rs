@@ -7,7 +7,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::tree::{below, list_nodes};
-use crate::fix::plan::{Applied, ObjectChange, Plan, Selection};
+use crate::fix::plan::{Applied, ObjectChange, PlannedFixes, Selection};
 use crate::fix::proof::{FindingId, Proof, Rendering};
 use crate::fix::round::config_maps;
 use crate::kubernetes::Pointer;
@@ -101,7 +101,7 @@ impl State {
     pub(super) fn of(set: &mut ManifestSet, policies: &Policies, selection: &Selection) -> Self {
         let before = Rendering::of(set, policies);
         let (containers, is_public_chart) = list_containers(set, policies);
-        let mut plan = Plan::default();
+        let mut plan = PlannedFixes::default();
         plan.run(set, policies, selection);
         let intended = if plan.applied.is_empty() { before.clone() } else { Rendering::of(set, policies) };
         let unread_keys = set.list_unread_keys();

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::difference::{Difference, compare, overlaps};
 use super::first_request::{Server, ServerId, list_servers};
-use crate::fix::plan::{Applied, Key, Plan, Selection};
+use crate::fix::plan::{Applied, Key, PlannedFixes, Selection};
 use crate::fix::proof::{FindingId, Proof, Rendering, strip_hash};
 use crate::kubernetes::ObjectRef;
 use crate::manifests::{DocumentId, Drafts, ManifestSet, Overlay, Pieces, Project, is_deployer};
@@ -63,7 +63,7 @@ impl Fixes {
         limited: &BTreeSet<ServerId>,
     ) -> Self {
         let before = Rendering::of(set, policies);
-        let mut plan = Plan::default();
+        let mut plan = PlannedFixes::default();
         plan.run(set, policies, selection);
         for server in servers.iter().filter(|server| !selection.skipped.contains(&server.document)) {
             let old = server.write_request(set, limited).and_then(|object| set.replace(server.document, object));

@@ -49,8 +49,8 @@ pub(super) fn read_application_set(installer: &Installer) -> Vec<Release> {
         }
         // One ApplicationSet for many charts would be the place of all their findings.
         if sources.iter().any(|source| source.text("path").contains("{{")) {
-            for plan in releases.iter_mut().skip(first).filter_map(|release| release.plan.as_mut().ok()) {
-                plan.anchor = plan.local_chart().map(|chart| chart.file().start());
+            for invocation in releases.iter_mut().skip(first).filter_map(|release| release.invocation.as_mut().ok()) {
+                invocation.anchor = invocation.local_chart().map(|chart| chart.file().start());
             }
         }
     }
@@ -76,10 +76,10 @@ fn read_filled(installer: &Installer, application: &Layer, hint: &Value) -> Vec<
     let mut releases = read_application(installer, &application.with_value(value));
     for release in &mut releases {
         if is_patched || open.is_structural || !names_chart {
-            release.plan = Err(Obstacle::Unsupported("its template is filled in by Argo CD".to_owned()));
+            release.invocation = Err(Obstacle::Unsupported("its template is filled in by Argo CD".to_owned()));
         }
-        if let Ok(plan) = &mut release.plan {
-            plan.placeholders.clone_from(&open.placeholders);
+        if let Ok(invocation) = &mut release.invocation {
+            invocation.placeholders.clone_from(&open.placeholders);
         }
         if !names_chart {
             release.sign = release.sign.max(sign_of_parameters(hint));

@@ -5,10 +5,10 @@ use serde_json::Value;
 use super::chart::ChartSource;
 use super::fields::{has_hydrator, list_source_paths};
 use super::file_pattern::{Wanted, find_matching, split_pattern};
+use super::helm_invocation::{HelmInvocation, Values};
 use super::layer::{Layer, scalar};
 use super::obstacle::Obstacle;
 use super::paths::Named;
-use super::plan::{Plan, Values};
 use super::release::{Installer, Release};
 use super::remote_chart::RemoteChart;
 use crate::manifests::files::CHART;
@@ -32,8 +32,8 @@ pub(super) fn read_application(installer: &Installer, application: &Layer) -> Ve
         };
         let values: Vec<Layer> = inline_values(&source).into_iter().collect();
         let chart = find_chart(installer, &source);
-        let plan = chart.clone().and_then(|chart| plan_source(installer, application, &source, chart));
-        let release = Release::new(&name, &values, plan).with_chart(chart.ok());
+        let invocation = chart.clone().and_then(|chart| plan_source(installer, application, &source, chart));
+        let release = Release::new(&name, &values, invocation).with_chart(chart.ok());
         releases.push(Release { is_newly_judged: has_hydrator(&application.value), ..release });
     }
     releases
@@ -95,7 +95,7 @@ fn plan_source(
     application: &Layer,
     source: &Layer,
     chart: ChartSource,
-) -> Result<Plan, Obstacle> {
+) -> Result<HelmInvocation, Obstacle> {
     let (name, destination) = (application.text("metadata/name"), application.text("spec/destination/namespace"));
     let fields = Overridden::new(source, &chart, &name);
     if let Some(field) = ["plugin", "helm/fileParameters"].into_iter().find(|field| fields.below(field).is_some()) {
@@ -104,9 +104,9 @@ fn plan_source(
     let names = [fields.text("helm/releaseName"), name.clone(), installer.name.name.clone()];
     let release = names.into_iter().find(|name| is_written(name)).unwrap_or_default();
     let namespace = [fields.text("helm/namespace"), destination.clone()].into_iter().find(|name| is_written(name));
-    let mut plan = Plan::new(chart, &release, &namespace.unwrap_or_default());
-    plan.capabilities.kube_version = Some(fields.text("helm/kubeVersion")).filter(|version| is_written(version));
-    plan.capabilities.api_versions =
+    let mut invocation = HelmInvocation::new(chart, &release, &namespace.unwrap_or_default());
+    invocation.capabilities.kube_version = Some(fields.text("helm/kubeVersion")).filter(|version| is_written(version));
+    invocation.capabilities.api_versions =
         fields.items("helm/apiVersions").iter().filter_map(|it| scalar(&it.value)).collect();
     let variables = [
         ("ARGOCD_APP_NAMESPACE", destination),
@@ -120,30 +120,34 @@ fn plan_source(
     let paths: Vec<String> =
         files.iter().map(|file| expand(file.value.as_str().unwrap_or_default(), &variables)).collect();
     for path in &paths {
-        let mut found = find_values_files(installer, source, &plan, path, is_optional)?;
+        let mut found = find_values_files(installer, source, &invocation, path, is_optional)?;
         if split_pattern(path).is_some() {
             // A file that is also named by itself keeps that place in the order.
             let named: Vec<Named> = paths.iter().filter_map(|path| find_values_path(installer, source, path)).collect();
             found.retain(|values| !matches!(values, Values::File(file) if named.iter().any(|it| it.real == file.real)));
         }
-        plan.values.extend(found);
+        invocation.values.extend(found);
     }
-    plan.values.extend(fields.inline_values().into_iter().map(Values::Inline));
+    invocation.values.extend(fields.inline_values().into_iter().map(Values::Inline));
     for parameter in fields.items("helm/parameters") {
         let Some(mut value) = parameter.below("value") else { continue };
         if let Some(expanded) = value.value.as_str().map(|text| expand(text, &variables)) {
             value = value.with_value(Value::from(expanded));
         }
-        plan.values.push(Values::assignment(&parameter.text("name"), value, parameter.text("forceString") == "true"));
+        invocation.values.push(Values::assignment(
+            &parameter.text("name"),
+            value,
+            parameter.text("forceString") == "true",
+        ));
     }
-    Ok(plan)
+    Ok(invocation)
 }
 
 /// Resolves one entry of `valueFiles`.
 fn find_values_files(
     installer: &Installer,
     source: &Layer,
-    plan: &Plan,
+    invocation: &HelmInvocation,
     path: &str,
     is_optional: bool,
 ) -> Result<Vec<Values>, Obstacle> {
@@ -160,7 +164,7 @@ fn find_values_files(
     if path.contains("://") {
         return refuse("is not in this repository");
     }
-    let is_in_download = plan.local_chart().is_none() && !path.starts_with('$');
+    let is_in_download = invocation.local_chart().is_none() && !path.starts_with('$');
     let found: Vec<Named> = match split_pattern(path) {
         Some(_) if is_in_download => return refuse("is a pattern in a remote chart"),
         None if is_in_download => return Ok(vec![Values::InChart(path.to_owned(), is_optional)]),

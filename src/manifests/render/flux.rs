@@ -7,10 +7,10 @@ use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
 use super::chart::ChartSource;
+use super::helm_invocation::{HelmInvocation, MAX_RELEASE_NAME, Values};
 use super::layer::{Layer, find};
 use super::obstacle::Obstacle;
 use super::paths::Named;
-use super::plan::{MAX_RELEASE_NAME, Plan, Values};
 use super::release::{Installer, Release};
 use super::remote_chart::RemoteChart;
 
@@ -33,11 +33,12 @@ pub(super) fn read_helm_release(installer: &Installer) -> Release {
         let template = template.ok_or_else(|| Obstacle::Unsupported("it names no chart".to_owned()))?;
         Ok((find_chart(installer, &template)?, template))
     });
-    let plan = found.clone().and_then(|(chart, template)| plan_release(installer, chart, &template));
-    Release::new(&chart, object.below("spec/values").as_slice(), plan).with_chart(found.ok().map(|(chart, _)| chart))
+    let invocation = found.clone().and_then(|(chart, template)| plan_release(installer, chart, &template));
+    Release::new(&chart, object.below("spec/values").as_slice(), invocation)
+        .with_chart(found.ok().map(|(chart, _)| chart))
 }
 
-fn plan_release(installer: &Installer, chart: ChartSource, template: &Layer) -> Result<Plan, Obstacle> {
+fn plan_release(installer: &Installer, chart: ChartSource, template: &Layer) -> Result<HelmInvocation, Obstacle> {
     let object = &installer.object;
     let (name, target) = (&installer.name.name, object.text("spec/targetNamespace"));
     let release = match object.text("spec/releaseName") {
@@ -46,22 +47,22 @@ fn plan_release(installer: &Installer, chart: ChartSource, template: &Layer) -> 
         _ => format!("{target}-{name}"),
     };
     let namespace = if target.is_empty() { &installer.name.namespace } else { &target };
-    let mut plan = Plan::new(chart, &shorten(release), namespace);
+    let mut invocation = HelmInvocation::new(chart, &shorten(release), namespace);
     let is_optional = template.text("ignoreMissingValuesFiles") == "true";
     for file in template.below("valuesFile").into_iter().chain(template.items("valuesFiles")) {
-        plan.replaces_defaults = true;
+        invocation.replaces_defaults = true;
         let path = file.value.as_str().unwrap_or_default();
         // In a git repository the path starts at the top.
-        let local = plan.local_chart().and_then(|_| installer.find_path(path));
-        plan.values.push(local.map_or_else(|| Values::InChart(path.to_owned(), is_optional), Values::File));
+        let local = invocation.local_chart().and_then(|_| installer.find_path(path));
+        invocation.values.push(local.map_or_else(|| Values::InChart(path.to_owned(), is_optional), Values::File));
     }
-    let first_reference = plan.values.len();
+    let first_reference = invocation.values.len();
     for reference in object.items("spec/valuesFrom") {
-        add_values_from(&mut plan, installer, &reference)?;
+        add_values_from(&mut invocation, installer, &reference)?;
     }
-    plan.values.extend(object.below("spec/values").map(Values::Inline));
-    drop_overridden(&mut plan.values, first_reference, &object.value["spec"]["values"]);
-    plan.common_metadata = object.below("spec/commonMetadata");
+    invocation.values.extend(object.below("spec/values").map(Values::Inline));
+    drop_overridden(&mut invocation.values, first_reference, &object.value["spec"]["values"]);
+    invocation.common_metadata = object.below("spec/commonMetadata");
     for renderer in object.items("spec/postRenderers") {
         // Anything else could name a file to fetch.
         let is_inline = renderer.items("kustomize/patches").iter().all(is_inline_patch);
@@ -71,9 +72,9 @@ fn plan_release(installer: &Installer, chart: ChartSource, template: &Layer) -> 
         if !is_inline || is_old {
             return Err(Obstacle::Unsupported("only `patches` and `images` of postRenderers are supported".to_owned()));
         }
-        plan.post_renderers.extend(renderer.below("kustomize"));
+        invocation.post_renderers.extend(renderer.below("kustomize"));
     }
-    Ok(plan)
+    Ok(invocation)
 }
 
 /// Replaces the end of a long release name with its hash, as Flux does.
@@ -129,7 +130,7 @@ fn find_chart(installer: &Installer, spec: &Layer) -> Result<ChartSource, Obstac
 }
 
 /// Adds one entry of `valuesFrom`. Secrets are never read.
-fn add_values_from(plan: &mut Plan, installer: &Installer, reference: &Layer) -> Result<(), Obstacle> {
+fn add_values_from(invocation: &mut HelmInvocation, installer: &Installer, reference: &Layer) -> Result<(), Obstacle> {
     let (kind, name, target) = (reference.text("kind"), reference.text("name"), reference.text("targetPath"));
     let key = Some(reference.text("valuesKey")).filter(|key| !key.is_empty()).unwrap_or_else(|| "values.yaml".into());
     let is_config_map = kind == "ConfigMap";
@@ -145,14 +146,14 @@ fn add_values_from(plan: &mut Plan, installer: &Installer, reference: &Layer) ->
         (None, None) if is_optional && config_map.is_some() => return Ok(()),
         (None, None) if !target.is_empty() => Values::assignment(&target, unwritten(PLACEHOLDER), true),
         (None, None) if is_optional && !is_among_files(installer, &kind, &name) => {
-            plan.caveats.assumptions.push(format!("that the optional {kind} {name} does not exist"));
+            invocation.caveats.assumptions.push(format!("that the optional {kind} {name} does not exist"));
             return Ok(());
         }
         (None, None) => {
             return Err(Obstacle::Unsupported(format!("its values come from {kind} {name}, which was not read")));
         }
     };
-    plan.values.push(values);
+    invocation.values.push(values);
     Ok(())
 }
 
@@ -230,11 +231,11 @@ pub(super) fn read_k3s_chart(installer: &Installer) -> Release {
     let remote = RemoteChart { repository, name, version: object.text("spec/version"), is_plain_http };
     let target = object.text("spec/targetNamespace");
     let namespace = if target.is_empty() { &installer.name.namespace } else { &target };
-    let mut plan = Plan::new(ChartSource::Remote(remote), &installer.name.name, namespace);
-    plan.values.extend(values.iter().cloned().map(Values::Inline));
+    let mut invocation = HelmInvocation::new(ChartSource::Remote(remote), &installer.name.name, namespace);
+    invocation.values.extend(values.iter().cloned().map(Values::Inline));
     for path in object.value.pointer("/spec/set").and_then(Value::as_object).into_iter().flat_map(|set| set.keys()) {
         let value = object.below_keys(&["spec".to_owned(), "set".to_owned(), path.clone()]);
-        plan.values.extend(value.map(|value| Values::assignment(path, value, false)));
+        invocation.values.extend(value.map(|value| Values::assignment(path, value, false)));
     }
-    Release::new(&chart, &values, Ok(plan))
+    Release::new(&chart, &values, Ok(invocation))
 }

@@ -5,10 +5,10 @@ use std::path::PathBuf;
 
 use super::chart::{Chart, ChartSource};
 use super::environment::Environment;
+use super::helm_invocation::{HelmInvocation, Values};
 use super::obstacle::{CHART_REFUSES, Obstacle};
 use super::origin::layer_of;
 use super::paths::Named;
-use super::plan::{Plan, Values};
 use super::release::{Installer, Release};
 use super::remote_chart::RemoteChart;
 use super::{application_set, argo, flux};
@@ -30,18 +30,20 @@ pub(super) struct Job {
 }
 
 impl Job {
-    pub(super) fn of_chart(chart: &Chart, plan: Plan) -> Self {
-        let release = Release::new("", &[], Ok(plan));
+    pub(super) fn of_chart(chart: &Chart, invocation: HelmInvocation) -> Self {
+        let release = Release::new("", &[], Ok(invocation));
         Self { title: CHART_TITLE.to_owned(), location: chart.file().start(), release, environment: None }
     }
 
     /// Makes a job for each environment of a chart that has no values.
     pub(super) fn list_environments(&self, keeps_defaults: bool) -> Vec<Self> {
-        let Ok(plan) = &self.release.plan else { return Vec::new() };
+        let Ok(invocation) = &self.release.invocation else { return Vec::new() };
         let mut jobs = Vec::new();
-        for environment in plan.local_chart().into_iter().flat_map(|chart| Environment::list(chart, keeps_defaults)) {
+        for environment in
+            invocation.local_chart().into_iter().flat_map(|chart| Environment::list(chart, keeps_defaults))
+        {
             let values = environment.files.iter().cloned().map(Values::File).collect();
-            let mut release = Release::new("", &[], Ok(Plan { values, ..plan.clone() }));
+            let mut release = Release::new("", &[], Ok(HelmInvocation { values, ..invocation.clone() }));
             release.is_newly_judged = !environment.files.is_empty();
             let location = environment.files.last().map_or_else(|| self.location.clone(), Named::start);
             jobs.push(Self { title: self.title.clone(), location, release, environment: Some(environment) });
@@ -71,8 +73,10 @@ impl Job {
 pub(super) fn drop_repeats(jobs: &mut Vec<Job>) {
     let mut indices = BTreeMap::new();
     for job in std::mem::take(jobs) {
-        let index = match (&job.environment, &job.release.plan) {
-            (Some(_), Ok(plan)) => *indices.entry((job.title.clone(), plan.identify())).or_insert(jobs.len()),
+        let index = match (&job.environment, &job.release.invocation) {
+            (Some(_), Ok(invocation)) => {
+                *indices.entry((job.title.clone(), invocation.identify())).or_insert(jobs.len())
+            }
             _ => jobs.len(),
         };
         match jobs.get_mut(index) {
@@ -112,7 +116,7 @@ pub(super) fn folder_of_job(job: &Job) -> Option<&PathBuf> {
 }
 
 pub(super) fn is_external(job: &Job) -> bool {
-    job.release.plan.as_ref().ok().and_then(Plan::local_chart).is_none()
+    job.release.invocation.as_ref().ok().and_then(HelmInvocation::local_chart).is_none()
 }
 
 /// Reads the charts that an object installs; none if it is of another API group.
@@ -145,8 +149,8 @@ pub(super) fn read_releases(
             release.undefined_variables.push(UndefinedVariable { name: variable.name.clone(), object: None });
         }
         // One template makes the releases of many charts, and would be the place of all their findings.
-        if is_templated && let Ok(plan) = &mut release.plan {
-            plan.anchor = plan.local_chart().map(|chart| chart.file().start());
+        if is_templated && let Ok(invocation) = &mut release.invocation {
+            invocation.anchor = invocation.local_chart().map(|chart| chart.file().start());
         }
         let environment = set.origin().and_then(|origin| origin.environment.clone());
         jobs.push(Job { title: document.name.to_string(), location: installer.location.clone(), release, environment });

@@ -12,6 +12,7 @@ use super::chart::{Chart, ChartSource};
 use super::download::Downloads;
 use super::environment::Environment;
 use super::fields::has_hydrator;
+use super::helm_invocation::{HelmInvocation, Values};
 use super::job::{
     Job, advise, drop_repeats, folder_of_job, is_external, list_remote_charts, may_install, read_releases,
 };
@@ -21,7 +22,6 @@ use super::obstacle::Obstacle;
 use super::overlay::Overlay;
 use super::patches::Patches;
 use super::paths::Named;
-use super::plan::{Plan, Values};
 use super::random_keys::{add_random_keys_of_overlays, list_random_keys, may_have_random_password};
 use super::remote_chart::RemoteChart;
 use super::rendered_again::{HelmRelease, HelmReleases};
@@ -195,7 +195,7 @@ struct Run<'a> {
     installers: HashSet<ObjectRef>,
     /// The kustomizations that are not built, and may still generate the values of a release.
     unbuilt: Vec<Named>,
-    /// The output of Helm for each plan so far.
+    /// The output of Helm for each invocation so far.
     texts: BTreeMap<String, Result<String, Obstacle>>,
     inputs: BTreeSet<PathBuf>,
 }
@@ -303,7 +303,7 @@ impl Run<'_> {
         let mut all = Vec::new();
         for job in jobs {
             let is_in_settings = self.options.charts.iter().any(|(folder, _)| folder_of_job(&job) == Some(folder));
-            if is_in_settings || job.release.plan.as_ref().is_ok_and(|plan| !plan.values.is_empty()) {
+            if is_in_settings || job.release.invocation.as_ref().is_ok_and(|invocation| !invocation.values.is_empty()) {
                 all.push(job);
             } else {
                 all.extend(job.list_environments(!self.options.follows_deployments));
@@ -319,8 +319,8 @@ impl Run<'_> {
         for chart in charts.iter().filter(|chart| self.failed.contains(&chart.folder.real)) {
             let mut rendered = self.renderings.iter().filter_map(|(set, _)| set.origin()?.chart.as_ref());
             if rendered.all(|folder| folder.real != chart.folder.real) {
-                let plan = Plan::new(ChartSource::Local(chart.clone()), &chart.name, "");
-                jobs.extend(Job::of_chart(chart, plan).list_environments(false));
+                let invocation = HelmInvocation::new(ChartSource::Local(chart.clone()), &chart.name, "");
+                jobs.extend(Job::of_chart(chart, invocation).list_environments(false));
             }
         }
         jobs.retain(|job| job.release.is_newly_judged);
@@ -337,12 +337,13 @@ impl Run<'_> {
             for values in self.list_values(chart) {
                 let release = values.release.as_ref().unwrap_or(&chart.name);
                 let namespace = values.namespace.as_deref().or(self.options.namespace.as_deref());
-                let mut plan = Plan::new(ChartSource::Local(chart.clone()), release, namespace.unwrap_or_default());
+                let mut invocation =
+                    HelmInvocation::new(ChartSource::Local(chart.clone()), release, namespace.unwrap_or_default());
                 let files = values.files.iter().filter_map(|file| Named::new(file, &self.options.boundary));
-                plan.values.extend(files.map(Values::File));
-                plan.values.extend(values.set.iter().map(|assignment| Values::of_flag(assignment)));
-                plan.capabilities = values.capabilities;
-                jobs.push(Job::of_chart(chart, plan));
+                invocation.values.extend(files.map(Values::File));
+                invocation.values.extend(values.set.iter().map(|assignment| Values::of_flag(assignment)));
+                invocation.capabilities = values.capabilities;
+                jobs.push(Job::of_chart(chart, invocation));
             }
         }
         jobs.retain(|job| is_changed(self.options, job));
@@ -371,8 +372,10 @@ impl Run<'_> {
 
     fn render(&mut self, mut jobs: Vec<Job>) {
         drop_repeats(&mut jobs);
-        self.inputs.extend(jobs.iter().filter_map(|job| job.release.plan.as_ref().ok()).flat_map(Plan::inputs));
-        self.tools.prefetch(jobs.iter().filter(|job| job.release.plan.is_ok()).flat_map(list_remote_charts));
+        self.inputs.extend(
+            jobs.iter().filter_map(|job| job.release.invocation.as_ref().ok()).flat_map(HelmInvocation::inputs),
+        );
+        self.tools.prefetch(jobs.iter().filter(|job| job.release.invocation.is_ok()).flat_map(list_remote_charts));
         self.add_signs_of_remote_charts(&mut jobs);
         for job in jobs.extract_if(.., |job| job.release.sign == Sign::Absent) {
             self.releases.extend(HelmRelease::new(&job.title, &job.location, &job.release, None));
@@ -444,33 +447,35 @@ impl Run<'_> {
         }
     }
 
-    /// Renders the plans that no earlier job had, side by side.
+    /// Renders the invocations that no earlier job had, side by side.
     fn run_helm(&mut self, jobs: &[Job]) {
-        let plans = jobs.iter().filter_map(|job| job.release.plan.as_ref().ok()).filter(|_| !self.options.is_off);
-        let mut plans: BTreeMap<String, &Plan> = plans.map(|plan| (plan.identify(), plan)).collect();
-        plans.retain(|key, _| !self.texts.contains_key(key));
-        let plans: Vec<(String, &Plan)> = plans.into_iter().collect();
+        let invocations =
+            jobs.iter().filter_map(|job| job.release.invocation.as_ref().ok()).filter(|_| !self.options.is_off);
+        let mut invocations: BTreeMap<String, &HelmInvocation> =
+            invocations.map(|invocation| (invocation.identify(), invocation)).collect();
+        invocations.retain(|key, _| !self.texts.contains_key(key));
+        let invocations: Vec<(String, &HelmInvocation)> = invocations.into_iter().collect();
         let tools = &self.tools;
-        self.texts.extend(map_in_batches(&plans, 1, |(key, plan)| (key.clone(), plan.render(tools))));
+        self.texts.extend(map_in_batches(&invocations, 1, |(key, invocation)| (key.clone(), invocation.render(tools))));
     }
 
     fn text_of(&self, job: &Job) -> Result<&String, Obstacle> {
-        let plan = job.release.plan.as_ref().map_err(Obstacle::clone)?;
-        let text = self.texts.get(&plan.identify());
+        let invocation = job.release.invocation.as_ref().map_err(Obstacle::clone)?;
+        let text = self.texts.get(&invocation.identify());
         text.ok_or_else(|| Obstacle::Unsupported("rendering is turned off".to_owned()))?
             .as_ref()
             .map_err(Obstacle::clone)
     }
 
     fn read_rendering(&self, job: &Job) -> Result<ManifestSet, Obstacle> {
-        let (text, plan) = (self.text_of(job)?, job.release.plan.as_ref().map_err(Obstacle::clone)?);
-        let mut origin = plan.origin(job.location.clone());
+        let (text, invocation) = (self.text_of(job)?, job.release.invocation.as_ref().map_err(Obstacle::clone)?);
+        let mut origin = invocation.origin(job.location.clone());
         origin.ignored = job.release.list_ignored();
         origin.purpose = job.release.purpose();
         origin.environment.clone_from(&job.environment);
-        let mut set = plan.read(text, origin);
+        let mut set = invocation.read(text, origin);
         set.is_newly_judged = job.release.is_newly_judged;
-        let mut caveats = plan.list_caveats(&self.tools, text);
+        let mut caveats = invocation.list_caveats(&self.tools, text);
         let left_out = LeftOut::list(text);
         if let Some(first) = left_out.first() {
             let has_releases = INSTALLERS.iter().any(|kind| set.documents_of_kind(kind).next().is_some());
@@ -482,7 +487,7 @@ impl Run<'_> {
                 .notes
                 .push(format!("it is judged without {}; pass --charts or --allow-download", titles.join(", ")));
         }
-        if let Some(assumption) = plan.chart.list_assumptions(&self.tools).first()
+        if let Some(assumption) = invocation.chart.list_assumptions(&self.tools).first()
             && job.release.sign == Sign::Server
             && set.workloads().is_empty()
         {
@@ -493,7 +498,7 @@ impl Run<'_> {
         set.facts.has_hidden_variables = job.release.has_hidden_variables;
         if let Some(installer) = &job.release.installer
             && may_have_random_password(&installer.value, &set)
-            && let Ok(second) = plan.render(&self.tools)
+            && let Ok(second) = invocation.render(&self.tools)
         {
             set.facts.random_keys = list_random_keys(&installer.value, text, &second);
         }
@@ -513,5 +518,9 @@ fn list_kustomizations<'a>(overlays: impl Iterator<Item = &'a Overlay>) -> Vec<N
 
 fn is_changed(options: &RenderOptions, job: &Job) -> bool {
     options.is_changed(Path::new(&*job.location.file))
-        || job.release.plan.as_ref().is_ok_and(|plan| plan.inputs().iter().any(|input| options.is_changed(input)))
+        || job
+            .release
+            .invocation
+            .as_ref()
+            .is_ok_and(|invocation| invocation.inputs().iter().any(|input| options.is_changed(input)))
 }

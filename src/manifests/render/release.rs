@@ -4,12 +4,12 @@ use std::path::Path;
 
 use super::bundled::{bundles_server, depends_on_bundle, read_defaults};
 use super::chart::{Chart, ChartSource};
+use super::helm_invocation::HelmInvocation;
 use super::ignores::read_ignored;
 use super::layer::{Layer, scalar};
 use super::obstacle::Obstacle;
 use super::origin::layer_of;
 use super::paths::Named;
-use super::plan::Plan;
 use super::signs::Sign;
 use crate::kubernetes::ObjectRef;
 use crate::manifests::boundary::Boundary;
@@ -23,7 +23,7 @@ use crate::yaml::Location;
 /// One chart that an object installs.
 pub(super) struct Release {
     pub(super) sign: Sign,
-    pub(super) plan: Result<Plan, Obstacle>,
+    pub(super) invocation: Result<HelmInvocation, Obstacle>,
     /// Known also if the values are not.
     pub(super) chart: Option<ChartSource>,
     /// True if release 0.3 did not see it, so that it fails no run before ruleset 0.4.
@@ -37,19 +37,19 @@ pub(super) struct Release {
 
 impl Release {
     /// Makes a release of the chart named `chart`; `values` are those that are written in the object.
-    pub(super) fn new(chart: &str, values: &[Layer], plan: Result<Plan, Obstacle>) -> Self {
+    pub(super) fn new(chart: &str, values: &[Layer], invocation: Result<HelmInvocation, Obstacle>) -> Self {
         let last = chart.trim_end_matches('/').rsplit('/').next().unwrap_or_default();
         let mut sign = Sign::of_name(last);
         let written: Vec<Layer> = values.iter().flat_map(Layer::embedded).chain(values.iter().cloned()).collect();
         for layer in &written {
             sign = sign.max(Sign::of_values(&layer.value));
         }
-        if let Ok(plan) = &plan {
-            sign = sign.max(plan.sign());
+        if let Ok(invocation) = &invocation {
+            sign = sign.max(invocation.sign());
         }
-        let mut layers = plan.as_ref().map(Plan::list_layers).unwrap_or_default();
+        let mut layers = invocation.as_ref().map(HelmInvocation::list_layers).unwrap_or_default();
         layers.extend(written);
-        let is_bundled = match plan.as_ref().ok().and_then(Plan::local_chart) {
+        let is_bundled = match invocation.as_ref().ok().and_then(HelmInvocation::local_chart) {
             Some(local) => depends_on_bundle(local, &layers),
             None => bundles_server(chart, &layers),
         };
@@ -58,8 +58,8 @@ impl Release {
         }
         Self {
             sign,
-            chart: plan.as_ref().ok().map(|plan| plan.chart.clone()),
-            plan,
+            chart: invocation.as_ref().ok().map(|invocation| invocation.chart.clone()),
+            invocation,
             installer: None,
             is_newly_judged: false,
             undefined_variables: Vec::new(),
@@ -70,9 +70,9 @@ impl Release {
     /// Returns true for a chart of the repository that mentions Redis, and whose values turn none on.
     pub(super) fn is_client(&self) -> bool {
         let Some(chart) = self.chart.as_ref().and_then(ChartSource::local) else { return false };
-        let mut layers = self.plan.as_ref().map(Plan::list_layers).unwrap_or_default();
+        let mut layers = self.invocation.as_ref().map(HelmInvocation::list_layers).unwrap_or_default();
         layers.extend(read_defaults(chart));
-        let sign = self.plan.as_ref().map_or_else(|_| chart.sign(), Plan::sign);
+        let sign = self.invocation.as_ref().map_or_else(|_| chart.sign(), HelmInvocation::sign);
         sign == Sign::Mention && layers.iter().all(|layer| Sign::of_values(&layer.value) == Sign::Absent)
     }
 
@@ -86,9 +86,9 @@ impl Release {
         self.installer.as_ref()?.value.pointer("/metadata/annotations")?.get(PURPOSE)?.as_str()?.parse().ok()
     }
 
-    /// Sets the chart of a release that may have no plan. The release is then named by what its chart holds.
+    /// Sets the chart of a release that may have no invocation. The release is then named by what its chart holds.
     pub(super) fn with_chart(mut self, chart: Option<ChartSource>) -> Self {
-        if self.plan.is_err() {
+        if self.invocation.is_err() {
             self.sign = self.sign.max(chart.as_ref().and_then(ChartSource::local).map(Chart::sign).unwrap_or_default());
             self.chart = chart;
         }

@@ -7,11 +7,11 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 
+use super::helm_invocation::{HelmInvocation, Values};
 use super::layer::Layer;
 use super::obstacle::Obstacle;
 use super::origin::Origin;
 use super::paths::Named;
-use super::plan::{Plan, Values};
 use super::release::Release;
 use super::tools::Tools;
 use crate::manifests::files::CHART;
@@ -30,7 +30,7 @@ pub(crate) struct HelmRelease {
     pub(crate) anchor: Location,
     /// True if nothing in the repository says that it is deployed.
     pub(crate) is_assumed: bool,
-    plan: Plan,
+    invocation: HelmInvocation,
     installer: Option<Layer>,
     /// False if only its chart is known.
     has_values: bool,
@@ -41,13 +41,18 @@ pub(crate) struct HelmRelease {
 impl HelmRelease {
     /// Returns `None` if not even the chart is known.
     pub(super) fn new(title: &str, anchor: &Location, release: &Release, set: Option<&ManifestSet>) -> Option<Self> {
-        let plan = release.plan.as_ref().ok().cloned().or_else(|| Some(Plan::new(release.chart.clone()?, "", "")))?;
-        let (origin, has_values) = (set.and_then(ManifestSet::origin).cloned(), release.plan.is_ok());
+        let invocation = release
+            .invocation
+            .as_ref()
+            .ok()
+            .cloned()
+            .or_else(|| Some(HelmInvocation::new(release.chart.clone()?, "", "")))?;
+        let (origin, has_values) = (set.and_then(ManifestSet::origin).cloned(), release.invocation.is_ok());
         Some(Self {
             title: title.to_owned(),
             anchor: anchor.clone(),
             is_assumed: false,
-            plan,
+            invocation,
             installer: release.installer.clone(),
             has_values,
             origin,
@@ -55,8 +60,8 @@ impl HelmRelease {
     }
 
     /// Makes a release of helmfile or Terraform. It is rendered only to prove an edit.
-    pub(super) fn of_tool(title: String, anchor: Location, plan: Plan, has_values: bool) -> Self {
-        Self { title, anchor, is_assumed: false, plan, installer: None, has_values, origin: None }
+    pub(super) fn of_tool(title: String, anchor: Location, invocation: HelmInvocation, has_values: bool) -> Self {
+        Self { title, anchor, is_assumed: false, invocation, installer: None, has_values, origin: None }
     }
 
     /// Locates the object that installs it. The anchor may be a Kustomize patch of that object.
@@ -71,31 +76,32 @@ impl HelmRelease {
 
     /// Returns true if a file is one of its values files, or a part of its chart. `real` is canonical.
     pub(crate) fn reads(&self, real: &Path) -> bool {
-        let chart = self.plan.local_chart();
+        let chart = self.invocation.local_chart();
         let folders = chart.into_iter().flat_map(|it| it.local_dependencies().into_iter().chain([it.folder.clone()]));
         let mut inside = folders.filter_map(|folder| real.strip_prefix(folder.real).ok());
         inside.any(is_part_of_chart)
-            || self.plan.values.iter().any(|it| self.find_file(it).is_some_and(|it| it.real == real))
+            || self.invocation.values.iter().any(|it| self.find_file(it).is_some_and(|it| it.real == real))
     }
 
     /// Returns the name of a remote chart as the release writes it.
     pub(crate) fn remote_name(&self) -> Option<&str> {
-        self.plan.chart.remote().map(|chart| chart.name.as_str())
+        self.invocation.chart.remote().map(|chart| chart.name.as_str())
     }
 
     /// Returns the user's file that values are in.
     fn find_file(&self, values: &Values) -> Option<Named> {
         match values {
             Values::File(file) => Some(file.clone()),
-            Values::InChart(path, _) => self.plan.local_chart()?.folder.join_inside(path),
+            Values::InChart(path, _) => self.invocation.local_chart()?.folder.join_inside(path),
             Values::Inline(_) | Values::Set(..) => None,
         }
     }
 
     fn assume(&self, title: String, values: Vec<Values>) -> Self {
-        let plan = Plan { values, replaces_defaults: false, post_renderers: Vec::new(), ..self.plan.clone() };
-        let anchor = self.plan.local_chart().map_or_else(|| self.anchor.clone(), |chart| chart.file().start());
-        Self { title, anchor, is_assumed: true, plan, installer: None, has_values: true, origin: None }
+        let invocation =
+            HelmInvocation { values, replaces_defaults: false, post_renderers: Vec::new(), ..self.invocation.clone() };
+        let anchor = self.invocation.local_chart().map_or_else(|| self.anchor.clone(), |chart| chart.file().start());
+        Self { title, anchor, is_assumed: true, invocation, installer: None, has_values: true, origin: None }
     }
 }
 
@@ -178,18 +184,18 @@ impl HelmReleases {
     pub(crate) fn list_chart_folders(&self) -> BTreeSet<PathBuf> {
         self.all
             .iter()
-            .filter_map(|release| release.plan.local_chart())
+            .filter_map(|release| release.invocation.local_chart())
             .map(|chart| chart.folder.real.clone())
             .collect()
     }
 
     pub(crate) fn find_chart(&self, release: &HelmRelease) -> Option<ChartFolder> {
-        release.plan.chart.folder(&self.tools).ok().map(ChartFolder)
+        release.invocation.chart.folder(&self.tools).ok().map(ChartFolder)
     }
 
     /// Returns true for a chart in the repository that does not look like a copy of somebody else's.
     pub(crate) fn has_own_chart(&self, release: &HelmRelease) -> bool {
-        let Some(chart) = release.plan.local_chart() else { return false };
+        let Some(chart) = release.invocation.local_chart() else { return false };
         let Named { name, real, .. } = &chart.folder;
         let is_subchart = real.parent().is_some_and(|it| it.ends_with("charts") && it.with_file_name(CHART).is_file());
         let is_in_vendor_folder = name.iter().any(|folder| VENDOR_FOLDERS.iter().any(|vendor| folder == *vendor));
@@ -202,7 +208,7 @@ impl HelmReleases {
     pub(crate) fn add_assumed(&mut self) {
         let (mut assumed, mut seen) = (Vec::new(), BTreeSet::new());
         for release in &self.all {
-            let Some(chart) = release.plan.local_chart().filter(|it| seen.insert(it.folder.real.clone())) else {
+            let Some(chart) = release.invocation.local_chart().filter(|it| seen.insert(it.folder.real.clone())) else {
                 continue;
             };
             for file in list_values_files(&chart.folder) {
@@ -210,7 +216,7 @@ impl HelmReleases {
                     assumed.push(release.assume(format!("the chart with {}", file.label()), vec![Values::File(file)]));
                 }
             }
-            if release.anchor.file == chart.file().label() && !release.plan.values.is_empty() {
+            if release.anchor.file == chart.file().label() && !release.invocation.values.is_empty() {
                 assumed.push(release.assume("the chart with its defaults".to_owned(), Vec::new()));
             }
         }
@@ -219,14 +225,14 @@ impl HelmReleases {
 
     /// Lists the values of a release. A later source overrides an earlier one.
     pub(crate) fn list_values(&self, release: &HelmRelease) -> Vec<ValuesSource> {
-        let (plan, is_local) = (&release.plan, release.plan.local_chart().is_some());
+        let (invocation, is_local) = (&release.invocation, release.invocation.local_chart().is_some());
         let folder = self.find_chart(release).map(|folder| folder.0);
         let defaults = folder.as_ref().and_then(|folder| folder.join_inside(DEFAULTS));
         let mut sources = Vec::new();
-        if let Some(file) = defaults.as_ref().filter(|_| !plan.replaces_defaults) {
+        if let Some(file) = defaults.as_ref().filter(|_| !invocation.replaces_defaults) {
             sources.push(ValuesSource::of_file(ValuesKind::Defaults, file, is_local));
         }
-        for (index, values) in plan.values.iter().enumerate() {
+        for (index, values) in invocation.values.iter().enumerate() {
             let (file, is_users) = match values {
                 Values::File(file) => (Some(file.clone()), true),
                 Values::InChart(path, _) => (folder.as_ref().and_then(|folder| folder.join_inside(path)), is_local),
@@ -249,7 +255,7 @@ impl HelmReleases {
             sources.push(ValuesSource::of_file(kind, &file, is_users));
         }
         if !sources.iter().any(|source| source.keys.first().is_some_and(|key| key == "spec")) {
-            sources.push(ValuesSource::new(ValuesKind::Inline(plan.values.len()), Value::Null));
+            sources.push(ValuesSource::new(ValuesKind::Inline(invocation.values.len()), Value::Null));
         }
         sources.sort_by_key(|source| source.kind == ValuesKind::Set);
         sources
@@ -259,25 +265,25 @@ impl HelmReleases {
     pub(crate) fn render(&self, jobs: &[ReleaseEdits]) -> Vec<Result<ManifestSet, String>> {
         map_in_batches(jobs, 1, |edits| -> Result<ManifestSet, String> {
             let release = self.all.get(edits.release).filter(|it| it.has_values).ok_or("its values are not known")?;
-            let mut plan = Plan { edited: edits.files.clone(), ..release.plan.clone() };
+            let mut invocation = HelmInvocation { edited: edits.files.clone(), ..release.invocation.clone() };
             let inline = |value: Value| Values::Inline(Layer::new(Arc::new(value), None));
-            for (index, values) in plan.values.iter_mut().enumerate() {
+            for (index, values) in invocation.values.iter_mut().enumerate() {
                 let text = release.find_file(values).and_then(|file| edits.files.get(&file.real));
                 if let Some(value) = text.map(|text| Value::from(&**text)).or_else(|| edits.inline.get(&index).cloned())
                 {
                     *values = inline(value);
                 }
             }
-            plan.values.extend(edits.inline.get(&release.plan.values.len()).cloned().map(inline));
-            let text = plan.render(&self.tools).map_err(|obstacle| match obstacle {
+            invocation.values.extend(edits.inline.get(&release.invocation.values.len()).cloned().map(inline));
+            let text = invocation.render(&self.tools).map_err(|obstacle| match obstacle {
                 Obstacle::Failed(error) => error,
                 _ => "it can't be rendered".to_owned(),
             })?;
             let mut origin = Origin::new(release.anchor.clone());
             origin.ignored = release.origin.iter().flat_map(|first| &first.ignored).cloned().collect();
             origin.purpose = release.origin.as_ref().and_then(|first| first.purpose);
-            let mut set = plan.read(&text, origin);
-            set.has_stand_in = !plan.chart.list_assumptions(&self.tools).is_empty();
+            let mut set = invocation.read(&text, origin);
+            set.has_stand_in = !invocation.chart.list_assumptions(&self.tools).is_empty();
             Ok(set)
         })
     }

@@ -9,9 +9,9 @@ use crate::manifests::files::{CHART, folder_of};
 use crate::manifests::render::actions::{MASK, mask_actions};
 use crate::manifests::render::bundled::{bundles_server, depends_on_bundle, name_chart, turns_off};
 use crate::manifests::render::chart::{Chart, ChartSource};
+use crate::manifests::render::helm_invocation::{HelmInvocation, Values};
 use crate::manifests::render::layer::Layer;
 use crate::manifests::render::paths::Named;
-use crate::manifests::render::plan::{Plan, Values};
 use crate::manifests::render::project::{Project, RenderOptions};
 use crate::manifests::render::rendered_again::HelmRelease;
 use crate::manifests::render::signs::Sign;
@@ -93,11 +93,12 @@ impl<'a> Inventory<'a> {
                 None => return None,
             };
         let name = chart.name.clone();
-        let mut plan = Plan::new(ChartSource::Local(chart), &name, "");
-        plan.values.extend(release.files.iter().cloned().map(Values::File));
-        plan.values
+        let mut invocation = HelmInvocation::new(ChartSource::Local(chart), &name, "");
+        invocation.values.extend(release.files.iter().cloned().map(Values::File));
+        invocation
+            .values
             .extend(release.inline.iter().map(|layer| Values::Inline(Layer::new(Arc::clone(&layer.value), None))));
-        Some(HelmRelease::of_tool(title, anchor, plan, release.is_literal))
+        Some(HelmRelease::of_tool(title, anchor, invocation, release.is_literal))
     }
 
     /// Returns true if a release may run Redis, and counts as changed.

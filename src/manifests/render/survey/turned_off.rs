@@ -9,10 +9,10 @@ use super::command::{describe, quote};
 use super::inventory::{Inventory, holds_redis};
 use crate::manifests::render::bundled::{list_dependencies, read_defaults};
 use crate::manifests::render::chart::{Chart, ChartSource};
+use crate::manifests::render::helm_invocation::{HelmInvocation, Values};
 use crate::manifests::render::layer::{Layer, find};
 use crate::manifests::render::left_out::LeftOut;
 use crate::manifests::render::paths::Named;
-use crate::manifests::render::plan::{Plan, Values};
 use crate::manifests::render::signs::{Sign, is_server};
 use crate::manifests::render::template::list_value_keys;
 use crate::manifests::render::tools::Tools;
@@ -119,10 +119,10 @@ fn name_in_chart<'a>(chart: &Chart, file: &'a Named) -> &'a Path {
 }
 
 fn try_values(tools: &Tools, chart: &Chart, values: Values) -> Outcome {
-    let mut plan = Plan::new(ChartSource::Local(chart.clone()), &chart.name, "");
-    plan.values.push(values);
-    let Ok(text) = plan.render(tools) else { return Outcome::Failed };
-    let set = ManifestSet::of_text("", &text, Some(&plan.namespace));
+    let mut invocation = HelmInvocation::new(ChartSource::Local(chart.clone()), &chart.name, "");
+    invocation.values.push(values);
+    let Ok(text) = invocation.render(tools) else { return Outcome::Failed };
+    let set = ManifestSet::of_text("", &text, Some(&invocation.namespace));
     let mut releases = ["Application", "ApplicationSet", "HelmRelease"].into_iter().flat_map(|kind| set.of_kind(kind));
     let lacks_server = LeftOut::list(&text).iter().any(|dependency| dependency.sign.is_likely());
     if holds_redis(&set) || lacks_server || releases.any(installs_server) { Outcome::Redis } else { Outcome::NoRedis }

@@ -38,7 +38,7 @@ pub(super) enum Values {
 }
 
 #[derive(Clone)]
-pub(super) struct Plan {
+pub(super) struct HelmInvocation {
     pub(super) chart: ChartSource,
     pub(super) release: String,
     pub(super) namespace: String,
@@ -61,7 +61,7 @@ pub(super) struct Plan {
     pub(super) edited: BTreeMap<PathBuf, Arc<str>>,
 }
 
-impl Plan {
+impl HelmInvocation {
     pub(super) fn new(chart: ChartSource, release: &str, namespace: &str) -> Self {
         let namespace = if namespace.is_empty() { "default" } else { namespace }.to_owned();
         Self {
@@ -136,7 +136,7 @@ impl Plan {
         inputs
     }
 
-    /// Returns a text that is equal for two plans only if they render the same.
+    /// Returns a text that is equal for two invocations only if they render the same.
     pub(super) fn identify(&self) -> String {
         let mut parts = vec![self.release.clone(), self.namespace.clone(), self.replaces_defaults.to_string()];
         parts.push(match &self.chart {

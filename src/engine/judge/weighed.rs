@@ -9,7 +9,7 @@ use crate::workload::Workload;
 
 /// A judged finding, with the facts for which the released [`Judged`] has no field.
 #[derive(Debug, Clone)]
-pub(crate) struct Decision {
+pub(crate) struct WeighedFinding {
     pub(crate) judged: Judged,
     pub(crate) weight: Weight,
     pub(crate) assumed: Option<AssumedFault>,
