@@ -24,7 +24,7 @@ use super::preview::{Preview, VerdictWithPreview};
 use super::related_workloads::{forget_workloads, name_in_workloads};
 use super::request::{Scale, has_long_name, may_concern_redis, read_request};
 use crate::cluster::{IndexedLookups, WorkloadIndex};
-use crate::engine::{Hook, Request, Resolution, Sender, Step, Verdict, WorkloadCache};
+use crate::engine::{Answer, Hook, Progress, Request, Resolution, Sender, Verdict, WorkloadCache};
 use crate::kubernetes::{Kind, KindRole, Lookup, Lookups, Seen, Snapshot, json};
 use crate::policy::Policies;
 
@@ -156,16 +156,20 @@ impl Call<'_> {
             _ => Snapshot::new(),
         };
         let mut found = self.begin_lookups();
-        let (mut verdict, mut seen) = self.resolve(self.hook, request.clone(), seen, &mut found).await?;
-        if verdict.denial.is_some() && self.resources.index.get().is_some() && forget_workloads(&mut seen, &request) {
+        let (mut answer, mut seen) = self.resolve(self.hook, request.clone(), seen, &mut found).await?;
+        if answer.verdict.denial.is_some()
+            && self.resources.index.get().is_some()
+            && forget_workloads(&mut seen, &request)
+        {
             // The index may have missed a workload that lifts the denial, so only lists can prove it.
             let call = Call { policies: self.policies.clone(), budget: EndingBudget::default(), ..*self };
             let lists = &self.resources.lookups;
-            (verdict, seen) = call.resolve_with(lists, self.hook, request.clone(), seen, &mut found).await?;
+            (answer, seen) = call.resolve_with(lists, self.hook, request.clone(), seen, &mut found).await?;
         }
         if self.hook == Hook::Validate && !is_dry_run {
-            self.parse(|| self.announce(&request, &verdict)).await;
+            self.parse(|| self.announce(&request, &answer)).await;
         }
+        let verdict = answer.verdict;
         let mut preview = None;
         if self.hook == Hook::Mutate {
             if let Some(key) = key {
@@ -185,11 +189,11 @@ impl Call<'_> {
     }
 
     /// Tells the Events and the index of a request that may be stored.
-    fn announce(&self, request: &Request, verdict: &Verdict) {
+    fn announce(&self, request: &Request, answer: &Answer) {
         if let Some(events) = self.resources.events.get() {
-            events.offer(request, verdict);
+            events.offer(request, answer);
         }
-        if let (Some(index), None) = (self.resources.index.get(), &verdict.denial) {
+        if let (Some(index), None) = (self.resources.index.get(), &answer.verdict.denial) {
             index.note_admitted(&request.object);
         }
     }
@@ -201,9 +205,9 @@ impl Call<'_> {
         seen: Snapshot,
         found: &mut LookupMemory<'_>,
     ) -> Result<Preview, NoVerdict> {
-        let (mutated, seen) = match request.subresource {
+        let (Answer { verdict: mutated, .. }, seen) = match request.subresource {
             None => self.resolve(Hook::Mutate, request.clone(), seen, found).await?,
-            Some(_) => (Verdict::default(), seen),
+            Some(_) => (Answer::default(), seen),
         };
         if !mutated.patch.is_empty() {
             let (mut object, patch) = (request.object, mutated.patch.clone());
@@ -212,7 +216,7 @@ impl Call<'_> {
             request.object = patched;
         }
         let (validated, _) = self.resolve(Hook::Validate, request, seen, found).await?;
-        Ok(Preview::new(&mutated, &validated))
+        Ok(Preview::new(&mutated, &validated.verdict))
     }
 
     /// Looks up what the engine asks for, and returns its verdict with all look-ups.
@@ -222,7 +226,7 @@ impl Call<'_> {
         request: Request,
         seen: Snapshot,
         found: &mut LookupMemory<'_>,
-    ) -> Result<(Verdict, Snapshot), NoVerdict> {
+    ) -> Result<(Answer, Snapshot), NoVerdict> {
         let mut lookups = Arc::clone(&self.resources.lookups);
         if let Some(index) = self.resources.index.get() {
             lookups = Arc::new(IndexedLookups::new(Arc::clone(index), lookups, Arc::clone(&request.object)));
@@ -237,7 +241,7 @@ impl Call<'_> {
         request: Request,
         mut seen: Snapshot,
         found: &mut LookupMemory<'_>,
-    ) -> Result<(Verdict, Snapshot), NoVerdict> {
+    ) -> Result<(Answer, Snapshot), NoVerdict> {
         seen.draw_on(self.budget.share());
         let naming = name_in_workloads(&request).to_owned();
         let mut resolution = Resolution::new(self.policies.clone(), hook, request, seen)
@@ -246,10 +250,10 @@ impl Call<'_> {
             .with_dry_run(self.is_dry_run_of_apply);
         let mut looking_up = Duration::ZERO;
         loop {
-            let (step, advanced) = self.compute(move || (resolution.advance(), resolution)).await?;
+            let (step, advanced) = self.compute(move || (resolution.progress(), resolution)).await?;
             resolution = advanced;
             match step {
-                Step::LookUp(lookups) => {
+                Progress::LookUp(lookups) => {
                     let began = Instant::now();
                     for (lookup, seen) in self.look_up(source, lookups, &naming, found).await {
                         resolution.record(lookup, seen);
@@ -260,7 +264,7 @@ impl Call<'_> {
                         return Err(Unanswered::Busy.into());
                     }
                 }
-                Step::Done(verdict) => return Ok((*verdict, resolution.into_seen())),
+                Progress::Done(answer) => return Ok((*answer, resolution.into_seen())),
             }
         }
     }

@@ -10,7 +10,7 @@ use tokio::time::sleep;
 
 use super::metrics::Metrics;
 use crate::cluster::{ApiError, EventKind, NewEvent, answer_within};
-use crate::engine::{Notices, Request, Verdict};
+use crate::engine::{Answer, Notices, Request};
 use crate::kubernetes::{is_label, text};
 
 const FIXED: EventKind = EventKind {
@@ -51,8 +51,8 @@ pub(super) fn event_channel(metrics: &Arc<Metrics>) -> (EventQueue, EventWriter)
 
 impl EventQueue {
     /// Queues the Events of a validation that is no dry run. Never waits: an Event that finds the queue full is dropped.
-    pub(super) fn offer(&self, request: &Request, verdict: &Verdict) {
-        let notices = Notices::of(request, verdict);
+    pub(super) fn offer(&self, request: &Request, answer: &Answer) {
+        let notices = Notices::of(request, answer);
         // `kubectl describe` finds Events by the uid, which a new object gets between the two hooks.
         let uid = text(&request.object, "/metadata/uid");
         // Whoever reaches the port may name any namespace, and it becomes part of a path.
@@ -103,7 +103,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::engine::Operation;
+    use crate::engine::{Operation, Verdict};
     use crate::kubernetes::ObjectRef;
 
     fn request(namespace: &str) -> Request {
@@ -117,8 +117,8 @@ mod tests {
         }
     }
 
-    fn warning() -> Verdict {
-        Verdict { warnings: vec!["a warning".to_owned()], ..Verdict::default() }
+    fn warning() -> Answer {
+        Verdict { warnings: vec!["a warning".to_owned()], ..Verdict::default() }.into()
     }
 
     #[test]

@@ -13,11 +13,12 @@
 //! | `operator/` | fixes as fields of an operator's resource |
 //! | `message/` | what a user reads of it |
 //! | `notices` | the same for a sender that shows no warnings |
-//! | `decide`, `resolve` | from a review to its verdict; and there in rounds of look-ups: [`Resolution`] |
+//! | `decide`, `answer`, `resolve` | from a review to its verdict; and there in rounds of look-ups: [`Resolution`] |
 //! | `planned` | plans unfolded before a review, and folded after a mutation |
 //! | `simulate` | both hooks asked about one object, as the API server asks |
 //! | `judge/` | the same findings for manifests and stored objects, which nobody is applying: [`judge()`] |
 
+mod answer;
 mod assess;
 mod capacity;
 mod changes;
@@ -65,8 +66,9 @@ pub(crate) use self::request::maker::as_its_maker_leaves_it;
 pub use self::request::maker::{Maker, usual_user};
 pub(crate) use self::request::related::is_external_service;
 pub(crate) use self::request::sender::Sender;
+pub(crate) use self::resolve::Progress;
 pub use self::resolve::{Resolution, Step, WorkloadCache};
 pub(crate) use self::simulate::{Outcome, Simulation, adopted, ask};
 pub(crate) use self::validate::next_rollout::restart_pods;
-pub(crate) use self::verdict::FIXED;
+pub(crate) use self::verdict::{Answer, FIXED};
 pub use self::verdict::{Hook, Judged, ObjectPatch, Operation, Request, Verdict};

@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::message;
 use super::message::warning::warn_of_worded;
 use super::request::kind::{RequestKind, is_by_operator};
-use super::verdict::{Request, Verdict};
+use super::verdict::{Answer, Request, Verdict};
 use crate::kubernetes::printable;
 use crate::patch::{Entry, Key, Mark};
 use crate::policy::Action;
@@ -26,7 +26,8 @@ pub(crate) struct Notices {
 impl Notices {
     /// Collects the notices of a validation. There are none if a person or a controller sent the request, if it is denied, or
     /// if it repeats the stored object, as a self-heal does.
-    pub(crate) fn of(request: &Request, verdict: &Verdict) -> Self {
+    pub(crate) fn of(request: &Request, answer: &Answer) -> Self {
+        let verdict = &answer.verdict;
         let kind = RequestKind::of(request);
         let is_applied = matches!(kind, RequestKind::Workload | RequestKind::ConfigMap | RequestKind::Service);
         if !request.user.starts_with(SERVICE_ACCOUNT)
@@ -38,7 +39,7 @@ impl Notices {
             return Self::default();
         }
         let new = new_values(request);
-        let mut warnings = verdict.warnings.clone();
+        let mut warnings = answer.all_warnings.as_ref().unwrap_or(&verdict.warnings).clone();
         for finding in reported_with(&new, verdict) {
             warnings.extend(warn_of_worded(finding, &request.target));
         }

@@ -75,13 +75,13 @@ pub(super) fn decide_unread(sent: &Request, request: &Request) -> Option<Verdict
     Some(Verdict { patch: patch::diff(&sent.object, &plan::finish_pod(pod.clone())), ..Verdict::default() })
 }
 
-/// Decides a review, and returns a patch that applies to the object as it was `sent`.
+/// Decides a mutation, and returns a patch that applies to the object as it was `sent`.
 pub(super) fn decide(policies: &Policies, review: Review, sent: &Arc<Value>) -> Verdict {
     let (request, before) = (review.request, review.past.object.clone());
     let to_pods = review.writes_to_pods(policies);
     let has_to_fold = to_pods || !Arc::ptr_eq(sent, &request.object) || before.as_deref().is_some_and(is_unfolded);
     // A simulation on an unfolded object wants an unfolded result.
-    if review.hook == Hook::Validate || !has_to_fold || is_unfolded(sent) {
+    if !has_to_fold || is_unfolded(sent) {
         return review.decide(policies);
     }
     let is_pod = request.target.kind == "Pod";

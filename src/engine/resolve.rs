@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use super::answer::answer_review;
 use super::findings::evaluate::Scope;
 use super::planned;
 use super::request::intent::Intent;
@@ -12,7 +13,7 @@ use super::request::kind::RequestKind;
 use super::request::related;
 use super::request::review::{Earlier, Review};
 use super::request::sender::Sender;
-use super::verdict::{Hook, Request, Verdict};
+use super::verdict::{Answer, Hook, Request, Verdict};
 use crate::kubernetes::{Kind, Lookup, LookupRounds, Seen, Snapshot};
 use crate::patch::ownership::Update;
 use crate::patch::plan::has_plan;
@@ -26,6 +27,12 @@ pub enum Step {
     LookUp(Vec<Lookup>),
     /// It is decided.
     Done(Box<Verdict>),
+}
+
+/// A [`Step`] with the whole answer.
+pub(crate) enum Progress {
+    LookUp(Vec<Lookup>),
+    Done(Box<Answer>),
 }
 
 /// The workloads that reviews have read, for the reviews after them, bounded in memory. Clones share them.
@@ -101,14 +108,21 @@ impl Resolution {
 
     /// The next step. After the last round of look-ups it decides by what was seen.
     pub fn advance(&mut self) -> Step {
+        match self.progress() {
+            Progress::LookUp(missing) => Step::LookUp(missing),
+            Progress::Done(answer) => Step::Done(Box::new(answer.verdict)),
+        }
+    }
+
+    pub(crate) fn progress(&mut self) -> Progress {
         loop {
             let mut missing = match self.review() {
-                Step::LookUp(missing) => missing,
-                done @ Step::Done(_) => return done,
+                Progress::LookUp(missing) => missing,
+                done @ Progress::Done(_) => return done,
             };
             self.refuse_foreign(&mut missing);
             if !missing.is_empty() {
-                return Step::LookUp(missing);
+                return Progress::LookUp(missing);
             }
         }
     }
@@ -143,7 +157,7 @@ impl Resolution {
     }
 
     /// Reads the request with what was seen so far, and decides unless something is missing.
-    fn review(&mut self) -> Step {
+    fn review(&mut self) -> Progress {
         for lookup in self.recorded.drain(..) {
             planned::unfold_found(&mut self.seen, lookup);
         }
@@ -154,7 +168,7 @@ impl Resolution {
         self.seek_candidates();
         let sent = self.sent.as_ref().unwrap_or(&self.request);
         if let Some(verdict) = planned::decide_unread(sent, &self.request) {
-            return Step::Done(Box::new(verdict));
+            return Progress::Done(Box::new(verdict.into()));
         }
         let surroundings = Surroundings::new(&self.seen, &self.cache.0).with_aliases(self.policies.image_aliases());
         let (candidates, update) = (self.candidates.as_deref(), self.update.take());
@@ -169,10 +183,10 @@ impl Resolution {
         review.scope = self.scope;
         let missing = self.rounds.begin(review.missing(&self.policies), &self.seen);
         if missing.is_empty() {
-            return Step::Done(Box::new(planned::decide(&self.policies, review, &sent.object)));
+            return Progress::Done(Box::new(answer_review(&self.policies, review, &sent.object)));
         }
         self.update = review.update;
-        Step::LookUp(missing)
+        Progress::LookUp(missing)
     }
 
     fn seek_candidates(&mut self) {

@@ -62,7 +62,7 @@ pub struct Verdict {
     pub denial: Option<String>,
     /// What to change; empty for nothing.
     pub patch: Vec<PatchOperation>,
-    /// One a finding, most severe first, each on one line of at most 256 characters, 4,096 in all.
+    /// Most severe first, each on one line of at most 256 characters, 4,096 in all.
     pub warnings: Vec<String>,
     /// Keys without prefix or slash.
     pub audit_annotations: BTreeMap<String, String>,
@@ -72,6 +72,20 @@ pub struct Verdict {
     pub unsettled: bool,
     /// Who made the Redis workload under review, where that is a controller or an operator.
     pub made_by: Option<Maker>,
+}
+
+/// A verdict with the facts for which it has no field.
+#[derive(Debug, Default)]
+pub(crate) struct Answer {
+    pub(crate) verdict: Verdict,
+    /// The warnings for Events, if the verdict has only the worst.
+    pub(crate) all_warnings: Option<Vec<String>>,
+}
+
+impl From<Verdict> for Answer {
+    fn from(verdict: Verdict) -> Self {
+        Self { verdict, all_warnings: None }
+    }
 }
 
 /// A finding and what the policy does about it.

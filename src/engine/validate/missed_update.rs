@@ -1,8 +1,8 @@
 //! An update that the mutating webhook did not answer, so that the API server skipped it. Stored as it is, it would drop the
 //! values that Plimsoll wrote and restart Redis without them.
 //!
-//! The mutation is computed here, and only what that would keep counts as dropped. So a retry that the mutating webhook
-//! answers passes, and so does a value that an exception or the user's own setting ends.
+//! An update with a [receipt](ownership::receipt) was answered, and always passes. For any other the mutation is computed
+//! here, and only what that would keep counts as dropped: an exception or the user's own setting may end a value.
 
 use serde_json::Value;
 
@@ -15,6 +15,7 @@ use crate::engine::request::review::{Earlier, Review};
 use crate::engine::verdict::{Hook, Verdict};
 use crate::kubernetes::{field, printable, shell_word};
 use crate::operators::Operator;
+use crate::patch::ownership::receipt::has_receipt;
 use crate::patch::ownership::{self, Record};
 use crate::patch::resource::{Marked, exposes_mark, holds};
 use crate::patch::{self, MARK_ANNOTATION, Mark, plan};
@@ -25,6 +26,9 @@ use crate::rules::maxmemory::size::MAXMEMORY;
 /// out: the retry has others.
 pub(super) fn refuse_dropped_values(policies: &Policies, review: &Review, mut verdict: Verdict) -> Verdict {
     let request = review.request;
+    if review.past.object.as_deref().is_some_and(|stored| has_receipt(stored, &request.object)) {
+        return verdict;
+    }
     let (policy, mut dropped) = match (review.kind, review.policy(policies), review.operator) {
         (RequestKind::Workload, Some(policy), None) => (policy, dropped_values(policies, review)),
         (RequestKind::Workload, Some(policy), Some(operator)) => (policy, dropped_fields(policies, review, operator)),
@@ -121,6 +125,7 @@ fn may_have_missed(stored: &Value, new: &Value) -> bool {
         // Its user may have written the values of the plan into the template, which only a mutation can tell.
         _ if plan::is_unfolded(stored) && ownership::same_template(stored, new) => false,
         _ if before == now => !ownership::same_template(stored, new),
+        // During an upgrade, the mutation may come from a replica that writes no receipts.
         _ => !Record::of(new).is_some_and(|record| record.is_of_rollout(stored, new)),
     }
 }

@@ -28,6 +28,8 @@ const MAX_OF_CONTAINER: usize = 8;
 
 /// The member that holds no owned value, but what held at the last rollouts.
 const RECORD: &str = "revisions";
+/// The member that proves that an update was mutated.
+const RECEIPT: &str = "receipt";
 
 /// The values of one workload that are owned.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -88,13 +90,15 @@ impl Mark {
             || containers.chunk_by(PartialEq::eq).any(|of_one| of_one.len() > MAX_OF_CONTAINER)
     }
 
-    /// Writes the mark into an object, or takes it out where nothing is owned. The record in it stays.
+    /// Writes the mark into an object, or takes it out where nothing is owned. The record and the receipt stay.
     pub fn write(&self, object: &mut Value) {
         let mut members = Map::new();
         for (key, entry) in &self.entries {
             members.insert(format!("{}/{}", key.container, key.path), json!(entry));
         }
-        members.extend(read_record(object).map(|record| (RECORD.to_owned(), record)));
+        let mut before = read_members(object).unwrap_or_default();
+        members.extend(before.remove_entry(RECORD));
+        members.extend(before.remove_entry(RECEIPT));
         write_members(object, members);
     }
 
@@ -124,9 +128,24 @@ pub(crate) fn read_record(object: &Value) -> Option<Value> {
 /// Writes a record of revisions into an object's mark, or takes it out.
 pub(crate) fn write_record(object: &mut Value, record: Option<Value>) {
     let mut members = read_members(object).unwrap_or_default();
+    let receipt = members.shift_remove_entry(RECEIPT);
     members.shift_remove(RECORD);
     members.extend(record.map(|record| (RECORD.to_owned(), record)));
+    members.extend(receipt);
     write_members(object, members);
+}
+
+pub(super) fn read_receipt(object: &Value) -> Option<Value> {
+    read_members(object)?.remove(RECEIPT)
+}
+
+/// Writes a receipt into an object's mark, or takes it out.
+pub(super) fn write_receipt(object: &mut Value, receipt: Option<Value>) {
+    let mut members = read_members(object).unwrap_or_default();
+    if members.shift_remove(RECEIPT) != receipt {
+        members.extend(receipt.map(|receipt| (RECEIPT.to_owned(), receipt)));
+        write_members(object, members);
+    }
 }
 
 /// What an object's mark says, without its version.
@@ -167,7 +186,7 @@ impl Entry {
         Self { via: Some(via), set: Value::from(value), was: None, limit, derive }
     }
 
-    /// The entry for a directive to add at the next rollout, once we can see whether anybody sets it.
+    /// The entry for a directive or an amount to write at a later rollout, if nobody sets it then.
     #[must_use]
     pub fn awaited() -> Self {
         Self { via: None, set: Value::Null, was: None, limit: None, derive: None }

@@ -7,6 +7,7 @@ mod kept;
 pub(crate) mod mark;
 pub(crate) mod owned;
 mod past_revision;
+pub(crate) mod receipt;
 mod record;
 pub(crate) mod report;
 mod resubmitted;

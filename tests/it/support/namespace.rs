@@ -20,7 +20,7 @@ pub(crate) struct Namespace {
     pub(crate) known: WorkloadCache,
 }
 
-/// An object as it would be stored without the record that each rollout leaves in its mark.
+/// An object as it would be stored without the record and the receipt that each rollout leaves in its mark.
 pub(crate) fn without_record(object: &Value) -> Value {
     let mut object = object.clone();
     let Some(metadata) = object["metadata"].as_object_mut() else { return object };
@@ -28,6 +28,7 @@ pub(crate) fn without_record(object: &Value) -> Value {
     if let Some(mark) = annotations.get(MARK_ANNOTATION).and_then(Value::as_str) {
         let mut mark: Map<String, Value> = serde_json::from_str(mark).unwrap();
         mark.shift_remove("revisions");
+        mark.shift_remove("receipt");
         match mark.len() {
             1 => drop(annotations.shift_remove(MARK_ANNOTATION)),
             _ => drop(annotations.insert(MARK_ANNOTATION.to_owned(), Value::Object(mark).to_string().into())),
@@ -112,6 +113,7 @@ impl Namespace {
         let stored = Arc::new(stored);
         let verdict = self.decide(Hook::Validate, &Self::request(&stored, old));
         assert!(verdict.patch.is_empty());
+        assert!(!verdict.denial.as_ref().is_some_and(|denial| denial.starts_with("try again")), "{verdict:?}");
         self.snapshot.insert_object(Arc::clone(&stored));
         (stored, verdict)
     }

@@ -1,0 +1,57 @@
+//! The proof that the mutating webhook answered an update. The validation may reach another replica, and can't repeat the
+//! mutation: by then the user's manifest is mixed with the patch.
+//!
+//! The mark holds it as `"receipt":"9f2c41aa0b7d3e58"`, a digest of the state that the update replaces. So the receipt that
+//! a later update brings along proves nothing, and other webhooks may change the object without voiding it.
+
+use serde_json::{Value, json};
+
+use super::digests::digest;
+use super::mark::{ANNOTATION, Mark, read_receipt, read_record, write_receipt};
+use super::template::same_template;
+use crate::kubernetes::{field, json};
+
+/// Returns true if `new` is the result of a mutation of an update to `stored`.
+pub(crate) fn has_receipt(stored: &Value, new: &Value) -> bool {
+    read_receipt(new) == Some(receipt_for(stored))
+}
+
+/// Returns true if an update leaves the Pod template and the owned values as they are. It then needs no receipt.
+pub(crate) fn keeps_ownership(stored: &Value, new: &Value) -> bool {
+    same_template(stored, new) && Mark::of(stored) == Mark::of(new) && read_record(stored) == read_record(new)
+}
+
+pub(crate) fn issue_receipt(stored: &Value, new: &mut Value) {
+    write_receipt(new, Some(receipt_for(stored)));
+}
+
+/// Gives `new` the stored receipt, so that a manifest that is applied twice stores one object.
+pub(crate) fn keep_receipt(stored: &Value, new: &mut Value) {
+    write_receipt(new, read_receipt(stored));
+}
+
+fn receipt_for(stored: &Value) -> Value {
+    let mark = field(stored, "/metadata/annotations", ANNOTATION);
+    digest(&json!([mark, json::at(stored, "/metadata/generation")])).into()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_receipt_holds_for_one_update() {
+        let mark = r#"{"v":1,"redis/readinessProbe.timeoutSeconds":{"set":5}}"#;
+        let first = json!({"metadata": {"generation": 1, "annotations": {ANNOTATION: mark}}});
+        let mut second = first.clone();
+        assert!(!has_receipt(&first, &second));
+        issue_receipt(&first, &mut second);
+        assert_eq!(Mark::of(&second), Mark::of(&first));
+        Mark::default().write(&mut second);
+        assert!(has_receipt(&first, &second));
+        assert!(!has_receipt(&second, &second), "an apply brings the stored mark along");
+        let mut returned = first;
+        returned["metadata"]["generation"] = json!(3);
+        assert!(!has_receipt(&returned, &second), "a rollback brings an earlier mark along");
+    }
+}
