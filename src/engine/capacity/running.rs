@@ -34,7 +34,12 @@ impl Assessor<'_, '_> {
             }
             let Some(revision) = self.revision else {
                 let is_adopted = derivation_for(one.policy, resource).existing == Existing::AtRollout;
-                if !is_adopted && !self.owned_in_stored(stored, resource, old).entries.contains_key(&key) {
+                let is_given_back = self.context(resource, part).owned.is_waiting(&key.container, REQUEST)
+                    && request < stored_request(old.object(stored), &key);
+                if !is_adopted
+                    && !is_given_back
+                    && !self.owned_in_stored(stored, resource, old).entries.contains_key(&key)
+                {
                     one.withhold("it might then fit on no node", true);
                     if stored_request(old.object(stored), &key).is_some_and(|old| request >= Some(old)) {
                         one.hold(Hold::RanAsItIs);

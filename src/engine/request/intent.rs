@@ -78,9 +78,10 @@ impl Intent {
             {
                 is_taken_over = true;
                 mark.entries.remove(key);
-                // A directive waits, for the day that the user removes it.
-                if entry.is_directive() {
-                    mark.entries.insert(key.clone(), Entry::awaited());
+                // A directive or an amount waits for the day that the user removes it. Other fixes are always safe.
+                if entry.is_directive() || key.is_amount() {
+                    let via = if is_resource { entry.via.clone() } else { None };
+                    mark.entries.insert(key.clone(), Entry { via, ..Entry::awaited() });
                 }
             } else if key.path == REQUEST {
                 let asked = field.map_or_else(|| value_of(received, key).cloned(), |field| field.get(received));

@@ -78,7 +78,7 @@ fn dropped_values(policies: &Policies, review: &Review) -> Vec<String> {
         let was_there = before.entries.contains_key(&key) || had_bound;
         let marked = brought.entries.get(&key);
         let is_dropped = if !owned.entries.contains_key(&key) {
-            was_there && marked.is_none() // A directive that waits is only in the mark.
+            was_there && marked.is_none() && !key.is_amount() // A directive that waits is only in the mark.
         } else if ownership::holds(new, &owned, &key) {
             // An undo brings values that the mark does not name: the next sync would take them away.
             has_mark && marked.is_none_or(|marked| marked.set != entry.set)

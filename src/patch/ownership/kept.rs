@@ -15,7 +15,7 @@ pub(super) fn has_original(object: &Value, key: &Key, entry: &Entry) -> bool {
     match (value_of(object, key), &entry.was) {
         (None, None) => {
             let parent = container_path::of_key(object, key).and_then(|at| at.parent());
-            key.path.starts_with("resources.") || parent.is_some_and(|parent| parent.find(object).is_some())
+            key.is_amount() || parent.is_some_and(|parent| parent.find(object).is_some())
         }
         (Some(value), Some(was)) => same(value, was),
         _ => false,

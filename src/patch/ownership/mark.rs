@@ -53,6 +53,11 @@ impl Key {
     pub fn directive(container: &str, name: &str) -> Self {
         Self { container: container.to_owned(), path: name.to_owned() }
     }
+
+    /// Returns true for a request or a limit.
+    pub(crate) fn is_amount(&self) -> bool {
+        self.path.starts_with("resources.")
+    }
 }
 
 /// One owned value.
@@ -84,7 +89,7 @@ impl Mark {
     }
 
     fn has_too_many_directives(&self) -> bool {
-        let directives = self.entries.iter().filter(|(_, entry)| entry.is_directive());
+        let directives = self.entries.iter().filter(|(key, entry)| entry.is_directive() && !key.is_amount());
         let containers: Vec<&String> = directives.map(|(key, _)| &key.container).collect();
         containers.len() > MAX_DIRECTIVES
             || containers.chunk_by(PartialEq::eq).any(|of_one| of_one.len() > MAX_OF_CONTAINER)

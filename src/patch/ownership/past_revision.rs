@@ -27,7 +27,7 @@ impl PastRevision {
     pub(super) fn of(stored: &Value) -> Self {
         let mut mark = still_owned(stored);
         let Digests { template, pod } = Digests::of(stored, &mark);
-        mark.entries.retain(|key, entry| entry.is_directive() || key.path.starts_with("resources."));
+        mark.entries.retain(|key, entry| entry.is_directive() || key.is_amount());
         Self { template, pod, mark, configured: None }
     }
 

@@ -27,9 +27,13 @@ pub struct AppliedValue {
 /// All values in an object's mark.
 #[must_use]
 pub fn applied_values(object: &Value) -> Vec<AppliedValue> {
-    if operator_of(&ObjectRef::of(object)).is_some() {
-        return applied_to_resource(object);
-    }
+    let is_resource = operator_of(&ObjectRef::of(object)).is_some();
+    let mut values = if is_resource { applied_to_resource(object) } else { applied_to_template(object) };
+    values.retain(|value| !(value.key.is_amount() && value.entry.set.is_null())); // The user has taken it over.
+    values
+}
+
+fn applied_to_template(object: &Value) -> Vec<AppliedValue> {
     let owned = still_owned(object);
     let value = |key: &Key| container_path::of_key(object, key)?.find(object).cloned();
     let mut values = Vec::new();

@@ -89,7 +89,7 @@ impl Rollout {
         let mut mark = self.mark.clone();
         for (key, entry) in self.carried.entries.iter().chain(&self.waiting.entries) {
             let has_server = container_path::container(&self.object, &key.container).is_some();
-            if has_server && entry.is_directive() && may_set(key) {
+            if has_server && entry.is_directive() && (key.is_amount() || may_set(key)) {
                 mark.entries.entry(key.clone()).or_insert_with(|| entry.clone());
             }
         }

@@ -106,7 +106,7 @@ fn unfold(mut object: Value) -> Value {
     let mut mark = stored.clone();
     for (key, entry) in still_owned(&object).entries {
         mark.entries.remove(&key);
-        if entry.is_directive() {
+        if entry.is_directive() || key.is_amount() {
             mark.entries.insert(key, Entry::awaited());
         }
     }

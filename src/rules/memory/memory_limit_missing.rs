@@ -9,7 +9,7 @@ use crate::kubernetes::Quantity;
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::cost::Cost;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Applicability, Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::live_check::measure_limit;
@@ -122,6 +122,13 @@ const LIMIT: &str = "resources.limits.memory";
 /// Limits from here on are not written by us: 1Ei is more than any machine has.
 const ABSURD: u64 = 1 << 60;
 
+/// Returns true if the user removes a limit that was taken over from Plimsoll, and the new one is no lower.
+fn is_given_back(context: &Context, server: &Container, limit: u64) -> bool {
+    let Some(old) = context.old else { return false };
+    let Some(before) = old.servers().find(|before| before.name == server.name) else { return false };
+    context.owned.is_waiting(&server.name, LIMIT) && before.memory.limit_bytes().is_some_and(|before| before <= limit)
+}
+
 impl MemoryLimitMissing {
     /// What gives the server its first limit. One below what its configuration may use would kill it.
     fn first_limit(&self, context: &Context, workload: &Workload, server: &Container) -> Proposal {
@@ -164,7 +171,11 @@ impl MemoryLimitMissing {
         if saves && server.storage.as_ref().is_some_and(Storage::is_in_memory) {
             return choose_limit(format!("{number}{reason} and what its data files take: their volume is in memory"));
         }
-        let trust = context.safe_on_create(&server.name, LIMIT);
+        let trust = if is_given_back(context, server, bytes.max(needed)) {
+            Applicability::Safe
+        } else {
+            context.safe_on_create(&server.name, LIMIT)
+        };
         let at = server.at.join("resources/limits/memory");
         let both = Fix::new(trust, &format!("set the memory limit and the request to {number}"));
         let fix = match &server.memory.request {
