@@ -7,6 +7,7 @@
 mod container_path;
 mod delivery;
 mod diff;
+pub(crate) mod earlier_maxmemory;
 mod edit;
 mod fixpoint;
 pub mod ownership;

@@ -1,15 +1,18 @@
 //! Carries owned values into a request, and finds the components that it restarts. An update that restarts none gets nothing
-//! else.
+//! else, except in the fields that the operator applies to running servers.
 
 use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
 use crate::engine::request::intent::is_opted_out;
+use crate::kubernetes::capacity::bytes;
 use crate::kubernetes::{Snapshot, json};
 use crate::operators::{CONTAINER, Component, Field, Operator, expand, operator_of, same_meaning};
+use crate::patch::ownership::report::lowest_limit;
 use crate::patch::resource::{Draft, Marked, has_original, holds};
 use crate::patch::{Entry, Mark};
+use crate::rules::maxmemory::size::MAXMEMORY;
 
 /// The timings of a probe that Kubernetes fills in.
 const PROBE_DEFAULTS: [(&str, u64); 4] =
@@ -22,6 +25,8 @@ pub(crate) struct Carried {
     pub(super) before: Marked,
     /// The components that are new, or that the user's change restarts.
     pub(crate) rolling: BTreeSet<String>,
+    /// The live fields that are decided afresh even if nothing restarts.
+    reopened: Vec<Field>,
     /// All components.
     names: Vec<String>,
 }
@@ -56,15 +61,43 @@ impl Carried {
             }
             None => names.iter().cloned().collect(),
         };
-        Self { draft, before, rolling, names }
+        let reopened = stored.map(|stored| find_reopened(&draft, stored)).unwrap_or_default();
+        Self { draft, before, rolling, reopened, names }
+    }
+
+    /// Returns true if the rules may change any field.
+    pub(crate) fn may_be_fixed(&self) -> bool {
+        !self.rolling.is_empty() || !self.reopened.is_empty()
     }
 
     /// Returns true if a change of the field restarts no Pod that would stay.
     pub(super) fn may_change(&self, field: &Field) -> bool {
-        self.names
-            .iter()
-            .all(|name| self.rolling.contains(name) || !self.draft.operator.reads(&self.draft.object, name, field))
+        self.reopened.contains(field)
+            || self
+                .names
+                .iter()
+                .all(|name| self.rolling.contains(name) || !self.draft.operator.reads(&self.draft.object, name, field))
     }
+}
+
+/// Lists the live fields from which the user removes a value that had replaced Plimsoll's, and those whose maxmemory lags
+/// behind the limit.
+fn find_reopened(draft: &Draft, stored: &Value) -> Vec<Field> {
+    let mut reopened = Vec::new();
+    for field in draft.marked.waiting.keys() {
+        if field.is_live() && field.get(stored).is_some() && field.get(&draft.object).is_none() {
+            reopened.push(field.clone());
+        }
+    }
+    for (field, entry) in &draft.marked.owned {
+        if field.is_live()
+            && field.name() == MAXMEMORY
+            && lowest_limit(&draft.object, field).as_ref().and_then(bytes) > entry.limit_bytes()
+        {
+            reopened.push(field.clone());
+        }
+    }
+    reopened
 }
 
 /// Keeps an owned value in the draft, or puts it back, unless the user has set another.

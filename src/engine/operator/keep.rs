@@ -1,7 +1,7 @@
 //! Keeps the owned values that no fix has written again: under `warn` and `observe`, where the fix is withheld, and where
 //! the configuration can't be seen.
 
-use super::live::derive_highest;
+use super::live::{derive_highest, derive_lowest};
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::assess::hold::Hold;
@@ -86,6 +86,15 @@ fn keep_directive(
         return;
     }
     let derivation = readers.first().map(|(_, part)| assessor.policy_of(&draft.object, part).derivation);
+    if let Some(derivation) = derivation
+        && let Some(running) = entry.maxmemory_bytes()
+        && let Some(higher) = derive_lowest(&readers, derivation, field)
+        && higher.maxmemory() > Some(running)
+        && let Some(earlier) = assessor.return_to_earlier(&higher, running)
+    {
+        draft.put(field, &earlier.value, earlier.derived.as_ref());
+        return;
+    }
     let is_lowered =
         field.name() == MAXMEMORY && assessor.lowers_limit(Resource { object: &draft.object, parts }, field);
     let lower = derivation.filter(|_| is_lowered).and_then(|derivation| derive_highest(&readers, derivation, field));

@@ -9,13 +9,14 @@ use crate::engine::assess::hold::Hold;
 use crate::engine::mutate::bounds::{Bound, bound_of, derive};
 use crate::engine::resource::{Part, Resource, find_readers};
 use crate::kubernetes::capacity::{bytes, count_updated};
-use crate::kubernetes::{Lookup, ObjectRef, json};
+use crate::kubernetes::{Lookup, ObjectRef, json, shell_word};
 use crate::operators::Field;
-use crate::patch;
 use crate::patch::resource::Marked;
+use crate::patch::{self, earlier_maxmemory};
 use crate::policy::Action;
+use crate::rules::maxmemory::headroom::most_data_under;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{self, Buffer, Derivation, Derived};
+use crate::rules::{self, Buffer, Derivation, Derived, Edit};
 
 impl Assessor<'_, '_> {
     /// Bounds the fix of a finding by what runs, or withholds it.
@@ -47,12 +48,21 @@ impl Assessor<'_, '_> {
         if let Some((kept, wanted)) = bounded.maxmemory().zip(write.maxmemory()).filter(|(kept, wanted)| kept < wanted)
         {
             let [kept, wanted] = [kept, wanted].map(size::directive);
+            let target = ObjectRef::of(resource.object);
             one.hold(Hold::KeptLower(format!(
-                "{}: maxmemory is {kept}, not {wanted}: {} reaches the old Pods at once. Raise it when all Pods have \
-                 the new limit, or leave that to Plimsoll at the next rollout",
-                ObjectRef::of(resource.object).name,
-                write.field.path()
+                "{name}: maxmemory is {kept}, not {wanted}: {} reaches the old Pods at once. When all Pods have the new \
+                 limit, any update raises it: kubectl patch {} {name} -n {} --type=merge -p '{{}}'",
+                write.field.path(),
+                target.kind.to_lowercase(),
+                shell_word(&target.namespace),
+                name = shell_word(&target.name),
             )));
+        }
+        if let Some(fix) = &mut one.violation.fix
+            && let [Edit::Directive { value, .. }] = fix.edits.as_mut_slice()
+            && let Some(bytes) = bounded.maxmemory()
+        {
+            *value = size::directive(bytes);
         }
         one.writes = vec![bounded];
     }
@@ -74,6 +84,9 @@ impl Assessor<'_, '_> {
             let Some(memory) = old.server().map(|server| &server.memory) else { continue };
             let fields = old.directive_fields(resource, MAXMEMORY);
             let Some(field) = fields.iter().find(|field| field.is_live()) else { continue };
+            if Marked::of(resource).owned.contains_key(field) {
+                continue;
+            }
             let [before, now] = [stored, resource].map(|object| size::of_directive(field.get(object)?.as_str()?));
             let is_reported = self.policies.mode(self.policy_of(resource, old)).cap() >= Action::Warn;
             if is_reported && now > before && memory.limit_bytes().is_some_and(|limit| now >= Some(limit)) {
@@ -90,13 +103,13 @@ impl Assessor<'_, '_> {
         None
     }
 
-    /// Lists the workloads that tell whether an owned maxmemory may catch up with a limit that was raised earlier.
+    /// Lists the workloads that tell whether an owned maxmemory may catch up with its limit, or go back.
     pub(crate) fn lookups_for_live(&self, marked: &Marked) -> Vec<Lookup> {
         let Some(stored) = self.stored else { return Vec::new() };
         let mut lookups = Vec::new();
         for (field, entry) in marked.owned.iter().filter(|(field, _)| field.is_live() && field.name() == MAXMEMORY) {
             let readers = find_readers(stored, self.old, field);
-            if lowest_limit(&readers) > entry.limit_bytes() {
+            if lowest_limit(&readers) > entry.limit_bytes() || earlier_maxmemory::read(stored, field).is_some() {
                 lookups.extend(readers.iter().flat_map(|(_, part)| part.children()).map(Lookup::Object));
             }
         }
@@ -120,19 +133,49 @@ impl Assessor<'_, '_> {
         if wanted == running || (wanted < running && self.lowers_limit(new, field)) {
             return Some(write.clone());
         }
+        if (wanted > running || !marked.owned.contains_key(field))
+            && let Some(earlier) = self.return_to_earlier(write, running)
+        {
+            return Some(earlier);
+        }
         let is_settled =
             old.iter().all(|(_, part)| part.children().iter().all(|child| self.is_rolled_out(part, child)));
         let held = derive_lowest(&old, derivation, field).filter(|held| is_settled && held.maxmemory() > Some(running));
         match held.filter(|_| wanted > running) {
             Some(held) if held.maxmemory() < Some(wanted) => Some(held),
             Some(_) => Some(write.clone()),
-            None => {
-                let entry = marked.owned.get(field);
-                let derived =
-                    entry.and_then(|entry| Some(Derived { limit: entry.limit.clone()?, by: entry.derive.clone()? }));
-                Some(Write { field: field.clone(), value: size::directive(running).into(), derived })
+            None => Some(hold_at(running, field, marked)),
+        }
+    }
+
+    /// Returns the maxmemory for an update that goes back to `write`; `None` if the servers never had that much.
+    ///
+    /// The old Pods get it at once, since they may refuse writes until then. Only Pods that all serve under a limit that is
+    /// too low for it get less: as much as they can hold.
+    pub(super) fn return_to_earlier(&self, write: &Write, running: u64) -> Option<Write> {
+        let stored = self.stored?;
+        let wanted = write.maxmemory()?;
+        let earlier = earlier_maxmemory::read(stored, &write.field)?;
+        if wanted > earlier || (wanted < running && wanted != earlier) {
+            return None;
+        }
+        let old = find_readers(stored, self.old, &write.field);
+        let most = lowest_limit(&old).map_or(wanted, most_data_under).max(running);
+        if write.field.is_live() && wanted > most && old.iter().all(|(_, part)| self.serves_under_stored_limit(part)) {
+            return Some(hold_at(most, &write.field, &Marked::of(stored)));
+        }
+        Some(write.clone())
+    }
+
+    fn serves_under_stored_limit(&self, part: &Part) -> bool {
+        for name in &part.children() {
+            let Some(child) = self.surroundings.inventory.object(name).found() else { return false };
+            let is_ready = json::at(child, "/status/readyReplicas") == json::at(child, "/status/replicas");
+            if !is_ready || !self.is_rolled_out(part, name) {
+                return false;
             }
         }
+        true
     }
 
     /// Returns true if all Pods of a workload are known to have the memory limit of its stored component.
@@ -143,6 +186,13 @@ impl Assessor<'_, '_> {
         limit.and_then(|at| bytes(at.find(child)?)) == server.memory.limit_bytes()
             && json::at(child, "/status/replicas").and_then(Value::as_u64) == Some(count_updated(child))
     }
+}
+
+/// Returns a maxmemory that still names its former limit, by which a later update sees that it lags.
+fn hold_at(bytes: u64, field: &Field, marked: &Marked) -> Write {
+    let entry = marked.owned.get(field);
+    let derived = entry.and_then(|entry| Some(Derived { limit: entry.limit.clone()?, by: entry.derive.clone()? }));
+    Write { field: field.clone(), value: size::directive(bytes).into(), derived }
 }
 
 /// Finds the live field of a maxmemory that a finding wants to follow the limit.
@@ -157,7 +207,7 @@ fn lowest_limit(readers: &[(usize, &Part)]) -> Option<u64> {
 }
 
 /// Derives the maxmemory that the limits of all these components hold.
-fn derive_lowest(readers: &[(usize, &Part)], derivation: Derivation, field: &Field) -> Option<Write> {
+pub(super) fn derive_lowest(readers: &[(usize, &Part)], derivation: Derivation, field: &Field) -> Option<Write> {
     derive_each(readers, derivation, field)?.into_iter().min_by_key(Write::maxmemory)
 }
 

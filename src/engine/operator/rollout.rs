@@ -38,12 +38,20 @@ impl<'p> FieldChanges<'p> {
         let before = carried.before.clone();
         let assessor = Assessor { owned: Owned::InFields(&before), ..*assessor };
         let (mut applied, mut left) = (Vec::new(), Vec::new());
-        if !carried.rolling.is_empty() {
+        if carried.may_be_fixed() {
             let released = release(&assessor, &mut carried, received);
             left = apply_fixes(&assessor, &mut carried, &mut applied)?;
             keep_released(&assessor, &mut carried.draft, &released, &left);
+            if let Some(stored) = assessor.stored
+                && carried.rolling.is_empty()
+            {
+                keep_reopened(&mut carried.draft, &released, stored);
+            }
         }
         let mut object = carried.draft.into_marked();
+        if let Some(stored) = assessor.stored {
+            patch::earlier_maxmemory::record(stored, &mut object);
+        }
         // Hiding a mark that the Pods already carry would restart them.
         if !carried.rolling.is_empty() || !assessor.stored.is_some_and(|stored| exposes_mark(operator, stored)) {
             hide_mark(operator, &mut object);
@@ -102,6 +110,18 @@ fn release(assessor: &Assessor, carried: &mut Carried, received: &Value) -> Entr
     }
     fit_amounts(&mut carried.draft);
     released
+}
+
+/// Keeps the released values that no fix has raised, in their stored order. Only a rollout takes a value away.
+fn keep_reopened(draft: &mut Draft, released: &Entries, stored: &Value) {
+    for (field, entry) in released {
+        if !draft.marked.owned.contains_key(field) {
+            draft.put_back(field, entry);
+        }
+    }
+    if draft.marked.owned.iter().all(|(field, entry)| holds(stored, field, entry)) {
+        draft.restore_order(stored);
+    }
 }
 
 /// Applies the fixes stage by stage, and returns the findings that are left.

@@ -15,7 +15,7 @@ use crate::engine::resource::{Part, expand_parts, find_part};
 use crate::engine::verdict::Hook;
 use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen};
 use crate::patch::ownership::Update;
-use crate::patch::resource::Marked;
+use crate::patch::resource::{Marked, take_out_resubmitted};
 use crate::policy::{Mode, Policies, Policy, Target};
 use crate::rules::{Context, Derivation, Door, Existing, Lifecycle, Scene};
 
@@ -59,10 +59,14 @@ impl Review<'_> {
     /// Whether a mutation may do more than put owned values back.
     fn may_be_fixed(&self, policies: &Policies) -> bool {
         let request = self.request;
-        needs::may_be_patched(self.kind, request, policies)
-            && self
-                .operator
-                .is_none_or(|it| !Carried::new(it, request.old.as_deref(), &request.object).rolling.is_empty())
+        if !needs::may_be_patched(self.kind, request, policies) {
+            return false;
+        }
+        let Some(operator) = self.operator else { return true };
+        let stored = request.old.as_deref();
+        // The API server may ask again with our own patch, which is then made anew.
+        Carried::new(operator, stored, &request.object).may_be_fixed()
+            || stored.is_some_and(|stored| take_out_resubmitted(operator, &request.object, stored).is_some())
     }
 
     fn component_lookups(&self, policies: &Policies, part: &Part, wanted: &mut BTreeSet<Lookup>) {

@@ -67,7 +67,7 @@ fn applied_to_resource(resource: &Value) -> Vec<AppliedValue> {
 }
 
 /// Returns the lowest memory limit of the components that read a field.
-fn lowest_limit(resource: &Value, field: &Field) -> Option<Value> {
+pub(crate) fn lowest_limit(resource: &Value, field: &Field) -> Option<Value> {
     let operator = operator_of(&ObjectRef::of(resource))?;
     let components = expand(resource, &Snapshot::new())?.components;
     let readers = components.iter().filter(|component| operator.reads(resource, &component.name, field));

@@ -120,10 +120,6 @@ cases:
 - name: go back to the higher limit
   steps: [*create, *lower, *create]
   answer: 1Gi 768mb, fix:maxmemory-missing, fix:memory-request-below-limit
-  # These operators would send the higher maxmemory to the old Pods.
-  except:
-    opstree: &held 1Gi 384mb, fix:memory-request-below-limit, held-back
-    valkey: *held
 - name: "delivery: deny"
   policy: "delivery: deny"
   steps: [*create]

@@ -40,12 +40,63 @@ fn a_live_maxmemory_rises_only_when_all_pods_have_the_limit() {
     advised.warns("set maxmemory to 1536mb when all Pods have the new limit");
     let next = edited(&raised.stored, &limit_of("kubernetesConfig", "4Gi"));
     for (limit, updated, maxmemory) in [("2Gi", 1, "1536mb"), ("2Gi", 0, "768mb"), ("1Gi", 1, "768mb")] {
-        let server = json!({"name": "single", "resources": {"limits": {"memory": limit}}});
-        let child = json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "single", "namespace": "shop"},
-            "spec": {"template": {"spec": {"containers": [server]}}}, "status": {"replicas": 1, "updatedReplicas": updated}});
-        let mut shop = Shop::new("baseline").with(&[child]);
+        let mut shop = Shop::new("baseline").with(&[child(limit, updated, 1)]);
         assert_eq!(*shop.admit(&next, Some(&raised.stored)).at(DYNAMIC), json!([format!("maxmemory {maxmemory}")]));
-        assert!(!shop.admit(&raised.stored, Some(&raised.stored)).is_patched);
+        let again = shop.admit(&raised.stored, Some(&raised.stored));
+        assert_eq!(*again.at(DYNAMIC), json!([format!("maxmemory {maxmemory}")]));
+        assert_eq!(again.is_patched, maxmemory != "768mb");
+    }
+}
+
+/// The StatefulSet of the resource `single`, with one Pod.
+fn child(limit: &str, updated: u64, ready: u64) -> Value {
+    let server = json!({"name": "single", "resources": {"limits": {"memory": limit}}});
+    json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "single", "namespace": "shop"},
+        "spec": {"template": {"spec": {"containers": [server]}}},
+        "status": {"replicas": 1, "updatedReplicas": updated, "readyReplicas": ready}})
+}
+
+#[test]
+fn the_earlier_manifest_restores_the_earlier_maxmemory() {
+    for (name, change) in [
+        ("nodes", "spec: {resources: {limits: {memory: SIZE}}}".to_owned()),
+        ("single", limit_of("kubernetesConfig", "SIZE")),
+        ("scripted", limit_of("redis", "SIZE")),
+        ("failover", limit_of("redis", "SIZE")),
+    ] {
+        for mode in ["enforce", "warn"] {
+            for limits in [&["900Mi"][..], &["512Mi", "300Mi"], &["2Gi"], &["512Mi", "2Gi"]] {
+                let mut stored = Shop::new("baseline").create(&resource(name)).stored;
+                let mut shop = Shop::under(policies_with_only("baseline", &RULES, &format!("mode: {mode}")));
+                for limit in limits {
+                    let changed = edited(&resource(name), &change.replace("SIZE", limit));
+                    stored = shop.admit(&changed, Some(&stored)).stored;
+                }
+                let back = shop.admit(&resource(name), Some(&stored));
+                assert!(back.at("/spec").to_string().contains("768mb"), "{name} {mode} {limits:?}: {back:?}");
+                assert_eq!(back.denial, None);
+            }
+        }
+    }
+}
+
+#[test]
+fn the_earlier_manifest_replaces_the_users_own_live_maxmemory() {
+    for own in ["100mb", "800mb"] {
+        let mut shop = Shop::new("baseline");
+        let changed = shop.change("nodes", &format!("spec: {{config: {{maxmemory: {own}}}}}"));
+        assert_eq!(shop.admit(&resource("nodes"), Some(&changed.stored)).at("/spec/config/maxmemory"), "768mb");
+    }
+}
+
+#[test]
+fn a_way_back_gives_serving_pods_no_more_than_they_can_hold() {
+    for (limit, ready, maxmemory) in [("900Mi", 1, "768mb"), ("512Mi", 0, "768mb"), ("512Mi", 1, "454mb")] {
+        let lowered = Shop::new("baseline").change("single", &limit_of("kubernetesConfig", limit)).stored;
+        let back = Shop::new("baseline").with(&[child(limit, 1, ready)]).admit(&resource("single"), Some(&lowered));
+        assert_eq!(*back.at(DYNAMIC), json!([format!("maxmemory {maxmemory}")]));
+        let later = Shop::new("baseline").with(&[child("1Gi", 1, 1)]).admit(&back.stored, Some(&back.stored));
+        assert_eq!(*later.at(DYNAMIC), json!(["maxmemory 768mb"]));
     }
 }
 
