@@ -4,6 +4,7 @@ mod action;
 mod answer;
 mod caps;
 mod dry_run;
+mod lower_maxmemory;
 mod missed_mutation;
 mod missed_update;
 mod neighbours;
@@ -19,6 +20,7 @@ use serde_json::Value;
 use self::action::{action_at_admission, action_when_new, action_without_fix};
 use self::answer::{build_verdict, warn_of_findings};
 use self::dry_run::defer_denials;
+use self::lower_maxmemory::warn_of_lower_maxmemory;
 use self::missed_mutation::explain_unmutated;
 use self::missed_update::refuse_dropped_values;
 use self::neighbours::{hidden_directives, neighbour_findings};
@@ -61,7 +63,8 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Verdict {
     }
     let deferred = defer_denials(policies, review, &mut judged);
     let existing = review.past.leftover.clone().filter(|_| waiver.is_some() || judged.iter().any(is_withheld));
-    let mut warnings = warn_of_findings(review, &quotes, &judged, &violations);
+    let mut warnings = warn_of_lower_maxmemory(policies, review);
+    warnings.extend(warn_of_findings(review, &quotes, &judged, &violations));
     warnings.extend(warn_of_side_effects(policies, review, &judged));
     warnings.extend(waiver.into_iter().chain(deferred));
     let mut verdict = build_verdict(judged, warnings, review);

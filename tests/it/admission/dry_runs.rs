@@ -111,7 +111,8 @@ fn a_maxmemory_that_changes_with_the_limit_is_not_said_to_stay() {
     assert!(told.contains("maxmemory stays 700mb"), "{told}");
     namespace.apply(&conf("maxmemory 100mb"), None);
     let (_, verdict) = namespace.apply(&set("256Mi", "b"), Some(&stored));
-    assert_eq!((verdict.denial, verdict.warnings), (None, Vec::new()));
+    assert_eq!((verdict.denial, verdict.warnings.len()), (None, 1));
+    assert!(verdict.warnings[0].contains("maxmemory falls from 700mb to 100mb"), "{:?}", verdict.warnings);
     let unrecorded = Arc::new(set("1Gi", "a"));
     let told = namespace.apply(&set("256Mi", "b"), Some(&unrecorded)).1.warnings.concat();
     assert!(told.contains("maxmemory is 100mb"), "{told}");

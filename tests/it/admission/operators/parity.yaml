@@ -116,7 +116,7 @@ cases:
   answer: 256Mi -, deferred, deny:maxmemory-missing, unanswered, warn:memory-request-below-limit
 - name: lower the limit
   steps: [*create, &lower {memory: [256Mi, 512Mi]}]
-  answer: 512Mi 384mb, fix:maxmemory-missing, fix:memory-request-below-limit
+  answer: 512Mi 384mb, fix:maxmemory-missing, fix:memory-request-below-limit, warn:cost
 - name: go back to the higher limit
   steps: [*create, *lower, *create]
   answer: 1Gi 768mb, fix:maxmemory-missing, fix:memory-request-below-limit

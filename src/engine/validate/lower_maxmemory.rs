@@ -1,0 +1,69 @@
+//! The cost of an update that lowers a maxmemory, whoever wrote it.
+
+use serde_json::Value;
+
+use super::ratchet::part_at_last_rollout;
+use crate::engine::mutate::bounds::bound_of;
+use crate::engine::request::kind::RequestKind;
+use crate::engine::request::review::Review;
+use crate::engine::resource::{Part, find_part};
+use crate::kubernetes::shell_word;
+use crate::patch::ownership;
+use crate::policy::{Action, Policies};
+use crate::rules::maxmemory::size;
+use crate::workload::{Container, Fact};
+
+/// Warns of each server whose maxmemory falls.
+pub(super) fn warn_of_lower_maxmemory(policies: &Policies, review: &Review) -> Vec<String> {
+    let request = review.request;
+    let mut warnings = Vec::new();
+    let (Some(stored), Some(policy)) = (review.past.object.as_deref(), review.policy(policies)) else {
+        return warnings;
+    };
+    let may_fall = review.operator.is_some() || !ownership::same_template(stored, &request.object);
+    if review.kind != RequestKind::Workload || !may_fall || policies.mode(policy).cap() < Action::Warn {
+        return warnings;
+    }
+    // The same apply may have changed a ConfigMap a moment ago.
+    let at_rollout = part_at_last_rollout(review);
+    for part in &review.new {
+        let Some(old) = at_rollout.as_ref().or(find_part(&review.old, part.name())) else { continue };
+        for server in part.model.servers() {
+            if let Some(before) = read_maxmemory(stored, old, server)
+                && let Some(now) = read_maxmemory(&request.object, part, server)
+                && now < before
+            {
+                let now = size::directive(now);
+                warnings.push(format!(
+                    "cost: {} {}: maxmemory falls from {} to {now}, and a server that holds more {}; `plimsoll adopt -n {} \
+                     --live-secrets` measures the data, and the earlier manifest goes back",
+                    request.target.kind,
+                    request.target.name,
+                    size::directive(before),
+                    describe_excess(server),
+                    shell_word(&request.target.namespace),
+                ));
+            }
+        }
+    }
+    warnings
+}
+
+/// Returns a server's maxmemory in bytes. The mark has it where the configuration can't be read.
+fn read_maxmemory(object: &Value, part: &Part, server: &Container) -> Option<u64> {
+    match bound_of(Some(&part.model), &server.name) {
+        Some((bytes, _)) => Some(bytes),
+        None => Some(ownership::still_owned(object).owned_values().maxmemory(&server.name)?.bytes),
+    }
+}
+
+/// Says what a server does with data above its maxmemory.
+fn describe_excess(server: &Container) -> &'static str {
+    const REFUSES: &str = "refuses every write";
+    match server.config.as_ref().map(|config| &config.maxmemory_policy) {
+        Some(Fact::Unset) => REFUSES,
+        Some(Fact::Set(policy)) if policy.value == "noeviction" => REFUSES,
+        Some(Fact::Set(policy)) if policy.value.starts_with("allkeys-") => "evicts keys",
+        _ => "evicts keys or refuses writes",
+    }
+}
