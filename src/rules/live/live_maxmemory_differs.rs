@@ -8,12 +8,14 @@ use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::live_check::{Wrong, check_running, config_set, current_limit, outgrows_limit};
 use crate::rules::maxmemory::existing::Existing;
+use crate::rules::maxmemory::headroom::floor_of_use;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
+use crate::rules::scene::{Scene, keeps_nothing};
 use crate::rules::violation::Violation;
-use crate::workload::{Container, Fact, LiveServer, Workload};
+use crate::workload::{Container, Fact, LiveServer, Topology, Workload};
 
 rule! {
     /// A running server has another maxmemory than it ought to
@@ -21,7 +23,8 @@ rule! {
     /// ## What it checks
     /// The maxmemory that runs against the one that the configuration sets. Where the limit of the running container is no
     /// longer that of its Pod template (a resize in place), against the one that this limit gives: a higher maxmemory than that
-    /// is wrong, and one that was left behind at the old value.
+    /// is wrong, and one that was left behind at the old value. Data that the next Pod could not load under the template's limit
+    /// is high, and a maxmemory that allows such data is medium, unless a VerticalPodAutoscaler sets the memory.
     ///
     /// No maxmemory at all, or one that the memory limit can't hold, is high. Both are reported even if the configuration can't be
     /// read.
@@ -70,6 +73,17 @@ impl ModelRule for LiveMaxmemoryDiffers {
     fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         check_running::<Self>(findings, workload, |server| check_server(context, workload, server));
     }
+
+    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+        let workload = scene.workload();
+        check_running::<Self>(findings, workload, |server| {
+            let now = check_server(scene.context(), workload, server);
+            if now.as_ref().is_some_and(|wrong| wrong.severity == Severity::High) {
+                return now;
+            }
+            against_template(scene, server).or(now)
+        });
+    }
 }
 
 fn check_server(context: &Context, workload: &Workload, server: &LiveServer) -> Option<Wrong> {
@@ -82,7 +96,8 @@ fn check_server(context: &Context, workload: &Workload, server: &LiveServer) -> 
     let fitting = limit.map(|limit| context.maxmemory_for(workload, container, limit).unwrap_or(0));
     let resized = server.limit_bytes.filter(|limit| container.memory.limit_bytes().is_some_and(|was| was != *limit));
     if let Some((limit, fitting)) = resized.zip(fitting.filter(|fitting| *fitting > 0)) {
-        return against_limit(server, (runs, declared), (limit, fitting));
+        let loadable = context.maxmemory_for(workload, container, container.memory.limit_bytes()?);
+        return against_limit(server, (runs, declared), (limit, fitting), loadable.unwrap_or(fitting));
     }
     let outgrown = limit.filter(|limit| outgrows_limit(context, runs, *limit)).map(Quantity::of_bytes);
     let mut wrong = match (declared, &outgrown) {
@@ -103,6 +118,40 @@ fn check_server(context: &Context, workload: &Workload, server: &LiveServer) -> 
             format!("{}; the server is OOMKilled at the memory limit {limit} before it evicts", wrong.message);
     }
     Some(wrong)
+}
+
+/// Reports a server that was resized in place, and may hold more than the next Pod can load under the template's limit.
+fn against_template(scene: &Scene, server: &LiveServer) -> Option<Wrong> {
+    let container = scene.workload().container_of(server)?;
+    let template = container.memory.limit_bytes()?;
+    let limit = server.limit_bytes.filter(|limit| *limit > template)?;
+    let runs = server.answers.info.number(MAXMEMORY)?;
+    let starts_empty = keeps_nothing(container) && scene.workload().topology == Topology::Standalone;
+    // An autoscaler gives the next Pod its limit too.
+    if starts_empty || scene.memory_scaler(container).is_some() {
+        return None;
+    }
+    let used = server.answers.counted_memory().unwrap_or(0);
+    let (severity, amount) = if floor_of_use(used) > template {
+        (Severity::High, format!("holds {}", size::about(used)))
+    } else if floor_of_use(runs) > template {
+        (Severity::Medium, format!("may grow to maxmemory {}", size::directive(runs)))
+    } else {
+        return None;
+    };
+    Some(Wrong {
+        severity,
+        gap: share(runs.max(used), template),
+        message: format!(
+            "{amount} after a resize in place, which the next Pod can't load under the template's limit {}",
+            Quantity::of_bytes(template)
+        ),
+        fix: advise_template(limit),
+    })
+}
+
+fn advise_template(limit: u64) -> String {
+    format!("set the memory limit to {} in the Pod template, with a maxmemory for it", Quantity::of_bytes(limit))
 }
 
 /// Reports a server without maxmemory whose configuration is unknown.
@@ -167,11 +216,12 @@ fn against_declared(server: &LiveServer, (runs, declared): (u64, u64), fitting: 
     Some(Wrong { severity, gap: share(runs.abs_diff(declared), declared), message, fix })
 }
 
-/// After a resize in place: `fitting` is what the limit that holds now gives.
+/// After a resize in place: `fitting` is what the limit that holds now gives, and `loadable` what the template's does.
 fn against_limit(
     server: &LiveServer,
     (runs, declared): (u64, Option<u64>),
     (limit, fitting): (u64, u64),
+    loadable: u64,
 ) -> Option<Wrong> {
     let is_above = runs == 0 || runs > fitting;
     let is_left_behind = runs < fitting && declared == Some(runs);
@@ -188,7 +238,7 @@ fn against_limit(
         severity,
         gap: share(runs.abs_diff(fitting), fitting),
         message,
-        fix: advise_config_set(server, fitting),
+        fix: if is_above { advise_config_set(server, fitting.min(loadable)) } else { advise_template(limit) },
     })
 }
 
@@ -238,9 +288,20 @@ mod tests {
         };
         finds::<LiveMaxmemoryDiffers>(&runs("512Mi", 768), "which gives 384mb");
         finds::<LiveMaxmemoryDiffers>(&runs("2Gi", 768), "which gives 1536mb");
-        passes::<LiveMaxmemoryDiffers>(&runs("2Gi", 1536));
-        passes::<LiveMaxmemoryDiffers>(&runs("2Gi", 1200));
+        passes::<LiveMaxmemoryDiffers>(&runs("2Gi", 900));
         passes::<LiveMaxmemoryDiffers>(&runs("512Mi", 300));
+    }
+
+    #[test]
+    fn the_next_pod_must_be_able_to_load_the_data() {
+        let resized = |used_mb: u64, maxmemory_mb: u64| {
+            with(&format!("limit: 2Gi, info: {{used_memory: {}, maxmemory: {}}}", used_mb << 20, maxmemory_mb << 20))
+        };
+        advises::<LiveMaxmemoryDiffers>(&resized(1, 768), "set the memory limit to 2Gi in the Pod template");
+        advises::<LiveMaxmemoryDiffers>(&resized(1, 0), "CONFIG SET maxmemory 768mb");
+        finds::<LiveMaxmemoryDiffers>(&resized(1, 1536), "may grow to maxmemory 1536mb");
+        finds::<LiveMaxmemoryDiffers>(&resized(1200, 1536), "holds 1200mb after a resize in place");
+        passes::<LiveMaxmemoryDiffers>(&resized(1200, 1536).replace("args: [", "args: [--save, '', "));
     }
 
     #[test]

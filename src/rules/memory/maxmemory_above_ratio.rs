@@ -147,10 +147,13 @@ fn lower_maxmemory(context: &Context, workload: &Workload, server: &Container, m
     };
     let lower = size::directive(bytes);
     if context.is_running_pod(workload) {
-        return Proposal::by_hand(vec![
-            Remedy::Text(format!("run `CONFIG SET maxmemory {lower}`")),
-            Remedy::RaiseLimit(enough),
-        ]);
+        // Admission can't see a `CONFIG SET`, so that would not lift a denial.
+        let advice = if Some(floor_of_use(maxmemory)) > server.memory.most_bytes() {
+            format!("resize to {enough} or more, or first roll out `maxmemory {lower}` in the Pod template")
+        } else {
+            format!("resize to {enough} or more, or run `CONFIG SET maxmemory {lower}` if its data fits")
+        };
+        return Remedy::Text(advice).into();
     }
     let value = DirectiveValue::from(lower).derived(limit, context.derivation.name());
     let mut proposal = Proposal::directive(context, server, size::MAXMEMORY, value, Vec::new());

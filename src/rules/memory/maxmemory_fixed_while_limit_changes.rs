@@ -5,6 +5,7 @@ use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::share;
 use crate::rules::info::{AtResize, Doors, FixSafety, Stage, Strongest};
+use crate::rules::maxmemory::headroom::floor_of_use;
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{MUTATE_OR_WARN, Profiles};
 use crate::rules::registry::rule;
@@ -49,7 +50,8 @@ rule! {
     ///
     /// ## Fix safety
     /// A maxmemory set by Plimsoll follows the limit both ways, with the rollout that the user has asked for anyway. One that the
-    /// user wrote is the user's to change.
+    /// user wrote is the user's to change. After a resize in place, raise maxmemory only by changing the Pod template, because the
+    /// next Pod gets the template's limit and has to load the same data.
     ///
     /// ## Sources
     /// redis.conf, "maxmemory".
@@ -96,11 +98,10 @@ impl ModelRule for MaxmemoryFixedWhileLimitChanges {
                     size::as_written(server, maxmemory.0)
                 ),
             );
-            let derived = size::directive(derived);
             let fix = Fix::display(&if context.is_running_pod(workload) {
-                format!("run `CONFIG SET maxmemory {derived}`, again after each restart")
+                advise_at_resize(maxmemory.0, derived, limit.0)
             } else {
-                format!("set maxmemory to {derived} with it")
+                format!("set maxmemory to {} with it", size::directive(derived))
             });
             let gap = share(limit.0.abs_diff(limit_before.0), limit_before.0);
             findings.push(Self::finding(workload, &server.name, maxmemory.1, message).fix(fix).gap(gap));
@@ -112,6 +113,18 @@ impl ModelRule for MaxmemoryFixedWhileLimitChanges {
         let derived = fix.context.derivation.maxmemory_for(fix.workload, server, server.memory.limit_bytes()?)?;
         fix.is_early.then(|| format!("set maxmemory to {} when all Pods have the new limit", size::directive(derived)))
     }
+}
+
+/// Words the advice for a running Pod. The next Pod has the template's limit, and must be able to load this one's data.
+fn advise_at_resize(maxmemory: u64, derived: u64, limit: u64) -> String {
+    if derived > maxmemory {
+        return "leave maxmemory, and raise the limit in the Pod template: the next Pod has that limit, and could not load more data".to_owned();
+    }
+    let derived = size::directive(derived);
+    if floor_of_use(maxmemory) > limit {
+        return format!("first roll out `maxmemory {derived}` in the Pod template");
+    }
+    format!("if its data fits, run `CONFIG SET maxmemory {derived}`, again after each restart")
 }
 
 /// The limit in bytes, and as it is written.

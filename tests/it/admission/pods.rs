@@ -162,7 +162,16 @@ fn a_resize_below_what_even_an_idle_server_needs_is_denied() {
     let mut namespace = Namespace::with_only("production", &RULES);
     let mut validate = |request: &Request| namespace.decide(Hook::Validate, request);
     let denied = validate(&resize("1Gi", "800Mi", "768mb"));
-    assert!(denied.denial.is_some_and(|text| text.starts_with("maxmemory-above-ratio: ")));
+    let denial = denied.denial.unwrap();
+    assert!(denial.starts_with("maxmemory-above-ratio: ") && !denied.warnings.concat().contains("CONFIG SET"));
+    assert!(
+        denial.contains("resize to 1024Mi or more, or first roll out `maxmemory 600mb` in the Pod template"),
+        "{denial}"
+    );
+    for followed in [resize("2Gi", "1Gi", "768mb"), resize("1Gi", "800Mi", "600mb")] {
+        let verdict = validate(&followed);
+        assert!(verdict.denial.is_none() && verdict.warnings.is_empty(), "{verdict:?}");
+    }
     let tight = validate(&resize("1Gi", "900Mi", "768mb"));
     assert_eq!(tight.denial, None, "1.1 x 768 + 12 = 857 MiB");
     assert!(warns_of(&tight, "maxmemory-above-ratio"), "{:?}", tight.warnings);
@@ -171,6 +180,8 @@ fn a_resize_below_what_even_an_idle_server_needs_is_denied() {
     let up = validate(&resize("1Gi", "2Gi", "768mb"));
     assert_eq!(up.denial, None);
     assert!(warns_of(&up, "maxmemory-fixed-while-limit-changes"));
+    let advice = up.warnings.concat();
+    assert!(advice.contains("raise the limit in the Pod template") && !advice.contains("CONFIG SET"), "{advice}");
     assert!(namespace.decide(Hook::Mutate, &resize("1Gi", "800Mi", "768mb")).patch.is_empty(), "never patched");
 }
 
