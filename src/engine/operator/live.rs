@@ -144,7 +144,12 @@ impl Assessor<'_, '_> {
         match held.filter(|_| wanted > running) {
             Some(held) if held.maxmemory() < Some(wanted) => Some(held),
             Some(_) => Some(write.clone()),
-            None => Some(hold_at(running, field, marked)),
+            None => {
+                // A limit above the earlier one ends the shortage too.
+                let earlier = earlier_maxmemory::read(self.stored?, field).unwrap_or(0).min(wanted).max(running);
+                let back = self.return_to_earlier(&hold_at(earlier, field, marked), running);
+                Some(back.unwrap_or_else(|| hold_at(running, field, marked)))
+            }
         }
     }
 

@@ -81,6 +81,14 @@ fn the_earlier_manifest_restores_the_earlier_maxmemory() {
 }
 
 #[test]
+fn a_limit_above_the_earlier_one_restores_the_earlier_maxmemory() {
+    let mut shop = Shop::new("baseline");
+    let lowered = shop.change("single", &limit_of("kubernetesConfig", "900Mi")).stored;
+    let raised = shop.admit(&edited(&resource("single"), &limit_of("kubernetesConfig", "2Gi")), Some(&lowered));
+    assert_eq!(*raised.at(DYNAMIC), json!(["maxmemory 768mb"]));
+}
+
+#[test]
 fn the_earlier_manifest_replaces_the_users_own_live_maxmemory() {
     for own in ["100mb", "800mb"] {
         let mut shop = Shop::new("baseline");
