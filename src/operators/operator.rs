@@ -59,6 +59,11 @@ pub(crate) trait Operator: Sync {
         None
     }
 
+    /// Explains when a server may run for long without the maxmemory of a field, and how to prevent that.
+    fn gap_at_start(&self, _resource: &Value, _field: &Field) -> Option<&'static str> {
+        None
+    }
+
     /// Names the place for a directive of one component, where several share the field that Plimsoll writes.
     fn unshared_directives(&self) -> Option<&'static str> {
         None

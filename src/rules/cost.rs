@@ -27,6 +27,8 @@ pub(crate) enum Cost {
     Ceiling,
     NoSnapshots,
     DropsSubscribers,
+    /// An operator sends the value late. The text is that operator's.
+    GapAtStart(&'static str),
     /// A replica's buffer holds the writes of a sync only up to this rate.
     RestartsSync {
         bytes_per_second: u64,
@@ -96,6 +98,7 @@ impl fmt::Display for Cost {
                 formatter.write_str("the request was no ceiling, but the server can't grow beyond this limit")
             }
             Self::NoSnapshots => formatter.write_str("no snapshots are made"),
+            Self::GapAtStart(gap) => formatter.write_str(gap),
             Self::DropsSubscribers => {
                 formatter.write_str("a subscriber that falls further behind is disconnected and loses messages")
             }

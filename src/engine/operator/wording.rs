@@ -9,7 +9,7 @@ use crate::engine::assess::hold::Obstacle;
 use crate::engine::resource::{Expanded, Part, Resource};
 use crate::kubernetes::{Place, Pointer, plain};
 use crate::operators::{CONTAINER, Component, Switch, field_name};
-use crate::rules::{self, ALSO_HERE, Door, Edit, Finding, Fix, Remark, ResourceFix, Violation};
+use crate::rules::{self, ALSO_HERE, Cost, Door, Edit, Finding, Fix, Remark, ResourceFix, Violation};
 
 impl Assessor<'_, '_> {
     /// Words a finding in the terms of its resource. The edits of its fix stay those of the component.
@@ -68,6 +68,9 @@ impl Assessor<'_, '_> {
             _ if field.via().is_some() => format!("in {path}, {}", fix.description),
             _ => self.describe(assessment, &format!(" in {path}"), resource, part)?,
         };
+        if let Some(gap) = operator.gap_at_start(resource.object, field) {
+            assessment.violation.remarks.push(Remark::Cost(Cost::GapAtStart(gap)));
+        }
         if let Some(condition) = operator.condition(resource.object, field) {
             assessment.violation.remarks.push(Remark::FixAssumption(format!("but {condition}")));
         }

@@ -109,6 +109,13 @@ impl Operator for OpsTree {
         }
     }
 
+    fn gap_at_start(&self, resource: &Value, field: &Field) -> Option<&'static str> {
+        if field.name() != "maxmemory" || text(resource, "/kind") == "Redis" {
+            return None;
+        }
+        Some("while any Pod is down, a restarted server has no maxmemory, unless you set it in additionalRedisConfig")
+    }
+
     fn unshared_directives(&self) -> Option<&'static str> {
         Some("the role's additionalRedisConfig")
     }
