@@ -25,7 +25,7 @@ const WARNED: EventKind = EventKind { reason: "RedisWarning", event_type: "Warni
 /// Events that wait, of about 1 KiB each: enough for the first sync of a hundred servers.
 const MAX_QUEUED: usize = 512;
 /// Warnings of one request. The most severe come first.
-const MAX_WARNINGS: usize = 8;
+const MAX_WARNINGS: usize = 24;
 /// A longer uid was not made by an API server.
 const MAX_UID: usize = 64;
 /// The pause after each write, which bounds the load on the API server.

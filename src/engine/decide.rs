@@ -20,7 +20,7 @@ impl Review<'_> {
         let made_by = if self.new.is_empty() || self.operator.is_some() { None } else { self.maker };
         let mut answer: Answer = match self.hook {
             Hook::Mutate => mutate(policies, self).into(),
-            Hook::Validate => validate(policies, &self).into(),
+            Hook::Validate => validate(policies, &self),
         };
         answer.verdict.made_by = made_by;
         answer

@@ -30,7 +30,7 @@ impl Notices {
         let verdict = &answer.verdict;
         let kind = RequestKind::of(request);
         let is_applied = matches!(kind, RequestKind::Workload | RequestKind::ConfigMap | RequestKind::Service);
-        if !request.user.starts_with(SERVICE_ACCOUNT)
+        if !Self::are_wanted(request)
             || verdict.denial.is_some()
             || !is_applied
             || is_by_operator(request)
@@ -48,6 +48,10 @@ impl Notices {
         Self { fixed, warnings: message::fit(warnings) }
     }
 
+    pub(super) fn are_wanted(request: &Request) -> bool {
+        request.user.starts_with(SERVICE_ACCOUNT)
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
         self.fixed.is_none() && self.warnings.is_empty()
     }
@@ -63,7 +67,7 @@ fn content(object: &Value) -> Option<&Value> {
 }
 
 /// Returns the owned values that the stored object does not have.
-fn new_values(request: &Request) -> Mark {
+pub(super) fn new_values(request: &Request) -> Mark {
     let before = request.old.as_deref().map(Mark::of).unwrap_or_default();
     let mut mark = Mark::of(&request.object);
     mark.entries.retain(|key, entry| {

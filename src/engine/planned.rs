@@ -122,7 +122,9 @@ fn fold(mutated: Value, sent: &Value, verdict: &mut Verdict) -> Value {
     if folded.is_none() {
         verdict.warnings.push(UNPLANNED.to_owned());
     } else if verdict.audit_annotations.contains_key(FIXED) {
-        verdict.warnings.push(format!("each Pod gets these fixes when it is created, from the annotation {PLAN}"));
+        verdict
+            .warnings
+            .push(format!("each Pod gets Plimsoll's values when it is created, from the annotation {PLAN}"));
     }
     verdict.warnings = message::fit(std::mem::take(&mut verdict.warnings));
     folded.unwrap_or_else(|| plan::without_note(mutated))

@@ -74,6 +74,20 @@ impl Cost {
         matches!(self, Self::Evicts(_) | Self::WakesEviction(_) | Self::DropsSubscribers)
     }
 
+    /// Words it for a list of all costs of a request.
+    pub(crate) fn word_for_list(&self) -> String {
+        match self {
+            Self::RefusesWrites => "a full server refuses writes, which stops a queue's workers".to_owned(),
+            Self::Evicts(keys) | Self::WakesEviction(keys) => format!("a full server {}", keys.describe_loss()),
+            Self::Ceiling => "the server can't grow beyond its new limit".to_owned(),
+            Self::DropsSubscribers => "a slow subscriber is disconnected and loses messages".to_owned(),
+            Self::RestartsSync { bytes_per_second, .. } => {
+                format!("a replica can't sync above about {} of writes a second", size::about(*bytes_per_second))
+            }
+            _ => self.to_string(),
+        }
+    }
+
     /// Words it for a value in the user's own file, which Plimsoll never takes out again.
     pub(crate) fn word_for_file(&self) -> String {
         match self {

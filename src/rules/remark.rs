@@ -29,6 +29,11 @@ pub(crate) enum Remark {
     Cost(Cost),
     /// The assumptions on which the fix rests, as a clause.
     FixAssumption(String),
+    /// The condition on which an operator applies the field that the fix sets.
+    Condition {
+        field: String,
+        condition: &'static str,
+    },
     /// A fact that the user needs before applying the fix.
     Caveat(String),
 }
@@ -46,7 +51,7 @@ impl Remark {
         match self {
             Self::IgnoredValue(_) | Self::Preset(_) | Self::Assumption(_) | Self::Detail(_) => Position::Message,
             Self::Reason(_) | Self::MoreToSchedule { .. } | Self::WriteRate(_) | Self::Cost(_) => Position::Parenthesis,
-            Self::FixAssumption(_) | Self::Caveat(_) => Position::AfterAdvice,
+            Self::FixAssumption(_) | Self::Condition { .. } | Self::Caveat(_) => Position::AfterAdvice,
         }
     }
 
@@ -87,6 +92,7 @@ impl fmt::Display for Remark {
             },
             Self::WriteRate(rate) => rate.fmt(formatter),
             Self::Cost(cost) => cost.fmt(formatter),
+            Self::Condition { condition, .. } => write!(formatter, "but {condition}"),
             Self::Assumption(text)
             | Self::Detail(text)
             | Self::Reason(text)
@@ -129,7 +135,7 @@ pub(super) fn word_advice(mut advice: String, remarks: &[Remark], style: ReasonS
     }
     for remark in remarks {
         advice = match remark {
-            Remark::FixAssumption(_) => format!("{advice}, {remark}"),
+            Remark::FixAssumption(_) | Remark::Condition { .. } => format!("{advice}, {remark}"),
             Remark::Caveat(_) => format!("{advice}; {remark}"),
             _ => advice,
         };

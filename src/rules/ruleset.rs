@@ -81,6 +81,11 @@ pub(crate) fn prints_briefly(named: Option<Ruleset>) -> bool {
     named >= Some(Ruleset::V0_4)
 }
 
+/// Returns true if the webhook sums up its changes, their costs and the lesser findings, and says each cause once.
+pub(crate) fn answers_briefly(named: Option<Ruleset>) -> bool {
+    named >= Some(Ruleset::V0_4)
+}
+
 /// Returns true if the CPU limit of a small server, and a memory request that an autoscaler sets, are low findings.
 pub(crate) fn lowers_minor_resources(named: Option<Ruleset>) -> bool {
     named >= Some(Ruleset::V0_4)

@@ -60,7 +60,7 @@ impl Creation {
             review.past.lifecycle = lifecycle;
         }
         review.scope = Scope::Outcome(&ids);
-        let validated = validate(policies, &review);
+        let validated = validate(policies, &review).verdict;
         Self { mutated, validated }
     }
 

@@ -1,6 +1,7 @@
 //! What a user reads: denials, one line a finding, and warnings, which the API server drops silently when they hold a
 //! control character and cuts when they are long.
 
+pub(super) mod changes;
 mod clauses;
 pub(super) mod quotes;
 pub(super) mod warning;

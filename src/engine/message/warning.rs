@@ -80,16 +80,63 @@ fn shorten(violation: &mut Violation, list_clauses: &dyn Fn(Finding) -> Vec<Stri
 
 /// Joins clauses into as few warnings as hold them. Each begins with the rule.
 fn pack(rule: &str, clauses: Vec<String>) -> Vec<String> {
-    const SEPARATOR: &str = "; ";
+    pack_list(rule, clauses, "; ", "")
+}
+
+/// Joins items into as few warnings as hold them. Each has the `opening` and the `ending`, so that it can be read alone.
+pub(crate) fn pack_list(opening: &str, items: Vec<String>, separator: &str, ending: &str) -> Vec<String> {
     let mut warnings: Vec<String> = Vec::new();
-    for clause in clauses {
+    for item in items {
         match warnings.last_mut() {
-            Some(last) if last.len() + SEPARATOR.len() + clause.len() <= WARNING_LENGTH => {
-                last.push_str(SEPARATOR);
-                last.push_str(&clause);
+            Some(last) if last.len() + separator.len() + item.len() + ending.len() <= WARNING_LENGTH => {
+                last.push_str(separator);
+                last.push_str(&item);
             }
-            _ => warnings.push(format!("{rule}: {clause}")),
+            _ => warnings.push(format!("{opening}: {item}")),
         }
     }
+    for warning in &mut warnings {
+        warning.push_str(ending);
+    }
+    warnings
+}
+
+/// Names the object of a warning. Helm prints those of a whole release in one list.
+pub(crate) fn name_object(object: &ObjectRef) -> &str {
+    if object.name.is_empty() { &object.kind } else { &object.name }
+}
+
+/// Warns of a finding in a short answer. If its advice does not fit, `command` stands for it; without a command the advice
+/// gets a warning of its own.
+pub(crate) fn warn_briefly(
+    violation: &Violation,
+    target: &ObjectRef,
+    command: Option<&str>,
+    hide: &dyn Fn(&mut Finding),
+) -> Vec<String> {
+    let mut violation = violation.clone();
+    violation.remarks.retain(|remark| !matches!(remark, Remark::WriteRate(_) | Remark::Reason(_)));
+    let mut finding = violation.into_finding();
+    hide(&mut finding);
+    let name = name_object(target);
+    // The message on an operator's resource begins with the name of its workload.
+    let opening =
+        if operator_of(target).is_some() { finding.rule.to_string() } else { format!("{}: {name}", finding.rule) };
+    let mut clauses = list_clauses(&finding, target);
+    for opening in [opening.as_str(), &finding.rule] {
+        let whole = pack(opening, clauses.clone());
+        if whole.len() == 1 && whole.concat().len() <= WARNING_LENGTH {
+            return whole;
+        }
+    }
+    let fault = clauses.remove(0);
+    if let Some(command) = command {
+        let pointing = format!("{opening}: {fault}; for the fix, run `{command}`");
+        if pointing.len() <= WARNING_LENGTH {
+            return vec![pointing];
+        }
+    }
+    let mut warnings = vec![format!("{opening}: {fault}")];
+    warnings.extend(pack(&format!("{}: to fix {name}", finding.rule), clauses));
     warnings
 }

@@ -13,7 +13,8 @@ use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::findings::evaluate::Scope;
 use crate::engine::message;
-use crate::engine::message::warning::{Applied, warn_of_fixed, warn_of_unfixed};
+use crate::engine::message::changes::sum_up_fixes;
+use crate::engine::message::warning::{Applied, warn_briefly, warn_of_fixed, warn_of_unfixed};
 use crate::engine::operator::rollout::FieldChanges;
 use crate::engine::request::review::{Earlier, Review};
 use crate::engine::verdict::{Hook, Judged, Request, Verdict};
@@ -59,6 +60,7 @@ fn patch_workload(policies: &Policies, review: Review) -> Verdict {
     let gitops =
         if review.writes_to_pods(policies) { None } else { review.new.first().and_then(|part| part.model.gitops) };
     let may_warn = review.policy(policies).is_some_and(|policy| policies.mode(policy) != Mode::Observe);
+    let is_brief = review.answers_briefly(policies);
     let intent = review.intent.clone();
     let is_worded = review.is_worded();
     let mutation = match operator {
@@ -69,13 +71,19 @@ fn patch_workload(policies: &Policies, review: Review) -> Verdict {
         }
         None => patch_template(policies, review),
     };
-    let Some(Mutation { object, mut fixed, left, warnings }) = mutation else {
+    let Some(Mutation { object, mut fixed, mut left, warnings }) = mutation else {
         return Verdict { unsettled: true, ..Verdict::default() };
     };
     let Some(object) = object else { return Verdict::default() };
-    drop_repeated_cost(policies, &mut fixed, &left);
+    if is_brief {
+        // The validation only names the others.
+        left.retain(|assessment| is_reported(policies, assessment, &fixed));
+    }
+    drop_repeated_cost(policies, &mut fixed, &left, is_brief);
     let mut verdict = patched(patch::diff(&request.object, &object), &fixed);
-    if is_worded {
+    if is_worded && is_brief {
+        verdict.warnings = sum_up_fixes(&fixed, &request.target, gitops);
+    } else if is_worded {
         for violation in &fixed {
             let leaves_finding =
                 left.iter().any(|other| other.added_directive().is_none() && comes_with(other, violation));
@@ -86,7 +94,11 @@ fn patch_workload(policies: &Policies, review: Review) -> Verdict {
     for assessment in left {
         if is_reported(policies, &assessment, &fixed) {
             let violation = assessment.into_violation();
-            verdict.warnings.extend(warn_of_unfixed(&violation, &request.target, &|_| {}));
+            verdict.warnings.extend(if is_brief {
+                warn_briefly(&violation, &request.target, None, &|_| {})
+            } else {
+                warn_of_unfixed(&violation, &request.target, &|_| {})
+            });
             verdict.judged.push(Judged::new(violation.into_finding(), Action::Warn, None));
         }
     }
@@ -97,7 +109,7 @@ fn patch_workload(policies: &Policies, review: Review) -> Verdict {
 }
 
 /// Leaves it to the finding on a missing eviction policy to say what a full server does, where the user hears of that one.
-fn drop_repeated_cost(policies: &Policies, fixed: &mut [Violation], left: &[Assessment]) {
+fn drop_repeated_cost(policies: &Policies, fixed: &mut [Violation], left: &[Assessment], is_brief: bool) {
     let mut told = Vec::new();
     for assessment in left {
         if assessment.added_directive() == Some(MAXMEMORY_POLICY) && assessment.exception(policies).is_none() {
@@ -105,7 +117,10 @@ fn drop_repeated_cost(policies: &Policies, fixed: &mut [Violation], left: &[Asse
         }
     }
     for violation in fixed.iter().filter(|violation| adds(violation, MAXMEMORY_POLICY)) {
-        told.push(violation.subject.clone());
+        // A list of changes does not say what `noeviction` does.
+        if !is_brief || !violation.remarks.contains(&Remark::Cost(Cost::RefusesWrites)) {
+            told.push(violation.subject.clone());
+        }
     }
     for violation in fixed.iter_mut().filter(|violation| told.contains(&violation.subject)) {
         if adds(violation, MAXMEMORY) || adds(violation, MAXMEMORY_POLICY) {

@@ -72,7 +72,7 @@ impl Assessor<'_, '_> {
             assessment.violation.remarks.push(Remark::Cost(Cost::GapAtStart(gap)));
         }
         if let Some(condition) = operator.condition(resource.object, field) {
-            assessment.violation.remarks.push(Remark::FixAssumption(format!("but {condition}")));
+            assessment.violation.remarks.push(Remark::Condition { field: path, condition });
         }
         Some(description)
     }

@@ -20,8 +20,8 @@ use crate::operators::{Operator, operator_of, same_meaning};
 use crate::patch::Mark;
 use crate::patch::ownership::Update;
 use crate::patch::resource::Marked;
-use crate::policy::{Policies, Policy, WriteTo};
-use crate::rules::Lifecycle;
+use crate::policy::{Policies, Policy, Target, WriteTo};
+use crate::rules::{Lifecycle, ruleset};
 use crate::workload::{Reading, Surroundings, Workload};
 
 /// One request with all that it touches, as far as an inventory holds it.
@@ -152,6 +152,13 @@ impl<'a> Review<'a> {
     /// Returns false for a simulation whose warnings and denial nobody reads.
     pub(crate) fn is_worded(&self) -> bool {
         self.scope == Scope::All
+    }
+
+    /// Returns true if the answer is the short one.
+    pub(crate) fn answers_briefly(&self, policies: &Policies) -> bool {
+        let policy =
+            self.policy(policies).unwrap_or_else(|| policies.of(&Target::namespace(&self.request.target.namespace)));
+        ruleset::answers_briefly(policy.ruleset)
     }
 
     /// Whether something has to be seen before it is known what the objects run.

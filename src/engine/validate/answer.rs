@@ -2,24 +2,34 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::stored_config::{explain_half_applied, explain_stored_config};
 use crate::engine::message;
 use crate::engine::message::quotes::Quotes;
 use crate::engine::message::warning::{warn_of_unfixed, warn_of_worded};
 use crate::engine::request::review::Review;
 use crate::engine::verdict::{Judged, Verdict};
-use crate::kubernetes::ObjectRef;
+use crate::kubernetes::{ObjectRef, printable, shell_word};
+use crate::operators::operator_of;
 use crate::policy::Action;
-use crate::rules::{Finding, UNKNOWN_FACT, Violation};
+use crate::rules::{self, Finding, SameCause, UNKNOWN_FACT, Violation};
 
 /// Findings that one denial lists.
 const MAX_DENIAL_LINES: usize = 50;
 
 /// The verdict on a request.
-pub(super) fn build_verdict(judged: Vec<Judged>, warnings: Vec<String>, review: &Review) -> Verdict {
-    let target = &review.request.target;
-
+pub(super) fn build_verdict(judged: Vec<Judged>, warnings: Vec<String>, review: &Review, is_brief: bool) -> Verdict {
+    let mut lines = list_denials(&select_findings(&judged, Action::Deny, review), &review.request.target, is_brief);
+    if !lines.is_empty() {
+        let stored_config = explain_stored_config(review, &judged);
+        if is_brief {
+            lines.extend(stored_config.or_else(|| explain_half_applied(review, &judged)));
+            lines.extend(offer_exception(&judged, review));
+        } else {
+            lines.extend(stored_config);
+        }
+    }
     Verdict {
-        denial: write_denial(&select_findings(&judged, Action::Deny, review), target),
+        denial: if lines.is_empty() { None } else { Some(lines.join("\n")) },
         warnings: message::fit(warnings),
         audit_annotations: annotate_findings(&judged),
         judged,
@@ -40,20 +50,47 @@ pub(super) fn warn_of_findings(
         match reported {
             message::ReportedFinding::Unseen(text) => warnings.push(format!("{UNKNOWN_FACT}: {text}")),
             message::ReportedFinding::Finding(finding) => {
-                warnings.extend(
-                    match violations.iter().find(|violation| violation.is_same(finding) && violation.at == finding.at) {
-                        Some(violation) => warn_of_unfixed(violation, target, &|finding| quotes.hide(finding)),
-                        None => warn_of_worded(finding, target),
-                    },
-                );
+                warnings.extend(match find_violation(violations, finding) {
+                    Some(violation) => warn_of_unfixed(violation, target, &|finding| quotes.hide(finding)),
+                    None => warn_of_worded(finding, target),
+                });
             }
         }
     }
     warnings
 }
 
+pub(super) fn find_violation<'v>(violations: &'v [Violation], finding: &Finding) -> Option<&'v Violation> {
+    violations.iter().find(|violation| violation.is_same(finding) && violation.at == finding.at)
+}
+
+/// Returns true if a finding goes away when `cause` is fixed.
+pub(super) fn follows_from(finding: &Finding, cause: &Finding) -> bool {
+    let is_linked = match rules::entry(&finding.rule).and_then(|entry| entry.traits.same_cause) {
+        Some(SameCause::AsInContainer(rule)) => cause.rule == *rule && cause.subject == finding.subject,
+        Some(SameCause::AsInWorkload(rule)) => cause.rule == *rule,
+        Some(SameCause::After(_) | SameCause::AmongItself) | None => false,
+    };
+    is_linked && cause.workload == finding.workload
+}
+
+/// Returns the last line of a denial: the exception that would lift it.
+fn offer_exception(judged: &[Judged], review: &Review) -> Option<String> {
+    let denied = select_findings(judged, Action::Deny, review);
+    let workload = &denied.first()?.workload;
+    let options: BTreeSet<String> = denied.iter().map(|finding| format!("--rule {}", finding.rule)).collect();
+    Some(printable(&format!(
+        "To deploy it as it is, ask the policy's owner for an exception: plimsoll exception create {}/{} -n {} {} --for 7d \
+         --reason TEXT",
+        workload.kind.to_lowercase(),
+        shell_word(&workload.name),
+        shell_word(&workload.namespace),
+        Vec::from_iter(options).join(" ")
+    )))
+}
+
 /// The findings with this action that no exception covers.
-fn select_findings<'j>(judged: &'j [Judged], action: Action, review: &Review) -> Vec<&'j Finding> {
+pub(super) fn select_findings<'j>(judged: &'j [Judged], action: Action, review: &Review) -> Vec<&'j Finding> {
     let mut selected: Vec<&Finding> = Vec::new();
     for Judged { finding, .. } in
         judged.iter().filter(|judged| judged.action == action && judged.suppressed_by.is_none())
@@ -72,15 +109,19 @@ fn is_repeated(one: &Finding, other: &Finding) -> bool {
         == (&other.rule, &other.at, other.gap.to_bits(), other.fact, other_advice)
 }
 
-fn write_denial(denied: &[&Finding], target: &ObjectRef) -> Option<String> {
+fn list_denials(denied: &[&Finding], target: &ObjectRef, is_brief: bool) -> Vec<String> {
     let mut lines = Vec::new();
     let mut rest = denied.to_vec();
+    // The exception's line names their rules.
+    rest.retain(|finding| !is_brief || !denied.iter().any(|cause| follows_from(finding, cause)));
     while let Some(&first) = rest.first()
         && lines.len() < MAX_DENIAL_LINES
     {
         rest.remove(0);
         let before = rest.len();
-        rest.retain(|other| !is_same_in_another_workload(first, other));
+        rest.retain(|other| {
+            !(is_same_in_another_workload(first, other) || (is_brief && is_same_in_another_component(first, other)))
+        });
         let line = message::denial_line(first, target);
         lines.push(match before - rest.len() {
             0 => line,
@@ -91,12 +132,18 @@ fn write_denial(denied: &[&Finding], target: &ObjectRef) -> Option<String> {
     if !rest.is_empty() {
         lines.push(format!("and {} more", rest.len()));
     }
-    (!lines.is_empty()).then(|| lines.join("\n"))
+    lines
 }
 
 /// Workloads that share a ConfigMap each have a finding for its wrong line.
 fn is_same_in_another_workload(one: &Finding, other: &Finding) -> bool {
     one.workload != other.workload && one.message == other.message && is_repeated(one, other)
+}
+
+/// The workloads of an operator's resource may all be mended by one field.
+fn is_same_in_another_component(first: &Finding, other: &Finding) -> bool {
+    let (Some(fix), Some(other_fix)) = (&first.fix, &other.fix) else { return false };
+    operator_of(&first.workload).is_some() && first.rule == other.rule && fix.description == other_fix.description
 }
 
 /// `findings` lists each rule with its action, `excepted` with its exception.

@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use super::ratchet::part_at_last_rollout;
+use crate::engine::message::warning::{name_object, pack_list};
 use crate::engine::mutate::bounds::bound_of;
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
@@ -34,15 +35,19 @@ pub(super) fn warn_of_lower_maxmemory(policies: &Policies, review: &Review) -> V
                 && now < before
             {
                 let now = size::directive(now);
-                warnings.push(format!(
-                    "cost: {} {}: maxmemory falls from {} to {now}, and a server that holds more {}; `plimsoll adopt -n {} \
-                     --live-secrets` measures the data, and the earlier manifest goes back",
-                    request.target.kind,
-                    request.target.name,
-                    size::directive(before),
-                    describe_excess(server),
-                    shell_word(&request.target.namespace),
-                ));
+                let clauses = vec![
+                    format!(
+                        "maxmemory falls from {} to {now}, and a server that holds more {}",
+                        size::directive(before),
+                        describe_excess(server)
+                    ),
+                    format!(
+                        "`plimsoll adopt -n {} --live-secrets` measures the data",
+                        shell_word(&request.target.namespace)
+                    ),
+                    "the earlier manifest restores maxmemory".to_owned(),
+                ];
+                warnings.extend(pack_list(&format!("cost: {}", name_object(&request.target)), clauses, "; ", ""));
             }
         }
     }

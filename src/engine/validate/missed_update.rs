@@ -7,7 +7,6 @@
 use serde_json::Value;
 
 use super::ratchet::part_at_last_rollout;
-use crate::engine::message;
 use crate::engine::mutate::bounds::bound_of;
 use crate::engine::mutate::config_map::{choose_policy, patch_config_map};
 use crate::engine::request::kind::RequestKind;
@@ -22,21 +21,26 @@ use crate::patch::{self, MARK_ANNOTATION, Mark, plan};
 use crate::policy::{Mode, Policies};
 use crate::rules::maxmemory::size::MAXMEMORY;
 
-/// Refuses an update that would drop owned values; under `warn` it only warns. The findings of a refused update are left
-/// out: the retry has others.
-pub(super) fn refuse_dropped_values(policies: &Policies, review: &Review, mut verdict: Verdict) -> Verdict {
+/// The answer to an update that would drop owned values, with its text.
+pub(super) enum MissedUpdate {
+    Refused(String),
+    Warned(String),
+}
+
+/// Refuses an update that would drop owned values; under `warn` it only warns.
+pub(super) fn check_missed_update(policies: &Policies, review: &Review) -> Option<MissedUpdate> {
     let request = review.request;
     if review.past.object.as_deref().is_some_and(|stored| has_receipt(stored, &request.object)) {
-        return verdict;
+        return None;
     }
     let (policy, mut dropped) = match (review.kind, review.policy(policies), review.operator) {
         (RequestKind::Workload, Some(policy), None) => (policy, dropped_values(policies, review)),
         (RequestKind::Workload, Some(policy), Some(operator)) => (policy, dropped_fields(policies, review, operator)),
         (RequestKind::ConfigMap, ..) => (choose_policy(policies, review), dropped_lines(policies, review)),
-        _ => return verdict,
+        _ => return None,
     };
     if dropped.is_empty() {
-        return verdict;
+        return None;
     }
     dropped.sort_unstable();
     dropped.dedup();
@@ -48,17 +52,13 @@ pub(super) fn refuse_dropped_values(policies: &Policies, review: &Review, mut ve
                  To store it as it is, suspend GitOps syncs, then: kubectl label namespace {} plimsoll.dev/mode=off --overwrite",
                 shell_word(&request.target.namespace)
             );
-            return Verdict { denial: Some(printable(&denial)), ..Verdict::default() };
+            Some(MissedUpdate::Refused(printable(&denial)))
         }
-        Mode::Warn => {
-            let warning =
-                format!("the mutating webhook gave no answer, so this update drops what Plimsoll wrote: {dropped}");
-            verdict.warnings.insert(0, warning);
-            verdict.warnings = message::fit(verdict.warnings);
-        }
-        Mode::Observe => {}
+        Mode::Warn => Some(MissedUpdate::Warned(format!(
+            "the mutating webhook gave no answer, so this update drops what Plimsoll wrote: {dropped}"
+        ))),
+        Mode::Observe => None,
     }
-    verdict
 }
 
 /// The names of the owned values that a mutation would keep, and that the workload under review lacks.

@@ -2,6 +2,7 @@
 
 mod action;
 mod answer;
+mod brief;
 mod caps;
 mod dry_run;
 mod lower_maxmemory;
@@ -19,40 +20,41 @@ use serde_json::Value;
 
 use self::action::{action_at_admission, action_when_new, action_without_fix};
 use self::answer::{build_verdict, warn_of_findings};
+use self::brief::warn_of_worst;
 use self::dry_run::defer_denials;
 use self::lower_maxmemory::warn_of_lower_maxmemory;
 use self::missed_mutation::explain_unmutated;
-use self::missed_update::refuse_dropped_values;
+use self::missed_update::{MissedUpdate, check_missed_update};
 use self::neighbours::{hidden_directives, neighbour_findings};
 use self::next_rollout::warn_of_next_rollouts;
 use self::ratchet::{Before, Findings, RolloutHistory, part_at_last_rollout};
-use self::stored_config::explain_stored_config;
 use self::withheld::mark_withheld;
 use super::assess::assessment::Assessment;
 use super::assess::assessor::{Assessor, Room};
 use super::capacity::shortage::warn_of_shortage;
 use super::findings::charts::ChartWording;
-use super::message;
 use super::message::quotes::Quotes;
+use super::notices::Notices;
 use super::request::kind::RequestKind;
 use super::request::needs::LookupNeeds;
 use super::request::review::Review;
 use super::resource::{Part, Resource, find_part};
-use super::verdict::{Hook, Judged, Verdict};
+use super::verdict::{Answer, Hook, Judged, Verdict};
 use crate::patch::ownership::{self, Record};
 use crate::policy::{Action, Mode, Policies, Replaces, Target};
 use crate::rules::{Finding, Violation};
 
-pub(crate) fn validate(policies: &Policies, review: &Review) -> Verdict {
+pub(crate) fn validate(policies: &Policies, review: &Review) -> Answer {
     let findings = match review.kind {
         RequestKind::Workload | RequestKind::Child | RequestKind::Scale | RequestKind::Resize => {
             workload_findings(policies, review)
         }
         RequestKind::ConfigMap | RequestKind::Service | RequestKind::Claim => neighbour_findings(policies, review),
-        RequestKind::Other => return Verdict::default(),
+        RequestKind::Other => return Answer::default(),
     };
     if !review.is_worded() {
-        return Verdict { judged: judge_findings(policies, review, findings, &mut Vec::new()), ..Verdict::default() };
+        let judged = judge_findings(policies, review, findings, &mut Vec::new());
+        return Verdict { judged, ..Verdict::default() }.into();
     }
     let waiver = explain_waived_denial(policies, review, &findings);
     let quotes = Quotes::of(review);
@@ -63,21 +65,35 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Verdict {
     }
     let deferred = defer_denials(policies, review, &mut judged);
     let existing = review.past.leftover.clone().filter(|_| waiver.is_some() || judged.iter().any(is_withheld));
-    let mut warnings = warn_of_lower_maxmemory(policies, review);
-    warnings.extend(warn_of_findings(review, &quotes, &judged, &violations));
-    warnings.extend(warn_of_side_effects(policies, review, &judged));
-    warnings.extend(waiver.into_iter().chain(deferred));
-    let mut verdict = build_verdict(judged, warnings, review);
-    if let Some(denial) = &mut verdict.denial
-        && let Some(note) = explain_stored_config(review, &verdict.judged)
-    {
-        *denial = format!("{denial}\n{note}");
-    }
+
+    let mut first = match check_missed_update(policies, review) {
+        // The findings are left out: the retry has others.
+        Some(MissedUpdate::Refused(denial)) => return Verdict { denial: Some(denial), ..Verdict::default() }.into(),
+        Some(MissedUpdate::Warned(warning)) => vec![warning],
+        None => Vec::new(),
+    };
+    first.extend(warn_of_unread(policies, review));
+    first.extend(warn_of_lower_maxmemory(policies, review));
+    let mut last = warn_of_side_effects(policies, review, &judged);
+    last.extend(waiver.into_iter().chain(deferred));
+    let is_brief = review.answers_briefly(policies);
+    let mut all_warnings = None;
+    let of_findings = if is_brief && review.kind == RequestKind::Workload {
+        if Notices::are_wanted(review.request) {
+            let of_all = warn_of_findings(review, &quotes, &judged, &violations);
+            all_warnings = Some([first.as_slice(), &of_all, &last].concat());
+        }
+        warn_of_worst(policies, review, &quotes, &judged, &violations)
+    } else {
+        warn_of_findings(review, &quotes, &judged, &violations)
+    };
+
+    let mut verdict = build_verdict(judged, [first, of_findings, last].concat(), review, is_brief);
     verdict.audit_annotations.extend(existing.map(|leftover| ("existing".to_owned(), leftover)));
     if review.has_unread {
-        warn_of_unread(policies, review, &mut verdict);
+        verdict.audit_annotations.insert("unchecked".to_owned(), "workloads".to_owned());
     }
-    refuse_dropped_values(policies, review, verdict)
+    Answer { verdict, all_warnings }
 }
 
 /// The findings that are not off, each with its action. `violations` gets those whose warnings can be shortened.
@@ -130,19 +146,19 @@ fn warn_of_side_effects(policies: &Policies, review: &Review, judged: &[Judged])
     warnings
 }
 
-/// Says that not all workloads around an object were judged. It comes first, since the last warnings may not fit.
-fn warn_of_unread(policies: &Policies, review: &Review, verdict: &mut Verdict) {
-    verdict.audit_annotations.insert("unchecked".to_owned(), "workloads".to_owned());
-    let policy = policies.of(&Target::namespace(&review.request.target.namespace));
+/// Says that not all workloads around an object were judged.
+fn warn_of_unread(policies: &Policies, review: &Review) -> Option<String> {
     // A claim or Service of which no workload is known is likely a stranger's.
     let concerns_redis = review.kind == RequestKind::ConfigMap || !review.related.is_empty();
-    if concerns_redis && policies.mode(policy).cap() >= Action::Warn {
-        let namespace = crate::kubernetes::shell_word(&review.request.target.namespace);
-        let warning =
-            format!("it was not checked with all workloads that may use it; run `plimsoll audit -n {namespace}`");
-        verdict.warnings.insert(0, warning);
-        verdict.warnings = message::fit(std::mem::take(&mut verdict.warnings));
+    let namespace = &review.request.target.namespace;
+    if !review.has_unread
+        || !concerns_redis
+        || policies.mode(policies.of(&Target::namespace(namespace))).cap() < Action::Warn
+    {
+        return None;
     }
+    let namespace = crate::kubernetes::shell_word(namespace);
+    Some(format!("it was not checked with all workloads that may use it; run `plimsoll audit -n {namespace}`"))
 }
 
 /// Whether a fix is left out for the sake of data that may be running.

@@ -46,6 +46,21 @@ pub(super) fn explain_stored_config(review: &Review, judged: &[Judged]) -> Optio
     )))
 }
 
+/// Returns the line for a denial that points into a stored ConfigMap, whether or not running Pods would load that line.
+pub(super) fn explain_half_applied(review: &Review, judged: &[Judged]) -> Option<String> {
+    if review.kind != RequestKind::Workload || review.request.old.is_none() {
+        return None;
+    }
+    let mut denied = judged.iter().filter(|judged| judged.action == Action::Deny && judged.suppressed_by.is_none());
+    let config_map = &denied.find(|judged| judged.finding.at.object.kind == "ConfigMap")?.finding.at.object;
+    Some(printable(&format!(
+        "ConfigMap {} stays stored despite this denial. If this release changed it, the release is half applied: correct it \
+         and deploy again, or run `helm -n {} rollback RELEASE`",
+        config_map.name,
+        shell_word(&config_map.namespace)
+    )))
+}
+
 /// Lists the ConfigMaps that a workload reads and that exist.
 fn stored_config_maps<'a>(review: &Review, workload: &'a Workload) -> BTreeSet<&'a ObjectRef> {
     let mut names = BTreeSet::new();

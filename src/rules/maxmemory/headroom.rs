@@ -205,6 +205,13 @@ impl BorneRate {
     }
 }
 
+impl BorneRate {
+    /// Returns true if a busy server can reach it.
+    pub(crate) fn is_risk(self) -> bool {
+        self.0 < HIGHEST_STATED_RATE
+    }
+}
+
 impl fmt::Display for BorneRate {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.0 {

@@ -12,10 +12,11 @@ use crate::rules::profile::{OFF, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::remark::Remark;
 use crate::rules::rule::SceneRule;
+use crate::rules::ruleset::answers_briefly;
 use crate::rules::scene::Scene;
 use crate::rules::violation::{Message, Violation};
 use crate::rules::weak_points::FullServer;
-use crate::workload::Container;
+use crate::workload::{Container, Topology};
 
 rule! {
     /// A replica's output buffer is not sized to the memory limit
@@ -96,6 +97,10 @@ impl SceneRule for ReplicaBufferNotSized {
 
 /// Computes the write rate that fills the buffer while the master writes a full data set and the replica loads it.
 fn estimate_sync(scene: &Scene, server: &Container) -> Option<Cost> {
+    if answers_briefly(scene.ruleset()) && scene.workload().topology == Topology::Standalone && !scene.feeds_replicas()
+    {
+        return None;
+    }
     let buffer = server.memory.limit_bytes()? / Buffer::Replica.divisor();
     let maxmemory = server.config.as_ref()?.maxmemory.value()?.value;
     let speed = Demand::of(scene.workload(), server, Writes::ASSUMED).speed();

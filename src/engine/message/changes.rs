@@ -1,0 +1,163 @@
+//! The short answer of a mutation: one warning for what was changed, and one for what that costs.
+
+use serde_json::Value;
+
+use super::warning::{name_object, pack_list};
+use crate::kubernetes::{ObjectRef, Pointer, plain};
+use crate::rules::maxmemory::size;
+use crate::rules::{Buffer, Edit, Remark, Violation};
+
+/// A value that a fix has written.
+#[derive(PartialEq)]
+struct Change<'a> {
+    setting: String,
+    /// Empty for a value that is not shown, since it may hold a command line.
+    value: String,
+    container: Option<&'a str>,
+}
+
+/// Sums up the applied fixes. `gitops` is the tool that tracks the object.
+pub(crate) fn sum_up_fixes(fixed: &[Violation], target: &ObjectRef, gitops: Option<&str>) -> Vec<String> {
+    let mut items = Vec::new();
+    for violation in fixed {
+        let changes = list_changes(fixed, &violation.rule);
+        push_once(&mut items, format!("{} ({})", word_changes(&changes), violation.rule));
+    }
+    let mut costs = list_costs(fixed);
+    if let Some(tool) = gitops
+        && !fixed.is_empty()
+    {
+        costs.push(format!("{tool} may see drift until Git has what `plimsoll generate values` prints"));
+    }
+    let name = name_object(target);
+    let mut warnings = pack_list(&format!("changed: {name}"), items, ", ", "");
+    warnings.extend(pack_list(&format!("cost: {name}"), costs, "; ", ""));
+    warnings
+}
+
+fn list_changes<'a>(fixed: &'a [Violation], rule: &str) -> Vec<Change<'a>> {
+    let mut changes = Vec::new();
+    for violation in fixed.iter().filter(|violation| violation.rule == *rule) {
+        let Some(fix) = &violation.fix else { continue };
+        for edit in &fix.edits {
+            let change = match edit {
+                Edit::Directive { name, value, .. } => describe_directive(name, value),
+                Edit::Set { at, value, .. } => describe_field(at, value),
+            };
+            push_once(&mut changes, Change { container: violation.container.as_deref(), ..change });
+        }
+    }
+    changes
+}
+
+fn describe_directive(name: &str, value: &str) -> Change<'static> {
+    if Buffer::of_directive(name).is_some() {
+        let hard_limit = value.split(' ').next().unwrap_or(value);
+        return Change { setting: "buffer".to_owned(), value: hard_limit.to_owned(), container: None };
+    }
+    Change { setting: name.to_owned(), value: value.to_owned(), container: None }
+}
+
+fn describe_field(at: &Pointer, value: &Value) -> Change<'static> {
+    let mut keys = at.as_str().rsplit('/');
+    let key = keys.next().unwrap_or_default();
+    let parent = keys.next().unwrap_or_default();
+    let (setting, value) = match (parent, key) {
+        ("requests", _) => (format!("{key} request"), plain(value)),
+        ("limits", _) => (format!("{key} limit"), plain(value)),
+        (_, "timeoutSeconds") => ("timeout".to_owned(), format!("{value}s")),
+        (_, "initialDelaySeconds") => ("delay".to_owned(), format!("{value}s")),
+        ("command", _) => ("probe command".to_owned(), String::new()),
+        _ if value.is_number() || value.is_boolean() => (key.to_owned(), value.to_string()),
+        _ => (key.replace("~1", "/"), String::new()),
+    };
+    Change { setting, value, container: None }
+}
+
+/// Joins the changes of one rule. A container is named only if another got a different value.
+fn word_changes(changes: &[Change]) -> String {
+    let mut parts = Vec::new();
+    let mut last_setting = "";
+    let mut said = Vec::new();
+    for change in changes {
+        let differs = changes.iter().any(|other| {
+            other.setting == change.setting && other.container != change.container && other.value != change.value
+        });
+        let value = match change.container {
+            Some(container) if differs => format!("{} for {container}", change.value),
+            _ => change.value.clone(),
+        };
+        let whole = format!("{} {value}", change.setting).trim_end().to_owned();
+        if !said.contains(&whole) {
+            parts.push(if change.setting == last_setting { value } else { whole.clone() });
+            said.push(whole);
+            last_setting = &change.setting;
+        }
+    }
+    parts.join(" and ")
+}
+
+/// Lists the costs for the application, then the memory to schedule, then the assumptions.
+fn list_costs(fixed: &[Violation]) -> Vec<String> {
+    let mut costs = Vec::new();
+    let mut assumptions = Vec::new();
+    let mut to_schedule = 0_u64;
+    for remark in fixed.iter().flat_map(|violation| &violation.remarks) {
+        match remark {
+            Remark::Cost(cost) => push_once(&mut costs, cost.word_for_list()),
+            Remark::WriteRate(rate) if rate.is_risk() => push_once(&mut costs, rate.to_string()),
+            Remark::MoreToSchedule { pods: Some(0), .. } | Remark::Caveat(_) => {
+                push_once(&mut costs, remark.to_string())
+            }
+            Remark::MoreToSchedule { bytes, pods } => {
+                to_schedule = to_schedule.saturating_add(bytes.saturating_mul(pods.unwrap_or(1)));
+            }
+            Remark::Assumption(text) | Remark::FixAssumption(text) => {
+                push_once(&mut assumptions, format!("changed {text}"))
+            }
+            Remark::Condition { field, condition } => {
+                push_once(&mut assumptions, format!("{field} was changed, but {condition}"))
+            }
+            _ => {}
+        }
+    }
+    if to_schedule > 0 {
+        costs.push(format!("{} more to schedule", size::rounded_up(to_schedule)));
+    }
+    costs.extend(assumptions);
+    costs
+}
+
+fn push_once<T: PartialEq>(list: &mut Vec<T>, item: T) {
+    if !list.contains(&item) {
+        list.push(item);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn set(container: &'static str, at: &str, value: &Value) -> Change<'static> {
+        Change { container: Some(container), ..describe_field(&Pointer::new(at), value) }
+    }
+
+    #[test]
+    fn containers_are_named_where_their_values_differ() {
+        let request = |container, amount| set(container, "/resources/requests/memory", &json!(amount));
+        assert_eq!(word_changes(&[request("a", "1Gi"), request("b", "1Gi")]), "memory request 1Gi");
+        assert_eq!(
+            word_changes(&[request("a", "1Gi"), request("b", "64Mi")]),
+            "memory request 1Gi for a and 64Mi for b"
+        );
+    }
+
+    #[test]
+    fn a_command_line_is_never_shown() {
+        let word = set("a", "/readinessProbe/exec/command/2", &json!("redis-cli -a secret ping"));
+        let probe = set("a", "/startupProbe", &json!({"exec": {"command": ["secret"]}}));
+        assert_eq!(word_changes(&[word, probe]), "probe command and startupProbe");
+    }
+}
