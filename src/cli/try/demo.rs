@@ -10,8 +10,10 @@ use super::verdict;
 use crate::kubernetes::ObjectRef;
 use crate::manifests::Manifests;
 use crate::policy::Policies;
-use crate::report::{ApplyResult, ObjectChange, Trial, TrialEvent, TrialInput, TrialStage, TriedObject, counted};
-use crate::rules::ruleset::{Ruleset, covers_whole_demo};
+use crate::report::{
+    ApplyResult, ObjectChange, Remark, Trial, TrialEvent, TrialInput, TrialStage, TriedObject, counted,
+};
+use crate::rules::ruleset::{Ruleset, answers_briefly, covers_whole_demo};
 use crate::sandbox::{AppliedObject, Cluster, SandboxError, helm_order};
 
 const RELEASE: &str = include_str!("release.yaml");
@@ -31,6 +33,7 @@ pub(super) fn choose_ruleset(policies: &Policies) -> Ruleset {
 /// Tries all three. The policies are for the first.
 pub(crate) async fn try_release(trial: &mut Trial, policies: Policies, by: &str) -> Result<(), SandboxError> {
     let (release, mut tally) = (read_objects(RELEASE), Tally::default());
+    let is_brief = answers_briefly(policies.newest_ruleset());
     let production = Policies::pinned_profile("production", Some(choose_ruleset(&policies)))
         .map_err(|_| SandboxError::NotLoaded("the profile production"))?;
     let mut cluster = Cluster::start(policies, BTreeMap::new()).await?;
@@ -38,16 +41,27 @@ pub(crate) async fn try_release(trial: &mut Trial, policies: Policies, by: &str)
     trial.add(TrialEvent::Stage(TrialStage::Release(by.to_owned())));
     let first = apply_all(&mut cluster, &mut tally, &release).await?;
     let resources = apply_all(&mut cluster, &mut tally, &read_objects(RESOURCE)).await?;
-    for applied in first.iter().chain(&resources) {
-        trial.object(verdict::describe(FILE, applied));
+    for applied in first.iter().filter(|applied| is_shown(applied, is_brief)) {
+        let mut object = verdict::describe(FILE, applied);
+        if is_brief && object.change.is_some() {
+            let mut unmarked = applied.patched.clone();
+            unmarked["metadata"] = applied.received["metadata"].clone();
+            object.change = ObjectChange::between(&applied.received, &unmarked);
+        }
+        trial.object(object);
+    }
+    for applied in &resources {
+        let mut object = verdict::describe(FILE, applied);
+        if is_brief {
+            object.change = None;
+        }
+        trial.object(object);
     }
 
     trial.add(TrialEvent::Stage(TrialStage::Production));
     let mut cluster = Cluster::start(production.clone(), BTreeMap::new()).await?;
     let second = apply_all(&mut cluster, &mut tally, &release).await?;
-    for applied in &second {
-        trial.object(describe_briefly(applied, &first));
-    }
+    add_later_objects(trial, &second, &first, is_brief);
 
     try_fixed_release(trial, &mut tally, production, &release, &first).await?;
     trial.add(tally.end(TrialInput::Release));
@@ -63,6 +77,7 @@ async fn try_fixed_release(
     earlier: &[AppliedObject],
 ) -> Result<(), SandboxError> {
     trial.add(TrialEvent::Stage(TrialStage::Edited));
+    let is_brief = answers_briefly(production.newest_ruleset());
     let fixed = fix_release(release);
     for (before, after) in release.iter().zip(&fixed) {
         if let Some(change) = ObjectChange::between(before, after) {
@@ -73,9 +88,7 @@ async fn try_fixed_release(
     for stage in [TrialStage::Applied, TrialStage::AppliedAgain] {
         trial.add(TrialEvent::Stage(stage));
         let applied = apply_all(&mut cluster, tally, &fixed).await?;
-        for applied in &applied {
-            trial.object(describe_briefly(applied, earlier));
-        }
+        add_later_objects(trial, &applied, earlier, is_brief);
     }
     Ok(())
 }
@@ -93,14 +106,24 @@ fn describe_edit(object: &ObjectRef, change: ObjectChange) -> TriedObject {
     }
 }
 
-/// Describes an object of a later act. New warnings are only counted, since they would bury the denial.
-fn describe_briefly(applied: &AppliedObject, earlier: &[AppliedObject]) -> TriedObject {
-    let mut object = verdict::describe_without_repeats(FILE, applied, earlier);
-    if !object.warnings.is_empty() {
-        object.notes.push(format!("({} not shown here)", counted(object.warnings.len(), "other warning")));
+/// The short story leaves out the objects that nothing happens to.
+fn is_shown(applied: &AppliedObject, is_brief: bool) -> bool {
+    !is_brief || !verdict::passes_unchanged(applied)
+}
+
+/// Adds the objects of a later act. Warnings are only counted, since they would bury the denial.
+fn add_later_objects(trial: &mut Trial, all: &[AppliedObject], earlier: &[AppliedObject], is_brief: bool) {
+    for applied in all.iter().filter(|applied| is_shown(applied, is_brief)) {
+        let mut object = verdict::describe_without_repeats(FILE, applied, earlier);
+        if is_brief {
+            object.remark.take_if(|remark| matches!(remark, Remark::Repeated { .. }));
+            object.notes.push(format!("({} not shown here)", counted(applied.warnings.len(), "warning")));
+        } else if !object.warnings.is_empty() {
+            object.notes.push(format!("({} not shown here)", counted(object.warnings.len(), "other warning")));
+        }
         object.warnings.clear();
+        trial.object(object);
     }
-    object
 }
 
 /// Reads the objects of a built-in file, in Helm's order.

@@ -61,7 +61,8 @@ fn make_try_tells_the_whole_story_under_the_newest_ruleset() {
     let verdicts: Vec<&str> = text.lines().filter_map(|line| line.strip_prefix("  statefulset.apps/cart ")).collect();
     let created = "created, changed on its way in";
     assert_eq!(verdicts, [created, "refused", "in your manifest:", created, "unchanged"]);
-    assert!(text.lines().count() <= 120, "{text}");
+    assert!(text.lines().count() <= 90, "{text}");
+    assert!(text.contains("Warning: changed: cart: ") && text.contains("Warning: cost: cart: "), "{text}");
 }
 
 #[test]

@@ -60,7 +60,7 @@ fn describe_result(result: &ApplyResult) -> (Style, String) {
 fn describe_remark(remark: Remark) -> String {
     let (warnings, changes) = match remark {
         Remark::FixNotStored => {
-            return "(refused as a whole: what a warning calls fixed is not stored either)".to_owned();
+            return "(refused as a whole: what the webhook changed is not stored either)".to_owned();
         }
         Remark::ChangesStored => {
             return "(the manifest says what it said before; the webhook knows its own changes by its annotation and makes \
