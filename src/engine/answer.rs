@@ -46,3 +46,68 @@ pub(super) fn answer_review(policies: &Policies, review: Review, sent: &Arc<Valu
     verdict.patch = patch::diff(sent, &object);
     verdict.into()
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::engine::request::sender::Sender;
+    use crate::engine::resolve::Resolution;
+    use crate::engine::testing::request;
+    use crate::engine::verdict::Verdict;
+    use crate::kubernetes::{Inventory as _, Snapshot};
+
+    /// Returns a manifest in which each bit of `own` takes over one of the values that Plimsoll writes.
+    fn manifest(own: u8) -> Value {
+        let mut server = json!({
+            "name": "redis", "image": "redis:7.4.11", "args": ["--save", ""],
+            "resources": {"requests": {"memory": "256Mi"}, "limits": {"memory": "1Gi"}},
+            "readinessProbe": {"tcpSocket": {"port": 6379}, "timeoutSeconds": 1},
+        });
+        if own & 1 != 0 {
+            server["args"] = json!(["--save", "", "--maxmemory", "768mb"]);
+        }
+        if own & 2 != 0 {
+            server["resources"]["requests"]["memory"] = json!("1Gi");
+        }
+        if own & 4 != 0 {
+            server["readinessProbe"]["timeoutSeconds"] = json!(5);
+        }
+        json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "cart", "namespace": "shop"},
+            "spec": {"template": {"spec": {"containers": [server]}}}})
+    }
+
+    /// Asks a hook as `kubectl replace` does. Only its field manager tells that the object is a manifest.
+    fn ask(policies: &Policies, hook: Hook, object: &Value, stored: Option<&Value>) -> Verdict {
+        let sender = Sender { manager: "kubectl-replace".to_owned(), ..Sender::default() };
+        let resolution = Resolution::new(policies.clone(), hook, request(object, stored), Snapshot::new());
+        resolution.with_sender(Some(Arc::new(sender))).finish(&mut |lookup| Snapshot::complete([]).answer(lookup))
+    }
+
+    #[track_caller]
+    fn admit(policies: &Policies, own: u8, stored: Option<&Value>) -> Value {
+        let mut object = manifest(own);
+        let patch = ask(policies, Hook::Mutate, &object, stored).patch;
+        json_patch::patch(&mut object, &patch).unwrap();
+        assert_eq!(ask(policies, Hook::Validate, &object, stored).denial, None, "{own:03b} over {stored:?}");
+        object
+    }
+
+    #[test]
+    fn any_values_are_taken_over_and_given_back_without_a_restart() {
+        let policies = Policies::profile("production").unwrap();
+        let created = admit(&policies, 0, None);
+        for first in 0..7 {
+            let stored = admit(&policies, first, Some(&created));
+            for second in 0..8 {
+                let updated = admit(&policies, second, Some(&stored));
+                assert_eq!(updated["spec"], created["spec"], "{first:03b}, then {second:03b}");
+                assert_eq!(admit(&policies, second, Some(&updated)), updated, "{first:03b}, then {second:03b} twice");
+            }
+            let mut missed = manifest(0);
+            missed["metadata"] = stored["metadata"].clone();
+            assert!(ask(&policies, Hook::Validate, &missed, Some(&stored)).denial.unwrap().starts_with("try again"));
+        }
+    }
+}

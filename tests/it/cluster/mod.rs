@@ -46,6 +46,7 @@ mod releases;
 mod repairs;
 mod self_test;
 mod takeover;
+mod takeover_walk;
 mod triage;
 mod updates;
 mod valid;

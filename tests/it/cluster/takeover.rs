@@ -13,7 +13,13 @@ use crate::support::left_out::first_or_all;
 const OVERLAID: &str = include_str!("../../fixtures/releases/bitnami-standalone.yaml");
 
 /// The user's manifests with the printed lines as a patch, as Kustomize builds them.
-fn with_lines(cluster: &ControlPlane, namespace: &str, objects: &[Value], lines: &str, name: &str) -> String {
+pub(super) fn with_lines(
+    cluster: &ControlPlane,
+    namespace: &str,
+    objects: &[Value],
+    lines: &str,
+    name: &str,
+) -> String {
     let folder = cluster.folder().join(format!("kustomize-{namespace}"));
     fs::create_dir_all(&folder).unwrap();
     let target = json!({"kind": "StatefulSet", "name": name});

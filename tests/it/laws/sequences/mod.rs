@@ -18,6 +18,7 @@ use self::subject::{CONTAINERS, Subject, Template, read_maxmemory, read_request}
 use crate::support::left_out::is_test_all;
 use crate::support::namespace::Namespace;
 use crate::support::plans::{as_run, with_plan_of, writing_to};
+use crate::support::random::Random;
 use crate::support::releases::own_releases;
 
 /// Sequences for each workload; the first starts without Plimsoll.
@@ -60,15 +61,7 @@ struct Route {
     skips_mutation: bool,
 }
 
-/// A linear congruential generator.
-struct Random(u64);
-
 impl Random {
-    fn pick<T: Copy>(&mut self, choices: &[T]) -> T {
-        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        choices[usize::try_from(self.0 >> 33).unwrap() % choices.len()]
-    }
-
     fn step(&mut self) -> (Step, Route) {
         let own = Step::SetOwn { percent: self.pick(&[40, 70, 80]), in_config_map: self.pick(&[true, false]) };
         let (limit, earlier) = (Step::Limit(self.pick(&[1, 2, 4])), self.pick(&[0, 1, 2, 3, 4, 5]));
@@ -360,39 +353,34 @@ fn walk_all(profile: &str, places: &[&'static str], mut random: Random) {
     }
 }
 
-/// The seed of a test; `PLIMSOLL_SEED` gives other sequences.
-fn seed(test: u64) -> Random {
-    Random(std::env::var("PLIMSOLL_SEED").map_or(0, |seed| seed.parse::<u64>().unwrap()).wrapping_mul(2) ^ test)
-}
-
 #[test]
 fn no_sequence_restarts_a_redis_or_loses_its_bound_under_baseline() {
-    walk_all("baseline", &["workload"], seed(0));
+    walk_all("baseline", &["workload"], Random::for_test(0));
 }
 
 #[test]
 fn no_sequence_restarts_a_redis_or_loses_its_bound_under_production() {
-    walk_all("production", &["workload"], seed(1));
+    walk_all("production", &["workload"], Random::for_test(1));
 }
 
 #[test]
 fn no_sequence_restarts_a_redis_or_loses_its_bound_under_resilient() {
-    walk_all("resilient", &["workload"], seed(1));
+    walk_all("resilient", &["workload"], Random::for_test(1));
 }
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
 fn no_sequence_restarts_a_redis_or_loses_its_bound_with_plans() {
-    walk_all("baseline", &["pods"], seed(0));
+    walk_all("baseline", &["pods"], Random::for_test(0));
 }
 
 #[test]
 fn no_sequence_restarts_a_redis_or_loses_its_bound_while_the_way_changes() {
-    walk_all("production", &["pods", "workload"], seed(1));
+    walk_all("production", &["pods", "workload"], Random::for_test(1));
 }
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
 fn no_sequence_restarts_a_redis_or_loses_its_bound_with_plans_under_resilient() {
-    walk_all("resilient", &["pods"], seed(1));
+    walk_all("resilient", &["pods"], Random::for_test(1));
 }
