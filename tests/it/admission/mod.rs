@@ -1,6 +1,7 @@
 //! What the engine answers to admission requests, without an API server, and the server that carries the answers.
 
 mod bounds;
+mod brief;
 mod brought_back;
 mod callers;
 mod chart_values;

@@ -39,6 +39,22 @@ fn count(events: &[String], start: &str) -> usize {
 }
 
 #[test]
+fn events_and_the_named_command_show_what_the_short_answer_leaves_out() {
+    let Some(webhook) = super::takeover_walk::resilient("workload") else { return };
+    let (cluster, namespace) = (webhook.cluster, webhook.namespace("events-of-all"));
+    let args = json!(["--save", "", "--requirepass", "example"]);
+    let told = sync(cluster, &namespace, &[], &Release { args, image: "redis:7", ..Release::new("cart") });
+    assert!(told.ok, "{}", told.stderr);
+    let others = told.stderr.split_once("also found: cart: ").unwrap().1;
+    let (rules, command) = others.split_once("; `plimsoll ").unwrap();
+    let audit = super::plimsoll(cluster, &command.split_once('`').unwrap().0.split(' ').collect::<Vec<_>>());
+    for rule in rules.split(", ") {
+        assert!(audit.out.contains(rule), "{rule}: {}{}", audit.out, audit.err);
+        events_up_to(cluster, &namespace, &format!("cart RedisWarning {rule}:"));
+    }
+}
+
+#[test]
 fn each_revision_of_a_service_account_gets_its_events_once() {
     let Some(cluster) = with_controllers("each_revision_of_a_service_account_gets_its_events_once") else { return };
     let mut webhook = Webhook::start(cluster, "events", &["--profile", "baseline"]);

@@ -27,7 +27,7 @@ enum Tool {
 }
 
 /// Starts a webhook with the whole profile `resilient`, once for each `writeTo`.
-fn resilient(write_to: &str) -> Option<&'static Webhook> {
+pub(super) fn resilient(write_to: &str) -> Option<&'static Webhook> {
     static WEBHOOKS: [OnceLock<Webhook>; 2] = [OnceLock::new(), OnceLock::new()];
     let cluster = with_controllers("the walk of take-overs")?;
     Some(WEBHOOKS[usize::from(write_to == "pods")].get_or_init(|| {

@@ -1,0 +1,141 @@
+//! The short answer of ruleset 0.4, and the costs that it must tell.
+
+use std::fs;
+use std::sync::Arc;
+
+use plimsoll::engine::Hook;
+use plimsoll::kubernetes::Snapshot;
+use plimsoll::policy::Action;
+use serde_json::{Value, json};
+
+use crate::support::command::{plimsoll, root};
+use crate::support::namespace::Namespace;
+use crate::support::operators::edited;
+use crate::support::plans::policies_of;
+use crate::support::releases::{Release, documents, own_releases, rendered_charts};
+
+const SERVER: &str = "/spec/template/spec/containers/0";
+
+#[derive(Debug)]
+struct Told {
+    stored: Arc<Value>,
+    warnings: Vec<String>,
+    denial: String,
+}
+
+fn resilient(objects: &[Value]) -> Namespace {
+    let neighbours = objects.iter().filter(|object| object.pointer("/spec/template").is_none());
+    Namespace {
+        policies: policies_of(&json!({"extends": "resilient", "ruleset": "0.4"})),
+        snapshot: Snapshot::complete(&neighbours.cloned().map(Arc::new).collect::<Vec<_>>()),
+        ..Namespace::with_all_rules("baseline")
+    }
+}
+
+/// Asks both hooks, and checks that they name each rule that patched, warned or denied.
+fn ask(namespace: &mut Namespace, object: &Value, old: Option<&Arc<Value>>) -> Told {
+    let mutated = namespace.decide(Hook::Mutate, &Namespace::request(&Arc::new(object.clone()), old));
+    let (stored, validated) = namespace.apply(object, old);
+    let warnings = [mutated.warnings, validated.warnings].concat();
+    let told = Told { stored, warnings, denial: validated.denial.unwrap_or_default() };
+    let text = told.warnings.concat() + &told.denial;
+    for judged in mutated.judged.iter().chain(&validated.judged).filter(|judged| judged.action >= Action::Warn) {
+        assert!(text.contains(judged.finding.rule.as_str()), "no {}: {text}", judged.finding.rule);
+    }
+    told
+}
+
+fn fixture(name: &str) -> (Namespace, Value) {
+    let objects = documents(&fs::read_to_string(root().join("tests/fixtures/engine/taken-over.yaml")).unwrap());
+    let objects: Vec<Value> = objects.iter().map(|object| edited(object, "metadata: {namespace: shop}")).collect();
+    let object = objects.iter().rfind(|object| object["metadata"]["name"] == name).unwrap();
+    (resilient(&objects[..1]), object.clone())
+}
+
+fn with_server(object: &Value, change: &str) -> Value {
+    let mut object = object.clone();
+    let server = object.pointer_mut(SERVER).unwrap();
+    *server = edited(server, change);
+    object
+}
+
+fn assert_short(releases: &[Release]) {
+    let mut counts = Vec::new();
+    for release in releases {
+        let objects = release.objects();
+        let mut namespace = resilient(&objects);
+        let workloads = objects.iter().filter(|object| object["apiVersion"] != "v1");
+        let warnings: Vec<String> = workloads.flat_map(|object| ask(&mut namespace, object, None).warnings).collect();
+        assert!(warnings.len() <= 12, "{}: {warnings:#?}", release.name);
+        counts.push(warnings.len());
+    }
+    counts.sort_unstable();
+    assert!(counts.get(counts.len() / 2) <= Some(&5), "{counts:?}");
+}
+
+#[test]
+fn our_releases_get_few_warnings_that_name_every_rule() {
+    assert_short(&own_releases());
+}
+
+#[test]
+fn public_charts_get_few_warnings_that_name_every_rule() {
+    assert_short(&rendered_charts("public_charts_get_few_warnings_that_name_every_rule"));
+}
+
+#[test]
+fn a_lone_server_hears_its_changes_and_costs_and_nothing_of_replicas() {
+    let (mut namespace, pages) = fixture("pages");
+    let warnings = ask(&mut namespace, &pages, None).warnings;
+    assert!(
+        warnings[0].starts_with("changed: pages: memory limit 1Gi (memory-limit-missing), maxmemory 632mb "),
+        "{warnings:#?}"
+    );
+    assert!(warnings[1].starts_with("cost: pages: ") && warnings[1].contains("evicts any key"), "{warnings:#?}");
+    assert!(!warnings.concat().replace("replica-buffer-not-sized", "").contains("replica"), "{warnings:#?}");
+}
+
+#[test]
+fn a_missing_limit_is_one_line_and_the_command_for_its_exception_runs() {
+    let (mut namespace, pages) = fixture("pages");
+    let denial = ask(&mut namespace, &with_server(&pages, "resources: null"), None).denial;
+    let [cause, offer] = denial.lines().collect::<Vec<_>>()[..] else { panic!("{denial}") };
+    assert!(cause.starts_with("memory-limit-missing: "), "{denial}");
+    let made = plimsoll(&offer.split_once(": plimsoll ").unwrap().1.split(' ').collect::<Vec<_>>());
+    assert_eq!(made.code, 0, "{}", made.err);
+    for word in ["Deployment", "pages", "memory-limit-missing", "maxmemory-missing"] {
+        assert!(made.out.contains(word), "{}", made.out);
+    }
+}
+
+#[test]
+fn a_falling_maxmemory_says_its_cost() {
+    for (purpose, effect) in [("cache", "evicts keys"), ("null", "refuses every write")] {
+        let (mut namespace, cart) = fixture("cart");
+        let cart = edited(&cart, &format!("metadata: {{annotations: {{plimsoll.dev/purpose: {purpose}}}}}"));
+        let stored = ask(&mut namespace, &cart, None).stored;
+        for change in ["resources: {limits: {memory: 224Mi}}", "args: [--save, '', --maxmemory, 132mb]"] {
+            let lowered = ask(&mut namespace, &with_server(&cart, change), Some(&stored));
+            let cost = format!("from 152mb to 132mb, and a server that holds more {effect}; `plimsoll adopt -n shop ");
+            assert!(lowered.warnings.concat().contains(&cost), "{:#?}", lowered.warnings);
+            assert!(!ask(&mut namespace, &cart, Some(&lowered.stored)).warnings.concat().contains("falls"));
+        }
+    }
+    let (mut namespace, nodes) = fixture("nodes");
+    let stored = ask(&mut namespace, &nodes, None).stored;
+    let lowered = ask(&mut namespace, &edited(&nodes, "spec: {resources: {limits: {memory: 192Mi}}}"), Some(&stored));
+    assert!(lowered.warnings.concat().contains("maxmemory falls from 116mb to 85mb"), "{:#?}", lowered.warnings);
+}
+
+#[test]
+fn the_gap_of_opstree_is_told_until_the_file_has_a_maxmemory() {
+    let (mut namespace, replicated) = fixture("replicated");
+    let created = ask(&mut namespace, &replicated, None);
+    assert!(created.warnings.concat().contains("no maxmemory, unless you set it in additionalRedisConfig"));
+    namespace.snapshot.insert_object(Arc::new(json!({"apiVersion": "v1", "kind": "ConfigMap",
+        "metadata": {"name": "memory", "namespace": "shop"}, "data": {"redis-additional.conf": "maxmemory 116mb\n"}})));
+    let followed = edited(&replicated, "spec: {redisConfig: {additionalRedisConfig: memory}}");
+    let updated = ask(&mut namespace, &followed, Some(&created.stored));
+    assert!(updated.denial.is_empty() && !updated.warnings.concat().contains("no maxmemory,"), "{updated:#?}");
+    assert!(!updated.stored["spec"]["redisConfig"]["dynamicConfig"].to_string().contains("maxmemory"));
+}
