@@ -20,7 +20,7 @@ use crate::engine::request::review::Review;
 use crate::engine::resource::{Part, Resource};
 use crate::engine::validate::ratchet::part_at_last_rollout;
 use crate::kubernetes::{Inventory, KindRole, Lookup, field, is_updated_in_place, json};
-use crate::patch::ownership::{self, ObjectStates, REQUEST, Record, Rollout, Update};
+use crate::patch::ownership::{self, ObjectStates, PastRevision, REQUEST, Record, Rollout, Update};
 use crate::patch::{self, Entry, Key, MARK_ANNOTATION, Mark};
 use crate::policy::{Mode, Policies, Policy};
 use crate::rules::{Edit, Lifecycle, SAVE, Violation};
@@ -66,17 +66,14 @@ fn patch_rollout<'p>(
     workload: Arc<Workload>,
     mut rollout: Rollout,
 ) -> Option<Mutation<'p>> {
-    let (received, stored) = (&*review.request.object, review.past.object.as_deref());
-    let states = ObjectStates { received, stored: stored.unwrap_or(received) };
+    let received = &*review.request.object;
+    let stored = review.past.object.as_deref();
+
+    // The user's wishes come first, because they hold in every mode.
     let revision = stored.and_then(|stored| Record::revision_returned_to(stored, received));
-    if let Some(revision) = revision.as_ref().filter(|revision| !review.intent.has_written(&revision.mark)) {
-        rollout.keep_revision(&states, revision);
-    }
-    let is_opted_out = is_opted_out(received);
-    if is_opted_out {
-        rollout.return_replaced();
-    }
-    // A ConfigMap may say otherwise by now.
+    follow_way_back(&mut rollout, review, revision.as_ref());
+
+    // The servers run with the settings of their last rollout. A ConfigMap may say otherwise by now.
     let at_rollout = part_at_last_rollout(review);
     let old = at_rollout.as_ref().map_or(review.old.as_slice(), std::slice::from_ref);
     let bounds = Bounds {
@@ -86,30 +83,21 @@ fn patch_rollout<'p>(
         revision: revision.as_ref(),
         is_marked: stored.is_some_and(|stored| field(stored, "/metadata/annotations", MARK_ANNOTATION).is_some()),
     };
-    if policies.mode(policy) != Mode::Enforce
-        || stored.is_some_and(|stored| is_updated_in_place(stored, &rollout.object))
-    {
-        let is_obeyed = review.obeys_request();
-        rollout.release(|key| {
-            (is_opted_out && policies.mode(policy) != Mode::Enforce) || (is_obeyed && key.path == REQUEST)
-        });
-        let bounds = Bounds { revision: if is_opted_out { None } else { bounds.revision }, ..bounds };
-        let model = keep_owned(&mut rollout, &bounds, &states, review.surroundings);
-        write_mark(&mut rollout, model.as_deref(), review)?;
-        return Some(Mutation::storing(rollout.object));
+
+    // A new value would turn an update in place into a restart.
+    let mode = policies.mode(policy);
+    if mode != Mode::Enforce || stored.is_some_and(|stored| is_updated_in_place(stored, &rollout.object)) {
+        return keep_without_rules(review, mode, bounds, rollout);
     }
-    let surroundings = review.surroundings;
-    if review.past.lifecycle == Lifecycle::Creating {
-        rollout.waiting = awaited_directives(policy, &workload, surroundings.inventory);
-    }
-    for (key, entry) in bounds.returning_directives() {
-        rollout.waiting.entries.entry(key).or_insert(entry);
-    }
+
+    // These steps change the object and what is owned in it, so the model is read after them.
+    await_directives(&mut rollout, review, &bounds, &workload);
     review.assessor(policies).return_requests(&mut rollout, &workload);
-    if !is_opted_out {
-        restore_unseen(policy, &mut rollout, &states, surroundings);
+    if !is_opted_out(received) {
+        restore_unseen(policy, &mut rollout, &states_of(review), review.surroundings);
     }
-    let model = read_again(workload, received, &rollout, surroundings);
+    let model = read_again(workload, received, &rollout, review.surroundings);
+
     let owned = rollout.owned_values();
     let assessor = Assessor {
         policy: Some(policy),
@@ -121,6 +109,52 @@ fn patch_rollout<'p>(
         ..review.assessor(policies)
     };
     apply_fixes(&assessor, review, model, rollout)
+}
+
+fn states_of<'a>(review: &'a Review) -> ObjectStates<'a> {
+    let received = &*review.request.object;
+    ObjectStates { received, stored: review.past.object.as_deref().unwrap_or(received) }
+}
+
+/// Follows a rollback, and then an opt-out, which also gives up the values that the rollback has brought.
+fn follow_way_back(rollout: &mut Rollout, review: &Review, revision: Option<&PastRevision>) {
+    if let Some(revision) = revision
+        && !review.intent.has_written(&revision.mark)
+    {
+        rollout.keep_revision(&states_of(review), revision);
+    }
+    if is_opted_out(&review.request.object) {
+        rollout.return_replaced();
+    }
+}
+
+/// Writes the owned values again, except those that the user gives up, and adds none.
+fn keep_without_rules<'p>(
+    review: &Review,
+    mode: Mode,
+    mut bounds: Bounds,
+    mut rollout: Rollout,
+) -> Option<Mutation<'p>> {
+    let is_opted_out = is_opted_out(&review.request.object);
+    let releases_all = is_opted_out && mode != Mode::Enforce;
+    let releases_request = review.obeys_request();
+    rollout.release(|key| releases_all || (releases_request && key.path == REQUEST));
+    if is_opted_out {
+        bounds.revision = None;
+    }
+    let model = keep_owned(&mut rollout, &bounds, &states_of(review), review.surroundings);
+    write_mark(&mut rollout, model.as_deref(), review)?;
+    Some(Mutation::storing(rollout.object))
+}
+
+/// Notes the directives that a running server may still get: those that a new one has to wait for, and those of a rollback.
+fn await_directives(rollout: &mut Rollout, review: &Review, bounds: &Bounds, workload: &Workload) {
+    if review.past.lifecycle == Lifecycle::Creating {
+        rollout.waiting = awaited_directives(bounds.policy, workload, review.surroundings.inventory);
+    }
+    for (key, entry) in bounds.returning_directives() {
+        rollout.waiting.entries.entry(key).or_insert(entry);
+    }
 }
 
 /// Applies the policy's fixes until none is left. `model` is that of the rollout's object.
