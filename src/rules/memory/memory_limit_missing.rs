@@ -124,9 +124,11 @@ const ABSURD: u64 = 1 << 60;
 
 /// Returns true if the user removes a limit that was taken over from Plimsoll, and the new one is no lower.
 fn is_given_back(context: &Context, server: &Container, limit: u64) -> bool {
-    let Some(old) = context.old else { return false };
-    let Some(before) = old.servers().find(|before| before.name == server.name) else { return false };
-    context.owned.is_waiting(&server.name, LIMIT) && before.memory.limit_bytes().is_some_and(|before| before <= limit)
+    context.owned.is_waiting(&server.name, LIMIT) && limit_before(context, server).is_some_and(|before| before <= limit)
+}
+
+fn limit_before(context: &Context, server: &Container) -> Option<u64> {
+    context.old?.servers().find(|before| before.name == server.name)?.memory.limit_bytes()
 }
 
 impl MemoryLimitMissing {
@@ -159,6 +161,11 @@ impl MemoryLimitMissing {
                 "set the memory limit and the request to what the data set needs and a third more: {text} is too small for a server"
             )).into();
         }
+        // Taking over the maxmemory that Plimsoll derived from its own limit must not move that limit.
+        let stays = context.owned.contains(&server.name, LIMIT)
+            && limit_before(context, server) == Some(bytes)
+            && context.derivation.maxmemory_for(workload, server, bytes) == Some(maxmemory);
+        let needed = if stays { bytes } else { needed };
         let is_short = needed > bytes;
         let (number, reason) =
             if is_short { (size::quantity(needed), format!(" ({needs})")) } else { (text, String::new()) };
