@@ -81,7 +81,8 @@ fn choose_read(kind: &Kind, mut object: Value) -> Option<Value> {
 fn summarise_client(object: &Value) -> Option<Value> {
     let NamedClient { name, client } = NamedClient::read(object);
     let is_job = name.kind == Kind::CRON_JOB.name;
-    (is_job || !client.mentions.is_empty() || !client.config_maps.is_empty()).then(|| client.summary(&name))
+    (is_job || client.proxy.is_some() || !client.mentions.is_empty() || !client.config_maps.is_empty())
+        .then(|| client.summary(&name))
 }
 
 /// Whether a label, a container's name or image, or a port points to Redis, as the webhook's match conditions ask. A policy's

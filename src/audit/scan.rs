@@ -225,13 +225,13 @@ pub(super) fn named_config_maps(kind: &Kind, objects: impl Iterator<Item = Arc<V
             with_failover.insert(workload.namespace);
         }
     }
-    // A cluster has many other ConfigMaps, so only clients of Sentinel or Cluster count, and known applications.
+    // A cluster has many other ConfigMaps, so only clients of Sentinel or Cluster count, known applications and proxies.
     for NamedClient { name, client } in clients {
         let namespace = &name.namespace;
         if !with_failover.contains(namespace) && !with_server.contains(namespace) {
             continue;
         }
-        if !with_failover.contains(namespace) && client.signs.is_empty() {
+        if !with_failover.contains(namespace) && client.signs.is_empty() && client.proxy.is_none() {
             continue;
         }
         names.extend(

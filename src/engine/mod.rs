@@ -60,7 +60,7 @@ pub use self::message::{ReportedFinding, group_findings};
 pub(crate) use self::missed_plan::MissedPlan;
 pub(crate) use self::notices::Notices;
 pub(crate) use self::operator::carry::restarts_component;
-pub(crate) use self::purpose::{name_services, purpose_at_rest};
+pub(crate) use self::purpose::{name_all_services, name_services, purpose_at_rest};
 pub(crate) use self::request::intent::{OPT_OUT, is_opted_out};
 pub(crate) use self::request::maker::as_its_maker_leaves_it;
 pub use self::request::maker::{Maker, usual_user};

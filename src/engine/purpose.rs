@@ -39,6 +39,12 @@ pub(crate) fn name_services(workload: &Workload, object: &Value, inventory: &dyn
     Scene::new(&context, workload, object, inventory).service_names().into_iter().map(str::to_owned).collect()
 }
 
+/// Names those Services, and the ones that select a single Pod.
+pub(crate) fn name_all_services(workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Vec<String> {
+    let context = context_at_rest(object);
+    Scene::new(&context, workload, object, inventory).all_service_names().into_iter().map(str::to_owned).collect()
+}
+
 fn context_at_rest(object: &Value) -> Context<'static> {
     let door = if json::at(object, "/metadata/uid").is_some() { Door::Cluster } else { Door::Files };
     Context::new(door, Lifecycle::MayHoldData, Derivation::default())

@@ -12,6 +12,7 @@ use super::inventory::Inventory;
 use super::json;
 use super::kinds::Kind;
 use super::object::{ObjectRef, Place, Pointer};
+use super::proxy::Proxy;
 use crate::purpose::{ClientSigns, Purpose, SettingUse};
 
 /// The field of a [summary](Client::summary) that stands in for the object's `spec`.
@@ -70,6 +71,9 @@ pub(crate) struct Client {
     /// The signs of what it uses its servers for.
     #[serde(default, skip_serializing_if = "ClientSigns::is_empty")]
     pub(crate) signs: ClientSigns,
+    /// Its facts as a proxy, if it is one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) proxy: Option<Box<Proxy>>,
 }
 
 /// A client with its name, as the list [`Kind::CLIENTS`] holds it.
@@ -93,8 +97,9 @@ pub(crate) fn index_clients(clients: impl Iterator<Item = NamedClient>, inventor
     for NamedClient { name, mut client } in clients {
         client.add_config_maps(&name.namespace, inventory);
         client.mentions.retain(|mention| mention.role != ClientRole::Tool);
-        let mut keys: Vec<String> =
-            client.mentions.iter().map(|one| service_key(&one.host.namespace, &one.host.service)).collect();
+        let mentioned = client.mentions.iter().map(|mention| &mention.host);
+        let hosts = mentioned.chain(client.proxy.iter().flat_map(|proxy| &proxy.upstreams));
+        let mut keys: Vec<String> = hosts.map(|host| service_key(&host.namespace, &host.service)).collect();
         keys.sort_unstable();
         keys.dedup();
         let Some(summary) = (!keys.is_empty()).then(|| Arc::new(client.summary(&name))) else { continue };
@@ -195,6 +200,9 @@ impl Client {
         let at = Pointer::new(template).key("spec");
         let Some(pod) = at.find(object).filter(|_| object["spec"]["suspend"] != true) else { return client };
         let runs_redis = list(pod, "/containers").iter().any(|container| is_redis_image(text(container, "/image")));
+        if !runs_redis && let Some(template) = json::at(object, template) {
+            client.proxy = Proxy::recognise(object, template).map(Box::new);
+        }
         for field in ["initContainers", "containers"] {
             for (index, container) in pod[field].as_array().into_iter().flatten().enumerate() {
                 let is_known = field == "containers"
@@ -215,6 +223,9 @@ impl Client {
             if !runs_redis {
                 push_name(&mut client.config_maps, text(volume, "/configMap/name"));
             }
+        }
+        if !client.signs.is_empty() {
+            client.proxy = None; // A known application, such as oauth2-proxy, uses the server itself.
         }
         client.is_backup |= name.name.contains("backup") && !list(pod, "/containers").iter().all(only_saves);
         if client.is_backup && name.kind == Kind::CRON_JOB.name {
@@ -270,6 +281,9 @@ impl Client {
         let setting = lower.split_once('=').map_or("", |(setting, _)| setting);
         if origin.role == ClientRole::Application && NO_WRITE_WORDS.iter().any(|word| setting.contains(word)) {
             return;
+        }
+        if let Some(proxy) = &mut self.proxy {
+            proxy.add_line(text, origin.namespace);
         }
         let usage = self.signs.read_setting(&lower);
         for host in find_hosts(text, origin.namespace) {

@@ -9,7 +9,7 @@ const SECRET_WORDS: [&str; 3] = ["pass", "secret", "token"];
 const REDIS_SCHEMES: [&str; 5] = ["redis", "rediss", "valkey", "valkeys", "tcp"];
 
 /// A name that may be a Service, or a Pod behind one.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct Host {
     pub(crate) namespace: String,
     pub(crate) service: String,
@@ -44,6 +44,26 @@ pub(crate) fn find_hosts(line: &str, namespace: &str) -> Vec<Host> {
         }
     }
     hosts
+}
+
+/// Returns the hosts that a line of a proxy names. Proxies embed `HOST:PORT` in words such as `TCP:cache:6379` and `cache:6379:1`.
+pub(super) fn find_upstreams(line: &str, namespace: &str) -> Vec<Host> {
+    let mut hosts = Vec::new();
+    for word in line.split_whitespace() {
+        let without_password = word.rsplit('@').next().unwrap_or_default();
+        for address in without_password.split(|letter: char| !letter.is_ascii_alphanumeric() && !".-:".contains(letter))
+        {
+            for (name, port) in address.split(':').zip(address.split(':').skip(1)) {
+                if let Ok(port) = port.parse()
+                    && name.starts_with(char::is_alphabetic)
+                {
+                    add_readings(&mut hosts, name, Some(port), namespace);
+                }
+            }
+        }
+    }
+    // Beside an address, a bare word is only the proxy's name for it.
+    if hosts.is_empty() { find_hosts(&line.replace(['{', '}'], " "), namespace) } else { hosts }
 }
 
 /// Adds each way to read a DNS name: `a.b` is a Service in namespace `b`, or a Pod behind Service `b`.
@@ -92,6 +112,21 @@ mod tests {
         assert_eq!(found("X=cache-0.nodes:6379"), ["nodes/cache-0/", "shop/nodes/cache-0"]);
         assert!(found("APP_NAME=cache").is_empty());
         assert!(found("API_URL=http://cache").is_empty());
+    }
+
+    #[test]
+    fn an_upstream_is_found_in_the_syntax_of_any_proxy() {
+        for line in [
+            "server first cache:6379 check",
+            "- cache:6379:1 first",
+            "proxy_pass cache:6379;",
+            "TCP:cache:6379,nodelay",
+            "{address: cache}",
+            "--to=redis://me:1234@cache:6379",
+        ] {
+            let services: Vec<String> = find_upstreams(line, "shop").into_iter().map(|host| host.service).collect();
+            assert_eq!(services, ["cache"], "{line}");
+        }
     }
 
     #[test]

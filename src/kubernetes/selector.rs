@@ -5,6 +5,7 @@ use serde::Deserialize;
 use serde_json::{Map, Value};
 
 use super::fields::{list, text};
+use super::json;
 
 /// What has to hold of a label.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
@@ -46,6 +47,13 @@ pub(crate) fn selects(selector: Option<&Value>, labels: Option<&Map<String, Valu
         Operator::deserialize(&expression["operator"])
             .is_ok_and(|operator| operator.holds(value, list(expression, "/values")))
     })
+}
+
+/// Returns true if a Service selects Pods with these labels. One without a selector selects none.
+pub(crate) fn service_selects(service: &Value, labels: Option<&Map<String, Value>>) -> bool {
+    let selector = json::at(service, "/spec/selector").and_then(Value::as_object);
+    let (Some(selector), Some(labels)) = (selector, labels) else { return false };
+    !selector.is_empty() && selector.iter().all(|(key, value)| json::get(labels, key) == Some(value))
 }
 
 #[cfg(test)]

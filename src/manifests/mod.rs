@@ -8,6 +8,7 @@
 mod base_checkout;
 mod batches;
 mod boundary;
+mod clients;
 mod definitions;
 mod document;
 mod excludes;

@@ -3,11 +3,14 @@
 use std::fs;
 use std::sync::Arc;
 
+use serde_json::Value;
+
+use super::clients::read_client;
 use super::document::Document;
 use super::nearest::NearestFirst;
 use super::parallel::map_in_parallel;
 use super::set::ManifestSet;
-use crate::kubernetes::{Client, Kind, NamedClient, ObjectRef, index_clients};
+use crate::kubernetes::{Client, Kind, NamedClient, ObjectRef, ProxiedClient, find_proxied_clients, index_clients};
 use crate::policy::{Declaration, RepositoryPurposes, ServiceAddress};
 use crate::purpose::{KnownPurpose, PurposeSource, RepositoryEvidence};
 
@@ -21,7 +24,7 @@ pub(crate) fn add_clients(repository: &mut RepositoryPurposes, set: &ManifestSet
         let client = if RELEASE_KINDS.contains(&document.name.kind.as_str()) {
             NamedClient { name: document.name.clone(), client: Client::of_release(&document.peek()) }
         } else {
-            document.read_client()
+            read_client(document, set.documents_of_kind("Service"))
         };
         index_clients(std::iter::once(client), &NearestFirst::new(set, document))
     });
@@ -51,15 +54,45 @@ pub(super) fn gather_evidence(
             declared.push(declaration.purpose.clone());
         }
     }
+    let namespace = &workload.name.namespace;
     let mut clients = Vec::new();
     for service in services {
-        let mut address = find_service(manifests, &workload.name.namespace, service);
-        clients.extend(repository.clients.get(&address).into_iter().flatten().cloned());
-        if address.defined_at.take().is_some() {
-            clients.extend(repository.clients.get(&address).into_iter().flatten().cloned());
-        }
+        clients.extend(list_clients(repository, find_service(manifests, namespace, service)).into_iter().cloned());
     }
-    RepositoryEvidence { declared: KnownPurpose::strictest(declared), clients }
+    let proxied = find_proxied_clients(namespace, services, |namespace, service| {
+        let address = find_service(manifests, namespace, service);
+        if address.defined_at.is_some() {
+            list_clients(repository, address)
+        } else {
+            list_clients_anywhere(repository, &address)
+        }
+    });
+    RepositoryEvidence {
+        declared: KnownPurpose::strictest(declared),
+        clients,
+        through_proxies: proxied.iter().map(ProxiedClient::to_purpose).collect(),
+    }
+}
+
+/// Lists the clients of one definition of a Service, and those that have none among their own manifests.
+fn list_clients(repository: &RepositoryPurposes, mut address: ServiceAddress) -> Vec<&Arc<Value>> {
+    let mut clients = Vec::from_iter(repository.clients.get(&address).into_iter().flatten());
+    if address.defined_at.take().is_some() {
+        clients.extend(repository.clients.get(&address).into_iter().flatten());
+    }
+    clients
+}
+
+/// Lists the clients of all Services of a name, for a proxy that is deployed apart from its server.
+fn list_clients_anywhere<'a>(repository: &'a RepositoryPurposes, undefined: &ServiceAddress) -> Vec<&'a Arc<Value>> {
+    let mut clients = Vec::new();
+    for (address, summaries) in repository.clients.range(undefined..) {
+        if address.namespace != undefined.namespace || address.name != undefined.name {
+            break;
+        }
+        clients.extend(summaries);
+    }
+    clients
 }
 
 /// Returns true if a declaration holds for any workload of a set that may run Redis.

@@ -336,7 +336,7 @@ impl<'a> ManifestWorkload<'a> {
         let Some(repository) = &policies.repository else { return Cow::Borrowed(policies) };
         let mut services = Vec::new();
         if !repository.clients.is_empty() {
-            services = engine::name_services(&self.workload, self.object(), self.inventory());
+            services = engine::name_all_services(&self.workload, self.object(), self.inventory());
         }
         Cow::Owned(policies.with_evidence(gather_evidence(repository, &self.inventory, self.document, &services)))
     }

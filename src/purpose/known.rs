@@ -48,6 +48,8 @@ pub(crate) struct RepositoryEvidence {
     pub(crate) declared: Option<KnownPurpose>,
     /// The summaries of the clients that name the workload's Services.
     pub(crate) clients: Vec<Arc<Value>>,
+    /// The purposes that the clients of its proxies show.
+    pub(crate) through_proxies: Vec<KnownPurpose>,
 }
 
 impl PurposeSource {

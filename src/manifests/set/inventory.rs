@@ -6,6 +6,7 @@ use serde_json::Value;
 
 use super::{DocumentId, ManifestSet};
 use crate::kubernetes::{ClientIndex, Inventory, Kind, KindRole, Lookup, Seen, index_clients};
+use crate::manifests::clients::read_client;
 use crate::manifests::document::Document;
 use crate::manifests::lists::Lists;
 
@@ -51,7 +52,8 @@ impl ManifestSet {
         self.clients.get_or_init(|| {
             let documents = self.documents.iter();
             let running = documents.filter(|document| Kind::of(&document.name).is_some_and(Kind::runs_pods));
-            index_clients(running.filter(|document| self.is_listed(document)).map(Document::read_client), self)
+            let listed = running.filter(|document| self.is_listed(document));
+            index_clients(listed.map(|document| read_client(document, self.documents_of_kind("Service"))), self)
         })
     }
 

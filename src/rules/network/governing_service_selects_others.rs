@@ -2,14 +2,14 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{ObjectRef, Place, Pointer, json, plain, text};
+use crate::kubernetes::{ObjectRef, Place, Pointer, json, plain, service_selects, text};
 use crate::redis::has_placeholder;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Scene, service_selects};
+use crate::rules::scene::Scene;
 use crate::rules::violation::Violation;
 
 rule! {

@@ -2,13 +2,13 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{Kind, ObjectRef, Place, Pointer, json, list, said, text};
+use crate::kubernetes::{Kind, ObjectRef, Place, Pointer, json, list, said, service_selects, text};
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{MountedFile, Scene, StartVariant, Written, is_headless, service_selects};
+use crate::rules::scene::{MountedFile, Scene, StartVariant, Written, is_headless};
 use crate::rules::violation::Violation;
 use crate::workload::{Config, Container, Role, Topology, Workload};
 

@@ -5,7 +5,9 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::lists::Scene;
-use crate::kubernetes::{ClientRole, Kind, Mention, NamedClient, service_key, text};
+use crate::kubernetes::{
+    ClientRole, Kind, Mention, NamedClient, ProxiedClient, find_proxied_clients, service_key, text,
+};
 
 /// A client with its mentions of the Redis under review.
 pub(crate) struct Connection {
@@ -47,6 +49,20 @@ impl<'a> Scene<'a> {
             summaries.extend(self.list_in(&Kind::CLIENTS, &key).unwrap_or_default());
         }
         summaries
+    }
+
+    /// Names the Services that select the Pods or one of them. A proxy that looks for the master names each Pod.
+    pub(crate) fn all_service_names(&self) -> Vec<&'a str> {
+        let mut names = self.service_names();
+        names.extend(self.single_pod_services().map(|service| text(service, "/metadata/name")));
+        names
+    }
+
+    /// Lists the clients that keep a queue or a store here through a proxy.
+    pub(super) fn list_proxied_clients(&self) -> Vec<ProxiedClient> {
+        find_proxied_clients(&self.workload().object.namespace, &self.all_service_names(), |namespace, service| {
+            self.list_in(&Kind::CLIENTS, &service_key(namespace, service)).unwrap_or_default().iter().collect()
+        })
     }
 
     /// Picks the clients that connect in one of these roles.

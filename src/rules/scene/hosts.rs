@@ -3,8 +3,7 @@
 use serde_json::{Map, Value};
 
 use super::lists::Scene;
-use super::services::service_selects;
-use crate::kubernetes::{Kind, json, text};
+use crate::kubernetes::{Kind, json, service_selects, text};
 
 /// A host name, resolved among the objects at hand.
 #[derive(Debug, Clone, Copy, Default)]

@@ -6,9 +6,9 @@ use serde_json::Value;
 
 use super::hosts::pod_labels_of;
 use super::lists::Scene;
-use super::services::{is_headless, service_selects};
+use super::services::is_headless;
 use crate::kubernetes::{
-    ClientRole, Kind, Mention, NamedClient, ObjectRef, is_same_namespace, list, service_key, text,
+    ClientRole, Kind, Mention, NamedClient, ObjectRef, is_same_namespace, list, service_key, service_selects, text,
 };
 
 /// An address that led to the workload before a change.

@@ -72,7 +72,7 @@ pub(crate) use self::replication::{StartsAs, keeps_nothing};
 pub(crate) use self::routes::Obstacle;
 pub(crate) use self::scripts::{Commands, Scripts};
 pub(crate) use self::service_names::{base_of_name, list_other_names};
-pub(crate) use self::services::{exposes, is_headless, is_internal_balancer, service_selects};
+pub(crate) use self::services::{exposes, is_headless, is_internal_balancer};
 pub(crate) use self::threads::Threads;
 pub(crate) use self::variables::Variable;
 pub(crate) use self::ways::{StartVariant, Written};

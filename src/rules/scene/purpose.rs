@@ -1,7 +1,7 @@
 //! The purpose of the workload: the strictest declaration, or else the strictest sign.
 
 use super::lists::Scene;
-use crate::kubernetes::{ClientRole, Pointer, command_line, field, list, member, text};
+use crate::kubernetes::{ClientRole, ObjectRef, Pointer, command_line, field, list, member, text};
 use crate::purpose::{
     ClientSigns, KnownPurpose, PURPOSE, Purpose, PurposeSource, RepositoryEvidence, SettingUse, find_label_sign,
 };
@@ -11,6 +11,8 @@ use crate::rules::info::Door;
 use crate::rules::proposal::Proposal;
 use crate::rules::ruleset::{follows_purposes, keeps_snapshots_under_noeviction};
 use crate::workload::{Container, Setting};
+
+const HIDDEN_CLIENT: &str = "a client in another namespace";
 
 impl Scene<'_> {
     pub(crate) fn with_purpose(mut self, purpose: Option<KnownPurpose>) -> Self {
@@ -80,6 +82,7 @@ impl Scene<'_> {
         if self.context().door != Door::Admission {
             purposes.extend(self.infer_from_clients(repository));
             purposes.extend(self.infer_from_own_pod());
+            purposes.extend(self.infer_through_proxies(repository));
         }
         if self.workload().servers().any(writes_noeviction) {
             purposes.retain(KnownPurpose::keeps_keys);
@@ -102,9 +105,8 @@ impl Scene<'_> {
                 continue;
             };
             may_be_shared |= !sign.is_named_in(&server.name) && !sign.is_named_in(&server.namespace);
-            // The server's team reads its report, and may have no right to see other namespaces.
-            if self.context().door == Door::Cluster && client.name.namespace != server.namespace {
-                purposes.push(sign.to_purpose("a client in another namespace"));
+            if self.hides(&client.name) {
+                purposes.push(sign.to_purpose(HIDDEN_CLIENT));
             } else {
                 purposes.push(sign.to_purpose(&client.name.to_string()));
             }
@@ -113,6 +115,26 @@ impl Scene<'_> {
             purposes.retain(KnownPurpose::keeps_keys);
         }
         purposes
+    }
+
+    fn infer_through_proxies(&self, repository: Option<&RepositoryEvidence>) -> Vec<KnownPurpose> {
+        if let Some(repository) = repository {
+            return repository.through_proxies.clone();
+        }
+        let mut purposes = Vec::new();
+        for client in self.list_proxied_clients() {
+            if self.hides(&client.name) || self.hides(&client.proxy) {
+                purposes.push(client.sign.to_purpose(HIDDEN_CLIENT));
+            } else {
+                purposes.push(client.to_purpose());
+            }
+        }
+        purposes
+    }
+
+    /// Returns true if a report must not name an object: the server's team may have no right to see other namespaces.
+    fn hides(&self, object: &ObjectRef) -> bool {
+        self.context().door == Door::Cluster && object.namespace != self.workload().object.namespace
     }
 
     /// Finds an application that has the server as its sidecar.

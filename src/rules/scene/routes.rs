@@ -10,8 +10,7 @@ use super::lists::Scene;
 use super::network_policies::Direction;
 use super::probes::Host;
 use super::scripts::Commands;
-use super::services::service_selects;
-use crate::kubernetes::{Seen, field, json, list, text};
+use crate::kubernetes::{Seen, field, json, list, service_selects, text};
 use crate::redis::has_placeholder;
 use crate::workload::Topology;
 

@@ -1,11 +1,11 @@
 //! The Services that select a workload's Pods.
 
-use serde_json::{Map, Value};
+use serde_json::Value;
 
 use super::answers::Answer;
 use super::dragonfly::Dragonfly;
 use super::lists::Scene;
-use crate::kubernetes::{Kind, Lookup, ObjectRef, is_external, json, list, text};
+use crate::kubernetes::{Kind, Lookup, ObjectRef, is_external, json, list, service_selects, text};
 use crate::rules::info::Door;
 
 /// The labels by which a Service selects one Pod of a StatefulSet. Its controller adds them.
@@ -108,13 +108,6 @@ impl<'a> Scene<'a> {
         let service = self.workload().governing.as_ref()?.service.value()?;
         self.inventory().object(&service.object).found()
     }
-}
-
-/// Returns true if a Service selects Pods with these labels. One without a selector selects none.
-pub(crate) fn service_selects(service: &Value, labels: Option<&Map<String, Value>>) -> bool {
-    let selector = json::at(service, "/spec/selector").and_then(Value::as_object);
-    let (Some(selector), Some(labels)) = (selector, labels) else { return false };
-    !selector.is_empty() && selector.iter().all(|(key, value)| json::get(labels, key) == Some(value))
 }
 
 /// Returns true if a Service has an address outside the cluster, and may select Pods of a workload with a Pod template.

@@ -3,6 +3,7 @@
 mod declarations;
 mod findings;
 mod inference;
+mod proxies;
 mod updates;
 
 use serde_json::{Value, json};
