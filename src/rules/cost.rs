@@ -23,6 +23,8 @@ pub(crate) enum Cost {
     EvictsSooner,
     /// The user's eviction policy did nothing without a maxmemory.
     WakesEviction(Keys),
+    /// The same, with the harm that eviction does to a known application.
+    WakesRiskyEviction(&'static str),
     /// A server that could grow beyond its request gets a memory limit.
     Ceiling,
     NoSnapshots,
@@ -71,7 +73,7 @@ impl Cost {
 
     /// Returns true if data is lost without an error. Advice says so too; the other costs are said where the value is written.
     pub(crate) fn is_silent_loss(&self) -> bool {
-        matches!(self, Self::Evicts(_) | Self::WakesEviction(_) | Self::DropsSubscribers)
+        matches!(self, Self::Evicts(_) | Self::WakesEviction(_) | Self::WakesRiskyEviction(_) | Self::DropsSubscribers)
     }
 
     /// Words it for a list of all costs of a request.
@@ -108,6 +110,7 @@ impl fmt::Display for Cost {
             Self::Evicts(keys) => formatter.write_str(keys.describe_loss()),
             Self::EvictsSooner => formatter.write_str("keys beyond the lower maxmemory are evicted"),
             Self::WakesEviction(keys) => write!(formatter, "its maxmemory-policy then {}", keys.describe_loss()),
+            Self::WakesRiskyEviction(risk) => write!(formatter, "it then evicts keys: {risk}"),
             Self::Ceiling => {
                 formatter.write_str("the request was no ceiling, but the server can't grow beyond this limit")
             }

@@ -14,7 +14,7 @@ use serde_json::Value;
 
 use self::assessment::Assessment;
 use self::assessor::Assessor;
-use self::purpose::{drop_waived, keep_data_if_misspelt};
+use self::purpose::{drop_waived, keep_data_if_misspelt, name_eviction_risk};
 use super::findings::evaluate::evaluate;
 use super::resource::{Part, Resource};
 use crate::policy::Policy;
@@ -72,7 +72,7 @@ impl<'p> Assessor<'p, '_> {
         found
     }
 
-    /// Runs the rules, and drops the findings that the purpose makes pointless.
+    /// Runs the rules, and fits their findings to the server's purpose.
     fn run_rules(&self, subject: &AssessedPart<'p, '_>) -> Vec<Assessment<'p>> {
         let AssessedPart { resource, part, policy, context, purpose } = subject;
         let object = part.object(resource);
@@ -90,6 +90,7 @@ impl<'p> Assessor<'p, '_> {
             .created_after(self.last_model(part))
             .going_back(self.may_go_back());
         let mut found = evaluate(policy, &scene, self.scope);
+        name_eviction_risk(&mut found, &scene);
         if let Some(purpose) = purpose {
             drop_waived(&mut found, policy, purpose);
         }

@@ -79,11 +79,26 @@ pub(crate) fn would_wake_eviction(policy: &Policy, purpose: &KnownPurpose, serve
         && evicting_policy(server).is_some()
 }
 
+/// Names what a known application loses when a first maxmemory makes its server evict. The fix stays: an OOM kill loses more.
+pub(super) fn name_eviction_risk(assessments: &mut [Assessment], scene: &Scene) {
+    for assessment in assessments {
+        for remark in &mut assessment.violation.remarks {
+            if let Remark::Cost(cost @ Cost::WakesEviction(_)) = remark
+                && let Some(risk) = scene.eviction_risk()
+            {
+                *cost = Cost::WakesRiskyEviction(risk);
+            }
+        }
+    }
+}
+
 /// Withholds the directives that drop data from a server whose purpose is misspelt: it may be a queue.
 pub(super) fn keep_data_if_misspelt(assessment: &mut Assessment, context: &Context, object: &Value) {
     let [Edit::Directive { container, name, .. }] = assessment.edits() else { return };
     let mut costs = assessment.violation.remarks.iter().filter_map(Remark::cost);
-    let drops_data = costs.any(|cost| matches!(cost, Cost::Evicts(_) | Cost::WakesEviction(_) | Cost::NoSnapshots));
+    let drops_data = costs.any(|cost| {
+        matches!(cost, Cost::Evicts(_) | Cost::WakesEviction(_) | Cost::WakesRiskyEviction(_) | Cost::NoSnapshots)
+    });
     if !drops_data || context.owned.contains(container, name) || !ruleset::follows_purposes(assessment.policy.ruleset) {
         return;
     }

@@ -76,9 +76,7 @@ impl Scene<'_> {
 
     /// Infers the purpose from the labels and, except at admission, from the clients.
     pub(crate) fn infer_purpose(&self, repository: Option<&RepositoryEvidence>) -> Option<KnownPurpose> {
-        let mut purposes = Vec::from_iter(find_label_sign(&self.workload().object.name, |key| {
-            field(self.object(), "/metadata/labels", key).or_else(|| self.pod_labels()?.get(key)?.as_str())
-        }));
+        let mut purposes = Vec::from_iter(self.infer_from_labels());
         if self.context().door != Door::Admission {
             purposes.extend(self.infer_from_clients(repository));
             purposes.extend(self.infer_from_own_pod());
@@ -88,6 +86,17 @@ impl Scene<'_> {
             purposes.retain(KnownPurpose::keeps_keys);
         }
         KnownPurpose::strictest(purposes)
+    }
+
+    fn infer_from_labels(&self) -> Option<KnownPurpose> {
+        find_label_sign(&self.workload().object.name, |key| {
+            field(self.object(), "/metadata/labels", key).or_else(|| self.pod_labels()?.get(key)?.as_str())
+        })
+    }
+
+    /// Returns the harm that eviction does to the application that bundles the server. No declared purpose changes it.
+    pub(crate) fn eviction_risk(&self) -> Option<&'static str> {
+        self.infer_from_labels()?.eviction_risk
     }
 
     /// A shared server is seldom a cache, and some of its clients may be out of sight. So a cache needs a server that is

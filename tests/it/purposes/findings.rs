@@ -164,3 +164,17 @@ fn sizes_for_a_purpose_need_no_fix_under_their_profile() {
     assert_eq!(values["master"]["persistence"]["enabled"], false);
     assert_eq!(run("size --data 1Gi --purpose queue --persistence none", &[]).code, 2);
 }
+
+#[test]
+fn a_first_maxmemory_for_argo_cd_names_its_revoked_tokens() {
+    let argo = labelled("argocd-redis-ha", server("--save '' --maxmemory 0 --maxmemory-policy volatile-lru"));
+    let other = labelled("shop", argo.clone());
+    for (workload, is_named) in [(declared("cache", argo.clone()), true), (argo, true), (other, false)] {
+        for command in ["fix - --ruleset 0.4", "try - --ruleset 0.4", "try - --ruleset 0.2"] {
+            let answer = run(command, std::slice::from_ref(&workload));
+            let text = answer.out + &answer.err;
+            assert!(text.contains("768mb"), "{command}: {text}");
+            assert_eq!(text.contains("revoked"), is_named, "{command}: {text}");
+        }
+    }
+}
