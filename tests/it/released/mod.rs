@@ -18,13 +18,16 @@ use serde_json::Value;
 use crate::support::command::{plimsoll, root};
 
 /// The released commits, the oldest first.
-const RELEASES: [&str; 4] = ["df15a4f", "6d993d8", "544fe8d", "8f4318ca"];
+const RELEASES: [&str; 5] = ["df15a4f", "6d993d8", "544fe8d", "8f4318ca", "a863d077"];
 
 /// The release 0.2.0: the first with a chart, a managed certificate, `plimsoll.toml` and baselines.
 pub(crate) const RELEASE_0_2: &str = RELEASES[2];
 
 /// The release 0.3.0: the first with plans and adoptions.
 pub(crate) const RELEASE_0_3: &str = RELEASES[3];
+
+/// The release 0.4.0: the first with purposes.
+pub(crate) const RELEASE_0_4: &str = RELEASES[4];
 
 /// Returns the path of a release's file, from the folder of the project.
 pub(crate) fn file_of(release: &str, name: &str) -> String {

@@ -1,18 +1,29 @@
 //! `fix -` prints the objects that a release printed. Helm runs it at every upgrade, so a difference would restart a server.
 
-use super::{RELEASE_0_3, file_of, files_in, read};
+use super::{RELEASE_0_3, RELEASE_0_4, file_of, files_in, read};
 use crate::support::command::piped;
 use crate::support::releases::documents;
 
 #[test]
-fn fix_prints_the_same_objects() {
+fn fix_prints_the_objects_of_0_3() {
+    assert_prints_as_released(RELEASE_0_3, &[RELEASE_0_3], 7);
+}
+
+#[test]
+fn fix_prints_the_objects_of_0_4() {
+    assert_prints_as_released(RELEASE_0_4, &[RELEASE_0_3, RELEASE_0_4], 5);
+}
+
+/// Fixes the manifests of the releases in `inputs`, once for each output that `release` recorded.
+#[track_caller]
+fn assert_prints_as_released(release: &str, inputs: &[&str], outputs: usize) {
     let mut manifests = Vec::new();
-    for path in files_in(&file_of(RELEASE_0_3, "manifests")) {
-        manifests.push(read(path));
+    for input in inputs {
+        manifests.extend(files_in(&file_of(input, "manifests")).iter().map(read));
     }
     let manifests = manifests.join("---\n");
-    let recorded = files_in(&file_of(RELEASE_0_3, "fixed"));
-    assert_eq!(recorded.len(), 7);
+    let recorded = files_in(&file_of(release, "fixed"));
+    assert_eq!(recorded.len(), outputs);
     for path in recorded {
         let name = path.file_stem().unwrap().to_str().unwrap();
         let mut arguments = vec!["fix", "-", "--no-config"];

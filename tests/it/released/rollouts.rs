@@ -14,7 +14,7 @@ use crate::support::plans::{admit, child_of, plan_of};
 fn a_stored_plan_gives_a_pod_the_same_values() {
     let mut planned = own_objects();
     planned.retain(|stored| plan_of(&stored.object).is_some());
-    assert_eq!(planned.len(), 7);
+    assert_eq!(planned.len(), 9);
     for stored in planned {
         let mut namespace = Namespace::with_all_rules("baseline");
         for neighbour in stored.read_manifests().neighbours {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{RELEASE_0_3, file_of, items, read};
+use super::{RELEASE_0_3, RELEASE_0_4, file_of, items, read};
 use crate::support::command::plimsoll;
 use crate::support::policy::{only, policy_file};
 
@@ -50,12 +50,12 @@ fn describe_findings(report: &Value) -> BTreeSet<String> {
 }
 
 #[track_caller]
-fn assert_runs_as_released(ruleset: Option<&str>) {
-    let mut runs: Vec<Run> = serde_json::from_str(&read(file_of(RELEASE_0_3, "rulesets.json"))).unwrap();
+fn assert_runs_as_released(release: &str, ruleset: Option<&str>, count: usize) {
+    let mut runs: Vec<Run> = serde_json::from_str(&read(file_of(release, "rulesets.json"))).unwrap();
     runs.retain(|run| run.ruleset.as_deref() == ruleset);
-    assert_eq!(runs.len(), 25);
+    assert_eq!(runs.len(), count);
     for run in runs {
-        let path = file_of(RELEASE_0_3, &run.path);
+        let path = file_of(release, &run.path);
         let policy = run.policy_flags();
         let mut arguments = vec!["check", &path, "--no-config", "-o", "json"];
         arguments.extend(policy.iter().chain(&run.flags).map(String::as_str));
@@ -73,20 +73,29 @@ fn assert_runs_as_released(ruleset: Option<&str>) {
 
 #[test]
 fn without_a_ruleset() {
-    assert_runs_as_released(None);
+    assert_runs_as_released(RELEASE_0_3, None, 25);
+    assert_runs_as_released(RELEASE_0_4, None, 2);
 }
 
 #[test]
 fn under_0_1() {
-    assert_runs_as_released(Some("0.1"));
+    assert_runs_as_released(RELEASE_0_3, Some("0.1"), 25);
+    assert_runs_as_released(RELEASE_0_4, Some("0.1"), 2);
 }
 
 #[test]
 fn under_0_2() {
-    assert_runs_as_released(Some("0.2"));
+    assert_runs_as_released(RELEASE_0_3, Some("0.2"), 25);
+    assert_runs_as_released(RELEASE_0_4, Some("0.2"), 2);
 }
 
 #[test]
 fn under_0_3() {
-    assert_runs_as_released(Some("0.3"));
+    assert_runs_as_released(RELEASE_0_3, Some("0.3"), 25);
+    assert_runs_as_released(RELEASE_0_4, Some("0.3"), 21);
+}
+
+#[test]
+fn under_0_4() {
+    assert_runs_as_released(RELEASE_0_4, Some("0.4"), 28);
 }

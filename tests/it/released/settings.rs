@@ -5,7 +5,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use super::{RELEASE_0_2, file_of, items, read_json};
+use super::{RELEASE_0_2, RELEASE_0_4, file_of, items, read_json};
 use crate::support::command::root;
 use crate::support::control_plane::run;
 use crate::support::repository::Repository;
@@ -28,10 +28,16 @@ fn copy_folder(from: &Path, to: &Path) {
 /// Without any one of the keys, one of the recorded runs has another result.
 #[test]
 fn every_key_of_the_settings_keeps_its_effect_and_the_baseline_accepts_the_same() {
+    assert_runs_as_released(RELEASE_0_2, 6);
+    assert_runs_as_released(RELEASE_0_4, 2);
+}
+
+#[track_caller]
+fn assert_runs_as_released(release: &str, count: usize) {
     let Some(repository) = Repository::with_tools("released::settings", &[]) else { return };
-    copy_folder(&root().join(file_of(RELEASE_0_2, "repository")), &repository.root());
-    let runs = read_json(file_of(RELEASE_0_2, "runs.json"));
-    assert_eq!(items(&runs).len(), 6);
+    copy_folder(&root().join(file_of(release, "repository")), &repository.root());
+    let runs = read_json(file_of(release, "runs.json"));
+    assert_eq!(items(&runs).len(), count);
     for recorded in items(&runs) {
         let arguments = recorded["arguments"].as_str().unwrap();
         let answer = repository.check(&format!("{arguments} -o json"));
