@@ -34,6 +34,8 @@ pub struct Meter {
     ran_out_with_cache: Cell<bool>,
     /// Work that the review's budget does not know of yet.
     unsettled: Cell<usize>,
+    /// Work that shortcuts have saved.
+    skipped: Cell<usize>,
     state: Cell<State>,
 }
 
@@ -45,6 +47,7 @@ pub struct Cost {
     /// Bytes that it held at its end, and at most.
     kept: usize,
     peak: usize,
+    skipped: usize,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -78,6 +81,7 @@ impl Meter {
             has_tried_cache: Cell::new(false),
             ran_out_with_cache: Cell::new(false),
             unsettled: Cell::new(0),
+            skipped: Cell::new(0),
             state: Cell::new(if is_over { State::CutShort } else { State::Open }),
         }
     }
@@ -97,14 +101,18 @@ impl Meter {
     /// Runs a part of the reading, and says what it took.
     pub fn measure<T>(&self, run: impl FnOnce() -> T) -> (T, Cost) {
         let (work, memory) = (self.work.get(), self.memory.get());
+        let skipped_before = self.skipped.get();
         let least_before = self.least_memory.replace(memory);
         let done = run();
         let peak = memory.saturating_sub(self.least_memory.get());
         self.least_memory.update(|least| least.min(least_before));
-        (
-            done,
-            Cost { work: work.saturating_sub(self.work.get()), kept: memory.saturating_sub(self.memory.get()), peak },
-        )
+        let cost = Cost {
+            work: work.saturating_sub(self.work.get()),
+            kept: memory.saturating_sub(self.memory.get()),
+            peak,
+            skipped: self.skipped.get().saturating_sub(skipped_before),
+        };
+        (done, cost)
     }
 
     /// Whether the result of another reading may be used: its `cost` fits, and `is_valid` says so.
@@ -117,6 +125,9 @@ impl Meter {
         }
         self.has_tried_cache.set(true);
         let (is_valid, check) = self.measure(is_valid);
+        if is_valid {
+            self.skip(cost.skipped);
+        }
         is_valid
             && self.take(&self.work, cost.work.saturating_sub(check.work))
             && self.take(&self.memory, cost.kept.saturating_sub(check.kept))
@@ -125,6 +136,16 @@ impl Meter {
     /// Whether something did not fit after [`Meter::reuse`] had charged for a result or its check. Without a cache it might fit.
     pub fn ran_out_with_cache(&self) -> bool {
         self.ran_out_with_cache.get()
+    }
+
+    /// Notes work that a shortcut saves.
+    pub(crate) fn skip(&self, work: usize) {
+        self.skipped.update(|skipped| skipped.saturating_add(work));
+    }
+
+    /// Returns true if the reading fits, but would not without its shortcuts.
+    pub(crate) fn needs_shortcuts(&self) -> bool {
+        !self.is_spent() && self.skipped.get() > self.work.get()
     }
 
     /// Ends the reading: nothing fits any more.
@@ -310,6 +331,16 @@ mod tests {
         assert!(meter.work(1));
         budget.end();
         assert!(!meter.work(PORTION) && meter.is_cut_short());
+    }
+
+    #[test]
+    fn a_reused_result_needs_the_same_shortcuts() {
+        let first = Meter::default();
+        let ((), cost) = first.measure(|| first.skip(MAX_WORK));
+        assert!(!first.needs_shortcuts());
+        let second = Meter::default();
+        assert!(second.work(1) && !second.reuse(cost, || false) && !second.needs_shortcuts());
+        assert!(second.reuse(cost, || true) && second.needs_shortcuts());
     }
 
     #[test]

@@ -12,7 +12,8 @@ use super::words::{add_line, means_the_same, replace_value};
 use crate::kubernetes::{Inventory, Layered, ObjectRef, Place, Pointer, list, plain};
 use crate::manifests::{DocumentId, ManifestWorkload};
 use crate::patch;
-use crate::rules::Edit;
+use crate::rules::maxmemory::size::MAXMEMORY;
+use crate::rules::{Edit, is_unbounded};
 use crate::workload::{Container, Delivery, Fact, Setting, Surroundings, Workload};
 
 /// The most edits that are tried for one directive: each reads the workload again.
@@ -45,7 +46,12 @@ pub(super) fn write_directive(round: &Round, due: &Due, directive: Directive) ->
     if let Some(edited) = attempt.find_done() {
         return Some(edited);
     }
-    if let Some(edited) = config.directive(name).value().and_then(|setting| attempt.replace(server, setting)) {
+    // Post-renderers have given such a server its first maxmemory as an option. Moving it would restart the server.
+    let appends =
+        config.rests_on_shortcuts && name == MAXMEMORY && is_unbounded(server) && !due.fixable.needs_config_map;
+    if !appends
+        && let Some(edited) = config.directive(name).value().and_then(|setting| attempt.replace(server, setting))
+    {
         return Some(edited);
     }
     let is_for_file = matches!(*server.delivery_of(name), Delivery::Overlay(_)) || due.fixable.needs_config_map;

@@ -8,9 +8,13 @@ use super::role::Role;
 use super::topology::Topology;
 use super::unknown::{unknown_facts, unknown_facts_of};
 use super::unknown_fact::{FactName, UnknownFact};
+use crate::needs::Needs;
 
 /// The name under which an assumption about the delivery of a directive is listed.
 const DELIVERY: &str = "delivery";
+
+/// The assumptions without which no line of a configuration is proved.
+const OF_WHOLE_FILE: [Assumption; 3] = [Assumption::FirstStart, Assumption::Link, Assumption::LongPattern];
 
 impl Workload {
     /// Lists the facts that rest on assumptions.
@@ -46,7 +50,7 @@ impl Workload {
         for container in &mut proven.containers {
             let assumed = container.config.as_mut().map(|config| std::mem::take(&mut config.assumed));
             for AssumedFact { unknown, assumptions } in assumed.unwrap_or_default() {
-                if assumptions.contains(&Assumption::FirstStart) || assumptions.contains(&Assumption::Link) {
+                if assumptions.iter().any(|assumption| OF_WHOLE_FILE.contains(assumption)) {
                     forget_file(container, &unknown);
                 }
                 match (unknown.fact, &mut proven.sentinels) {
@@ -64,6 +68,33 @@ impl Workload {
             proven.sentinels = None;
         }
         Some(proven)
+    }
+
+    /// Marks the configuration as assumed, for a start that fits the budget only by shortcuts. The budget decides what a
+    /// released ruleset may deny, so a faster reading must not prove more.
+    pub(super) fn rest_on_shortcuts(&mut self) {
+        use FactName::{MaxmemoryBytes, MaxmemoryPolicy, Persistence, Quorum, Storage};
+        let assumed: Vec<FactName> = self.assumed_facts().map(|assumed| assumed.unknown.fact).collect();
+        for container in &mut self.containers {
+            let mut facts = match container.role {
+                Role::Sentinel => vec![Quorum],
+                _ => vec![MaxmemoryBytes, MaxmemoryPolicy, Persistence, Storage],
+            };
+            if self.sentinels.is_none() {
+                facts.push(FactName::Topology);
+            }
+            // A refusal leaves every fact unknown, and must not count as proved either.
+            if !is_refused(container) {
+                facts
+                    .retain(|fact| !assumed.contains(fact) && self.unknown.iter().all(|unknown| unknown.fact != *fact));
+            }
+            let Some(config) = &mut container.config else { continue };
+            config.rests_on_shortcuts = true;
+            for fact in facts {
+                let unknown = UnknownFact { fact, needs: Needs::Budget, at: container.at.clone() };
+                config.assumed.push(AssumedFact { unknown, assumptions: vec![Assumption::LongPattern] });
+            }
+        }
     }
 
     /// Returns `self`, which was read with `assumptions`, if it knows more than the `proven` model and contradicts it nowhere.

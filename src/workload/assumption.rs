@@ -17,6 +17,7 @@ pub(crate) enum Assumption {
     FirstStart,
     Restore,
     Link,
+    LongPattern,
 }
 
 impl Assumption {
@@ -31,6 +32,7 @@ impl Assumption {
             Self::FirstStart => "the volume holds no older configuration",
             Self::Restore => "a restore changes no configuration",
             Self::Link => "a link reads like a copy of its file",
+            Self::LongPattern => "a long pattern of grep only picks lines",
         }
     }
 }

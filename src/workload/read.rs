@@ -104,6 +104,11 @@ pub(super) fn read_workload(pod: &Pod, starts: Vec<Startup>) -> Reading {
         }
         workload.references = pod.inventory.references();
     }
+    if let Reading::Workload(workload) = &mut reading
+        && pod.meter.needs_shortcuts()
+    {
+        Arc::make_mut(workload).rest_on_shortcuts();
+    }
     reading
 }
 

@@ -55,8 +55,12 @@ impl Interpreter<'_> {
 
     /// Takes the work of reading the expressions in the words of a tool; whether the budget has room for it.
     pub(super) fn compile(&self, words: &[Text]) -> bool {
-        let bytes: usize = words.iter().map(Text::size).sum();
-        self.world.meter().work(WORK_OF_SEARCH * count_expressions(words) + WORK_OF_STEP * bytes)
+        self.world.meter().work(work_of_compiling(words))
+    }
+
+    /// Notes that the expressions in these words were not compiled.
+    pub(super) fn skip_compiling(&self, words: &[Text]) {
+        self.world.meter().skip(work_of_compiling(words));
     }
 
     /// A second path from here.
@@ -77,6 +81,11 @@ impl Interpreter<'_> {
     pub(super) fn join_all(&self, paths: Vec<State>) -> Option<State> {
         paths.into_iter().rev().fold(None, |end, one| self.join(Some(one), end))
     }
+}
+
+fn work_of_compiling(words: &[Text]) -> usize {
+    let bytes: usize = words.iter().map(Text::size).sum();
+    WORK_OF_SEARCH * count_expressions(words) + WORK_OF_STEP * bytes
 }
 
 /// Alternatives and repeated groups are followed all at once.

@@ -311,17 +311,25 @@ impl Interpreter<'_> {
         }
     }
 
-    /// Returns the output of `grep -E PATTERN` or `grep .` over one unknown line: that line, or nothing. The pattern, which for an
-    /// address is very long, need not be compiled for that.
+    /// Returns the output of `grep -E PATTERN` or `grep .` over one unknown line, or of the first over an answer of redis-cli.
+    /// The pattern can't make it known, so it is not compiled: that of an IP address takes a fifth of the budget.
     fn select_unknown_line(&self, name: &str, call: &Call, input: &Text) -> Option<Text> {
         let words = call.known_arguments()?;
         let ([Piece::Unknown(unknown)], "grep", ["-E", _] | ["."]) = (input.pieces(), name, words.as_slice()) else {
             return None;
         };
         let is_answer = unknown.needs == Needs::thing("the output of {}").with(Needs::thing("{}").with("redis-cli"));
-        let is_one_line =
-            unknown.shape <= Shape::Ended || (is_answer && words != ["."] && self.world.assumes_one_address());
-        is_one_line.then(|| Unknown::new(Shape::Ended, unknown.needs.clone()).into())
+        let shape = if unknown.shape <= Shape::Ended {
+            Shape::Ended
+        } else if !is_answer || words == ["."] {
+            return None;
+        } else if self.world.assumes_one_address() {
+            Shape::Ended
+        } else {
+            self.skip_compiling(call.arguments());
+            Shape::Any
+        };
+        Some(Unknown::new(shape, unknown.needs.clone()).into())
     }
 
     /// A filter whose options are not known: awk and sort may write files.

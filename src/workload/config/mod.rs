@@ -51,6 +51,8 @@ pub struct Config {
     pub(crate) cpu_limit: Option<u64>,
     /// Whether replicas in another workload follow the server. Only a scene that has the other workloads sets it.
     pub(crate) is_followed: bool,
+    /// True if its start fits the budget only by shortcuts.
+    pub(crate) rests_on_shortcuts: bool,
 }
 
 /// The place where an option ends a server's command line.

@@ -122,6 +122,38 @@ fn a_quorum_is_known_if_branches_differ_only_in_the_masters_address() {
     assert_eq!(model["quorum"], 2, "{}", model["unknown"]);
 }
 
+/// Returns a release that asks Sentinel for its master several times, and picks the address with a long pattern.
+fn asking_for_master(conf: &'static str, options: &[&str]) -> Release {
+    let address: Vec<String> = (1..=20).map(|groups| format!("^([0-9a-f]{{1,4}}[.:]){{{groups}}}$")).collect();
+    let script = format!(
+        "ask() {{ redis-cli -h cache -p 26379 sentinel get-master-addr-by-name main | grep -E '{}'; }}
+        cp /given/redis.conf /data/
+        for TRY in 1 2 3 4 5 6 7; do LEADER=$(ask); [ -z \"$LEADER\" ] || break; done
+        [ -z \"$LEADER\" ] || echo \"replicaof $LEADER 6379\" >>/data/redis.conf",
+        address.join("|")
+    );
+    let mut release = Release { conf, ..Release::prepared_by(&script) };
+    release.containers[0]["command"] = json!(["redis-server"]);
+    release.containers[0]["args"] = json!([&["/data/redis.conf"], options].concat());
+    release
+}
+
+#[test]
+fn long_patterns_over_the_answers_of_sentinel_fit_the_budget() {
+    let release = asking_for_master(CONF, &[]);
+    release.has_maxmemory(Some("an address is one word"));
+    assert_eq!(release.model()["persistence"], "rdb");
+}
+
+#[test]
+fn a_script_that_fits_only_without_its_patterns_is_not_denied_and_keeps_its_option() {
+    for (size, rule) in [("4gb", "maxmemory-above-ratio"), ("512Mi", "config-not-accepted")] {
+        assert_eq!(asking_for_master("", &["--maxmemory", size]).finding(rule)["action"], "warn");
+    }
+    let fixed = piped(&["fix", "-"], asking_for_master("maxmemory 0\n", &[]).text());
+    assert!(fixed.out.contains("--maxmemory") && fixed.out.contains("maxmemory 0"), "{}{}", fixed.out, fixed.err);
+}
+
 #[test]
 fn a_file_that_is_copied_once_is_proved_on_an_empty_dir_and_assumed_on_a_claim() {
     for copy in COPY_ONCE {
