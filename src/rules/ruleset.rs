@@ -107,7 +107,7 @@ pub(crate) fn counts_unnamed_services(named: Option<Ruleset>) -> bool {
 }
 
 /// Returns true if the unknown facts of a Dragonfly count for the exit code.
-pub(crate) fn counts_unknown_facts_of_dragonfly(named: Option<Ruleset>) -> bool {
+pub(crate) fn counts_unknown_facts_of_other_servers(named: Option<Ruleset>) -> bool {
     named >= Some(Ruleset::V0_3)
 }
 

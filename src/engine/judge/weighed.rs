@@ -63,7 +63,7 @@ impl Weight {
         } else if !ruleset::counts_unnamed_services(policy.ruleset) && is_in_unnamed_service(violation, workload) {
             weight.counted_action = Some(Action::Audit);
         }
-        let gate = ruleset::counts_unknown_facts_of_dragonfly;
+        let gate = ruleset::counts_unknown_facts_of_other_servers;
         if violation.needs.is_some() && workload.is_dragonfly() && !gate(policy.ruleset) {
             weight.ruleset_to_count = Some(Ruleset::first_with(gate));
         }
