@@ -31,7 +31,7 @@ use crate::engine;
 use crate::kubernetes::{Kind, ObjectRef, printable, shell_word};
 use crate::manifests::{Batch, ManifestSet, ManifestWorkload, Unseen, name_unjudged};
 use crate::policy::{Installed, Mode, Policies, Reach};
-use crate::report::{Commands, LocatedFinding, Report};
+use crate::report::{CheckedFinding, Commands, RunReport};
 use crate::rules;
 
 /// The arguments.
@@ -182,7 +182,7 @@ impl Audit {
     }
 
     /// Notes which fixes restart Pods and, if asked, which ones the API server refuses.
-    fn check_fixes(&self, report: &mut Report) -> Result<(), Failure> {
+    fn check_fixes(&self, report: &mut RunReport) -> Result<(), Failure> {
         if self.server_dry_run {
             progress::stage("Trying fixes in a dry run");
             try_fixes(&self.cluster, report)?;
@@ -243,7 +243,7 @@ impl Audit {
     }
 
     /// Adds the findings on exceptions, for the workloads that this audit covers.
-    fn add_exceptions(&self, report: &mut Report, policies: &Policies) {
+    fn add_exceptions(&self, report: &mut RunReport, policies: &Policies) {
         report.exceptions = check_exceptions(policies, report);
         report.exceptions.retain(|found| self.is_in_shard(&found.judged.finding.workload));
         if !self.names.is_empty() {
@@ -393,13 +393,13 @@ fn parse_rule(text: &str) -> Result<String, String> {
 }
 
 /// What has become of the exceptions.
-fn check_exceptions(policies: &Policies, report: &Report) -> Vec<LocatedFinding> {
+fn check_exceptions(policies: &Policies, report: &RunReport) -> Vec<CheckedFinding> {
     let workloads = report.workloads.iter().map(|reported| &reported.workload.object);
     let judged = engine::exception_findings(policies, workloads, report.all().map(|found| &found.judged));
     let mut found = Vec::with_capacity(judged.len());
     for judged in judged {
         let related = places(&judged.finding).skip(1).map(|_| None).collect();
-        found.push(LocatedFinding { judged, spot: None, related, edits: Vec::new(), refused: None, restarts: false });
+        found.push(CheckedFinding { judged, spot: None, related, edits: Vec::new(), refused: None, restarts: false });
     }
     found
 }

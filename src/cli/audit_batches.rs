@@ -14,7 +14,7 @@ use crate::kubernetes::ObjectRef;
 use crate::kubernetes::capacity::NodeMemory;
 use crate::manifests::{ManifestSet, ManifestWorkload, find_labels_to_give, judge_workloads};
 use crate::policy::{Policies, Reach};
-use crate::report::{History, Report};
+use crate::report::{History, RunReport};
 use crate::rules::ruleset::fails_on_unjudged;
 use crate::workload::Workload;
 use crate::yaml::Diagnostic;
@@ -37,7 +37,7 @@ pub(super) struct BatchInputs<'a> {
 /// The results of the batches so far.
 #[derive(Default)]
 pub(super) struct Audited {
-    pub(super) report: Report,
+    pub(super) report: RunReport,
     /// One for each workload of the report.
     pub(super) histories: Vec<History>,
     /// The workloads that could not be created under `enforced`, if they were judged again.

@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use super::args::links::refuse_links_out;
 use super::failure::Failure;
 use super::report::read_report;
-use crate::report::{BASELINE, DiffStatus, Difference, Report, SavedFinding, SavedReport};
+use crate::report::{BASELINE, DiffStatus, Difference, RunReport, SavedFinding, SavedReport};
 
 pub(super) struct Baseline(SavedReport);
 
@@ -28,8 +28,8 @@ impl Baseline {
     }
 
     /// Suppresses the findings that the baseline holds, unless they became worse.
-    pub(super) fn apply(&self, report: &mut Report) {
-        let current = SavedReport::new(report, Timestamp::now());
+    pub(super) fn apply(&self, report: &mut RunReport) {
+        let current = SavedReport::of_run(report, Timestamp::now());
         let difference = Difference::new(&self.0, &current);
         // By address: two overlays may have findings with one fingerprint.
         let unchanged: HashSet<*const SavedFinding> =

@@ -28,7 +28,7 @@ use crate::manifests::{
     find_wrong_types, locate_places,
 };
 use crate::policy::{Policies, Reach};
-use crate::report::{self, Report};
+use crate::report::{self, RunReport};
 use crate::rules::ruleset::fails_on_unjudged;
 use crate::yaml::{Diagnostic, Location};
 
@@ -139,7 +139,7 @@ fn report_with_fixes(
     policies: &Policies,
     paths: &[PathBuf],
     detail: Detail,
-) -> Report {
+) -> RunReport {
     let fixes = preview_fixes(&workloads, policies, paths, detail);
     let mut report = report_workloads(project.objects(), workloads, policies, detail);
     report.add_fixes(fixes);
@@ -170,7 +170,7 @@ fn print_mistakes(workloads: &[ManifestWorkload], policies: &Policies) -> Vec<Di
 }
 
 /// Adds to the report what was not read, not rendered or not judged, and what the webhook never reviews.
-fn add_gaps(report: &mut Report, project: &Project, policies: &Policies, options: &RenderOptions) {
+fn add_gaps(report: &mut RunReport, project: &Project, policies: &Policies, options: &RenderOptions) {
     report.find_excluded(policies, &Reach::default());
     report.unjudged.fails = fails_on_unjudged(policies.newest_ruleset());
     report.add_unread(&project.gaps.errors, project.gaps.errors.len());
@@ -196,7 +196,7 @@ fn add_gaps(report: &mut Report, project: &Project, policies: &Policies, options
 }
 
 /// What has become of the exceptions, each with its place in the files that hold them.
-fn check_exceptions(policies: &Policies, report: &Report, files: &[PathBuf]) -> Vec<report::LocatedFinding> {
+fn check_exceptions(policies: &Policies, report: &RunReport, files: &[PathBuf]) -> Vec<report::CheckedFinding> {
     let workloads = report.workloads.iter().map(|reported| &reported.workload.object);
     let judged = engine::exception_findings(policies, workloads, report.all().map(|found| &found.judged));
     if judged.is_empty() {

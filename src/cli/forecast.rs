@@ -9,7 +9,7 @@ use crate::kubernetes::ObjectRef;
 use crate::kubernetes::capacity::NodeMemory;
 use crate::manifests::{ManifestSet, ManifestWorkload, map_in_parallel};
 use crate::policy::{Installed, Policies, Reach};
-use crate::report::{NextRollout, Report};
+use crate::report::{NextRollout, RunReport};
 
 /// The next rollouts of all workloads.
 pub(super) struct Prediction {
@@ -67,12 +67,12 @@ pub(super) fn find_too_large(rollouts: &mut [NextRollout], stored: &[StoredWorkl
 }
 
 /// Judges the workloads again, and returns those that these policies would not let be created.
-pub(super) fn find_denied(report: &Report, policies: &Policies, workloads: &[ManifestWorkload]) -> Vec<ObjectRef> {
+pub(super) fn find_denied(report: &RunReport, policies: &Policies, workloads: &[ManifestWorkload]) -> Vec<ObjectRef> {
     let denied = map_in_parallel(workloads, |workload| denied_among(report, workload.judge(policies).iter()));
     denied.into_iter().flatten().collect()
 }
 
-fn denied_among<'a>(report: &Report, findings: impl Iterator<Item = &'a Judged>) -> Vec<ObjectRef> {
+fn denied_among<'a>(report: &RunReport, findings: impl Iterator<Item = &'a Judged>) -> Vec<ObjectRef> {
     let denials = findings.filter(|judged| report.denies_creation(judged));
     denials.map(|judged| judged.finding.workload.clone()).collect()
 }
@@ -81,7 +81,7 @@ fn denied_among<'a>(report: &Report, findings: impl Iterator<Item = &'a Judged>)
 pub(super) fn list_namespace_modes(
     policies: &Policies,
     installed: Option<&Installed>,
-    report: &Report,
+    report: &RunReport,
     denied: Option<Vec<ObjectRef>>,
 ) -> Vec<NamespaceMode> {
     let mut denied = denied.unwrap_or_else(|| denied_among(report, report.all().map(|finding| &finding.judged)));
@@ -119,7 +119,7 @@ impl Forecast {
         Self { prediction, namespaces: NamespaceMemory::measure(&stored, set), lowered }
     }
 
-    pub(super) fn add_to(self, report: &mut Report) {
+    pub(super) fn add_to(self, report: &mut RunReport) {
         report.rollouts.extend(self.prediction.rollouts);
         report.adoptable.extend(self.prediction.adoptable);
         report.side_effects.extend(self.prediction.side_effects);

@@ -5,7 +5,7 @@ use std::fs;
 use super::args::diagnostics::print_diagnostics;
 use crate::engine::names_rule;
 use crate::policy::{Ignored, Policies};
-use crate::report::Report;
+use crate::report::RunReport;
 use crate::rules::ruleset::{Ruleset, ignores_by_file_of_finding};
 use crate::yaml::Diagnostic;
 
@@ -18,7 +18,7 @@ pub(super) fn add_ignores(policies: Policies, entries: &[Ignored]) -> Policies {
 }
 
 /// Names the findings that still count under an older ruleset, although an entry lists their file.
-pub(super) fn note_missed_ignores(report: &Report, entries: &[Ignored]) {
+pub(super) fn note_missed_ignores(report: &RunReport, entries: &[Ignored]) {
     let ruleset = Ruleset::first_with(ignores_by_file_of_finding);
     let mut notes = Vec::new();
     for reported in &report.workloads {

@@ -14,7 +14,7 @@ use crate::impact::measure_creation;
 use crate::kubernetes::{Place, Pointer, Snapshot};
 use crate::manifests::{ManifestWorkload, judge_workloads, locate_in_manifests};
 use crate::policy::{Policies, Target};
-use crate::report::{self, Excerpts, Report, ReportedWorkload, TextEdit};
+use crate::report::{self, CheckedWorkload, Excerpts, RunReport, TextEdit};
 use crate::rules::{Context, Derivation, Door, Finding, Lifecycle, Scene, ruleset};
 use crate::workload::{Topology, Workload};
 use crate::yaml::Location;
@@ -45,7 +45,7 @@ pub(crate) fn report_workloads(
     workloads: Vec<ManifestWorkload>,
     policies: &Policies,
     detail: Detail,
-) -> Report {
+) -> RunReport {
     progress::stage("Checking workloads");
     let decisions = judge_workloads(policies, &workloads);
     report_decisions(objects, workloads, decisions, policies, detail)
@@ -58,9 +58,9 @@ pub(super) fn report_decisions(
     decisions: Vec<Vec<WeighedFinding>>,
     policies: &Policies,
     detail: Detail,
-) -> Report {
+) -> RunReport {
     progress::stage("Locating findings");
-    let mut report = Report { objects, ..Report::default() };
+    let mut report = RunReport { objects, ..RunReport::default() };
     add_decisions(&mut report, workloads, decisions, policies, detail);
     if report.has_idle_purpose {
         note_older_ruleset();
@@ -70,7 +70,7 @@ pub(super) fn report_decisions(
 
 /// Adds judged workloads to a report.
 pub(super) fn add_decisions(
-    report: &mut Report,
+    report: &mut RunReport,
     workloads: Vec<ManifestWorkload>,
     decisions: Vec<Vec<WeighedFinding>>,
     policies: &Policies,
@@ -108,16 +108,16 @@ pub(super) fn add_decisions(
         let mut findings = Vec::with_capacity(decisions.len());
         for WeighedFinding { judged, .. } in decisions {
             let found = with_locations(judged, &mut locations);
-            findings.push(report::LocatedFinding { edits: edits.next().unwrap_or_default(), ..found });
+            findings.push(report::CheckedFinding { edits: edits.next().unwrap_or_default(), ..found });
         }
         let mut workload = model_among_others(workload);
         workload.shrink_for_report();
-        report.workloads.push(ReportedWorkload { workload, labels, spot, findings });
+        report.workloads.push(CheckedWorkload { workload, labels, spot, findings });
     }
 }
 
 /// Notes in the report what each finding assumes and how it counts for the exit code.
-fn record_decisions(report: &mut Report, decisions: &[Vec<WeighedFinding>]) {
+fn record_decisions(report: &mut RunReport, decisions: &[Vec<WeighedFinding>]) {
     for WeighedFinding { judged, weight, assumed, rewordings } in decisions.iter().flatten() {
         for rewording in rewordings {
             report.brief_sentences.insert(rewording.usual.clone(), rewording.brief.clone());
@@ -176,10 +176,10 @@ pub(super) fn model_among_others(workload: ManifestWorkload) -> Box<Workload> {
 }
 
 /// Judges a server of which no object is known.
-pub(crate) fn report_server(server: Workload, policies: &Policies) -> ReportedWorkload {
+pub(crate) fn report_server(server: Workload, policies: &Policies) -> CheckedWorkload {
     let judged = engine::judge(policies, &server, &Value::Null, &Snapshot::new());
     let findings = judged.into_iter().map(|judged| with_locations(judged, &mut std::iter::empty())).collect();
-    ReportedWorkload { workload: Box::new(server), labels: BTreeMap::new(), spot: None, findings }
+    CheckedWorkload { workload: Box::new(server), labels: BTreeMap::new(), spot: None, findings }
 }
 
 /// What the fixes of all findings write in files, in their order.
@@ -221,11 +221,11 @@ pub(crate) fn places(finding: &Finding) -> impl Iterator<Item = &Place> {
 pub(crate) fn with_locations(
     judged: Judged,
     locations: &mut impl Iterator<Item = Option<Location>>,
-) -> report::LocatedFinding {
+) -> report::CheckedFinding {
     let spot = locations.next().flatten();
     let mut related = Vec::new();
     for _ in &judged.finding.related {
         related.push(locations.next().flatten());
     }
-    report::LocatedFinding { judged, spot, related, edits: Vec::new(), refused: None, restarts: false }
+    report::CheckedFinding { judged, spot, related, edits: Vec::new(), refused: None, restarts: false }
 }

@@ -4,17 +4,17 @@ use super::args::cluster::{ClusterArgs, block_on};
 use super::failure::Failure;
 use crate::cluster::ClusterReader;
 use crate::engine::{Judged, ObjectPatch};
-use crate::report::{Repair, Report, ReportedWorkload};
+use crate::report::{CheckedWorkload, Repair, RunReport};
 use crate::rules::Applicability;
 use crate::workload::Workload;
 
 /// Asks what the API server says to each fix that is a patch, one after the other: a refusal goes on its finding, and all
 /// in order in the report.
-pub(crate) fn try_fixes(cluster: &ClusterArgs, report: &mut Report) -> Result<(), Failure> {
+pub(crate) fn try_fixes(cluster: &ClusterArgs, report: &mut RunReport) -> Result<(), Failure> {
     report.repairs = block_on(async {
         let reader = cluster.connect().await?.reader;
         let mut repairs = Vec::new();
-        for ReportedWorkload { workload, findings, .. } in &mut report.workloads {
+        for CheckedWorkload { workload, findings, .. } in &mut report.workloads {
             for found in findings.iter_mut().filter(|found| found.counts()) {
                 if let Some(repair) = try_fix(&reader, workload, &found.judged).await {
                     found.refused.clone_from(&repair.refused);

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::saved::{SavedFinding, introduce_fix};
-use super::{LocatedFinding, Report, ReportedWorkload};
+use super::{CheckedFinding, CheckedWorkload, RunReport};
 use crate::engine::AssumedFault;
 use crate::kubernetes::ObjectRef;
 use crate::policy::Action;
@@ -68,7 +68,7 @@ struct GroupKey<'a> {
 
 impl<'a> Member<'a> {
     /// Returns `None` for a workload that is in no file.
-    pub(super) fn of_reported(reported: &'a ReportedWorkload) -> Option<Self> {
+    pub(super) fn of_reported(reported: &'a CheckedWorkload) -> Option<Self> {
         let (spot, workload) = (reported.spot.as_ref()?, &reported.workload);
         let line = spot.span.start.line;
         Some(Self { title: workload.title(), object: &workload.object, file: &spot.file, line, findings: Vec::new() })
@@ -82,7 +82,7 @@ impl<'a> Member<'a> {
 }
 
 impl<'a> Shown<'a> {
-    pub(super) fn of_located(found: &'a LocatedFinding, address: usize, repeats: Option<&str>) -> Self {
+    pub(super) fn of_located(found: &'a CheckedFinding, address: usize, repeats: Option<&str>) -> Self {
         let finding = &found.judged.finding;
         Self {
             address,
@@ -116,7 +116,7 @@ impl<'a> Shown<'a> {
     }
 
     /// Takes the advice of the brief text.
-    pub(super) fn shorten_advice(&mut self, report: &'a Report) {
+    pub(super) fn shorten_advice(&mut self, report: &'a RunReport) {
         if let Some((_, advice)) = &mut self.fix {
             *advice = report.word_briefly(advice);
         }

@@ -4,7 +4,7 @@ use std::collections::{HashMap, HashSet};
 
 use super::causes::{Member, Merged, Shown, merge};
 use super::saved::{SavedFinding, SavedReport, WorkloadFindings};
-use super::{LocatedFinding, Report};
+use super::{CheckedFinding, RunReport};
 use crate::kubernetes::{Lookup, ObjectRef};
 use crate::policy::Action;
 use crate::rules::{Finding, Severity};
@@ -44,7 +44,7 @@ struct Occurrence<'a> {
 
 impl Repeats {
     /// Finds the repeats among the findings that count.
-    pub(super) fn of_report(report: &Report) -> Self {
+    pub(super) fn of_report(report: &RunReport) -> Self {
         let mut all = Vec::new();
         for reported in &report.workloads {
             let Some(start) = &reported.spot else { continue };
@@ -65,7 +65,7 @@ impl Repeats {
     }
 
     /// Finds the repeats among the findings that are suppressed in the same way.
-    pub(super) fn of_suppressed(report: &Report) -> Self {
+    pub(super) fn of_suppressed(report: &RunReport) -> Self {
         let mut all = Vec::new();
         for reported in &report.workloads {
             let Some(start) = &reported.spot else { continue };
@@ -89,7 +89,7 @@ impl Repeats {
     }
 
     /// Also merges the findings that have one cause.
-    pub(super) fn with_causes(self, report: &Report, is_brief: bool) -> Self {
+    pub(super) fn with_causes(self, report: &RunReport, is_brief: bool) -> Self {
         let mut members = Vec::new();
         for reported in &report.workloads {
             let Some(mut member) = Member::of_reported(reported) else { continue };
@@ -195,7 +195,7 @@ impl Repeats {
 }
 
 impl<'a> Key<'a> {
-    fn of_located(found: &'a LocatedFinding) -> Option<Self> {
+    fn of_located(found: &'a CheckedFinding) -> Option<Self> {
         let (spot, finding) = (found.spot.as_ref()?, &found.judged.finding);
         let fix = finding.fix.as_ref().map_or("", |fix| fix.description.as_str());
         let words: [&str; 4] = [&finding.rule, &finding.subject, &finding.message, fix];

@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Report;
+use super::RunReport;
 use super::gate::Gate;
 use super::page::counted;
 use crate::policy::{Action, RulesetSource};
 use crate::rules::{Finding, Ruleset};
 
-impl Report {
+impl RunReport {
     /// Explains the findings that pass only because no ruleset is named; under `--fail-on deny`, one note for each ruleset.
     pub(crate) fn explain_unnamed_ruleset(&self, gate: Gate) -> Vec<String> {
         if gate != Gate::Action(Action::Deny) {

@@ -17,7 +17,8 @@ use crate::cli::judged::Detail;
 use crate::cli::output::print;
 use crate::cli::progress;
 use crate::report::{
-    Findings, FindingsFormat, FormatOptions, Gate, Overview, Page, Report, ReportText, SavedReport, ShortText, ToText,
+    Findings, FindingsFormat, FormatOptions, Gate, Overview, Page, ReportText, RunReport, SavedReport, ShortText,
+    ToText,
 };
 use crate::rules::Severity;
 
@@ -109,14 +110,14 @@ impl Outputs {
     }
 
     /// Writes what a command has found.
-    pub(crate) fn write_findings(&self, report: &Report, gate: Gate) -> Result<(), Failure> {
+    pub(crate) fn write_findings(&self, report: &RunReport, gate: Gate) -> Result<(), Failure> {
         // A threshold of info asks for them too.
         let is_folded = !self.shows_all && gate != Gate::Severity(Severity::Info);
         let text = ReportText { report, is_folded, is_brief: report.is_brief && !self.shows_details, gate };
         if self.targets.iter().all(Output::is_full_text) {
             self.write(|_, page| text.write_text(page))?;
         } else {
-            let saved = SavedReport::new(report, Timestamp::now());
+            let saved = SavedReport::of_run(report, Timestamp::now());
             let findings = Findings { text: &text, saved: &saved, gate, trend: &[] };
             self.write(|output, page| output.write(&findings, &self.options, page))?;
         }

@@ -4,7 +4,7 @@ use clap::Args;
 
 use super::gate::GateArgs;
 use super::settings::Settings;
-use crate::report::{Gate, Report};
+use crate::report::{Gate, RunReport};
 use crate::rules::Severity;
 
 /// Part of what was named could not be read, and nothing else is wrong: it must not look like a clean bill.
@@ -52,7 +52,7 @@ impl ThresholdArgs {
     }
 
     /// The exit code of a report. `is_whole` says that all paths and all kinds of workloads could be read.
-    pub(crate) fn code(&self, report: &Report, is_whole: bool) -> u8 {
+    pub(crate) fn code(&self, report: &RunReport, is_whole: bool) -> u8 {
         if self.no_exit_codes {
             return 0;
         }
@@ -79,7 +79,7 @@ impl ThresholdArgs {
     }
 
     /// Returns the highest severity among the findings that fail the run.
-    fn find_highest(&self, report: &Report) -> Option<Severity> {
+    fn find_highest(&self, report: &RunReport) -> Option<Severity> {
         let gate = self.gate();
         let failing = report.counted().filter(|found| !report.is_advisory(found));
         let failing = failing.map(|found| (found.judged.finding.severity, report.gate_action(found)));

@@ -18,7 +18,7 @@ use super::purposes::gather_purposes;
 use crate::change::{Compared, Side, compare};
 use crate::manifests::{BaseCheckout, ManifestSet, ManifestWorkload, Project, find_repository};
 use crate::policy::Policies;
-use crate::report::{ChangeKind, Report};
+use crate::report::{ChangeKind, RunReport};
 use crate::yaml::Diagnostic;
 
 /// The state that `--before` names.
@@ -93,7 +93,7 @@ impl EarlierState {
         present: &Present,
         workloads: Vec<ManifestWorkload>,
         detail: Detail,
-    ) -> Result<Report, Failure> {
+    ) -> Result<RunReport, Failure> {
         progress::stage("Reading the earlier state");
         let checkout = self.follow_moves(present.input);
         let checkout = checkout.as_ref();
@@ -177,7 +177,7 @@ impl EarlierState {
 }
 
 /// Gives the places of removed workloads the names that their files had in the working tree.
-fn name_removed_files(report: &mut Report, checkout: &BaseCheckout) {
+fn name_removed_files(report: &mut RunReport, checkout: &BaseCheckout) {
     for reported in &mut report.workloads {
         let of_findings = reported.findings.iter_mut().filter_map(|found| found.spot.as_mut());
         for location in of_findings.chain(&mut reported.spot) {

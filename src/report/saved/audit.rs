@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::kubernetes::ObjectRef;
-use crate::report::Report;
+use crate::report::RunReport;
 use crate::report::triage::{Growth, Incident, Risk, Step, limit_of, list_asked};
 
 /// The value of `audit` in the JSON.
@@ -60,7 +60,7 @@ pub(in crate::report) struct RunningServer {
 
 impl SavedAudit {
     /// Returns `None` unless the report is an audit's.
-    pub(super) fn new(report: &Report) -> Option<Self> {
+    pub(super) fn new(report: &RunReport) -> Option<Self> {
         let mut saved = Self {
             cluster: report.cluster.clone(),
             namespace: report.namespace.clone(),

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::kubernetes::{ObjectRef, Pointer};
 use crate::policy::Action;
 use crate::redis::Redacted;
-use crate::report::{LocatedFinding, TextEdit};
+use crate::report::{CheckedFinding, TextEdit};
 use crate::rules::{
     Applicability, EXCEPTION_EXPIRED, EXCEPTION_EXPIRING, EXCEPTION_UNUSED, Fix, Severity, UNKNOWN_FACT, Urgency,
 };
@@ -128,7 +128,7 @@ pub struct SavedEdit {
 
 impl SavedFinding {
     /// A finding on a workload; `workload` is its location, if it is in a file.
-    pub(super) fn new(found: &LocatedFinding, workload: Option<&Location>) -> Self {
+    pub(super) fn new(found: &CheckedFinding, workload: Option<&Location>) -> Self {
         let judged = &found.judged;
         let finding = &judged.finding;
         let related = finding.related.iter().zip(&found.related).map(|(related, spot)| SavedRelated {
@@ -251,7 +251,7 @@ fn path_of_object(ObjectRef { namespace, kind, name, .. }: &ObjectRef) -> String
 impl SavedFix {
     /// A patch that would hold a password, such as one that appends words to an environment variable with others in it, is
     /// left out whole: one without the password would do harm.
-    fn new(fix: &Fix, found: &LocatedFinding) -> Self {
+    fn new(fix: &Fix, found: &CheckedFinding) -> Self {
         let patches = json!(found.judged.patches);
         let is_open = *Redacted::object(&patches).value() == patches;
         Self {

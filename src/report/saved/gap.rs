@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::report::Report;
+use crate::report::RunReport;
 
 /// Six decimals survive being written as JSON and read again.
 const PRECISION: f64 = 1e6;
@@ -21,7 +21,7 @@ pub(crate) struct SavedGap {
 
 /// Lists the gaps of the findings that count, in their order. Those in a baseline follow, since the report may be the next
 /// baseline.
-pub(super) fn list_gaps(report: &Report) -> Vec<SavedGap> {
+pub(super) fn list_gaps(report: &RunReport) -> Vec<SavedGap> {
     let mut gaps = Vec::new();
     for reported in &report.workloads {
         let accepted = reported.findings.iter().filter(|found| found.judged.suppressed_by.as_deref() == Some(BASELINE));

@@ -38,7 +38,7 @@ use self::rollout::SavedSideEffects;
 use self::snapshot::list_snapshots;
 use super::changes::Comparison;
 use super::gate::Gate;
-use super::{Repair, Report};
+use super::{Repair, RunReport};
 use crate::engine::AssumedFault;
 use crate::impact::NamespaceMode;
 use crate::kubernetes::ObjectRef;
@@ -181,8 +181,7 @@ pub struct BySeverity {
 
 impl SavedReport {
     /// A report as it is saved, made at this time.
-    #[must_use]
-    pub fn new(report: &Report, time: Timestamp) -> Self {
+    pub(crate) fn of_run(report: &RunReport, time: Timestamp) -> Self {
         let is_of_cluster = !report.rollouts.is_empty();
         let mut findings = Vec::new();
         for reported in &report.workloads {
@@ -342,7 +341,7 @@ fn number_repairs(findings: &mut [SavedFinding], repairs: &[Repair]) {
 }
 
 impl SavedSummary {
-    fn count(report: &Report) -> Self {
+    fn count(report: &RunReport) -> Self {
         let mut by_severity = BySeverity::default();
         let mut by_rule: BTreeMap<String, usize> = BTreeMap::new();
         for finding in report.counted().map(|found| &found.judged.finding) {

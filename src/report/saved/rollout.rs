@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::impact::{NamespaceMemory, Quota, Remaining, SideEffects};
 use crate::kubernetes::ObjectRef;
-use crate::report::Report;
+use crate::report::RunReport;
 
 /// What becomes of the next rollout of a workload.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -71,7 +71,7 @@ pub(crate) struct SavedQuota {
 }
 
 impl SavedRollout {
-    pub(super) fn list(report: &Report) -> Vec<Self> {
+    pub(super) fn list(report: &RunReport) -> Vec<Self> {
         let mut saved = Vec::with_capacity(report.rollouts.len());
         for rollout in &report.rollouts {
             let is_changed =
@@ -96,7 +96,7 @@ impl SavedAdoptable {
 }
 
 impl SavedSideEffects {
-    pub(super) fn list(report: &Report) -> Vec<Self> {
+    pub(super) fn list(report: &RunReport) -> Vec<Self> {
         let entries = report.side_effects.clone().into_iter();
         entries.map(|(workload, effects)| Self { workload, effects }).collect()
     }

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::workload::SavedWorkload;
-use crate::report::Report;
+use crate::report::RunReport;
 use crate::rules::Demand;
 
 /// The rate of one server. Servers that never fork, or lack a limit or a maxmemory, have no entry.
@@ -17,7 +17,7 @@ pub(crate) struct SavedSnapshot {
 }
 
 /// Lists the rates in the order of `saved`, which are the report's workloads.
-pub(super) fn list_snapshots(report: &Report, saved: &[SavedWorkload]) -> Vec<SavedSnapshot> {
+pub(super) fn list_snapshots(report: &RunReport, saved: &[SavedWorkload]) -> Vec<SavedSnapshot> {
     let mut snapshots = Vec::new();
     for (index, (reported, saved)) in report.workloads.iter().zip(saved).enumerate() {
         for (server, saved) in reported.workload.servers().zip(&saved.servers) {

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::memory::{Headroom, SavedServer};
 use crate::kubernetes::ObjectRef;
-use crate::report::ReportedWorkload;
+use crate::report::CheckedWorkload;
 use crate::rules::Writes;
 use crate::workload::LONE_SERVER;
 
@@ -38,7 +38,7 @@ pub struct SavedWorkload {
     pub asked: bool,
 }
 
-impl ReportedWorkload {
+impl CheckedWorkload {
     /// What its most endangered server is left; nothing where it runs none.
     pub(in crate::report) fn headroom(&self) -> Option<Headroom> {
         let is_running = self.workload.replicas.value() != Some(&0);
@@ -72,7 +72,7 @@ impl SavedWorkload {
         self.servers.iter().map(SavedServer::headroom).min().filter(|_| self.replicas != Some(0))
     }
 
-    pub(super) fn new(reported: &ReportedWorkload, writes: Writes) -> Self {
+    pub(super) fn new(reported: &CheckedWorkload, writes: Writes) -> Self {
         let workload = &reported.workload;
         let mut labels = reported.labels.clone();
         labels.extend(workload.component().map(|made| (COMPONENT.to_owned(), made.name.clone())));

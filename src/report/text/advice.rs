@@ -8,14 +8,14 @@ use anstyle::AnsiColor;
 use crate::kubernetes::printable;
 use crate::report::page::{BOLD, Page, counted};
 use crate::report::repeats::Repeats;
-use crate::report::{Report, UnjudgedCounts};
+use crate::report::{RunReport, UnjudgedCounts};
 use crate::rules::ruleset::{fails_on_unjudged, follows_deployments};
 use crate::rules::{Applicability, Finding, Ruleset};
 use crate::workload::{FactName, Needs, Workload, is_known_image};
 
 impl Page<'_> {
     /// Says once for each kind of cause how the unknown facts of files become known.
-    pub(super) fn advice_on_unknown(&mut self, report: &Report) -> io::Result<()> {
+    pub(super) fn advice_on_unknown(&mut self, report: &RunReport) -> io::Result<()> {
         let mut sentences = BTreeSet::new();
         for reported in report.workloads.iter().filter(|reported| reported.spot.is_some()) {
             for unknown in reported.findings.iter().filter(|found| found.counts() && found.is_unknown()) {
@@ -43,7 +43,7 @@ impl Page<'_> {
     }
 
     /// Counts the findings that `plimsoll fix` tries to repair.
-    pub(super) fn fixable(&mut self, report: &Report) -> io::Result<()> {
+    pub(super) fn fixable(&mut self, report: &RunReport) -> io::Result<()> {
         // One edit of a base repairs all its overlays.
         let repeats = Repeats::of_report(report);
         let mut tried = Vec::new();

@@ -7,7 +7,7 @@ use anstyle::{AnsiColor, Style};
 use crate::kubernetes::printable;
 use crate::report::page::{BOLD, DIM, Page, counted, fill};
 use crate::report::triage::{Assessed, Growth, Risk, fold_findings, short_kind};
-use crate::report::{Report, ReportedWorkload};
+use crate::report::{CheckedWorkload, RunReport};
 use crate::rules::Finding;
 
 /// The most workloads whose findings are shown in full without `--all`, and whose incidents are.
@@ -20,7 +20,7 @@ const MAX_COLUMN: usize = 48;
 const UNTIL_RESTART: &str = "\"at restart\": only the running servers have a maxmemory. A Pod that restarts loses it, until a \
     rollout writes it into the template.";
 
-impl Report {
+impl RunReport {
     /// Returns true if an audit has too many workloads to show their findings in full.
     pub(super) fn is_of_fleet(&self) -> bool {
         self.shown().count() > MAX_IN_FULL
@@ -42,14 +42,14 @@ impl Report {
         self.triage.is_some() && !rollouts.any(|rollout| rollout.patched.iter().any(|rule| *rule == finding.rule))
     }
 
-    fn shown(&self) -> impl Iterator<Item = (&ReportedWorkload, &Assessed)> {
+    fn shown(&self) -> impl Iterator<Item = (&CheckedWorkload, &Assessed)> {
         self.assessed().filter(|(_, assessed)| assessed.is_shown)
     }
 }
 
 impl Page<'_> {
     /// Writes what has happened to Pods.
-    pub(super) fn incidents(&mut self, report: &Report, is_folded: bool) -> io::Result<()> {
+    pub(super) fn incidents(&mut self, report: &RunReport, is_folded: bool) -> io::Result<()> {
         let mut affected = report.shown().filter(|(_, assessed)| !assessed.incidents.is_empty()).peekable();
         if affected.peek().is_none() {
             return Ok(());
@@ -74,7 +74,7 @@ impl Page<'_> {
     }
 
     /// Writes one line for each workload.
-    pub(super) fn fleet(&mut self, report: &Report) -> io::Result<()> {
+    pub(super) fn fleet(&mut self, report: &RunReport) -> io::Result<()> {
         let mut names = vec![["NAMESPACE".to_owned(), "WORKLOAD".to_owned()]];
         names.extend(report.shown().map(|(reported, _)| name_in_columns(reported)));
         let widest = self.width.map_or(MAX_COLUMN, |width| MAX_COLUMN.min(width / 3));
@@ -108,12 +108,12 @@ impl Page<'_> {
     }
 
     /// Lists the workloads that nothing stops from outgrowing their memory, the most urgent first.
-    pub(super) fn deaths(&mut self, report: &Report) -> io::Result<()> {
+    pub(super) fn deaths(&mut self, report: &RunReport) -> io::Result<()> {
         self.by_growth("Will be OOMKilled as their data grows", report, Growth::is_deadly)?;
         self.by_growth("Bounded until a restart", report, |growth| matches!(growth, Growth::StopsUntilRestart(_)))
     }
 
-    fn by_growth(&mut self, title: &str, report: &Report, belongs: fn(Growth) -> bool) -> io::Result<()> {
+    fn by_growth(&mut self, title: &str, report: &RunReport, belongs: fn(Growth) -> bool) -> io::Result<()> {
         let mut workloads = report.shown().filter(|(_, assessed)| belongs(assessed.growth)).peekable();
         if workloads.peek().is_none() {
             return Ok(());
@@ -126,7 +126,7 @@ impl Page<'_> {
     }
 
     /// Writes the next steps. A command is never broken, so that it can be copied.
-    pub(super) fn next_steps(&mut self, report: &Report) -> io::Result<()> {
+    pub(super) fn next_steps(&mut self, report: &RunReport) -> io::Result<()> {
         let Some(triage) = &report.triage else { return Ok(()) };
         if !triage.rules.is_empty() {
             self.wrapped(&format!("Only the findings of {} are counted.", triage.rules.join(", ")), 0)?;
@@ -149,7 +149,7 @@ fn hang(message: &str, width: usize) -> String {
     fill(message, width, "     ").trim_start().to_owned()
 }
 
-fn name_in_columns(reported: &ReportedWorkload) -> [String; 2] {
+fn name_in_columns(reported: &CheckedWorkload) -> [String; 2] {
     let workload = &reported.workload;
     let component = workload.component().map_or(String::new(), |made| format!(" ({})", made.name));
     let name = format!("{}/{}{component}", short_kind(&workload.object), workload.object.name);
@@ -157,7 +157,7 @@ fn name_in_columns(reported: &ReportedWorkload) -> [String; 2] {
 }
 
 /// Names the worst incident and causes of a workload, `most` in all, and counts the other findings.
-fn summarise(reported: &ReportedWorkload, assessed: &Assessed, most: usize) -> String {
+fn summarise(reported: &CheckedWorkload, assessed: &Assessed, most: usize) -> String {
     let mut parts = Vec::from_iter(assessed.incidents.first().map(|incident| incident.label().to_owned()));
     parts.extend(assessed.fill.filter(|_| assessed.growth.is_deadly()).map(|fill| format!("{fill}% full")));
     let mut others = 0;

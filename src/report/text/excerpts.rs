@@ -6,7 +6,7 @@ use annotate_snippets::{AnnotationKind, Group, Level, Renderer, Snippet};
 use anstyle::Style;
 
 use crate::kubernetes::printable;
-use crate::report::LocatedFinding;
+use crate::report::CheckedFinding;
 use crate::report::excerpt::{Excerpt, Excerpts};
 use crate::report::page::{DIM, Page};
 use crate::yaml::Location;
@@ -29,7 +29,7 @@ struct Mark<'a> {
 
 impl Page<'_> {
     /// Writes the lines of a finding: first those of its own file, in their order.
-    pub(super) fn excerpts(&mut self, found: &LocatedFinding, excerpts: &Excerpts, carets: Style) -> io::Result<()> {
+    pub(super) fn excerpts(&mut self, found: &CheckedFinding, excerpts: &Excerpts, carets: Style) -> io::Result<()> {
         let Some(spot) = &found.spot else { return Ok(()) };
         let mut marks = Vec::new();
         marks.extend(excerpts.get(spot).map(|excerpt| Mark { location: spot, excerpt, label: None }));

@@ -15,7 +15,7 @@ use crate::report::format::ToText;
 use crate::report::page::{BOLD, DIM, Page, counted, fill};
 use crate::report::repeats::Repeats;
 use crate::report::saved::{describe_unread_redis, introduce_fix};
-use crate::report::{Gate, LocatedFinding, NewerAction, Report, ReportedWorkload};
+use crate::report::{CheckedFinding, CheckedWorkload, Gate, NewerAction, RunReport};
 use crate::rules::{Applicability, Finding, Severity};
 
 /// The indentation of what belongs to a finding: that of its rule id.
@@ -23,7 +23,7 @@ const INDENT: usize = 10;
 
 /// A report whose text may fold minor findings into a count.
 pub(crate) struct ReportText<'a> {
-    pub(crate) report: &'a Report,
+    pub(crate) report: &'a RunReport,
     pub(crate) is_folded: bool,
     /// True if a finding has only its place, its effect and its fix.
     pub(crate) is_brief: bool,
@@ -37,14 +37,7 @@ impl ToText for ReportText<'_> {
     }
 }
 
-impl ToText for Report {
-    fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
-        ReportText { report: self, is_folded: false, is_brief: false, gate: Gate::Severity(Severity::Info) }
-            .write_text(page)
-    }
-}
-
-impl Report {
+impl RunReport {
     fn write_findings(&self, page: &mut Page<'_>, text: &ReportText) -> io::Result<()> {
         let ReportText { is_folded, gate, .. } = *text;
         if let Some(comparison) = &self.comparison {
@@ -97,13 +90,13 @@ impl Report {
 
     /// Returns true for a finding of low or info that is not denied, and does not decide the exit code. `worst` is the
     /// highest severity that fails the run.
-    fn is_minor(&self, found: &LocatedFinding, gate: Gate, worst: Option<Severity>) -> bool {
+    fn is_minor(&self, found: &CheckedFinding, gate: Gate, worst: Option<Severity>) -> bool {
         let severity = found.judged.finding.severity;
         let decides = self.fails(found, gate) && (matches!(gate, Gate::Action(_)) || worst == Some(severity));
         severity <= Severity::Low && found.judged.action != Action::Deny && !decides
     }
 
-    fn fails(&self, found: &LocatedFinding, gate: Gate) -> bool {
+    fn fails(&self, found: &CheckedFinding, gate: Gate) -> bool {
         gate.fails(found.judged.finding.severity, self.gate_action(found)) && !self.is_advisory(found)
     }
 
@@ -125,8 +118,8 @@ impl Report {
 impl Page<'_> {
     fn findings(
         &mut self,
-        reported: Option<&ReportedWorkload>,
-        findings: &[&LocatedFinding],
+        reported: Option<&CheckedWorkload>,
+        findings: &[&CheckedFinding],
         text: &ReportText,
         repeats: &Repeats,
     ) -> io::Result<()> {
@@ -141,8 +134,8 @@ impl Page<'_> {
 
     fn brief_finding(
         &mut self,
-        reported: Option<&ReportedWorkload>,
-        located: &LocatedFinding,
+        reported: Option<&CheckedWorkload>,
+        located: &CheckedFinding,
         text: &ReportText,
         repeats: &Repeats,
     ) -> io::Result<()> {
@@ -198,12 +191,12 @@ impl Page<'_> {
         writeln!(self.out, "{:INDENT$}{DIM}{spot}{DIM:#}", "")
     }
 
-    fn advice(&mut self, located: &LocatedFinding, introduction: &str, advice: &str) -> io::Result<()> {
+    fn advice(&mut self, located: &CheckedFinding, introduction: &str, advice: &str) -> io::Result<()> {
         let effect = if located.restarts { " (restarts its Pods)" } else { "" };
         self.wrapped(&format!("{introduction}: {advice}{effect}"), INDENT)
     }
 
-    fn finding(&mut self, found: &LocatedFinding, report: &Report, repeats: &Repeats) -> io::Result<()> {
+    fn finding(&mut self, found: &CheckedFinding, report: &RunReport, repeats: &Repeats) -> io::Result<()> {
         let finding = &found.judged.finding;
         let spot = found.spot.as_ref().map_or_else(|| place(&finding.at), |spot| printable(&spot.to_string()));
         self.heading(finding, &spot, Some(&describe_webhook(found, report)))?;
@@ -245,9 +238,9 @@ impl Page<'_> {
     fn quiet_section(
         &mut self,
         title: &str,
-        report: &Report,
+        report: &RunReport,
         repeats: &Repeats,
-        belongs: impl Fn(&LocatedFinding) -> bool,
+        belongs: impl Fn(&CheckedFinding) -> bool,
     ) -> io::Result<()> {
         let mut is_empty = true;
         for reported in &report.workloads {
@@ -261,7 +254,7 @@ impl Page<'_> {
             }
             is_empty = false;
             self.quiet_title(reported)?;
-            let found: Vec<&LocatedFinding> = found.collect();
+            let found: Vec<&CheckedFinding> = found.collect();
             let findings: Vec<&Finding> = found.iter().map(|found| &found.judged.finding).collect();
             for group in group_findings(&findings) {
                 let line = match group {
@@ -281,7 +274,7 @@ impl Page<'_> {
         if is_empty { Ok(()) } else { writeln!(self.out) }
     }
 
-    fn quiet_title(&mut self, reported: &ReportedWorkload) -> io::Result<()> {
+    fn quiet_title(&mut self, reported: &CheckedWorkload) -> io::Result<()> {
         let spot = reported.spot.as_ref().map_or(String::new(), |spot| format!("  {spot}"));
         let object = printable(&reported.workload.title());
         writeln!(self.out, "  {DIM}{object}{}{DIM:#}", printable(&spot))
@@ -344,7 +337,7 @@ impl Page<'_> {
 }
 
 /// Says what the webhook does about a finding, and what more it would do under a newer ruleset.
-fn describe_webhook(located: &LocatedFinding, report: &Report) -> String {
+fn describe_webhook(located: &CheckedFinding, report: &RunReport) -> String {
     let action = located.judged.action;
     let style = if action == Action::Deny { BOLD } else { DIM };
     let newer = report.newer_action(located).map(describe_newer_action).unwrap_or_default();
@@ -368,7 +361,7 @@ fn describe_newer_action(NewerAction { action, ruleset, source, .. }: NewerActio
 }
 
 /// One line of a quiet section.
-fn quiet_line(found: &LocatedFinding) -> String {
+fn quiet_line(found: &CheckedFinding) -> String {
     let finding = &found.judged.finding;
     match (&found.judged.suppressed_by, &found.spot) {
         (Some(by), _) => format!("{} {} by {by}: {}", finding.severity, finding.rule, finding.message),

@@ -6,7 +6,7 @@ use std::io;
 use super::impact::{side_effect_lines, write_memory};
 use crate::kubernetes::capacity::NodeMemory;
 use crate::kubernetes::{ObjectRef, printable};
-use crate::report::Report;
+use crate::report::RunReport;
 use crate::report::page::{BOLD, Page, counted};
 use crate::report::rollout::LOWERED;
 use crate::report::triage::adds_maxmemory;
@@ -26,7 +26,7 @@ pub(super) enum Naming {
 
 impl Page<'_> {
     /// Writes them with what they add to the memory requests of namespaces and nodes; nothing where there are none to speak of.
-    pub(super) fn rollouts(&mut self, report: &Report, naming: Naming) -> io::Result<()> {
+    pub(super) fn rollouts(&mut self, report: &RunReport, naming: Naming) -> io::Result<()> {
         let rollouts = &report.rollouts;
         if rollouts.is_empty() || !report.chosen_rules().is_empty() {
             return Ok(());
@@ -85,8 +85,8 @@ impl Page<'_> {
     }
 
     /// Writes what is left after all rollouts, and the memory that they add.
-    fn after_rollouts(&mut self, report: &Report) -> io::Result<()> {
-        let Report { namespaces, nodes, .. } = report;
+    fn after_rollouts(&mut self, report: &RunReport) -> io::Result<()> {
+        let RunReport { namespaces, nodes, .. } = report;
         for (namespace, why) in &report.excluded {
             self.wrapped(&format!("namespace {namespace}: nothing changes, as {why}"), 2)?;
         }
@@ -111,7 +111,7 @@ impl Page<'_> {
     }
 
     /// Counts the workloads that a rollout leaves without maxmemory, and advises `adopt` where it would help.
-    fn without_maxmemory(&mut self, report: &Report) -> io::Result<()> {
+    fn without_maxmemory(&mut self, report: &RunReport) -> io::Result<()> {
         let without = report.rollouts.iter().filter(|rollout| rollout.stays_without_maxmemory);
         let (adoptable, others): (Vec<_>, Vec<_>) = without.partition(|rollout| {
             report.adoptable.get(&rollout.workload).into_iter().flatten().any(|rule| adds_maxmemory(rule))
@@ -138,7 +138,7 @@ fn count_staying(workloads: usize) -> String {
 }
 
 /// The rules that deny each workload where it is created: an update that does not make it worse may pass.
-fn find_refused(report: &Report) -> BTreeMap<&ObjectRef, Vec<&str>> {
+fn find_refused(report: &RunReport) -> BTreeMap<&ObjectRef, Vec<&str>> {
     let mut refused: BTreeMap<&ObjectRef, Vec<&str>> = BTreeMap::new();
     for reported in &report.workloads {
         for found in reported.findings.iter().filter(|found| report.denies_creation(&found.judged)) {

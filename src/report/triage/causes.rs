@@ -1,7 +1,7 @@
 //! Orders findings by their harm, joins an incident to the likeliest, and folds those of one cause.
 
 use super::incident::{Cause, Incident, IncidentKind};
-use crate::report::{LocatedFinding, ReportedWorkload};
+use crate::report::{CheckedFinding, CheckedWorkload};
 use crate::rules::{self, Finding, Harm, Severity, Urgency};
 
 /// The groups whose findings on one workload are mended together.
@@ -19,12 +19,12 @@ pub(super) fn harm_of(finding: &Finding) -> Option<Harm> {
 }
 
 /// Lists the findings that are neither suppressed nor unknown facts.
-pub(super) fn list_known(reported: &ReportedWorkload) -> impl Iterator<Item = &Finding> {
+pub(super) fn list_known(reported: &CheckedWorkload) -> impl Iterator<Item = &Finding> {
     reported.findings.iter().filter(|found| found.counts() && !found.is_unknown()).map(|found| &found.judged.finding)
 }
 
 /// Finds a high finding with this harm.
-pub(super) fn find_high(reported: &ReportedWorkload, harm: Harm) -> Option<&Finding> {
+pub(super) fn find_high(reported: &CheckedWorkload, harm: Harm) -> Option<&Finding> {
     list_known(reported).find(|finding| finding.severity == Severity::High && harm_of(finding) == Some(harm))
 }
 
@@ -40,9 +40,9 @@ fn rank(finding: &Finding) -> (Urgency, u8, usize) {
 }
 
 /// Finds the likely cause of an incident. A suppressed finding does the same harm as another.
-pub(super) fn find_cause(reported: &ReportedWorkload, incident: &Incident) -> Option<Cause> {
+pub(super) fn find_cause(reported: &CheckedWorkload, incident: &Incident) -> Option<Cause> {
     let harm = incident.harm?;
-    let is_cause = |found: &&LocatedFinding| {
+    let is_cause = |found: &&CheckedFinding| {
         let finding = &found.judged.finding;
         if incident.kind == IncidentKind::NotReady {
             return harm_of(finding) == Some(harm) && finding.severity == Severity::High;
@@ -63,7 +63,7 @@ pub(super) fn find_cause(reported: &ReportedWorkload, incident: &Incident) -> Op
 }
 
 /// Returns true if a finding names this container, or names none and this one runs Redis.
-fn concerns(reported: &ReportedWorkload, finding: &Finding, container: &str) -> bool {
+fn concerns(reported: &CheckedWorkload, finding: &Finding, container: &str) -> bool {
     let names = |name: &str| finding.subject.split('/').any(|part| part == name);
     let workload = &reported.workload;
     names(container)
@@ -72,7 +72,7 @@ fn concerns(reported: &ReportedWorkload, finding: &Finding, container: &str) -> 
 }
 
 /// Folds the findings of a workload by their cause, the worst first.
-pub(in crate::report) fn fold_findings(reported: &ReportedWorkload) -> Vec<Folded<'_>> {
+pub(in crate::report) fn fold_findings(reported: &CheckedWorkload) -> Vec<Folded<'_>> {
     let mut findings: Vec<&Finding> = list_known(reported).collect();
     findings.sort_by_cached_key(|finding| rank(finding));
     let mut folded: Vec<Folded> = Vec::new();

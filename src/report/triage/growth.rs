@@ -3,14 +3,14 @@
 use super::causes::{harm_of, list_known};
 use super::incident::{Adoption, History, IncidentKind};
 use super::ranking::Growth;
-use crate::report::{Headroom, ReportedWorkload};
+use crate::report::{CheckedWorkload, Headroom};
 use crate::rules::maxmemory::headroom::floor_of_use;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{self, Harm, Severity, is_unbounded};
 use crate::workload::{FactName, LiveServer, Role, Workload};
 
 impl Growth {
-    pub(super) fn of(reported: &ReportedWorkload, history: &History) -> Self {
+    pub(super) fn of(reported: &CheckedWorkload, history: &History) -> Self {
         let workload = &reported.workload;
         if workload.replicas.value() == Some(&0) {
             return Self::Stops;

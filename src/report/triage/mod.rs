@@ -20,11 +20,11 @@ pub(super) use self::ranking::{Assessed, Growth, Risk, Step, Triage};
 use self::causes::list_known;
 use self::steps::{Subject, choose_steps};
 use crate::kubernetes::ObjectRef;
-use crate::report::{Report, ReportedWorkload};
+use crate::report::{CheckedWorkload, RunReport};
 use crate::rules;
 use crate::workload::LONE_SERVER;
 
-impl Report {
+impl RunReport {
     /// Orders the workloads by risk, keeps only the findings of `rules` if there are any, and chooses the next steps.
     /// `histories` are those of the first workloads.
     pub(crate) fn triage(&mut self, histories: Vec<History>, rules: Vec<String>, commands: &Commands) {
@@ -60,7 +60,7 @@ impl Report {
     }
 
     /// Lists the workloads of an audit with their risks, worst first; none for manifests.
-    pub(super) fn assessed(&self) -> impl Iterator<Item = (&ReportedWorkload, &Assessed)> {
+    pub(super) fn assessed(&self) -> impl Iterator<Item = (&CheckedWorkload, &Assessed)> {
         self.workloads.iter().zip(self.triage.iter().flat_map(|triage| &triage.assessed))
     }
 }

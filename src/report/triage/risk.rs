@@ -6,12 +6,12 @@ use super::causes::{find_cause, find_high, list_known};
 use super::growth::measure_fill;
 use super::incident::{Adoption, History, Incident, IncidentKind};
 use super::ranking::{Assessed, Growth, Risk};
-use crate::report::ReportedWorkload;
+use crate::report::CheckedWorkload;
 use crate::rules::{Harm, Severity};
 
 impl Assessed {
     /// Assesses a workload. `is_patched` says that its next rollout adds a maxmemory.
-    pub(super) fn new(reported: &ReportedWorkload, history: History, is_patched: bool) -> Self {
+    pub(super) fn new(reported: &CheckedWorkload, history: History, is_patched: bool) -> Self {
         let workload = &reported.workload;
         let (growth, fill) = (Growth::of(reported, &history), measure_fill(workload));
         let History { mut incidents, adoption } = history;
@@ -50,7 +50,7 @@ impl Assessed {
     }
 
     /// Returns a key that is lowest for the workload to look at first.
-    pub(super) fn rank(&self, reported: &ReportedWorkload) -> impl Ord + use<> {
+    pub(super) fn rank(&self, reported: &CheckedWorkload) -> impl Ord + use<> {
         let is_fatal = self.risk == Risk::Dying
             || self.incidents.iter().any(|incident| incident.is_current)
             || (self.risk != Risk::Idle && reported.find_fatal().is_some());

@@ -7,7 +7,7 @@ use super::commands::Commands;
 use super::incident::{Incident, IncidentKind, Obstacle};
 use super::ranking::{Assessed, Growth, Risk, Step};
 use crate::kubernetes::ObjectRef;
-use crate::report::ReportedWorkload;
+use crate::report::CheckedWorkload;
 use crate::report::page::counted;
 use crate::rules::maxmemory::size;
 use crate::rules::{self, Finding, Harm, Severity};
@@ -20,7 +20,7 @@ const NEARLY_FULL: u64 = 75;
 /// A workload with its risk.
 #[derive(Clone, Copy)]
 pub(super) struct Subject<'a> {
-    pub(super) reported: &'a ReportedWorkload,
+    pub(super) reported: &'a CheckedWorkload,
     pub(super) assessed: &'a Assessed,
 }
 

@@ -1,0 +1,247 @@
+//! The result of one run of `check` or `audit`. Every format is made from it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::changes::Comparison;
+use super::checked::{CheckedFinding, CheckedWorkload};
+use super::excerpt::Excerpts;
+use super::newer_ruleset::{NewerAction, NewerActions};
+use super::repair::Repair;
+use super::rollout::NextRollout;
+use super::triage::Triage;
+use crate::engine::{AssumedFault, Judged};
+use crate::impact::{NamespaceMemory, NamespaceMode, SideEffects};
+use crate::kubernetes::ObjectRef;
+use crate::kubernetes::capacity::NodeMemory;
+use crate::policy::{Action, Policies, Reach};
+use crate::rules::{Applicability, Finding, Ruleset, Writes};
+use crate::yaml::{Diagnostic, Location};
+
+/// Everything that a door found.
+#[derive(Debug, Default)]
+pub(crate) struct RunReport {
+    /// How many Kubernetes objects were read.
+    pub(crate) objects: usize,
+    /// The files, documents or kinds that could not be read.
+    pub(crate) unreadable: Vec<Diagnostic>,
+    /// How many of the `unreadable`, from the first, may hold Redis: they fail the run.
+    pub(crate) unread_redis: usize,
+    /// How many objects may run Redis and are not judged, such as the resources of operators.
+    pub(crate) passed_over: usize,
+    /// Those objects, each with the reason.
+    pub(crate) not_judged: Vec<Diagnostic>,
+    /// Their weight for the exit code of `check`.
+    pub(crate) unjudged: UnjudgedCounts,
+    /// The one namespace of a cluster that was audited; nothing where there is no such bound.
+    pub(crate) namespace: Option<String>,
+    /// The name of the cluster that was audited.
+    pub(crate) cluster: Option<String>,
+    /// For `check --before`, the effect of the change on each Redis.
+    pub(crate) comparison: Option<Comparison>,
+    /// For an audit, the risks and the next steps.
+    pub(crate) triage: Option<Triage>,
+    /// The Redis workloads among them.
+    pub(crate) workloads: Vec<CheckedWorkload>,
+    /// What has become of the exceptions.
+    pub(crate) exceptions: Vec<CheckedFinding>,
+    /// For a cluster, what enforcing the policies would do.
+    pub(crate) rollouts: Vec<NextRollout>,
+    /// What the API server says to the fixes, the safest first; empty where it was not asked.
+    pub(crate) repairs: Vec<Repair>,
+    /// The amounts that fixes add to the memory requests of namespaces: at the next rollouts, or when the manifests are created.
+    pub(crate) namespaces: Vec<NamespaceMemory>,
+    /// For a cluster, the rules that the annotation `plimsoll.dev/adopt` would let the next rollout of a workload fix.
+    pub(crate) adoptable: BTreeMap<ObjectRef, Vec<String>>,
+    /// For a cluster, the workloads whose next rollout gives back a raised memory request.
+    pub(crate) lowered: BTreeSet<ObjectRef>,
+    /// For a cluster, the workloads whose next rollout drifts or loses values.
+    pub(crate) side_effects: BTreeMap<ObjectRef, SideEffects>,
+    /// For a cluster, the mode of each namespace and its denials under `enforce`.
+    pub(crate) namespace_modes: Vec<NamespaceMode>,
+    /// The namespaces of workloads for which the webhook is never called, each with the reason.
+    pub(crate) excluded: BTreeMap<String, &'static str>,
+    /// The memory of the nodes, where it is known.
+    pub(crate) nodes: Option<NodeMemory>,
+    /// The writes during a snapshot, for the workloads whose policy gives them.
+    pub(crate) writes: BTreeMap<ObjectRef, Writes>,
+    /// The source lines of the findings; empty unless the text is printed.
+    pub(crate) excerpts: Excerpts,
+    /// The locations of the workloads that charts and overlays make.
+    pub(crate) rendered: BTreeSet<Location>,
+    /// By the location of a workload, the fixes that `plimsoll fix` would try; empty unless the text is printed.
+    pub(crate) fixes: BTreeMap<Location, TriedFixes>,
+    /// The files of workloads that a tool has generated; empty likewise.
+    pub(crate) generated: BTreeSet<String>,
+    /// The stronger actions that findings would get under a newer ruleset.
+    pub(crate) newer: NewerActions,
+    /// By fingerprint, the ruleset that has to be named before a finding fails a run.
+    pub(crate) advisory: BTreeMap<String, Ruleset>,
+    /// By fingerprint, the actions that `--fail-on` counts in place of the webhook's.
+    pub(crate) gate_actions: BTreeMap<String, Action>,
+    /// True if a purpose is declared under a ruleset that ignores it.
+    pub(crate) has_idle_purpose: bool,
+    /// By message, the parts of those that end with assumptions.
+    pub(crate) assumed: BTreeMap<String, AssumedFault>,
+    /// True if the ruleset has the text leave out details that nobody asked for.
+    pub(crate) is_brief: bool,
+    /// By message or advice, the sentence that the brief text prints in its place.
+    pub(crate) brief_sentences: BTreeMap<String, String>,
+    /// The arguments with which `plimsoll fix` reads and judges the same. Each starts with a space.
+    pub(crate) fix_arguments: String,
+}
+
+/// By the fingerprint of a finding, whether `plimsoll fix` needs `--unsafe` for it.
+pub(crate) type TriedFixes = BTreeMap<String, Applicability>;
+
+/// The work that `plimsoll fix` would take on.
+#[derive(Default)]
+pub(crate) struct FixPreview {
+    /// For each workload, in the order of the report.
+    pub(crate) fixes: Vec<TriedFixes>,
+    /// The files that it leaves to the tool that has generated them.
+    pub(crate) generated: BTreeSet<String>,
+}
+
+/// Counts of the objects that are not judged.
+#[derive(Debug, Default)]
+pub(crate) struct UnjudgedCounts {
+    /// Those that probably run Redis, and don't only mention it.
+    pub(crate) servers: usize,
+    /// Those of the `servers` that `--strict` lets pass.
+    pub(crate) suspected: usize,
+    /// True if the ruleset fails a run for the `servers`.
+    pub(crate) fails: bool,
+    /// Further servers, for which only a newer ruleset fails.
+    pub(crate) newly_named: usize,
+    /// The command that judges those that wait for a download.
+    pub(crate) download_command: Option<String>,
+}
+
+impl RunReport {
+    /// Adds what could not be read, of which the first `of_redis` may hold Redis.
+    pub(crate) fn add_unread(&mut self, diagnostics: &[Diagnostic], of_redis: usize) {
+        let (first, others) = diagnostics.split_at(of_redis.min(diagnostics.len()));
+        self.unreadable.splice(self.unread_redis..self.unread_redis, first.iter().cloned());
+        self.unreadable.extend_from_slice(others);
+        self.unread_redis += first.len();
+    }
+
+    /// Adds objects that may run Redis and are not judged.
+    pub(crate) fn add_not_judged(&mut self, diagnostics: &[Diagnostic]) {
+        self.not_judged.extend_from_slice(diagnostics);
+        self.passed_over += diagnostics.len();
+    }
+
+    /// Returns true if `plimsoll fix` makes a fix only with `--unsafe`, although the webhook may make it on a create.
+    pub(super) fn needs_unsafe(&self, reported: &CheckedWorkload, finding: &Finding) -> bool {
+        let fixes = reported.spot.as_ref().and_then(|spot| self.fixes.get(spot));
+        fixes.and_then(|fixes| fixes.get(&finding.fingerprint())) == Some(&Applicability::Unsafe)
+    }
+
+    pub(crate) fn add_fixes(&mut self, preview: FixPreview) {
+        self.generated = preview.generated;
+        for (reported, fixes) in self.workloads.iter().zip(preview.fixes) {
+            if let Some(spot) = &reported.spot {
+                self.fixes.entry(spot.clone()).or_default().extend(fixes);
+            }
+        }
+    }
+
+    /// Returns the writes that a workload's peak is counted with: the same as in its findings.
+    pub(super) fn writes_of(&self, reported: &CheckedWorkload) -> Writes {
+        self.writes.get(&reported.workload.object).copied().unwrap_or(Writes::ASSUMED)
+    }
+
+    /// Returns a message or a piece of advice as the brief text has it.
+    pub(super) fn word_briefly<'a>(&'a self, sentence: &'a str) -> &'a str {
+        self.brief_sentences.get(sentence).map_or(sentence, String::as_str)
+    }
+
+    /// Returns the action that `--fail-on` counts for a finding.
+    pub(crate) fn gate_action(&self, found: &CheckedFinding) -> Action {
+        if self.gate_actions.is_empty() {
+            return found.judged.action;
+        }
+        let counted = self.gate_actions.get(&found.judged.finding.fingerprint());
+        counted.copied().unwrap_or(found.judged.action)
+    }
+
+    /// Returns true if a running workload could not be created again for this finding. A fix that only waits for its
+    /// adoption is applied to a new workload, and is no reason to deny one over old data.
+    pub(crate) fn denies_creation(&self, judged: &Judged) -> bool {
+        let adoptable = self.adoptable.get(&judged.finding.workload);
+        judged.action == Action::Deny
+            && judged.suppressed_by.is_none()
+            && !adoptable.is_some_and(|rules| rules.iter().any(|rule| rule == judged.finding.rule.as_str()))
+    }
+
+    /// Returns true if a finding fails no run until its rule or ruleset is named.
+    pub(crate) fn is_advisory(&self, found: &CheckedFinding) -> bool {
+        !self.advisory.is_empty() && self.advisory.contains_key(&found.judged.finding.fingerprint())
+    }
+
+    /// Returns what a newer ruleset would do about a finding, if that is more than is done now.
+    pub(super) fn newer_action(&self, found: &CheckedFinding) -> Option<NewerAction> {
+        let finding = &found.judged.finding;
+        if !found.counts() || self.excluded.contains_key(&finding.workload.namespace) {
+            return None;
+        }
+        self.newer.get(finding)
+    }
+
+    /// Finds the namespaces for which the webhook is never called.
+    pub(crate) fn find_excluded(&mut self, policies: &Policies, reach: &Reach) {
+        for reported in &self.workloads {
+            let namespace = &reported.workload.object.namespace;
+            if let Some(why) = reach.why_excluded(policies, namespace) {
+                self.excluded.insert(namespace.clone(), why);
+            }
+        }
+    }
+
+    /// Lowers the actions in those namespaces to `audit`: nothing there is denied, patched or warned of.
+    pub(crate) fn lower_excluded_actions(&mut self) {
+        for reported in &mut self.workloads {
+            if self.excluded.contains_key(&reported.workload.object.namespace) {
+                for found in &mut reported.findings {
+                    found.judged.pass_unreviewed();
+                    self.gate_actions.remove(&found.judged.finding.fingerprint());
+                }
+            }
+        }
+    }
+
+    /// Finds out which fixes restart the Pods of workloads that run.
+    pub(crate) fn find_restarts(&mut self) {
+        for CheckedWorkload { workload, findings, .. } in &mut self.workloads {
+            for found in findings {
+                found.restarts = found.judged.patches.iter().any(|patch| patch.restarts(workload));
+            }
+        }
+    }
+
+    /// Puts the workloads with a fatal finding first, and keeps their order otherwise.
+    pub(crate) fn put_fatal_first(&mut self) {
+        self.workloads.sort_by_cached_key(|reported| reported.find_fatal().is_none());
+    }
+
+    /// All findings: those on workloads, then those on exceptions.
+    pub(crate) fn all(&self) -> impl Iterator<Item = &CheckedFinding> {
+        self.workloads.iter().flat_map(|reported| &reported.findings).chain(&self.exceptions)
+    }
+
+    /// All findings that nobody suppressed.
+    pub(crate) fn counted(&self) -> impl Iterator<Item = &CheckedFinding> {
+        self.all().filter(|found| found.counts())
+    }
+
+    /// How many of them say that something could not be seen.
+    pub(crate) fn unknown(&self) -> usize {
+        self.counted().filter(|found| found.is_unknown()).count()
+    }
+
+    /// How many findings are suppressed.
+    pub(crate) fn suppressed(&self) -> usize {
+        self.all().filter(|found| !found.counts()).count()
+    }
+}
