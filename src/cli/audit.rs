@@ -22,7 +22,7 @@ use super::audit_batches::{Audited, BatchInputs};
 use super::failure::Failure;
 use super::forecast::list_namespace_modes;
 use super::installed::note_idle_labels;
-use super::judged::{places, report_server};
+use super::judged::{report_server, to_checked};
 use super::progress::{self, Progress};
 use super::repairs::try_fixes;
 use super::watch::{WatchArgs, Watched};
@@ -245,10 +245,10 @@ impl Audit {
     /// Adds the findings on exceptions, for the workloads that this audit covers.
     fn add_exceptions(&self, report: &mut RunReport, policies: &Policies) {
         report.exceptions = check_exceptions(policies, report);
-        report.exceptions.retain(|found| self.is_in_shard(&found.judged.finding.workload));
+        report.exceptions.retain(|found| self.is_in_shard(&found.finding().workload));
         if !self.names.is_empty() {
             let named: BTreeSet<&ObjectRef> = report.workloads.iter().map(|one| &one.workload.object).collect();
-            report.exceptions.retain(|found| named.contains(&found.judged.finding.workload));
+            report.exceptions.retain(|found| named.contains(&found.finding().workload));
         }
     }
 
@@ -395,11 +395,6 @@ fn parse_rule(text: &str) -> Result<String, String> {
 /// What has become of the exceptions.
 fn check_exceptions(policies: &Policies, report: &RunReport) -> Vec<CheckedFinding> {
     let workloads = report.workloads.iter().map(|reported| &reported.workload.object);
-    let judged = engine::exception_findings(policies, workloads, report.all().map(|found| &found.judged));
-    let mut found = Vec::with_capacity(judged.len());
-    for judged in judged {
-        let related = places(&judged.finding).skip(1).map(|_| None).collect();
-        found.push(CheckedFinding { judged, spot: None, related, edits: Vec::new(), refused: None, restarts: false });
-    }
-    found
+    let judged = engine::exception_findings(policies, workloads, report.all().map(|found| &found.weighed.judged));
+    to_checked(judged)
 }

@@ -39,7 +39,7 @@ impl Baseline {
         let all = report.workloads.iter_mut().flat_map(|workload| &mut workload.findings).chain(&mut report.exceptions);
         for (found, saved) in all.zip(&current.findings) {
             if unchanged.contains(&std::ptr::from_ref(saved)) || unknown.contains(saved.fingerprint.as_str()) {
-                found.judged.suppressed_by.get_or_insert_with(|| BASELINE.to_owned());
+                found.weighed.judged.suppressed_by.get_or_insert_with(|| BASELINE.to_owned());
             }
         }
     }

@@ -28,7 +28,7 @@ use crate::manifests::{
     find_wrong_types, locate_places,
 };
 use crate::policy::{Policies, Reach};
-use crate::report::{self, RunReport};
+use crate::report::{self, CheckedFinding, RunReport};
 use crate::rules::ruleset::fails_on_unjudged;
 use crate::yaml::{Diagnostic, Location};
 
@@ -140,9 +140,14 @@ fn report_with_fixes(
     paths: &[PathBuf],
     detail: Detail,
 ) -> RunReport {
-    let fixes = preview_fixes(&workloads, policies, paths, detail);
+    let previews = match detail {
+        Detail::Excerpts | Detail::All => preview_fixes(&workloads, policies, paths),
+        Detail::Places | Detail::Edits => Vec::new(),
+    };
     let mut report = report_workloads(project.objects(), workloads, policies, detail);
-    report.add_fixes(fixes);
+    for (preview, workload) in previews.into_iter().zip(&mut report.workloads) {
+        preview.add_to(workload);
+    }
     report
 }
 
@@ -198,7 +203,7 @@ fn add_gaps(report: &mut RunReport, project: &Project, policies: &Policies, opti
 /// What has become of the exceptions, each with its place in the files that hold them.
 fn check_exceptions(policies: &Policies, report: &RunReport, files: &[PathBuf]) -> Vec<report::CheckedFinding> {
     let workloads = report.workloads.iter().map(|reported| &reported.workload.object);
-    let judged = engine::exception_findings(policies, workloads, report.all().map(|found| &found.judged));
+    let judged = engine::exception_findings(policies, workloads, report.all().map(|found| &found.weighed.judged));
     if judged.is_empty() {
         return Vec::new();
     }
@@ -210,7 +215,7 @@ fn check_exceptions(policies: &Policies, report: &RunReport, files: &[PathBuf]) 
             locate_places(&[(document, place)]).pop()
         });
         let located: Vec<Option<Location>> = located.collect();
-        found.push(with_locations(judged, &mut located.into_iter()));
+        found.push(with_locations(CheckedFinding::new(judged.into()), &mut located.into_iter()));
     }
     found
 }

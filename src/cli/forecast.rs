@@ -84,7 +84,8 @@ pub(super) fn list_namespace_modes(
     report: &RunReport,
     denied: Option<Vec<ObjectRef>>,
 ) -> Vec<NamespaceMode> {
-    let mut denied = denied.unwrap_or_else(|| denied_among(report, report.all().map(|finding| &finding.judged)));
+    let mut denied =
+        denied.unwrap_or_else(|| denied_among(report, report.all().map(|finding| &finding.weighed.judged)));
     for rollout in report.rollouts.iter().filter(|rollout| !rollout.denied.is_empty()) {
         denied.push(rollout.workload.clone());
     }

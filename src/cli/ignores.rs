@@ -24,7 +24,7 @@ pub(super) fn note_missed_ignores(report: &RunReport, entries: &[Ignored]) {
     for reported in &report.workloads {
         for located in reported.findings.iter().filter(|located| located.counts()) {
             let (Some(heading), Some(spot)) = (&reported.spot, &located.spot) else { continue };
-            let rule = &located.judged.finding.rule;
+            let rule = &located.finding().rule;
             let mut of_rule = entries.iter().filter(|entry| names_rule(&entry.rule, rule));
             if !of_rule.any(|entry| fs::canonicalize(&*spot.file).is_ok_and(|file| entry.lists(&file))) {
                 continue;

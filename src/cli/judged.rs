@@ -1,7 +1,5 @@
 //! From judged workloads to a report, with the place of each finding where it is in a file.
 
-use std::collections::BTreeMap;
-
 use serde_json::Value;
 
 use super::edits::find_edits;
@@ -9,12 +7,12 @@ use super::excerpts::ExcerptReader;
 use super::newer_ruleset::add_newer_actions;
 use super::progress;
 use super::purposes::note_older_ruleset;
-use crate::engine::{self, Judged, WeighedFinding};
+use crate::engine::{self, WeighedFinding};
 use crate::impact::measure_creation;
 use crate::kubernetes::{Place, Pointer, Snapshot};
 use crate::manifests::{ManifestWorkload, judge_workloads, locate_in_manifests};
 use crate::policy::{Policies, Target};
-use crate::report::{self, CheckedWorkload, Excerpts, RunReport, TextEdit};
+use crate::report::{self, CheckedFinding, CheckedWorkload, Excerpts, RunReport, TextEdit};
 use crate::rules::{Context, Derivation, Door, Finding, Lifecycle, Scene, ruleset};
 use crate::workload::{Topology, Workload};
 use crate::yaml::Location;
@@ -23,7 +21,7 @@ use crate::yaml::Location;
 struct JudgedWorkload<'a> {
     workload: ManifestWorkload<'a>,
     root: Place,
-    decisions: Vec<WeighedFinding>,
+    decisions: Vec<CheckedFinding>,
 }
 
 /// How much is found out about places in files.
@@ -77,11 +75,11 @@ pub(super) fn add_decisions(
     detail: Detail,
 ) {
     report.is_brief = ruleset::prints_briefly(policies.newest_ruleset());
-    add_newer_actions(&mut report.newer, policies, &workloads, &decisions);
-    record_decisions(report, &decisions);
     if matches!(detail, Detail::Edits | Detail::All) {
         report.namespaces.extend(measure_creation(policies, &workloads, &decisions));
     }
+    let mut decisions: Vec<Vec<CheckedFinding>> = decisions.into_iter().map(to_checked).collect();
+    add_newer_actions(&mut decisions, &workloads, policies);
     let mut found = Vec::with_capacity(workloads.len());
     for (workload, decisions) in workloads.into_iter().zip(decisions) {
         let root = Place::new(workload.name().clone(), Pointer::root());
@@ -94,9 +92,6 @@ pub(super) fn add_decisions(
 
     for JudgedWorkload { workload, decisions, .. } in found {
         let spot = locations.next().flatten();
-        if workload.is_rendered() {
-            report.rendered.extend(spot.clone());
-        }
         let mut labels = workload.labels();
         let purpose = workload.purpose(policies);
         report::attach_purpose(&mut labels, purpose.as_ref());
@@ -106,37 +101,19 @@ pub(super) fn add_decisions(
             report.writes.insert(workload.workload.object.clone(), given);
         }
         let mut findings = Vec::with_capacity(decisions.len());
-        for WeighedFinding { judged, .. } in decisions {
-            let found = with_locations(judged, &mut locations);
-            findings.push(report::CheckedFinding { edits: edits.next().unwrap_or_default(), ..found });
+        for found in decisions {
+            let found = with_locations(found, &mut locations);
+            findings.push(CheckedFinding { edits: edits.next().unwrap_or_default(), ..found });
         }
+        let is_rendered = workload.is_rendered();
         let mut workload = model_among_others(workload);
         workload.shrink_for_report();
-        report.workloads.push(CheckedWorkload { workload, labels, spot, findings });
-    }
-}
-
-/// Notes in the report what each finding assumes and how it counts for the exit code.
-fn record_decisions(report: &mut RunReport, decisions: &[Vec<WeighedFinding>]) {
-    for WeighedFinding { judged, weight, assumed, rewordings } in decisions.iter().flatten() {
-        for rewording in rewordings {
-            report.brief_sentences.insert(rewording.usual.clone(), rewording.brief.clone());
-        }
-        if let Some(assumed) = assumed {
-            report.assumed.insert(judged.finding.message.clone(), assumed.clone());
-        }
-        if let Some(action) = weight.counted_action {
-            report.gate_actions.insert(judged.finding.fingerprint(), action);
-        }
-        if let Some(ruleset) = weight.ruleset_to_count {
-            report.advisory.insert(judged.finding.fingerprint(), ruleset);
-        }
-    }
-    // Two environments may share a fingerprint.
-    for WeighedFinding { judged, weight, .. } in decisions.iter().flatten() {
-        if weight.ruleset_to_count.is_none() && !report.advisory.is_empty() {
-            report.advisory.remove(&judged.finding.fingerprint());
-        }
+        report.workloads.push(CheckedWorkload {
+            labels,
+            spot,
+            is_rendered,
+            ..CheckedWorkload::new(workload, findings)
+        });
     }
 }
 
@@ -146,7 +123,7 @@ fn locate_all(found: &[JudgedWorkload]) -> Vec<Option<Location>> {
     let mut whole_objects = Vec::new();
     for JudgedWorkload { workload, root, decisions } in found {
         wanted.push((workload, root));
-        for place in decisions.iter().flat_map(|decision| places(&decision.judged.finding)) {
+        for place in decisions.iter().flat_map(|decision| places(decision.finding())) {
             if workload.is_rendered() && place.at == Pointer::root() {
                 whole_objects.push(wanted.len());
             }
@@ -178,8 +155,7 @@ pub(super) fn model_among_others(workload: ManifestWorkload) -> Box<Workload> {
 /// Judges a server of which no object is known.
 pub(crate) fn report_server(server: Workload, policies: &Policies) -> CheckedWorkload {
     let judged = engine::judge(policies, &server, &Value::Null, &Snapshot::new());
-    let findings = judged.into_iter().map(|judged| with_locations(judged, &mut std::iter::empty())).collect();
-    CheckedWorkload { workload: Box::new(server), labels: BTreeMap::new(), spot: None, findings }
+    CheckedWorkload::new(Box::new(server), to_checked(judged))
 }
 
 /// What the fixes of all findings write in files, in their order.
@@ -187,8 +163,9 @@ fn collect_edits(found: &[JudgedWorkload], detail: Detail) -> Vec<Vec<TextEdit>>
     if matches!(detail, Detail::Places | Detail::Excerpts) {
         return Vec::new();
     }
-    let judged =
-        found.iter().flat_map(|found| found.decisions.iter().map(move |decision| (&found.workload, &decision.judged)));
+    let judged = found
+        .iter()
+        .flat_map(|found| found.decisions.iter().map(move |decision| (&found.workload, &decision.weighed.judged)));
     find_edits(&judged.collect::<Vec<_>>())
 }
 
@@ -201,7 +178,7 @@ fn collect_excerpts(found: &[JudgedWorkload], locations: &[Option<Location>], de
     let mut locations = locations.iter();
     for JudgedWorkload { workload, decisions, .. } in found {
         locations.next();
-        for WeighedFinding { judged: Judged { finding, .. }, .. } in decisions {
+        for finding in decisions.iter().map(CheckedFinding::finding) {
             for (place, location) in places(finding).zip(&mut locations) {
                 if let Some(location) = location {
                     reader.add((workload, place), location, finding.quoted.as_deref());
@@ -217,15 +194,18 @@ pub(crate) fn places(finding: &Finding) -> impl Iterator<Item = &Place> {
     std::iter::once(&finding.at).chain(finding.related.iter().map(|related| &related.place))
 }
 
-/// A finding with the locations of its places, which are the next of all.
+/// Gives a finding the locations of its places, which are the next of all.
 pub(crate) fn with_locations(
-    judged: Judged,
+    mut found: CheckedFinding,
     locations: &mut impl Iterator<Item = Option<Location>>,
-) -> report::CheckedFinding {
-    let spot = locations.next().flatten();
-    let mut related = Vec::new();
-    for _ in &judged.finding.related {
-        related.push(locations.next().flatten());
+) -> CheckedFinding {
+    found.spot = locations.next().flatten();
+    for related in &mut found.related {
+        *related = locations.next().flatten();
     }
-    report::CheckedFinding { judged, spot, related, edits: Vec::new(), refused: None, restarts: false }
+    found
+}
+
+pub(crate) fn to_checked(findings: Vec<impl Into<WeighedFinding>>) -> Vec<CheckedFinding> {
+    findings.into_iter().map(|finding| CheckedFinding::new(finding.into())).collect()
 }

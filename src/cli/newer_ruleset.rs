@@ -1,56 +1,51 @@
 //! Finds out what newer rulesets would do, by judging the workloads concerned again.
 
-use crate::engine::{Judged, WeighedFinding};
+use crate::engine::Judged;
 use crate::manifests::{ManifestWorkload, map_in_parallel};
 use crate::policy::{Action, Policies, Target};
-use crate::report::{NewerAction, NewerActions};
-use crate::rules::{Finding, Ruleset};
+use crate::report::{CheckedFinding, NewerAction};
+use crate::rules::Ruleset;
 
-/// Collects the findings whose action the ruleset of their rule would raise. `decisions` holds the findings of each workload.
+/// Notes on each finding the stronger action that the ruleset of its rule would give it. `findings` holds those of each workload.
 ///
 /// The policy's action alone does not tell: an assumed fact is never denied, and a fix may not apply.
-pub(crate) fn add_newer_actions(
-    actions: &mut NewerActions,
-    policies: &Policies,
+pub(super) fn add_newer_actions(
+    findings: &mut [Vec<CheckedFinding>],
     workloads: &[ManifestWorkload],
-    decisions: &[Vec<WeighedFinding>],
+    policies: &Policies,
 ) {
     for ruleset in Ruleset::AFTER_FIRST {
-        let mut concerned: Vec<_> = workloads.iter().zip(decisions).collect();
-        concerned.retain(|(_, decisions)| {
-            decisions.iter().any(|decision| decision.weight.ruleset_to_raise == Some(ruleset))
-        });
+        let mut concerned: Vec<_> = workloads.iter().zip(findings.iter_mut()).collect();
+        concerned.retain(|(_, findings)| findings.iter().any(|found| waits_for(found, ruleset)));
         if concerned.is_empty() {
             continue;
         }
         let raised = policies.with_ruleset(ruleset);
-        let stronger = map_in_parallel(&concerned, |(workload, decisions)| {
-            find_stronger(&workload.judge(&raised), decisions, ruleset)
+        let stronger: Vec<Vec<Option<Action>>> = map_in_parallel(&concerned, |(workload, findings)| {
+            let judged = workload.judge(&raised);
+            findings.iter().map(|found| find_stronger(found, &judged)).collect()
         });
-        for ((workload, _), stronger) in concerned.iter().zip(stronger) {
+        for ((workload, findings), actions) in concerned.into_iter().zip(stronger) {
             let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
             let source = policies.ruleset_source(policy);
-            for (finding, action) in stronger {
-                actions.insert(finding, NewerAction { action, ruleset, source, is_pinned: policy.ruleset.is_some() });
+            for (found, action) in findings.iter_mut().zip(actions) {
+                if waits_for(found, ruleset)
+                    && let Some(action) = action
+                {
+                    found.newer = Some(NewerAction { action, ruleset, source, is_pinned: policy.ruleset.is_some() });
+                }
             }
         }
     }
 }
 
-/// Lists the findings that wait for a ruleset and have a stronger action among `raised`, each with that action.
-fn find_stronger<'a>(
-    raised: &[Judged],
-    decisions: &'a [WeighedFinding],
-    ruleset: Ruleset,
-) -> Vec<(&'a Finding, Action)> {
-    let mut stronger = Vec::new();
-    for then in raised {
-        let mut waiting = decisions.iter().filter(|decision| decision.weight.ruleset_to_raise == Some(ruleset));
-        if let Some(now) =
-            waiting.find(|now| now.judged.finding.is_same(&then.finding) && now.judged.action < then.action)
-        {
-            stronger.push((&now.judged.finding, then.action));
-        }
-    }
-    stronger
+fn waits_for(found: &CheckedFinding, ruleset: Ruleset) -> bool {
+    found.weighed.weight.ruleset_to_raise == Some(ruleset)
+}
+
+/// Returns the action of the same finding among `raised`, if that is stronger.
+fn find_stronger(found: &CheckedFinding, raised: &[Judged]) -> Option<Action> {
+    let same =
+        raised.iter().rfind(|judged| judged.finding.is_same(found.finding()) && judged.action > found.action())?;
+    Some(same.action)
 }

@@ -16,7 +16,7 @@ pub(crate) fn try_fixes(cluster: &ClusterArgs, report: &mut RunReport) -> Result
         let mut repairs = Vec::new();
         for CheckedWorkload { workload, findings, .. } in &mut report.workloads {
             for found in findings.iter_mut().filter(|found| found.counts()) {
-                if let Some(repair) = try_fix(&reader, workload, &found.judged).await {
+                if let Some(repair) = try_fix(&reader, workload, &found.weighed.judged).await {
                     found.refused.clone_from(&repair.refused);
                     repairs.push(repair);
                 }

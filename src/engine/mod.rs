@@ -53,7 +53,7 @@ pub(crate) use self::judge::ignore::{
 };
 pub(crate) use self::judge::provenance::Provenance;
 pub(crate) use self::judge::resource::{ResourcePart, is_of_running_server, judge_component, merge_unused_ignores};
-pub(crate) use self::judge::weighed::{AssumedFault, WeighedFinding};
+pub(crate) use self::judge::weighed::{AssumedFault, WeighedFinding, Weight};
 pub use self::judge::workload::judge;
 pub(crate) use self::message::quotes::Quotes;
 pub use self::message::{ReportedFinding, group_findings};

@@ -1,10 +1,11 @@
 //! Findings with one cause: those that follow from another, and the same fault in a master and its replicas. The text and
 //! Markdown show the first, and name the others with it.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap};
 
-use super::saved::{SavedFinding, introduce_fix};
-use super::{CheckedFinding, CheckedWorkload, RunReport};
+use super::numbered::Numbered;
+use super::saved::{SavedFinding, SavedReport, introduce_fix};
+use super::{CheckedFinding, CheckedWorkload};
 use crate::engine::AssumedFault;
 use crate::kubernetes::ObjectRef;
 use crate::policy::Action;
@@ -12,8 +13,6 @@ use crate::rules::{self, Applicability, SameCause, Severity};
 
 /// The last words of the names of workloads that make one server.
 const ROLES: [&str; 8] = ["master", "primary", "leader", "replica", "slave", "secondary", "follower", "sentinel"];
-/// The parts of the messages that end with assumptions.
-type AssumedFaults = BTreeMap<String, AssumedFault>;
 
 /// A workload in a file, with the findings that are shown.
 pub(super) struct Member<'a> {
@@ -26,10 +25,11 @@ pub(super) struct Member<'a> {
 
 /// The parts of a finding that are compared or named.
 pub(super) struct Shown<'a> {
-    address: usize,
+    position: usize,
     rule: &'a str,
     subject: &'a str,
     message: &'a str,
+    assumed: Option<&'a AssumedFault>,
     fix: Option<(Applicability, &'a str)>,
     severity: Severity,
     action: Action,
@@ -38,7 +38,7 @@ pub(super) struct Shown<'a> {
     repeats: Option<String>,
 }
 
-/// The findings that are shown with another, by its address.
+/// The findings that are shown with another, by its position.
 #[derive(Default)]
 pub(super) struct Merged {
     pub(super) later: Vec<usize>,
@@ -50,7 +50,7 @@ pub(super) struct Merged {
 
 /// The findings of one rule and grade on one server.
 struct Group<'a> {
-    /// The address of the finding under which they are shown.
+    /// The position of the finding under which they are shown.
     head: usize,
     first: &'a Shown<'a>,
     members: Vec<&'a Member<'a>>,
@@ -82,28 +82,32 @@ impl<'a> Member<'a> {
 }
 
 impl<'a> Shown<'a> {
-    pub(super) fn of_located(found: &'a CheckedFinding, address: usize, repeats: Option<&str>) -> Self {
-        let finding = &found.judged.finding;
+    pub(super) fn of_checked(found: &Numbered<'a, CheckedFinding>, is_brief: bool, repeats: Option<&str>) -> Self {
+        let finding = found.item.finding();
+        let fix = finding.fix.as_ref().map(|fix| (fix.applicability, fix.description.as_str()));
         Self {
-            address,
+            position: found.position,
+            assumed: found.item.weighed.assumed.as_ref(),
             rule: &finding.rule,
             subject: &finding.subject,
             message: &finding.message,
-            fix: finding.fix.as_ref().map(|fix| (fix.applicability, fix.description.as_str())),
+            fix: if is_brief { found.item.brief_fix() } else { fix },
             severity: finding.severity,
-            action: found.judged.action,
+            action: found.action(),
             place: found.spot.as_ref().map(ToString::to_string).unwrap_or_default(),
             repeats: repeats.map(str::to_owned),
         }
     }
 
-    pub(super) fn mark_unsafe(&mut self) {
-        self.fix = self.fix.map(|(_, advice)| (Applicability::Unsafe, advice));
-    }
-
-    pub(super) fn of_saved(finding: &'a SavedFinding, address: usize, repeats: Option<&str>) -> Self {
+    pub(super) fn of_saved(
+        numbered: &Numbered<'a, SavedFinding>,
+        report: &'a SavedReport,
+        repeats: Option<&str>,
+    ) -> Self {
+        let finding = numbered.item;
         Self {
-            address,
+            position: numbered.position,
+            assumed: report.find_assumed(numbered),
             rule: &finding.rule,
             subject: &finding.subject,
             message: &finding.message,
@@ -115,10 +119,11 @@ impl<'a> Shown<'a> {
         }
     }
 
-    /// Takes the advice of the brief text.
-    pub(super) fn shorten_advice(&mut self, report: &'a RunReport) {
-        if let Some((_, advice)) = &mut self.fix {
-            *advice = report.word_briefly(advice);
+    /// Returns its message, without the assumptions that an earlier finding has stated.
+    fn message_after(&self, earlier: &Shown) -> &'a str {
+        match (self.assumed, earlier.assumed) {
+            (Some(own), Some(stated)) if stated.assumptions.ends_with(&own.assumptions) => &own.fault,
+            _ => self.message,
         }
     }
 
@@ -164,9 +169,9 @@ impl Group<'_> {
     }
 
     /// Says where else the fault is, with only what differs from the first finding.
-    fn describe(&self, member: &Member, finding: &Shown, assumed: &AssumedFaults) -> String {
+    fn describe(&self, member: &Member, finding: &Shown) -> String {
         let mut parts = vec!["also".to_owned()];
-        if self.head != self.first.address {
+        if self.head != self.first.position {
             parts.push(finding.rule.to_owned());
         }
         if !self.members.first().is_some_and(|first| is_same(first, member)) {
@@ -180,35 +185,34 @@ impl Group<'_> {
         }
         let mut sentence = parts.join(" ");
         if finding.message != self.first.message {
-            sentence =
-                format!("{sentence}: {}", without_shared_assumptions(finding.message, self.first.message, assumed));
+            sentence = format!("{sentence}: {}", finding.message_after(self.first));
         }
         if finding.fix == self.first.fix { sentence } else { finding.with_fix(sentence) }
     }
 }
 
 /// Merges the findings of workloads, which are in the order in which they are shown.
-pub(super) fn merge<'a>(members: &'a [Member<'a>], assumed: &AssumedFaults) -> Merged {
+pub(super) fn merge<'a>(members: &'a [Member<'a>]) -> Merged {
     let mut merged = Merged::default();
     let mut groups: HashMap<GroupKey, Group> = HashMap::new();
     for member in members {
-        // Each finding so far, with the address of the one under which it is shown.
+        // Each finding so far, with the position of the one under which it is shown.
         let mut placed: Vec<(&Shown, usize)> = Vec::new();
         for finding in &member.findings {
             if member.findings.iter().any(|cause| finding.follows_from(cause)) {
-                merged.later.push(finding.address);
+                merged.later.push(finding.position);
                 continue;
             }
             let key = GroupKey::new(member, finding);
             let head = if let Some(group) = groups.get_mut(&key).filter(|group| group.takes(member, finding)) {
-                merged.add(group.head, finding, group.describe(member, finding, assumed));
+                merged.add(group.head, finding, group.describe(member, finding));
                 group.members.push(member);
                 group.head
             } else {
-                let mut head = finding.address;
+                let mut head = finding.position;
                 if let Some((earlier, its_head)) = placed.iter().find(|(earlier, _)| finding.comes_after(earlier)) {
                     head = *its_head;
-                    let message = without_shared_assumptions(finding.message, earlier.message, assumed);
+                    let message = finding.message_after(earlier);
                     merged.add(head, finding, finding.with_fix(format!("then {}: {message}", finding.rule)));
                 }
                 groups.insert(key, Group { head, first: finding, members: vec![member] });
@@ -226,7 +230,7 @@ pub(super) fn merge<'a>(members: &'a [Member<'a>], assumed: &AssumedFaults) -> M
 
 impl Merged {
     fn add(&mut self, head: usize, finding: &Shown, sentence: String) {
-        self.later.push(finding.address);
+        self.later.push(finding.position);
         self.others.entry(head).or_default().push(sentence);
     }
 }
@@ -253,12 +257,5 @@ fn without_role(name: &str) -> &str {
     match name.rsplit_once('-') {
         Some((server, last)) if ROLES.contains(&last.strip_suffix('s').unwrap_or(last)) => server,
         _ => name,
-    }
-}
-
-fn without_shared_assumptions<'a>(message: &'a str, first: &str, assumed: &'a AssumedFaults) -> &'a str {
-    match (assumed.get(message), assumed.get(first)) {
-        (Some(own), Some(first)) if first.assumptions.ends_with(&own.assumptions) => &own.fault,
-        _ => message,
     }
 }

@@ -2,8 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::engine::Judged;
-use crate::rules::{Finding, UNKNOWN_FACT, Urgency};
+use super::gate::Gate;
+use crate::engine::WeighedFinding;
+use crate::policy::{Action, RulesetSource};
+use crate::rules::{Applicability, Finding, Ruleset, UNKNOWN_FACT, Urgency};
 use crate::workload::Workload;
 use crate::yaml::Location;
 
@@ -14,6 +16,10 @@ pub(crate) struct CheckedWorkload {
     pub(crate) labels: BTreeMap<String, String>,
     /// Its location, if it is in a file.
     pub(crate) spot: Option<Location>,
+    /// True if a chart or an overlay makes it.
+    pub(crate) is_rendered: bool,
+    /// True if a tool has generated its file; false unless the text is printed.
+    pub(crate) is_generated: bool,
     /// Most severe first.
     pub(crate) findings: Vec<CheckedFinding>,
 }
@@ -22,7 +28,11 @@ pub(crate) struct CheckedWorkload {
 #[derive(Debug)]
 pub(crate) struct CheckedFinding {
     /// The finding and what is done about it.
-    pub(crate) judged: Judged,
+    pub(crate) weighed: WeighedFinding,
+    /// The stronger action that it would get under a newer ruleset.
+    pub(crate) newer: Option<NewerAction>,
+    /// The safety that `plimsoll fix` gives its fix; `None` if that would not try it, or if no text is printed.
+    pub(crate) tried_fix: Option<Applicability>,
     /// Its location, if it is in a file.
     pub(crate) spot: Option<Location>,
     /// The locations of its related places, in order.
@@ -33,6 +43,16 @@ pub(crate) struct CheckedFinding {
     pub(crate) refused: Option<String>,
     /// Whether its fix restarts Pods that run.
     pub(crate) restarts: bool,
+}
+
+/// The action on a finding under the ruleset of its rule.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct NewerAction {
+    pub(crate) action: Action,
+    pub(crate) ruleset: Ruleset,
+    pub(crate) source: RulesetSource,
+    /// Whether the user has named an older ruleset, and so has chosen to do without the rule.
+    pub(crate) is_pinned: bool,
 }
 
 /// Another text in place of what is written.
@@ -47,30 +67,80 @@ pub struct TextEdit {
 impl CheckedWorkload {
     /// Returns a workload that is in no file.
     pub(crate) fn new(workload: Box<Workload>, findings: Vec<CheckedFinding>) -> Self {
-        Self { workload, labels: BTreeMap::new(), spot: None, findings }
+        Self { workload, labels: BTreeMap::new(), spot: None, is_rendered: false, is_generated: false, findings }
     }
 
     /// Finds a finding that counts, and keeps the server from starting or from being reached.
     pub(super) fn find_fatal(&self) -> Option<&Finding> {
-        let mut counted = self.findings.iter().filter(|found| found.counts()).map(|found| &found.judged.finding);
+        let mut counted = self.findings.iter().filter(|found| found.counts()).map(CheckedFinding::finding);
         counted.find(|finding| Urgency::of(&finding.rule, finding.severity) == Urgency::Fatal)
     }
 }
 
 impl CheckedFinding {
     /// Returns a finding whose places are in no file.
-    pub(crate) fn new(judged: Judged) -> Self {
-        let related = vec![None; judged.finding.related.len()];
-        Self { judged, spot: None, related, edits: Vec::new(), refused: None, restarts: false }
+    pub(crate) fn new(weighed: WeighedFinding) -> Self {
+        let related = vec![None; weighed.judged.finding.related.len()];
+        Self {
+            weighed,
+            newer: None,
+            tried_fix: None,
+            spot: None,
+            related,
+            edits: Vec::new(),
+            refused: None,
+            restarts: false,
+        }
+    }
+
+    pub(crate) fn finding(&self) -> &Finding {
+        &self.weighed.judged.finding
+    }
+
+    /// Returns the webhook's action.
+    pub(crate) fn action(&self) -> Action {
+        self.weighed.judged.action
+    }
+
+    pub(crate) fn suppressed_by(&self) -> Option<&str> {
+        self.weighed.judged.suppressed_by.as_deref()
+    }
+
+    /// Returns the action that `--fail-on` counts.
+    pub(super) fn gate_action(&self) -> Action {
+        self.weighed.weight.counted_action.unwrap_or(self.action())
+    }
+
+    /// Returns true if it fails no run until its rule or ruleset is named.
+    pub(crate) fn is_advisory(&self) -> bool {
+        self.weighed.weight.ruleset_to_count.is_some()
+    }
+
+    pub(super) fn fails(&self, gate: Gate) -> bool {
+        self.counts() && gate.fails_weighed(self.finding().severity, self.action(), self.weighed.weight)
+    }
+
+    pub(super) fn brief_message(&self) -> &str {
+        self.weighed.brief.message.as_ref().unwrap_or(&self.finding().message)
+    }
+
+    /// Returns its fix for the brief text, which calls it unsafe if `plimsoll fix` needs `--unsafe` for it.
+    pub(super) fn brief_fix(&self) -> Option<(Applicability, &str)> {
+        let fix = self.finding().fix.as_ref()?;
+        let applicability = match self.tried_fix {
+            Some(Applicability::Unsafe) => Applicability::Unsafe,
+            _ => fix.applicability,
+        };
+        Some((applicability, self.weighed.brief.advice.as_ref().unwrap_or(&fix.description)))
     }
 
     /// Whether it counts for the exit code.
     pub(crate) fn counts(&self) -> bool {
-        self.judged.suppressed_by.is_none()
+        self.weighed.judged.suppressed_by.is_none()
     }
 
     /// Whether it says only that something could not be seen.
     pub(crate) fn is_unknown(&self) -> bool {
-        self.judged.finding.rule == UNKNOWN_FACT
+        self.finding().rule == UNKNOWN_FACT
     }
 }

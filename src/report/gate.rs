@@ -1,5 +1,6 @@
 //! Which findings fail a run: those from a severity on, or those that admission would not let pass in silence.
 
+use crate::engine::Weight;
 use crate::policy::Action;
 use crate::rules::Severity;
 
@@ -20,5 +21,10 @@ impl Gate {
             Self::Severity(lowest) => severity >= lowest,
             Self::Action(weakest) => action >= weakest,
         }
+    }
+
+    /// Returns the same for a finding that may count more or less than the webhook's action says.
+    pub(super) fn fails_weighed(self, severity: Severity, action: Action, weight: Weight) -> bool {
+        weight.ruleset_to_count.is_none() && self.fails(severity, weight.counted_action.unwrap_or(action))
     }
 }

@@ -158,7 +158,7 @@ impl LocatedFinding {
             edits: self.edits.clone(),
             refused: self.refused.clone(),
             restarts: self.restarts,
-            ..CheckedFinding::new(self.judged.clone())
+            ..CheckedFinding::new(self.judged.clone().into())
         }
     }
 }

@@ -3,7 +3,8 @@
 use std::collections::{HashMap, HashSet};
 
 use super::causes::{Member, Merged, Shown, merge};
-use super::saved::{SavedFinding, SavedReport, WorkloadFindings};
+use super::numbered::Numbered;
+use super::saved::{FindingGroups, SavedFinding, SavedReport};
 use super::{CheckedFinding, RunReport};
 use crate::kubernetes::{Lookup, ObjectRef};
 use crate::policy::Action;
@@ -13,7 +14,7 @@ use crate::workload::Needs;
 /// The most workloads that are listed with one finding.
 const MAX_LISTED: usize = 12;
 
-/// The repeats among some findings, by the addresses of those.
+/// The repeats among some findings, by the positions of those.
 #[derive(Default)]
 pub(super) struct Repeats {
     later: HashSet<usize>,
@@ -27,7 +28,7 @@ pub(super) struct Repeats {
 #[derive(PartialEq, Eq, Hash)]
 struct Key<'a> {
     file: &'a str,
-    position: (usize, usize),
+    line_and_column: (usize, usize),
     words: [&'a str; 4],
     grade: [&'static str; 2],
     /// The workload's name, if the finding is in the file of a chart or release that may make several.
@@ -37,7 +38,7 @@ struct Key<'a> {
 
 /// One finding, on a workload that starts in `file`.
 struct Occurrence<'a> {
-    address: usize,
+    position: usize,
     workload: &'a ObjectRef,
     file: &'a str,
 }
@@ -46,44 +47,45 @@ impl Repeats {
     /// Finds the repeats among the findings that count.
     pub(super) fn of_report(report: &RunReport) -> Self {
         let mut all = Vec::new();
-        for reported in &report.workloads {
+        let mut copies = Vec::new();
+        for (reported, findings) in report.number_findings() {
             let Some(start) = &reported.spot else { continue };
-            for found in reported.findings.iter().filter(|found| found.counts()) {
+            for found in findings.iter().filter(|found| found.counts()) {
                 let is_unknown = found.is_unknown();
-                if is_unknown && !report.rendered.contains(start) {
+                if is_unknown && !reported.is_rendered {
                     continue;
                 }
                 let key =
-                    if is_unknown { Some(Key::of_unknown(&found.judged.finding)) } else { Key::of_located(found) };
+                    if is_unknown { Some(Key::of_unknown(found.item.finding())) } else { Key::of_checked(found.item) };
                 let Some(key) = key else { continue };
                 let workload = &reported.workload.object;
-                all.push((key, Occurrence { address: address_of(found), workload, file: &start.file }));
+                let list = if reported.is_generated { &mut copies } else { &mut all };
+                list.push((key, Occurrence { position: found.position, workload, file: &start.file }));
             }
         }
-        let copies: Vec<_> = all.extract_if(.., |(_, occurrence)| report.generated.contains(occurrence.file)).collect();
         Self::group(all, copies)
     }
 
     /// Finds the repeats among the findings that are suppressed in the same way.
     pub(super) fn of_suppressed(report: &RunReport) -> Self {
         let mut all = Vec::new();
-        for reported in &report.workloads {
+        for (reported, findings) in report.number_findings() {
             let Some(start) = &reported.spot else { continue };
-            for found in reported.findings.iter().filter(|found| !found.counts()) {
-                let Some(mut key) = Key::of_located(found) else { continue };
-                key.suppressed_by = found.judged.suppressed_by.as_deref();
+            for found in findings.iter().filter(|found| !found.counts()) {
+                let Some(mut key) = Key::of_checked(found.item) else { continue };
+                key.suppressed_by = found.item.suppressed_by();
                 let workload = &reported.workload.object;
-                all.push((key, Occurrence { address: address_of(found), workload, file: &start.file }));
+                all.push((key, Occurrence { position: found.position, workload, file: &start.file }));
             }
         }
         Self::group(all, Vec::new())
     }
 
-    pub(super) fn of_saved<'a>(findings: impl IntoIterator<Item = &'a SavedFinding>) -> Self {
+    pub(super) fn of_saved(findings: &[Numbered<SavedFinding>]) -> Self {
         let mut all = Vec::new();
         for finding in findings {
             let (Some(key), Some(file)) = (Key::of_saved(finding), &finding.workload_file) else { continue };
-            all.push((key, Occurrence { address: address_of(finding), workload: &finding.workload, file }));
+            all.push((key, Occurrence { position: finding.position, workload: &finding.workload, file }));
         }
         Self::group(all, Vec::new())
     }
@@ -91,39 +93,32 @@ impl Repeats {
     /// Also merges the findings that have one cause.
     pub(super) fn with_causes(self, report: &RunReport, is_brief: bool) -> Self {
         let mut members = Vec::new();
-        for reported in &report.workloads {
+        for (reported, findings) in report.number_findings() {
             let Some(mut member) = Member::of_reported(reported) else { continue };
-            for found in &reported.findings {
+            for found in &findings {
                 if found.counts() && !found.is_unknown() && self.is_first(found) {
-                    let mut shown = Shown::of_located(found, address_of(found), self.list(found));
-                    if is_brief {
-                        shown.shorten_advice(report);
-                    }
-                    if is_brief && report.needs_unsafe(reported, &found.judged.finding) {
-                        shown.mark_unsafe();
-                    }
-                    member.findings.push(shown);
+                    member.findings.push(Shown::of_checked(found, is_brief, self.list(found)));
                 }
             }
             members.push(member);
         }
-        self.with_merged(merge(&members, &report.assumed))
+        self.with_merged(merge(&members))
     }
 
     /// The same for a saved report.
-    pub(super) fn with_saved_causes(self, report: &SavedReport, workloads: &[WorkloadFindings]) -> Self {
+    pub(super) fn with_saved_causes(self, report: &SavedReport, groups: &FindingGroups) -> Self {
         let mut members = Vec::new();
-        for WorkloadFindings { workload, findings } in workloads {
+        for (workload, findings) in &groups.workloads {
             let (Some(file), Some(line)) = (workload.file.as_deref(), workload.line) else { continue };
             let mut shown = Vec::new();
-            for finding in findings.iter().copied() {
+            for finding in findings {
                 if finding.counts() && !finding.is_unknown() && self.is_first(finding) {
-                    shown.push(Shown::of_saved(finding, address_of(finding), self.list(finding)));
+                    shown.push(Shown::of_saved(finding, report, self.list(finding)));
                 }
             }
             members.push(Member { title: workload.title(), object: &workload.object, file, line, findings: shown });
         }
-        self.with_merged(merge(&members, &report.assumed))
+        self.with_merged(merge(&members))
     }
 
     fn with_merged(mut self, merged: Merged) -> Self {
@@ -159,48 +154,48 @@ impl Repeats {
             if let [first, later @ ..] = group.as_slice()
                 && !later.is_empty()
             {
-                repeats.lists.insert(first.address, list_workloads(group));
-                repeats.later.extend(later.iter().map(|occurrence| occurrence.address));
+                repeats.lists.insert(first.position, list_workloads(group));
+                repeats.later.extend(later.iter().map(|occurrence| occurrence.position));
             }
         }
         repeats
     }
 
     /// Returns false for a finding that repeats an earlier one.
-    pub(super) fn is_first<T>(&self, finding: &T) -> bool {
-        !self.later.contains(&address_of(finding))
+    pub(super) fn is_first<T>(&self, finding: &Numbered<T>) -> bool {
+        !self.later.contains(&finding.position)
     }
 
     /// Says where a finding and its repeats occur, such as `in 2 overlays: dev, prod`; `None` if it has none.
-    pub(super) fn list<T>(&self, finding: &T) -> Option<&str> {
-        self.lists.get(&address_of(finding)).map(String::as_str)
+    pub(super) fn list<T>(&self, finding: &Numbered<T>) -> Option<&str> {
+        self.lists.get(&finding.position).map(String::as_str)
     }
 
     /// Names the findings that have the same cause as this one, in sentences.
-    pub(super) fn list_merged<T>(&self, finding: &T) -> Vec<String> {
-        let address = address_of(finding);
+    pub(super) fn list_merged<T>(&self, finding: &Numbered<T>) -> Vec<String> {
+        let position = finding.position;
         let mut sentences = Vec::new();
-        if let Some(rules) = self.merged.covered.get(&address) {
+        if let Some(rules) = self.merged.covered.get(&position) {
             let rules: Vec<&str> = rules.iter().map(String::as_str).collect();
             sentences.push(format!("same cause: {}", rules.join(", ")));
         }
-        sentences.extend(self.merged.others.get(&address).into_iter().flatten().cloned());
+        sentences.extend(self.merged.others.get(&position).into_iter().flatten().cloned());
         sentences
     }
 
     /// Returns the message of a finding, with that list.
-    pub(super) fn message(&self, finding: &SavedFinding) -> String {
+    pub(super) fn message(&self, finding: &Numbered<SavedFinding>) -> String {
         self.list(finding).map_or_else(|| finding.message.clone(), |list| format!("{} ({list})", finding.message))
     }
 }
 
 impl<'a> Key<'a> {
-    fn of_located(found: &'a CheckedFinding) -> Option<Self> {
-        let (spot, finding) = (found.spot.as_ref()?, &found.judged.finding);
+    fn of_checked(found: &'a CheckedFinding) -> Option<Self> {
+        let (spot, finding) = (found.spot.as_ref()?, found.finding());
         let fix = finding.fix.as_ref().map_or("", |fix| fix.description.as_str());
         let words: [&str; 4] = [&finding.rule, &finding.subject, &finding.message, fix];
-        let position = (spot.span.start.line, spot.span.start.column);
-        Some(Self::new(&spot.file, position, words, (finding.severity, found.judged.action)))
+        let line_and_column = (spot.span.start.line, spot.span.start.column);
+        Some(Self::new(&spot.file, line_and_column, words, (finding.severity, found.action())))
     }
 
     /// An unknown fact is the same wherever it is written, and in whichever namespace an object is missing.
@@ -223,22 +218,18 @@ impl<'a> Key<'a> {
     fn of_saved(finding: &'a SavedFinding) -> Option<Self> {
         let fix = finding.fix.as_ref().map_or("", |fix| fix.description.as_str());
         let words: [&str; 4] = [&finding.rule, &finding.subject, &finding.message, fix];
-        let position = (finding.line?, finding.column?);
-        Some(Self::new(finding.file.as_deref()?, position, words, (finding.severity, finding.action)))
+        let line_and_column = (finding.line?, finding.column?);
+        Some(Self::new(finding.file.as_deref()?, line_and_column, words, (finding.severity, finding.action)))
     }
 
     fn new(
         file: &'a str,
-        position: (usize, usize),
+        line_and_column: (usize, usize),
         words: [&'a str; 4],
         (severity, action): (Severity, Action),
     ) -> Self {
-        Self { file, position, words, grade: [severity.name(), action.name()], name: None, suppressed_by: None }
+        Self { file, line_and_column, words, grade: [severity.name(), action.name()], name: None, suppressed_by: None }
     }
-}
-
-fn address_of<T>(finding: &T) -> usize {
-    std::ptr::from_ref(finding).addr()
 }
 
 fn list_workloads(group: &[Occurrence]) -> String {

@@ -17,7 +17,7 @@ impl RunReport {
         let mut passed: BTreeMap<(Ruleset, RulesetSource), Vec<&Finding>> = BTreeMap::new();
         for found in self.counted() {
             let Some(newer) = self.newer_action(found) else { continue };
-            let finding = &found.judged.finding;
+            let finding = found.finding();
             // A RedisPolicy without a ruleset does the same in a cluster.
             let may_differ = !newer.is_pinned && newer.source != RulesetSource::Policy;
             if may_differ && newer.action == Action::Deny {
@@ -30,8 +30,8 @@ impl RunReport {
 
     /// Names the rules whose findings fail the run although the webhook lets them pass.
     fn explain_denials_in_files(&self) -> Option<String> {
-        let raised = self.counted().filter(|found| self.gate_action(found) > found.judged.action);
-        let rules: BTreeSet<&str> = raised.map(|found| found.judged.finding.rule.as_str()).collect();
+        let raised = self.counted().filter(|found| found.gate_action() > found.action());
+        let rules: BTreeSet<&str> = raised.map(|found| found.finding().rule.as_str()).collect();
         let rules = Vec::from_iter(rules).join(", ");
         (!rules.is_empty())
             .then(|| format!("the policy denies {rules}, so that counts although the webhook would let it pass"))
@@ -41,9 +41,9 @@ impl RunReport {
     fn explain_advisory(&self, gate: Gate) -> Option<String> {
         let mut rules = BTreeSet::new();
         let mut ruleset = Ruleset::FIRST;
-        for found in self.counted().filter(|found| gate.fails(found.judged.finding.severity, self.gate_action(found))) {
-            ruleset = ruleset.max(*self.advisory.get(&found.judged.finding.fingerprint())?);
-            rules.insert(found.judged.finding.rule.as_str());
+        for found in self.counted().filter(|found| gate.fails(found.finding().severity, found.gate_action())) {
+            ruleset = ruleset.max(found.weighed.weight.ruleset_to_count?);
+            rules.insert(found.finding().rule.as_str());
         }
         let rules = Vec::from_iter(rules).join(", ");
         (!rules.is_empty())

@@ -3,19 +3,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::changes::Comparison;
-use super::checked::{CheckedFinding, CheckedWorkload};
+use super::checked::{CheckedFinding, CheckedWorkload, NewerAction};
 use super::excerpt::Excerpts;
-use super::newer_ruleset::{NewerAction, NewerActions};
+use super::gate::Gate;
+use super::numbered::{Numbered, number};
 use super::repair::Repair;
 use super::rollout::NextRollout;
 use super::triage::Triage;
-use crate::engine::{AssumedFault, Judged};
+use crate::engine::Judged;
 use crate::impact::{NamespaceMemory, NamespaceMode, SideEffects};
 use crate::kubernetes::ObjectRef;
 use crate::kubernetes::capacity::NodeMemory;
 use crate::policy::{Action, Policies, Reach};
-use crate::rules::{Applicability, Finding, Ruleset, Writes};
-use crate::yaml::{Diagnostic, Location};
+use crate::rules::{Severity, Writes};
+use crate::yaml::Diagnostic;
 
 /// Everything that a door found.
 #[derive(Debug, Default)]
@@ -66,40 +67,12 @@ pub(crate) struct RunReport {
     pub(crate) writes: BTreeMap<ObjectRef, Writes>,
     /// The source lines of the findings; empty unless the text is printed.
     pub(crate) excerpts: Excerpts,
-    /// The locations of the workloads that charts and overlays make.
-    pub(crate) rendered: BTreeSet<Location>,
-    /// By the location of a workload, the fixes that `plimsoll fix` would try; empty unless the text is printed.
-    pub(crate) fixes: BTreeMap<Location, TriedFixes>,
-    /// The files of workloads that a tool has generated; empty likewise.
-    pub(crate) generated: BTreeSet<String>,
-    /// The stronger actions that findings would get under a newer ruleset.
-    pub(crate) newer: NewerActions,
-    /// By fingerprint, the ruleset that has to be named before a finding fails a run.
-    pub(crate) advisory: BTreeMap<String, Ruleset>,
-    /// By fingerprint, the actions that `--fail-on` counts in place of the webhook's.
-    pub(crate) gate_actions: BTreeMap<String, Action>,
     /// True if a purpose is declared under a ruleset that ignores it.
     pub(crate) has_idle_purpose: bool,
-    /// By message, the parts of those that end with assumptions.
-    pub(crate) assumed: BTreeMap<String, AssumedFault>,
     /// True if the ruleset has the text leave out details that nobody asked for.
     pub(crate) is_brief: bool,
-    /// By message or advice, the sentence that the brief text prints in its place.
-    pub(crate) brief_sentences: BTreeMap<String, String>,
     /// The arguments with which `plimsoll fix` reads and judges the same. Each starts with a space.
     pub(crate) fix_arguments: String,
-}
-
-/// By the fingerprint of a finding, whether `plimsoll fix` needs `--unsafe` for it.
-pub(crate) type TriedFixes = BTreeMap<String, Applicability>;
-
-/// The work that `plimsoll fix` would take on.
-#[derive(Default)]
-pub(crate) struct FixPreview {
-    /// For each workload, in the order of the report.
-    pub(crate) fixes: Vec<TriedFixes>,
-    /// The files that it leaves to the tool that has generated them.
-    pub(crate) generated: BTreeSet<String>,
 }
 
 /// Counts of the objects that are not judged.
@@ -132,38 +105,9 @@ impl RunReport {
         self.passed_over += diagnostics.len();
     }
 
-    /// Returns true if `plimsoll fix` makes a fix only with `--unsafe`, although the webhook may make it on a create.
-    pub(super) fn needs_unsafe(&self, reported: &CheckedWorkload, finding: &Finding) -> bool {
-        let fixes = reported.spot.as_ref().and_then(|spot| self.fixes.get(spot));
-        fixes.and_then(|fixes| fixes.get(&finding.fingerprint())) == Some(&Applicability::Unsafe)
-    }
-
-    pub(crate) fn add_fixes(&mut self, preview: FixPreview) {
-        self.generated = preview.generated;
-        for (reported, fixes) in self.workloads.iter().zip(preview.fixes) {
-            if let Some(spot) = &reported.spot {
-                self.fixes.entry(spot.clone()).or_default().extend(fixes);
-            }
-        }
-    }
-
     /// Returns the writes that a workload's peak is counted with: the same as in its findings.
     pub(super) fn writes_of(&self, reported: &CheckedWorkload) -> Writes {
         self.writes.get(&reported.workload.object).copied().unwrap_or(Writes::ASSUMED)
-    }
-
-    /// Returns a message or a piece of advice as the brief text has it.
-    pub(super) fn word_briefly<'a>(&'a self, sentence: &'a str) -> &'a str {
-        self.brief_sentences.get(sentence).map_or(sentence, String::as_str)
-    }
-
-    /// Returns the action that `--fail-on` counts for a finding.
-    pub(crate) fn gate_action(&self, found: &CheckedFinding) -> Action {
-        if self.gate_actions.is_empty() {
-            return found.judged.action;
-        }
-        let counted = self.gate_actions.get(&found.judged.finding.fingerprint());
-        counted.copied().unwrap_or(found.judged.action)
     }
 
     /// Returns true if a running workload could not be created again for this finding. A fix that only waits for its
@@ -175,18 +119,13 @@ impl RunReport {
             && !adoptable.is_some_and(|rules| rules.iter().any(|rule| rule == judged.finding.rule.as_str()))
     }
 
-    /// Returns true if a finding fails no run until its rule or ruleset is named.
-    pub(crate) fn is_advisory(&self, found: &CheckedFinding) -> bool {
-        !self.advisory.is_empty() && self.advisory.contains_key(&found.judged.finding.fingerprint())
-    }
-
     /// Returns what a newer ruleset would do about a finding, if that is more than is done now.
     pub(super) fn newer_action(&self, found: &CheckedFinding) -> Option<NewerAction> {
-        let finding = &found.judged.finding;
+        let finding = found.finding();
         if !found.counts() || self.excluded.contains_key(&finding.workload.namespace) {
             return None;
         }
-        self.newer.get(finding)
+        found.newer
     }
 
     /// Finds the namespaces for which the webhook is never called.
@@ -204,8 +143,7 @@ impl RunReport {
         for reported in &mut self.workloads {
             if self.excluded.contains_key(&reported.workload.object.namespace) {
                 for found in &mut reported.findings {
-                    found.judged.pass_unreviewed();
-                    self.gate_actions.remove(&found.judged.finding.fingerprint());
+                    found.weighed.pass_unreviewed();
                 }
             }
         }
@@ -215,7 +153,7 @@ impl RunReport {
     pub(crate) fn find_restarts(&mut self) {
         for CheckedWorkload { workload, findings, .. } in &mut self.workloads {
             for found in findings {
-                found.restarts = found.judged.patches.iter().any(|patch| patch.restarts(workload));
+                found.restarts = found.weighed.judged.patches.iter().any(|patch| patch.restarts(workload));
             }
         }
     }
@@ -228,6 +166,22 @@ impl RunReport {
     /// All findings: those on workloads, then those on exceptions.
     pub(crate) fn all(&self) -> impl Iterator<Item = &CheckedFinding> {
         self.workloads.iter().flat_map(|reported| &reported.findings).chain(&self.exceptions)
+    }
+
+    /// Lists each workload with its findings, numbered by their positions in [`Self::all`].
+    pub(super) fn number_findings(&self) -> Vec<(&CheckedWorkload, Vec<Numbered<'_, CheckedFinding>>)> {
+        let mut numbered = Vec::with_capacity(self.workloads.len());
+        let mut first = 0;
+        for workload in &self.workloads {
+            numbered.push((workload, number(&workload.findings, first)));
+            first += workload.findings.len();
+        }
+        numbered
+    }
+
+    /// Returns the highest severity among the findings that fail the run.
+    pub(crate) fn find_highest(&self, gate: Gate) -> Option<Severity> {
+        self.all().filter(|found| found.fails(gate)).map(|found| found.finding().severity).max()
     }
 
     /// All findings that nobody suppressed.

@@ -98,7 +98,7 @@ pub use self::rule_id::RuleId;
 pub(crate) use self::ruleset::Ruleset;
 pub(crate) use self::same_cause::SameCause;
 pub(crate) use self::scene::{DataFate, Endpoint, MemoryScaler, Scene, evicting_policy, exposes};
-pub(crate) use self::violation::{Message, Rewording, Violation};
+pub(crate) use self::violation::{BriefWording, Message, Violation};
 pub use self::withheld::{ADOPT, Withheld};
 
 /// The rules of each group. The order is that of every table we print.

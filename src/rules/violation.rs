@@ -41,11 +41,11 @@ pub(crate) struct Violation {
     reason_style: ReasonStyle,
 }
 
-/// A sentence of a finding, and the one that the brief text prints in its place.
-#[derive(Debug, Clone)]
-pub(crate) struct Rewording {
-    pub(crate) usual: String,
-    pub(crate) brief: String,
+/// The sentences that the brief text prints in place of a finding's own; `None` where they are the same.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct BriefWording {
+    pub(crate) message: Option<String>,
+    pub(crate) advice: Option<String>,
 }
 
 /// A rule's description of a fault.
@@ -198,24 +198,21 @@ impl Violation {
     }
 
     /// Words it for the brief text: the message with its effect, and the advice without the derivation of its value.
-    pub(crate) fn word_briefly(&self) -> Vec<Rewording> {
-        let mut rewordings = Vec::new();
+    pub(crate) fn word_briefly(&self) -> BriefWording {
+        let mut brief = BriefWording::default();
         if let Some(effect) = self.effect {
-            let fault = self.open_message();
-            let brief = word_message(format!("{fault}; {effect}"), &self.remarks);
-            rewordings.push(Rewording { usual: word_message(fault, &self.remarks), brief });
+            brief.message = Some(word_message(format!("{}; {effect}", self.open_message()), &self.remarks));
         }
+        // Advice for which the namespace has no room is printed whole.
         if let Some(fix) = &self.finding.fix
+            && fix.no_room.is_none()
             && self.remarks.iter().any(Remark::is_derivation)
         {
             let mut remarks = self.remarks.clone();
-            remarks.retain(Remark::is_shown_with_advice);
-            let usual = word_advice(fix.description.clone(), &remarks, self.reason_style);
-            remarks.retain(|remark| !remark.is_derivation());
-            rewordings
-                .push(Rewording { usual, brief: word_advice(fix.description.clone(), &remarks, self.reason_style) });
+            remarks.retain(|remark| remark.is_shown_with_advice() && !remark.is_derivation());
+            brief.advice = Some(word_advice(fix.description.clone(), &remarks, self.reason_style));
         }
-        rewordings
+        brief
     }
 
     fn open_message(&self) -> String {

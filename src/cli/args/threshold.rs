@@ -56,7 +56,7 @@ impl ThresholdArgs {
         if self.no_exit_codes {
             return 0;
         }
-        let highest = self.find_highest(report);
+        let highest = report.find_highest(self.gate());
         match &report.comparison {
             // Proven harm says more than a part that is not compared.
             Some(_) if highest >= Some(Severity::Medium) => return exit_code(highest, 0),
@@ -66,7 +66,7 @@ impl ThresholdArgs {
         if report.unread_redis > 0 || (report.unjudged.fails && report.unjudged.servers > 0) {
             return UNSEEN;
         }
-        let has_unknown = report.counted().any(|found| found.is_unknown() && !report.is_advisory(found));
+        let has_unknown = report.counted().any(|found| found.is_unknown() && !found.is_advisory());
         if self.strict
             && (has_unknown || !report.unreadable.is_empty() || report.passed_over > report.unjudged.suspected)
         {
@@ -76,15 +76,6 @@ impl ThresholdArgs {
             return NOTHING;
         }
         exit_code(highest, if is_whole { 0 } else { INCOMPLETE })
-    }
-
-    /// Returns the highest severity among the findings that fail the run.
-    fn find_highest(&self, report: &RunReport) -> Option<Severity> {
-        let gate = self.gate();
-        let failing = report.counted().filter(|found| !report.is_advisory(found));
-        let failing = failing.map(|found| (found.judged.finding.severity, report.gate_action(found)));
-        let failing = failing.filter(|(severity, action)| gate.fails(*severity, *action));
-        failing.map(|(severity, _)| severity).max()
     }
 }
 

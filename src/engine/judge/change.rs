@@ -58,7 +58,7 @@ pub(crate) fn judge_change(
         let mut judged = Judged::new(assessment.into_finding(), changed.provenance.cap(action), exception);
         mark_ignored(vec![&mut judged], changed.workload, changed.resource);
         changed.provenance.suppress(&mut judged);
-        decisions.push(WeighedFinding { judged, weight, assumed, rewordings: Vec::new() });
+        decisions.push(WeighedFinding { weight, assumed, ..judged.into() });
     }
     decisions
 }

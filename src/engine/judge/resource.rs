@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::at_rest::with_assessor;
 use super::ignore::mark_ignored;
 use super::provenance::Provenance;
-use super::weighed::{WeighedFinding, Weight};
+use super::weighed::WeighedFinding;
 use super::workload::{judge_first, judge_plain};
 use crate::engine::children::Standing;
 use crate::engine::resource::{Part, Resource, expand_parts};
@@ -50,12 +50,7 @@ pub(crate) fn judge_component(
             unused.at = component.locate(&unused.at);
             unused.workload = component.resource.clone();
         }
-        decisions.push(WeighedFinding {
-            judged: Judged::new(unused, Action::Audit, None),
-            weight: Weight::default(),
-            assumed: None,
-            rewordings: Vec::new(),
-        });
+        decisions.push(Judged::new(unused, Action::Audit, None).into());
     }
     for decision in &mut decisions {
         part.provenance.suppress(&mut decision.judged);

@@ -4,7 +4,7 @@ use crate::engine::assess::assessment::Assessment;
 use crate::engine::request::related::is_in_unnamed_service;
 use crate::engine::verdict::Judged;
 use crate::policy::{Action, Policies};
-use crate::rules::{Remark, Rewording, Ruleset, Violation, ruleset};
+use crate::rules::{BriefWording, Remark, Ruleset, Violation, ruleset};
 use crate::workload::Workload;
 
 /// A judged finding, with the facts for which the released [`Judged`] has no field.
@@ -14,7 +14,21 @@ pub(crate) struct WeighedFinding {
     pub(crate) weight: Weight,
     pub(crate) assumed: Option<AssumedFault>,
     /// Empty under a ruleset that has no brief text.
-    pub(crate) rewordings: Vec<Rewording>,
+    pub(crate) brief: BriefWording,
+}
+
+impl From<Judged> for WeighedFinding {
+    fn from(judged: Judged) -> Self {
+        Self { judged, weight: Weight::default(), assumed: None, brief: BriefWording::default() }
+    }
+}
+
+impl WeighedFinding {
+    /// Lowers its action to `audit`, for a namespace for which the webhook is never called.
+    pub(crate) fn pass_unreviewed(&mut self) {
+        self.judged.pass_unreviewed();
+        self.weight.counted_action = None;
+    }
 }
 
 /// The parts of a message that ends with assumptions. A report says those once for findings that it shows together.

@@ -20,7 +20,7 @@ use crate::kubernetes::{Inventory, ObjectRef};
 use crate::patch;
 use crate::patch::resource::write_fields;
 use crate::policy::{Action, Policies, Target};
-use crate::rules::{Applicability, Edit, Fix, Remark, Ruleset, ruleset};
+use crate::rules::{Applicability, BriefWording, Edit, Fix, Remark, Ruleset, ruleset};
 use crate::workload::Workload;
 
 /// Judges a workload that nobody is applying: a manifest as its CREATE would be, an object that a cluster has stored
@@ -91,14 +91,15 @@ pub(super) fn judge_first(assessor: &Assessor, resource: Resource, provenance: &
         }
         let action = provenance.cap(action);
         let assumed = AssumedFault::of(&one.violation);
-        let rewordings =
-            if ruleset::prints_briefly(one.policy.ruleset) { one.violation.word_briefly() } else { Vec::new() };
         let mut weight = Weight::of(policies, &one, &part.model, action);
         if provenance.is_newly_judged && !ruleset::follows_deployments(one.policy.ruleset) {
             weight.ruleset_to_count = Some(Ruleset::first_with(ruleset::follows_deployments));
         }
-        let judged = Judged { patches, unapplied, ..Judged::new(one.into_finding(), action, suppressed_by) };
-        decisions.push(WeighedFinding { judged: judged.warn_of_no_room(), weight, assumed, rewordings });
+        let is_brief = ruleset::prints_briefly(one.policy.ruleset);
+        let violation = one.into_violation();
+        let brief = if is_brief { violation.word_briefly() } else { BriefWording::default() };
+        let judged = Judged { patches, unapplied, ..Judged::new(violation.into_finding(), action, suppressed_by) };
+        decisions.push(WeighedFinding { judged: judged.warn_of_no_room(), weight, assumed, brief });
     }
     decisions
 }

@@ -5,6 +5,7 @@ use std::io::{self, Write};
 use super::checkout::Checkout;
 use crate::kubernetes::printable;
 use crate::report::forecast::Forecast;
+use crate::report::numbered::{Numbered, number};
 use crate::report::repeats::Repeats;
 use crate::report::saved::{SavedFinding, SavedReport};
 use crate::rules::Severity;
@@ -36,9 +37,9 @@ pub(super) fn annotate<'a>(
     forecast: &Forecast,
     checkout: &Checkout,
 ) -> io::Result<()> {
-    let findings: Vec<&SavedFinding> = findings.into_iter().collect();
-    let repeats = Repeats::of_saved(findings.iter().copied());
-    for finding in findings.into_iter().filter(|finding| repeats.is_first(*finding)) {
+    let findings = number(findings, 0);
+    let repeats = Repeats::of_saved(&findings);
+    for finding in findings.iter().filter(|finding| repeats.is_first(finding)) {
         writeln!(
             out,
             "::{} {}::{}",
@@ -81,7 +82,7 @@ fn format_properties(finding: &SavedFinding, checkout: &Checkout) -> String {
     properties.join(",")
 }
 
-fn format_message(finding: &SavedFinding, forecast: &Forecast, repeats: &Repeats) -> String {
+fn format_message(finding: &Numbered<SavedFinding>, forecast: &Forecast, repeats: &Repeats) -> String {
     let advice = forecast.advice(finding).map_or(String::new(), |advice| format!("\n{advice}"));
     format!("{}: {}{advice}", finding.workload, repeats.message(finding))
 }

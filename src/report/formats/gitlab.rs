@@ -8,6 +8,7 @@ use sha2::{Digest, Sha256};
 
 use super::checkout::Checkout;
 use crate::report::forecast::Forecast;
+use crate::report::numbered::{Numbered, number};
 use crate::report::repeats::Repeats;
 use crate::report::saved::{SavedFinding, SavedReport, SavedUnread, UNREAD_REDIS};
 use crate::rules::Severity;
@@ -34,8 +35,9 @@ struct Lines {
 
 /// Without suppressed findings and unknown facts: GitLab has no word for either.
 pub(super) fn issues<'a>(report: &'a SavedReport, forecast: &Forecast, checkout: &Checkout) -> Vec<Issue<'a>> {
-    let repeats = Repeats::of_saved(report.counted());
-    let known = report.counted().filter(|finding| !finding.is_unknown() && repeats.is_first(*finding));
+    let findings = number(report.counted(), 0);
+    let repeats = Repeats::of_saved(&findings);
+    let known = findings.iter().filter(|finding| !finding.is_unknown() && repeats.is_first(finding));
     let unread = report.split_unread().0.iter().map(|unread| build_unread_issue(unread, checkout));
     unread.chain(known.map(|finding| build_issue(finding, forecast, checkout, &repeats))).collect()
 }
@@ -52,7 +54,7 @@ fn build_unread_issue(unread: &SavedUnread, checkout: &Checkout) -> Issue<'stati
 }
 
 fn build_issue<'a>(
-    finding: &'a SavedFinding,
+    finding: &Numbered<'a, SavedFinding>,
     forecast: &Forecast,
     checkout: &Checkout,
     repeats: &Repeats,
@@ -64,7 +66,7 @@ fn build_issue<'a>(
     let stable = if Path::new(&given).is_absolute() { &path } else { &given };
     Issue {
         description: format!("{}: {}{advice}", finding.workload, repeats.message(finding)),
-        check_name: &finding.rule,
+        check_name: &finding.item.rule,
         fingerprint: compute_fingerprint(&finding.fingerprint, stable),
         severity: map_severity(finding.severity),
         location: Location { path, lines: Lines { begin: finding.line.unwrap_or(1) } },

@@ -9,13 +9,14 @@ use quick_xml::events::{BytesDecl, BytesText, Event};
 use crate::kubernetes::printable_lines;
 use crate::report::forecast::Forecast;
 use crate::report::gate::Gate;
-use crate::report::saved::{SavedFinding, SavedReport, SavedUnread};
+use crate::report::numbered::{Numbered, number};
+use crate::report::saved::{FindingGroups, SavedFinding, SavedReport, SavedUnread};
 
 /// A suite: the subject of its findings.
 struct Suite<'a> {
     name: String,
     file: Option<&'a str>,
-    findings: Vec<&'a SavedFinding>,
+    findings: Vec<Numbered<'a, SavedFinding>>,
 }
 
 /// How a finding counts.
@@ -48,7 +49,7 @@ type Xml<'a> = Writer<&'a mut dyn Write>;
 pub(super) fn write(out: &mut dyn Write, report: &SavedReport, forecast: &Forecast, gate: Gate) -> io::Result<()> {
     let suites = build_suites(report);
     let outcomes: Vec<Outcome> =
-        report.findings.iter().map(|finding| classify_finding(report, finding, gate)).collect();
+        number(&report.findings, 0).iter().map(|finding| classify_finding(report, finding, gate)).collect();
     let mut xml = Writer::new_with_indent(out, b' ', 2);
     xml.write_event(Event::Decl(BytesDecl::new("1.0", Some("UTF-8"), None)))?;
     let (of_redis, others) = report.split_unread();
@@ -78,20 +79,20 @@ pub(super) fn write(out: &mut dyn Write, report: &SavedReport, forecast: &Foreca
 }
 
 fn build_suites(report: &SavedReport) -> Vec<Suite<'_>> {
-    let (workloads, others) = report.by_workload();
+    let FindingGroups { workloads, others } = report.group_findings();
     let mut suites = Vec::with_capacity(workloads.len() + 1);
     let mut titles: HashMap<String, usize> = HashMap::new();
-    for reported in &workloads {
-        *titles.entry(reported.workload.title()).or_default() += 1;
+    for (workload, _) in &workloads {
+        *titles.entry(workload.title()).or_default() += 1;
     }
     let mut names = Names::default();
-    for reported in workloads {
-        let (title, file) = (reported.workload.title(), reported.workload.file.as_deref());
+    for (workload, findings) in workloads {
+        let (title, file) = (workload.title(), workload.file.as_deref());
         let name = match file {
             Some(file) if titles.get(&title) > Some(&1) => format!("{title} ({file})"),
             _ => title,
         };
-        suites.push(Suite { name: names.give(&name), file, findings: reported.findings });
+        suites.push(Suite { name: names.give(&name), file, findings });
     }
     if !others.is_empty() {
         suites.push(Suite { name: "exceptions".to_owned(), file: None, findings: others });
@@ -103,10 +104,10 @@ fn build_suites(report: &SavedReport) -> Vec<Suite<'_>> {
     suites
 }
 
-fn classify_finding(report: &SavedReport, finding: &SavedFinding, gate: Gate) -> Outcome {
+fn classify_finding(report: &SavedReport, finding: &Numbered<SavedFinding>, gate: Gate) -> Outcome {
     if !finding.counts() || finding.is_unknown() {
         Outcome::Skipped
-    } else if report.fails(finding, gate) {
+    } else if report.fails_in_run(finding, gate) {
         Outcome::Failed
     } else {
         Outcome::Passed

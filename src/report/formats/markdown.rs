@@ -6,6 +6,7 @@ use crate::kubernetes::is_unprintable;
 use crate::report::changes::Comparison;
 use crate::report::difference::{DiffStatus, Difference};
 use crate::report::forecast::Forecast;
+use crate::report::numbered::{Numbered, number};
 use crate::report::page::counted;
 use crate::report::repeats::Repeats;
 use crate::report::saved::{SavedFinding, SavedReport, SavedUnread, describe_unread_redis};
@@ -59,20 +60,23 @@ impl Room {
 }
 
 pub(super) fn write(out: &mut dyn Write, report: &SavedReport, forecast: &Forecast) -> io::Result<()> {
-    let (workloads, others) = report.by_workload();
-    let repeats = Repeats::of_saved(report.counted()).with_saved_causes(report, &workloads);
-    writeln!(out, "## Plimsoll: {}", format_headline(report, &repeats))?;
+    let groups = report.group_findings();
+    let mut counting = number(&report.findings, 0);
+    counting.retain(|finding| finding.counts());
+    let repeats = Repeats::of_saved(&counting).with_saved_causes(report, &groups);
+    counting.retain(|finding| !finding.is_unknown() && repeats.is_first(finding));
+    writeln!(out, "## Plimsoll: {}", format_headline(report, &counting))?;
     let mut bytes = MAX_BYTES;
     if let Some(comparison) = &report.comparison {
         write_changes(out, comparison)?;
         bytes -= MAX_CHANGE_BYTES;
     }
-    let sections = workloads.into_iter().map(|reported| (reported.workload.title(), reported.findings));
+    let sections = groups.workloads.into_iter().map(|(workload, findings)| (workload.title(), findings));
     let mut room = Room::new(bytes);
     let incidents = report.incident_notes().into_iter().map(|note| format!("- {}", escape_markdown(&note.why)));
     room.write(out, "\n### What has happened\n\n", incidents)?;
-    for (title, findings) in sections.chain([("Exceptions".to_owned(), others)]) {
-        let shown = findings.into_iter().filter(|finding| is_shown(finding) && repeats.is_first(*finding));
+    for (title, findings) in sections.chain([("Exceptions".to_owned(), groups.others)]) {
+        let shown = findings.iter().filter(|finding| is_shown(finding) && repeats.is_first(finding));
         let rows = shown.map(|finding| format_row(finding, forecast, &repeats));
         room.write(out, &format!("\n### {}\n\n{COLUMNS}", escape_markdown(&title)), rows)?;
     }
@@ -100,17 +104,17 @@ pub(super) fn write_difference(out: &mut dyn Write, difference: &Difference) -> 
     writeln!(out, "## Plimsoll: {}{counts}", format_failure(difference.new))?;
     let mut room = Room::new(MAX_BYTES);
     for status in DiffStatus::ALL.into_iter().filter(|status| *status != DiffStatus::Unchanged) {
-        let mut findings: Vec<&SavedFinding> = difference.of(status).collect();
+        let mut findings = number(difference.of(status), 0);
         findings.sort_by_key(|finding| finding.urgency());
-        let repeats = Repeats::of_saved(findings.iter().copied());
-        findings.retain(|finding| repeats.is_first(*finding));
+        let repeats = Repeats::of_saved(&findings);
+        findings.retain(|finding| repeats.is_first(finding));
         let head = format!("\n### {}\n\n{CHANGE_COLUMNS}", status.title());
-        room.write(out, &head, findings.into_iter().map(|finding| format_change(finding, &repeats)))?;
+        room.write(out, &head, findings.iter().map(|finding| format_change(finding, &repeats)))?;
     }
     room.finish(out, "text")
 }
 
-fn format_change(finding: &SavedFinding, repeats: &Repeats) -> String {
+fn format_change(finding: &Numbered<SavedFinding>, repeats: &Repeats) -> String {
     let (rule, workload) = (escape_markdown(&finding.rule), escape_markdown(&finding.workload_with_file()));
     format!("| {} | {rule} | {workload} | {} |", finding.severity, escape_markdown(&repeats.message(finding)))
 }
@@ -120,15 +124,14 @@ fn is_shown(finding: &SavedFinding) -> bool {
 }
 
 /// `2 high, 1 low on 3 Redis workloads`.
-fn format_headline(report: &SavedReport, repeats: &Repeats) -> String {
+fn format_headline(report: &SavedReport, shown: &[Numbered<SavedFinding>]) -> String {
     let mut parts = Vec::new();
     let incidents = report.incident_notes().len();
     if incidents > 0 {
         parts.push(counted(incidents, "incident"));
     }
     for severity in Severity::ALL.into_iter().rev() {
-        let known = report.counted().filter(|finding| !finding.is_unknown() && repeats.is_first(*finding));
-        let count = known.filter(|finding| finding.severity == severity).count();
+        let count = shown.iter().filter(|finding| finding.severity == severity).count();
         if count > 0 {
             parts.push(format!("{count} {severity}"));
         }
@@ -149,7 +152,7 @@ fn format_failure(report: &SavedReport) -> String {
     describe_unread_redis(report.unread_redis).map_or(String::new(), |why| format!("failed, {why}; "))
 }
 
-fn format_row(finding: &SavedFinding, forecast: &Forecast, repeats: &Repeats) -> String {
+fn format_row(finding: &Numbered<SavedFinding>, forecast: &Forecast, repeats: &Repeats) -> String {
     let mut advice = String::new();
     for sentence in forecast.advice(finding).into_iter().chain(repeats.list_merged(finding)) {
         advice.push_str("<br>");

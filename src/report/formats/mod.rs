@@ -174,8 +174,6 @@ impl Difference<'_> {
             unread_redis: self.new.unread_redis,
             not_judged: not_judged.clone(),
             advisory: self.new.advisory.clone(),
-            assumed: self.new.assumed.clone(),
-            gate_actions: self.new.gate_actions.clone(),
             ..added
         }
     }

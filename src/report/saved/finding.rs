@@ -129,7 +129,7 @@ pub struct SavedEdit {
 impl SavedFinding {
     /// A finding on a workload; `workload` is its location, if it is in a file.
     pub(super) fn new(found: &CheckedFinding, workload: Option<&Location>) -> Self {
-        let judged = &found.judged;
+        let judged = &found.weighed.judged;
         let finding = &judged.finding;
         let related = finding.related.iter().zip(&found.related).map(|(related, spot)| SavedRelated {
             object: related.place.object.clone(),
@@ -252,7 +252,7 @@ impl SavedFix {
     /// A patch that would hold a password, such as one that appends words to an environment variable with others in it, is
     /// left out whole: one without the password would do harm.
     fn new(fix: &Fix, found: &CheckedFinding) -> Self {
-        let patches = json!(found.judged.patches);
+        let patches = json!(found.weighed.judged.patches);
         let is_open = *Redacted::object(&patches).value() == patches;
         Self {
             applicability: fix.applicability,

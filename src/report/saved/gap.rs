@@ -24,9 +24,9 @@ pub(crate) struct SavedGap {
 pub(super) fn list_gaps(report: &RunReport) -> Vec<SavedGap> {
     let mut gaps = Vec::new();
     for reported in &report.workloads {
-        let accepted = reported.findings.iter().filter(|found| found.judged.suppressed_by.as_deref() == Some(BASELINE));
+        let accepted = reported.findings.iter().filter(|found| found.suppressed_by() == Some(BASELINE));
         for found in reported.findings.iter().filter(|found| found.counts()).chain(accepted) {
-            let finding = &found.judged.finding;
+            let finding = found.finding();
             let gap = (finding.gap * PRECISION).round() / PRECISION;
             if gap > 0.0 && gap.is_finite() {
                 let workload_file = reported.spot.as_ref().map(|spot| spot.file.to_string());

@@ -3,6 +3,7 @@
 
 mod audit;
 mod finding;
+mod finding_list;
 mod gap;
 mod memory;
 mod purpose;
@@ -33,17 +34,18 @@ pub use self::unread::SavedUnread;
 pub(crate) use self::unread::{UNREAD_REDIS, describe_unread_redis};
 pub use self::workload::SavedWorkload;
 
+use self::finding_list::{UnsavedFacts, list_advisory, list_findings};
 use self::gap::{SavedGap, list_gaps};
 use self::rollout::SavedSideEffects;
 use self::snapshot::list_snapshots;
 use super::changes::Comparison;
 use super::gate::Gate;
-use super::{Repair, RunReport};
+use super::numbered::{Numbered, number};
+use super::{CheckedFinding, Repair, RunReport};
 use crate::engine::AssumedFault;
 use crate::impact::NamespaceMode;
 use crate::kubernetes::ObjectRef;
 use crate::kubernetes::capacity::NodeMemory;
-use crate::policy::Action;
 use crate::rules::Severity;
 
 /// The version of the shape that this program writes.
@@ -114,12 +116,9 @@ pub struct SavedReport {
     /// The fingerprints of the findings that fail no run, since nobody has named their rule or its ruleset.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) advisory: BTreeSet<String>,
-    /// By fingerprint, the actions that `--fail-on` counts in place of the webhook's. They are not saved.
+    /// One for each finding, in their order; empty if the report was read from a file.
     #[serde(skip)]
-    pub(crate) gate_actions: BTreeMap<String, Action>,
-    /// By message, the parts of those that end with assumptions. They are not saved.
-    #[serde(skip)]
-    pub(crate) assumed: BTreeMap<String, AssumedFault>,
+    pub(super) unsaved: Vec<UnsavedFacts>,
 }
 
 /// Counts. Suppressed findings are counted as such and nowhere else; unknown facts count as the `info` that they are, too.
@@ -166,6 +165,13 @@ pub struct WorkloadFindings<'a> {
     pub findings: Vec<&'a SavedFinding>,
 }
 
+/// The findings of a report by their workloads, numbered by their positions in it.
+pub(super) struct FindingGroups<'a> {
+    pub(super) workloads: Vec<(&'a SavedWorkload, Vec<Numbered<'a, SavedFinding>>)>,
+    /// Those of no workload, such as the findings on exceptions.
+    pub(super) others: Vec<Numbered<'a, SavedFinding>>,
+}
+
 /// A number for each severity.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct BySeverity {
@@ -183,14 +189,8 @@ impl SavedReport {
     /// A report as it is saved, made at this time.
     pub(crate) fn of_run(report: &RunReport, time: Timestamp) -> Self {
         let is_of_cluster = !report.rollouts.is_empty();
-        let mut findings = Vec::new();
-        for reported in &report.workloads {
-            let spot = reported.spot.as_ref();
-            findings.extend(reported.findings.iter().map(|found| SavedFinding::new(found, spot)));
-        }
-        findings.extend(report.exceptions.iter().map(|found| SavedFinding::new(found, None)));
+        let (mut findings, unsaved) = list_findings(report);
         number_repairs(&mut findings, &report.repairs);
-        findings.sort_by_cached_key(|finding| !finding.is_fatal());
         let workloads: Vec<SavedWorkload> =
             report.workloads.iter().map(|reported| SavedWorkload::new(reported, report.writes_of(reported))).collect();
         Self {
@@ -216,16 +216,26 @@ impl SavedReport {
             namespace_modes: report.namespace_modes.clone(),
             excluded_namespaces: report.excluded.iter().map(|(name, why)| SavedExclusion::new(name, why)).collect(),
             gaps: Some(list_gaps(report)),
-            advisory: report.advisory.keys().cloned().collect(),
-            assumed: report.assumed.clone(),
-            gate_actions: report.gate_actions.clone(),
+            advisory: list_advisory(report),
+            unsaved,
         }
     }
 
-    /// Returns true if a finding that nobody suppressed fails the run.
+    /// Returns true if a finding that nobody suppressed fails a run, as far as a saved file tells.
     pub(super) fn fails(&self, finding: &SavedFinding, gate: Gate) -> bool {
-        let action = self.gate_actions.get(&finding.fingerprint).copied().unwrap_or(finding.action);
-        gate.fails(finding.severity, action) && !self.advisory.contains(&finding.fingerprint)
+        gate.fails(finding.severity, finding.action) && !self.advisory.contains(&finding.fingerprint)
+    }
+
+    /// Returns the same by the finding's own weight, if this run has made the report.
+    pub(super) fn fails_in_run(&self, finding: &Numbered<SavedFinding>, gate: Gate) -> bool {
+        match self.unsaved.get(finding.position) {
+            Some(facts) => gate.fails_weighed(finding.severity, finding.action, facts.weight),
+            None => self.fails(finding, gate),
+        }
+    }
+
+    pub(super) fn find_assumed(&self, finding: &Numbered<SavedFinding>) -> Option<&AssumedFault> {
+        self.unsaved.get(finding.position)?.assumed.as_ref()
     }
 
     /// A report of findings that were saved elsewhere, in this many objects.
@@ -265,14 +275,23 @@ impl SavedReport {
             gaps: None,
             snapshots: Vec::new(),
             advisory: BTreeSet::new(),
-            assumed: BTreeMap::new(),
-            gate_actions: BTreeMap::new(),
+            unsaved: Vec::new(),
         }
     }
 
     /// The workloads, each with its findings, and the findings that belong to none of them, such as those on exceptions.
     #[must_use]
     pub fn by_workload(&self) -> (Vec<WorkloadFindings<'_>>, Vec<&SavedFinding>) {
+        let groups = self.group_findings();
+        let mut workloads = Vec::with_capacity(groups.workloads.len());
+        for (workload, findings) in groups.workloads {
+            workloads
+                .push(WorkloadFindings { workload, findings: findings.iter().map(|finding| finding.item).collect() });
+        }
+        (workloads, groups.others.iter().map(|finding| finding.item).collect())
+    }
+
+    pub(super) fn group_findings(&self) -> FindingGroups<'_> {
         let mut indices = HashMap::with_capacity(self.workloads.len());
         let mut all = Vec::with_capacity(self.workloads.len());
         for (index, workload) in self.workloads.iter().enumerate() {
@@ -280,21 +299,22 @@ impl SavedReport {
             indices.insert((key, workload.component()), index);
             // A finding on a resource as a whole goes to its first component.
             indices.entry((key, None)).or_insert(index);
-            all.push(WorkloadFindings { workload, findings: Vec::new() });
+            all.push((workload, Vec::new()));
         }
         let mut others = Vec::new();
-        for finding in &self.findings {
+        for numbered in number(&self.findings, 0) {
+            let finding = numbered.item;
             let key = (&finding.workload, finding.workload_file.as_deref(), finding.workload_line);
             // An exception refers to a workload but is defined elsewhere.
             let component = finding.subject.split_once('/').map(|(component, _)| component);
             let index = indices.get(&(key, component)).or_else(|| indices.get(&(key, None)));
             let index = index.filter(|_| !finding.is_of_exception());
             match index.and_then(|index| all.get_mut(*index)) {
-                Some(reported) => reported.findings.push(finding),
-                None => others.push(finding),
+                Some((_, findings)) => findings.push(numbered),
+                None => others.push(numbered),
             }
         }
-        (all, others)
+        FindingGroups { workloads: all, others }
     }
 
     /// Lists the current incidents of an audit, as the notes that formats show beside their findings.
@@ -344,7 +364,7 @@ impl SavedSummary {
     fn count(report: &RunReport) -> Self {
         let mut by_severity = BySeverity::default();
         let mut by_rule: BTreeMap<String, usize> = BTreeMap::new();
-        for finding in report.counted().map(|found| &found.judged.finding) {
+        for finding in report.counted().map(CheckedFinding::finding) {
             by_severity.add(finding.severity);
             *by_rule.entry(finding.rule.to_string()).or_default() += 1;
         }

@@ -19,7 +19,7 @@ impl Page<'_> {
         let mut sentences = BTreeSet::new();
         for reported in report.workloads.iter().filter(|reported| reported.spot.is_some()) {
             for unknown in reported.findings.iter().filter(|found| found.counts() && found.is_unknown()) {
-                sentences.extend(advise(&unknown.judged.finding, &reported.workload));
+                sentences.extend(advise(unknown.finding(), &reported.workload));
             }
         }
         for sentence in &sentences {
@@ -48,13 +48,14 @@ impl Page<'_> {
         let repeats = Repeats::of_report(report);
         let mut tried = Vec::new();
         let mut is_certain = true;
-        for reported in &report.workloads {
-            let Some(spot) = &reported.spot else { continue };
-            let Some(fixes) = report.fixes.get(spot).filter(|fixes| !fixes.is_empty()) else { continue };
-            // An edit of a chart or overlay is kept only if a new rendering confirms it.
-            is_certain &= !report.rendered.contains(spot);
-            for found in reported.findings.iter().filter(|found| found.counts() && repeats.is_first(*found)) {
-                tried.extend(fixes.get(&found.judged.finding.fingerprint()).copied());
+        for (reported, findings) in report.number_findings() {
+            for found in &findings {
+                let Some(applicability) = found.tried_fix else { continue };
+                // An edit of a chart or overlay is kept only if a new rendering confirms it.
+                is_certain &= !reported.is_rendered;
+                if found.counts() && repeats.is_first(found) {
+                    tried.push(applicability);
+                }
             }
         }
         let safe = tried.iter().filter(|applicability| **applicability == Applicability::Safe).count();

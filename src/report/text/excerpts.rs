@@ -33,7 +33,7 @@ impl Page<'_> {
         let Some(spot) = &found.spot else { return Ok(()) };
         let mut marks = Vec::new();
         marks.extend(excerpts.get(spot).map(|excerpt| Mark { location: spot, excerpt, label: None }));
-        for (related, location) in found.judged.finding.related.iter().zip(&found.related).take(MAX_RELATED) {
+        for (related, location) in found.finding().related.iter().zip(&found.related).take(MAX_RELATED) {
             let Some(location) = location.as_ref().filter(|location| *location != spot) else { continue };
             let label = Some(printable(&related.label));
             marks.extend(excerpts.get(location).map(|excerpt| Mark { location, excerpt, label }));

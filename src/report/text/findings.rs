@@ -12,11 +12,12 @@ use crate::kubernetes::printable;
 use crate::policy::{Action, RulesetSource};
 use crate::report::changes::Comparison;
 use crate::report::format::ToText;
+use crate::report::numbered::{Numbered, number};
 use crate::report::page::{BOLD, DIM, Page, counted, fill};
 use crate::report::repeats::Repeats;
 use crate::report::saved::{describe_unread_redis, introduce_fix};
 use crate::report::{CheckedFinding, CheckedWorkload, Gate, NewerAction, RunReport};
-use crate::rules::{Applicability, Finding, Severity};
+use crate::rules::{Finding, Severity};
 
 /// The indentation of what belongs to a finding: that of its rule id.
 const INDENT: usize = 10;
@@ -52,33 +53,28 @@ impl RunReport {
         let mut folded: BTreeMap<&str, usize> = BTreeMap::new();
         let repeats = Repeats::of_report(self);
         let repeats = if is_folded { repeats.with_causes(self, text.is_brief) } else { repeats };
-        let failing = self.counted().filter(|found| self.fails(found, gate));
-        let worst = failing.map(|found| found.judged.finding.severity).max();
-        for reported in &self.workloads {
-            let shown = reported.findings.iter().filter(|found| found.counts() && !found.is_unknown());
-            let shown = shown.filter(|found| repeats.is_first(*found));
-            let (minor, shown): (Vec<_>, Vec<_>) =
-                shown.partition(|found| is_folded && self.is_minor(found, gate, worst));
+        let worst = self.find_highest(gate);
+        for (reported, findings) in self.number_findings() {
+            let shown = findings.iter().filter(|found| found.counts() && !found.is_unknown());
+            let shown = shown.filter(|found| repeats.is_first(found));
+            let (minor, shown): (Vec<_>, Vec<_>) = shown.partition(|found| is_folded && is_minor(found, gate, worst));
             for found in minor {
-                *folded.entry(&found.judged.finding.rule).or_default() += 1;
+                *folded.entry(&found.item.finding().rule).or_default() += 1;
             }
             if !shown.is_empty() {
                 // Findings name their own files, but not the overlay or release that they are rendered by.
-                let spot = reported.spot.as_ref().filter(|spot| !text.is_brief || self.rendered.contains(spot));
+                let spot = if text.is_brief && !reported.is_rendered { None } else { reported.spot.as_ref() };
                 page.title(&reported.workload.title(), spot)?;
-                page.findings(Some(reported), &shown, text, &repeats)?;
+                page.findings(&shown, text, &repeats)?;
             }
         }
-        for found in &self.exceptions {
-            page.title(&found.judged.finding.at.object, None)?;
-            page.findings(None, &[found], text, &repeats)?;
-        }
+        page.exceptions(text)?;
         page.folded(&folded)?;
         page.quiet_section("Not determined", self, &repeats, |found| found.counts() && found.is_unknown())?;
         page.advice_on_unknown(self)?;
         // A baseline may hold hundreds: the summary counts them.
         page.quiet_section("Suppressed", self, &Repeats::of_suppressed(self), |found| {
-            found.judged.suppressed_by.as_deref().is_some_and(|by| !(is_folded && by == "baseline"))
+            found.suppressed_by().is_some_and(|by| !(is_folded && by == "baseline"))
         })?;
         page.repairs(&self.repairs)?;
         page.rollouts(self, Naming::All)?;
@@ -88,25 +84,10 @@ impl RunReport {
         page.next_steps(self)
     }
 
-    /// Returns true for a finding of low or info that is not denied, and does not decide the exit code. `worst` is the
-    /// highest severity that fails the run.
-    fn is_minor(&self, found: &CheckedFinding, gate: Gate, worst: Option<Severity>) -> bool {
-        let severity = found.judged.finding.severity;
-        let decides = self.fails(found, gate) && (matches!(gate, Gate::Action(_)) || worst == Some(severity));
-        severity <= Severity::Low && found.judged.action != Action::Deny && !decides
-    }
-
-    fn fails(&self, found: &CheckedFinding, gate: Gate) -> bool {
-        gate.fails(found.judged.finding.severity, self.gate_action(found)) && !self.is_advisory(found)
-    }
-
     /// Writes an audit with one line for each workload.
     fn write_fleet(&self, page: &mut Page<'_>, text: &ReportText) -> io::Result<()> {
         page.fleet(self)?;
-        for found in &self.exceptions {
-            page.title(&found.judged.finding.at.object, None)?;
-            page.findings(None, &[found], text, &Repeats::default())?;
-        }
+        page.exceptions(text)?;
         page.repairs(&self.repairs)?;
         page.rollouts(self, Naming::Denied)?;
         page.namespace_modes(&self.namespace_modes)?;
@@ -116,10 +97,18 @@ impl RunReport {
 }
 
 impl Page<'_> {
+    fn exceptions(&mut self, text: &ReportText) -> io::Result<()> {
+        for found in &number(&text.report.exceptions, 0) {
+            self.title(&found.finding().at.object, None)?;
+            self.findings(&[found], text, &Repeats::default())?;
+        }
+        Ok(())
+    }
+
     fn findings(
         &mut self,
-        reported: Option<&CheckedWorkload>,
-        findings: &[&CheckedFinding],
+
+        findings: &[&Numbered<CheckedFinding>],
         text: &ReportText,
         repeats: &Repeats,
     ) -> io::Result<()> {
@@ -127,20 +116,20 @@ impl Page<'_> {
             return findings.iter().try_for_each(|located| self.finding(located, text.report, repeats));
         }
         for located in findings {
-            self.brief_finding(reported, located, text, repeats)?;
+            self.brief_finding(located, text, repeats)?;
         }
         writeln!(self.out)
     }
 
     fn brief_finding(
         &mut self,
-        reported: Option<&CheckedWorkload>,
-        located: &CheckedFinding,
+
+        located: &Numbered<CheckedFinding>,
         text: &ReportText,
         repeats: &Repeats,
     ) -> io::Result<()> {
         let report = text.report;
-        let finding = &located.judged.finding;
+        let finding = located.finding();
         let spot = match &located.spot {
             Some(spot) => printable(&spot.to_string()),
             None if finding.at.object == finding.workload => printable(&finding.at.at.to_string()),
@@ -152,16 +141,13 @@ impl Page<'_> {
             Gate::Severity(_) => None,
         };
         self.heading(finding, &spot, action.as_deref())?;
-        self.wrapped(report.word_briefly(&finding.message), INDENT)?;
+        self.wrapped(located.brief_message(), INDENT)?;
         if let Some(list) = repeats.list(located) {
             self.wrapped(list, INDENT)?;
         }
-        if let Some(fix) = &finding.fix {
+        if let Some((applicability, advice)) = located.brief_fix() {
             // A fix that is safe for a new server need not be safe for a running one.
-            let action = if report.is_left_at_rollout(finding) { Action::Warn } else { located.judged.action };
-            let advice = report.word_briefly(&fix.description);
-            let is_unsafe = reported.is_some_and(|reported| report.needs_unsafe(reported, finding));
-            let applicability = if is_unsafe { Applicability::Unsafe } else { fix.applicability };
+            let action = if report.is_left_at_rollout(finding) { Action::Warn } else { located.action() };
             self.advice(located, introduce_fix(applicability, action), advice)?;
         }
         for sentence in repeats.list_merged(located) {
@@ -196,8 +182,8 @@ impl Page<'_> {
         self.wrapped(&format!("{introduction}: {advice}{effect}"), INDENT)
     }
 
-    fn finding(&mut self, found: &CheckedFinding, report: &RunReport, repeats: &Repeats) -> io::Result<()> {
-        let finding = &found.judged.finding;
+    fn finding(&mut self, found: &Numbered<CheckedFinding>, report: &RunReport, repeats: &Repeats) -> io::Result<()> {
+        let finding = found.finding();
         let spot = found.spot.as_ref().map_or_else(|| place(&finding.at), |spot| printable(&spot.to_string()));
         self.heading(finding, &spot, Some(&describe_webhook(found, report)))?;
         self.wrapped(&finding.message, INDENT)?;
@@ -206,11 +192,11 @@ impl Page<'_> {
         }
         self.excerpts(found, &report.excerpts, color(finding.severity))?;
         if let Some(fix) = &finding.fix {
-            self.advice(found, introduce_fix(fix.applicability, found.judged.action), &fix.description)?;
+            self.advice(found, introduce_fix(fix.applicability, found.action()), &fix.description)?;
         }
         // The fix's description has named a lack of room.
         let no_room = finding.fix.as_ref().and_then(|fix| fix.no_room.as_ref());
-        if let Some(why) = found.judged.unapplied.as_ref().filter(|why| Some(*why) != no_room) {
+        if let Some(why) = found.weighed.judged.unapplied.as_ref().filter(|why| Some(*why) != no_room) {
             self.wrapped(&format!("not applied at admission: {why}"), INDENT)?;
         }
         for sentence in repeats.list_merged(found) {
@@ -243,9 +229,8 @@ impl Page<'_> {
         belongs: impl Fn(&CheckedFinding) -> bool,
     ) -> io::Result<()> {
         let mut is_empty = true;
-        for reported in &report.workloads {
-            let mut found =
-                reported.findings.iter().filter(|found| belongs(found) && repeats.is_first(*found)).peekable();
+        for (reported, findings) in report.number_findings() {
+            let mut found = findings.iter().filter(|found| belongs(found) && repeats.is_first(found)).peekable();
             if found.peek().is_none() {
                 continue;
             }
@@ -254,19 +239,19 @@ impl Page<'_> {
             }
             is_empty = false;
             self.quiet_title(reported)?;
-            let found: Vec<&CheckedFinding> = found.collect();
-            let findings: Vec<&Finding> = found.iter().map(|found| &found.judged.finding).collect();
+            let found: Vec<&Numbered<CheckedFinding>> = found.collect();
+            let findings: Vec<&Finding> = found.iter().map(|found| found.finding()).collect();
             for group in group_findings(&findings) {
                 let line = match group {
                     ReportedFinding::Unseen(text) => text,
                     ReportedFinding::Finding(finding) => {
-                        let located = found.iter().find(|found| std::ptr::eq(&raw const found.judged.finding, finding));
+                        let located = found.iter().find(|found| std::ptr::eq(found.finding(), finding));
                         located.map(|found| quiet_line(found)).unwrap_or_default()
                     }
                 };
                 self.wrapped(&line, 4)?;
                 let own = found.iter().find(|found| quiet_line(found) == line);
-                if let Some(list) = own.and_then(|found| repeats.list(*found)) {
+                if let Some(list) = own.and_then(|found| repeats.list(found)) {
                     self.wrapped(list, 6)?;
                 }
             }
@@ -282,10 +267,12 @@ impl Page<'_> {
 
     fn summary(&mut self, text: &ReportText, repeats: &Repeats) -> io::Result<()> {
         let report = text.report;
+        let mut shown = number(report.all(), 0);
+        shown.retain(|found| found.counts() && repeats.is_first(found));
         let mut parts = Vec::new();
         for severity in Severity::ALL.into_iter().rev() {
-            let known = report.counted().filter(|found| !found.is_unknown() && repeats.is_first(*found));
-            let count = known.filter(|found| found.judged.finding.severity == severity).count();
+            let known = shown.iter().filter(|found| !found.is_unknown());
+            let count = known.filter(|found| found.finding().severity == severity).count();
             if count > 0 {
                 parts.push(format!("{0}{count} {severity}{0:#}", color(severity)));
             }
@@ -295,7 +282,7 @@ impl Page<'_> {
             parts.push(if report.comparison.is_some() { "no new finding" } else { "nothing wrong" }.to_owned());
         }
         let others = [
-            (report.counted().filter(|found| found.is_unknown() && repeats.is_first(*found)).count(), "unknown"),
+            (shown.iter().filter(|found| found.is_unknown()).count(), "unknown"),
             (report.suppressed(), "suppressed"),
             (report.passed_over, "not judged"),
             (report.unreadable.len(), "unreadable"),
@@ -338,10 +325,10 @@ impl Page<'_> {
 
 /// Says what the webhook does about a finding, and what more it would do under a newer ruleset.
 fn describe_webhook(located: &CheckedFinding, report: &RunReport) -> String {
-    let action = located.judged.action;
+    let action = located.action();
     let style = if action == Action::Deny { BOLD } else { DIM };
     let newer = report.newer_action(located).map(describe_newer_action).unwrap_or_default();
-    let is_left = action == Action::Mutate && report.is_left_at_rollout(&located.judged.finding);
+    let is_left = action == Action::Mutate && report.is_left_at_rollout(located.finding());
     let when = if is_left { " on create" } else { "" };
     format!("{style}webhook: {}{when}{newer}{style:#}", describe_action(action))
 }
@@ -362,8 +349,8 @@ fn describe_newer_action(NewerAction { action, ruleset, source, .. }: NewerActio
 
 /// One line of a quiet section.
 fn quiet_line(found: &CheckedFinding) -> String {
-    let finding = &found.judged.finding;
-    match (&found.judged.suppressed_by, &found.spot) {
+    let finding = found.finding();
+    match (found.suppressed_by(), &found.spot) {
         (Some(by), _) => format!("{} {} by {by}: {}", finding.severity, finding.rule, finding.message),
         (None, Some(spot)) if finding.at.line.is_some() => format!("{} ({spot})", finding.message),
         (None, _) => finding.message.clone(),
@@ -377,4 +364,12 @@ pub(super) fn color(severity: Severity) -> Style {
         Severity::Low => AnsiColor::Cyan.on_default(),
         Severity::Info => DIM,
     }
+}
+
+/// Returns true for a finding of low or info that is not denied, and does not decide the exit code. `worst` is the
+/// highest severity that fails the run.
+fn is_minor(found: &CheckedFinding, gate: Gate, worst: Option<Severity>) -> bool {
+    let severity = found.finding().severity;
+    let decides = found.fails(gate) && (matches!(gate, Gate::Action(_)) || worst == Some(severity));
+    severity <= Severity::Low && found.action() != Action::Deny && !decides
 }

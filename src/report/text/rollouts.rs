@@ -141,10 +141,10 @@ fn count_staying(workloads: usize) -> String {
 fn find_refused(report: &RunReport) -> BTreeMap<&ObjectRef, Vec<&str>> {
     let mut refused: BTreeMap<&ObjectRef, Vec<&str>> = BTreeMap::new();
     for reported in &report.workloads {
-        for found in reported.findings.iter().filter(|found| report.denies_creation(&found.judged)) {
+        for found in reported.findings.iter().filter(|found| report.denies_creation(&found.weighed.judged)) {
             let rules = refused.entry(&reported.workload.object).or_default();
-            if !rules.contains(&found.judged.finding.rule.as_ref()) {
-                rules.push(&found.judged.finding.rule);
+            if !rules.contains(&found.finding().rule.as_ref()) {
+                rules.push(&found.finding().rule);
             }
         }
     }

@@ -20,7 +20,7 @@ pub(super) fn harm_of(finding: &Finding) -> Option<Harm> {
 
 /// Lists the findings that are neither suppressed nor unknown facts.
 pub(super) fn list_known(reported: &CheckedWorkload) -> impl Iterator<Item = &Finding> {
-    reported.findings.iter().filter(|found| found.counts() && !found.is_unknown()).map(|found| &found.judged.finding)
+    reported.findings.iter().filter(|found| found.counts() && !found.is_unknown()).map(CheckedFinding::finding)
 }
 
 /// Finds a high finding with this harm.
@@ -43,7 +43,7 @@ fn rank(finding: &Finding) -> (Urgency, u8, usize) {
 pub(super) fn find_cause(reported: &CheckedWorkload, incident: &Incident) -> Option<Cause> {
     let harm = incident.harm?;
     let is_cause = |found: &&CheckedFinding| {
-        let finding = &found.judged.finding;
+        let finding = found.finding();
         if incident.kind == IncidentKind::NotReady {
             return harm_of(finding) == Some(harm) && finding.severity == Severity::High;
         }
@@ -52,7 +52,7 @@ pub(super) fn find_cause(reported: &CheckedWorkload, incident: &Incident) -> Opt
             && !finding.at.at.to_string().contains("readinessProbe")
             && incident.container.as_ref().is_none_or(|container| concerns(reported, finding, container))
     };
-    let findings = reported.findings.iter().filter(is_cause).map(|found| &found.judged.finding);
+    let findings = reported.findings.iter().filter(is_cause).map(CheckedFinding::finding);
     let finding = findings.min_by_key(|finding| rank(finding))?;
     Some(Cause {
         rule: finding.rule.to_string(),

@@ -43,10 +43,10 @@ impl RunReport {
         all.sort_by_cached_key(|(reported, assessed)| assessed.rank(reported));
         if !rules.is_empty() {
             let is_asked_for = |rule: &str| rules.iter().any(|one| one == rule);
-            self.exceptions.retain(|found| is_asked_for(&found.judged.finding.rule));
+            self.exceptions.retain(|found| is_asked_for(&found.finding().rule));
             for (reported, assessed) in &mut all {
                 // An unknown fact may hide a finding of these rules.
-                reported.findings.retain(|found| found.is_unknown() || is_asked_for(&found.judged.finding.rule));
+                reported.findings.retain(|found| found.is_unknown() || is_asked_for(&found.finding().rule));
                 assessed.is_shown = list_known(reported).next().is_some();
             }
         }

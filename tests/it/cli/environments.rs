@@ -1,6 +1,7 @@
 //! Charts of Applications with a values file for each environment, and overlays whose Secrets come from a plugin.
 
 use super::render::TOO_HIGH;
+use crate::support::command::root;
 use crate::support::repository::{REDIS, Repository, answer};
 
 const APPLICATION: &str = "\
@@ -78,4 +79,18 @@ fn an_overlay_is_judged_and_fixed_without_its_plugin_for_secrets() {
     );
     answer(repository.command(env!("CARGO_BIN_EXE_plimsoll")).args(["fix", "."]));
     assert!(std::fs::read_to_string(repository.root().join("cache.yaml")).unwrap().contains("192mb"));
+}
+
+#[test]
+fn an_ignored_denial_in_one_overlay_does_not_count_for_its_namesake() {
+    let Some(repository) = Repository::with_tools("environments::namesakes", &[]) else { return };
+    for overlays in ["dev", "prod", "dev prod", "prod dev"] {
+        let arguments =
+            format!("check {overlays} --profile production --ruleset 0.4 --policy policy.yaml --fail-on deny -o junit");
+        let mut command = repository.command(env!("CARGO_BIN_EXE_plimsoll"));
+        let checked =
+            answer(command.current_dir(root().join("tests/fixtures/two-environments")).args(arguments.split(' ')));
+        assert_eq!(checked.code, 0, "{overlays}: {}", checked.err);
+        assert!(checked.out.contains("auth-missing") && !checked.out.contains("<failure"), "{}", checked.out);
+    }
 }

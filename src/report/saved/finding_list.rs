@@ -1,0 +1,51 @@
+//! Lists the findings of a run for its saved report.
+
+use std::collections::BTreeSet;
+
+use super::finding::SavedFinding;
+use crate::engine::{AssumedFault, Weight};
+use crate::report::{CheckedFinding, RunReport};
+
+/// The facts of a finding that formats need, and for which neither the released [`SavedFinding`] nor the file has a field.
+#[derive(Debug, Clone)]
+pub(in crate::report) struct UnsavedFacts {
+    pub(super) weight: Weight,
+    pub(super) assumed: Option<AssumedFault>,
+}
+
+impl UnsavedFacts {
+    fn new(found: &CheckedFinding) -> Self {
+        Self { weight: found.weighed.weight, assumed: found.weighed.assumed.clone() }
+    }
+}
+
+/// Lists the findings, the fatal ones first, and their facts in the same order.
+pub(super) fn list_findings(report: &RunReport) -> (Vec<SavedFinding>, Vec<UnsavedFacts>) {
+    let mut all = Vec::new();
+    for workload in &report.workloads {
+        for found in &workload.findings {
+            all.push((SavedFinding::new(found, workload.spot.as_ref()), UnsavedFacts::new(found)));
+        }
+    }
+    for found in &report.exceptions {
+        all.push((SavedFinding::new(found, None), UnsavedFacts::new(found)));
+    }
+    all.sort_by_cached_key(|(finding, _)| !finding.is_fatal());
+    all.into_iter().unzip()
+}
+
+/// Lists the fingerprints whose findings are all advisory. Two environments may share a fingerprint.
+pub(super) fn list_advisory(report: &RunReport) -> BTreeSet<String> {
+    let mut advisory = BTreeSet::new();
+    for found in report.all() {
+        if found.is_advisory() {
+            advisory.insert(found.finding().fingerprint());
+        }
+    }
+    for found in report.all() {
+        if !advisory.is_empty() && !found.is_advisory() {
+            advisory.remove(&found.finding().fingerprint());
+        }
+    }
+    advisory
+}
