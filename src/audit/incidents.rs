@@ -93,7 +93,7 @@ fn read_adoption(resource: &Value, pods: &[&PodState]) -> Adoption {
 }
 
 fn new_incident(workload: &ManifestWorkload, kind: IncidentKind, message: String) -> Incident {
-    let component = workload.component().map(|_| workload.workload.object.name.clone());
+    let component = workload.made_name();
     Incident::new(workload.name().clone(), component, kind, message)
 }
 

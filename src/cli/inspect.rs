@@ -13,7 +13,7 @@ use super::purposes::add_purposes;
 use crate::kubernetes::{Place, Pointer};
 use crate::manifests::{ManifestSet, ManifestWorkload, find_misplaced, locate_in_manifests};
 use crate::policy::Policies;
-use crate::report::{Format, Inspection, Model, Usage};
+use crate::report::{Format, Inspection, Model, ModelFacts};
 use crate::rules::{Context, Derivation, Door, Lifecycle, Ruleset, Scene, ruleset};
 use crate::yaml::Diagnostic;
 
@@ -67,8 +67,8 @@ fn read_models(workloads: Vec<ManifestWorkload>, policies: &Policies) -> Inspect
         let spot = located.next().and_then(|(_, location)| location);
         let origins = located.filter_map(|(place, location)| Some((place, location?))).collect();
         let endpoint = Scene::new(&context, &workload.workload, workload.object(), workload.inventory()).endpoint();
-        let usage = Usage { endpoint, purpose: workload.purpose(policies) };
-        models.push((Model { workload: *model_among_others(workload), spot, origins }, usage));
+        let facts = ModelFacts { component: workload.made_name(), endpoint, purpose: workload.purpose(policies) };
+        models.push((Model { workload: *model_among_others(workload), spot, origins }, facts));
     }
     Inspection(models)
 }

@@ -12,8 +12,8 @@ use crate::impact::measure_creation;
 use crate::kubernetes::{Place, Pointer, Snapshot};
 use crate::manifests::{ManifestWorkload, judge_workloads, locate_in_manifests};
 use crate::policy::{Policies, Target};
-use crate::report::{self, CheckedFinding, CheckedWorkload, Excerpts, RunReport, TextEdit};
-use crate::rules::{Context, Derivation, Door, Finding, Lifecycle, Scene, ruleset};
+use crate::report::{CheckedFinding, CheckedWorkload, Excerpts, RunReport, TextEdit};
+use crate::rules::{Context, Derivation, Door, Finding, Lifecycle, Scene, Writes, ruleset};
 use crate::workload::{Topology, Workload};
 use crate::yaml::Location;
 
@@ -92,28 +92,27 @@ pub(super) fn add_decisions(
 
     for JudgedWorkload { workload, decisions, .. } in found {
         let spot = locations.next().flatten();
-        let mut labels = workload.labels();
         let purpose = workload.purpose(policies);
-        report::attach_purpose(&mut labels, purpose.as_ref());
         let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
         report.has_idle_purpose |= purpose.is_some() && !ruleset::follows_purposes(policy.ruleset);
-        if let Some(given) = policy.writes {
-            report.writes.insert(workload.workload.object.clone(), given);
-        }
         let mut findings = Vec::with_capacity(decisions.len());
         for found in decisions {
             let found = with_locations(found, &mut locations);
             findings.push(CheckedFinding { edits: edits.next().unwrap_or_default(), ..found });
         }
-        let is_rendered = workload.is_rendered();
-        let mut workload = model_among_others(workload);
-        workload.shrink_for_report();
-        report.workloads.push(CheckedWorkload {
-            labels,
+        let mut checked = CheckedWorkload {
+            component: workload.made_name(),
+            purpose,
+            writes: policy.writes.unwrap_or(Writes::ASSUMED),
+            labels: workload.labels(),
             spot,
-            is_rendered,
-            ..CheckedWorkload::new(workload, findings)
-        });
+            is_rendered: workload.is_rendered(),
+            is_generated: false,
+            findings,
+            workload: model_among_others(workload),
+        };
+        checked.workload.shrink_for_report();
+        report.workloads.push(checked);
     }
 }
 

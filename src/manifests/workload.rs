@@ -165,6 +165,11 @@ impl<'a> ManifestWorkload<'a> {
         self.part.as_ref().map(|part| &part.component)
     }
 
+    /// Returns the name that an operator gives it; `None` if the workload is written out.
+    pub(crate) fn made_name(&self) -> Option<String> {
+        self.part.as_ref().map(|_| self.workload.object.name.clone())
+    }
+
     /// True for a written workload, and for one component of each resource.
     pub(crate) fn is_first(&self) -> bool {
         self.part.as_ref().is_none_or(|part| part.is_first)

@@ -71,7 +71,7 @@ impl<'a> Member<'a> {
     pub(super) fn of_reported(reported: &'a CheckedWorkload) -> Option<Self> {
         let (spot, workload) = (reported.spot.as_ref()?, &reported.workload);
         let line = spot.span.start.line;
-        Some(Self { title: workload.title(), object: &workload.object, file: &spot.file, line, findings: Vec::new() })
+        Some(Self { title: reported.title(), object: &workload.object, file: &spot.file, line, findings: Vec::new() })
     }
 
     /// Returns false for two versions of one workload. The components of a resource have one name.

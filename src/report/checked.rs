@@ -4,8 +4,10 @@ use std::collections::BTreeMap;
 
 use super::gate::Gate;
 use crate::engine::WeighedFinding;
+use crate::kubernetes::ObjectRef;
 use crate::policy::{Action, RulesetSource};
-use crate::rules::{Applicability, Finding, Ruleset, UNKNOWN_FACT, Urgency};
+use crate::purpose::KnownPurpose;
+use crate::rules::{Applicability, Finding, Ruleset, UNKNOWN_FACT, Urgency, Writes};
 use crate::workload::Workload;
 use crate::yaml::Location;
 
@@ -13,6 +15,11 @@ use crate::yaml::Location;
 #[derive(Debug)]
 pub(crate) struct CheckedWorkload {
     pub(crate) workload: Box<Workload>,
+    /// For an operator's resource, the name of the workload that the operator makes.
+    pub(crate) component: Option<String>,
+    pub(crate) purpose: Option<KnownPurpose>,
+    /// The writes that its peak is counted with: the same as in its findings.
+    pub(crate) writes: Writes,
     pub(crate) labels: BTreeMap<String, String>,
     /// Its location, if it is in a file.
     pub(crate) spot: Option<Location>,
@@ -67,7 +74,21 @@ pub struct TextEdit {
 impl CheckedWorkload {
     /// Returns a workload that is in no file.
     pub(crate) fn new(workload: Box<Workload>, findings: Vec<CheckedFinding>) -> Self {
-        Self { workload, labels: BTreeMap::new(), spot: None, is_rendered: false, is_generated: false, findings }
+        Self {
+            workload,
+            component: None,
+            purpose: None,
+            writes: Writes::ASSUMED,
+            labels: BTreeMap::new(),
+            spot: None,
+            is_rendered: false,
+            is_generated: false,
+            findings,
+        }
+    }
+
+    pub(super) fn title(&self) -> String {
+        format_title(&self.workload.object, self.component.as_deref())
     }
 
     /// Finds a finding that counts, and keeps the server from starting or from being reached.
@@ -142,5 +163,13 @@ impl CheckedFinding {
     /// Whether it says only that something could not be seen.
     pub(crate) fn is_unknown(&self) -> bool {
         self.finding().rule == UNKNOWN_FACT
+    }
+}
+
+/// Names a workload in reports: `StatefulSet shop/cart`, or `RedisFailover shop/cart (rfr-cart)`.
+pub(super) fn format_title(object: &ObjectRef, component: Option<&str>) -> String {
+    match component {
+        Some(component) => format!("{object} ({component})"),
+        None => object.to_string(),
     }
 }

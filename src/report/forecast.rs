@@ -62,9 +62,14 @@ impl<'a> Forecast<'a> {
         Self {
             rollouts,
             safe: safe.map(|finding| (&finding.workload, finding.rule.as_str())).collect(),
-            adoptable: report.adoptable.iter().map(|one| (&one.workload, one.rules.as_slice())).collect(),
-            lowered: report.lowered_requests.iter().collect(),
-            excluded: report.excluded_namespaces.iter().map(|one| (one.namespace.as_str(), one.why.as_str())).collect(),
+            adoptable: report.sections.adoptable.iter().map(|one| (&one.workload, one.rules.as_slice())).collect(),
+            lowered: report.sections.lowered_requests.iter().collect(),
+            excluded: report
+                .sections
+                .excluded_namespaces
+                .iter()
+                .map(|one| (one.namespace.as_str(), one.why.as_str()))
+                .collect(),
         }
     }
 

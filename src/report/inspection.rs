@@ -17,17 +17,19 @@ pub struct Model {
     pub origins: HashMap<Place, Location>,
 }
 
-/// The models that `inspect` prints, each with its use.
-pub(crate) struct Inspection(pub(crate) Vec<(Model, Usage)>);
+/// The models that `inspect` prints, each with its further facts.
+pub(crate) struct Inspection(pub(crate) Vec<(Model, ModelFacts)>);
 
-/// The way in which clients use a workload.
-pub(crate) struct Usage {
+/// The facts of a workload for which the released [`Model`] has no field.
+pub(crate) struct ModelFacts {
+    /// For an operator's resource, the name of the workload that the operator makes.
+    pub(crate) component: Option<String>,
     pub(crate) endpoint: Option<crate::rules::Endpoint>,
     pub(crate) purpose: Option<crate::purpose::KnownPurpose>,
 }
 
-impl Usage {
-    pub(super) const UNKNOWN: &Self = &Self { endpoint: None, purpose: None };
+impl ModelFacts {
+    pub(super) const UNKNOWN: &Self = &Self { component: None, endpoint: None, purpose: None };
 }
 
 impl Model {

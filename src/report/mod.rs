@@ -49,7 +49,7 @@ pub use self::formats::{DifferenceFormat, Findings, FindingsFormat};
 pub use self::gate::Gate;
 pub use self::groups::{Group, GroupBy, group};
 pub use self::inspection::Model;
-pub(crate) use self::inspection::{Inspection, Usage};
+pub(crate) use self::inspection::{Inspection, ModelFacts};
 pub use self::json::models_schema;
 pub use self::marks::{MarkedValue, MarkedWorkload, Marks};
 pub(crate) use self::objects::ObjectReport;
@@ -62,7 +62,7 @@ pub use self::repair::Repair;
 pub use self::rollout::NextRollout;
 pub use self::rule_table::{RulePage, RuleTable};
 pub(crate) use self::run::{RunReport, UnjudgedCounts};
-pub(crate) use self::saved::{BASELINE, attach_purpose};
+pub(crate) use self::saved::BASELINE;
 pub use self::saved::{
     BySeverity, Headroom, Inner, ReadError, SavedEdit, SavedFinding, SavedFix, SavedOrigin, SavedPeak, SavedRelated,
     SavedReport, SavedRollout, SavedServer, SavedSummary, SavedUnread, SavedWorkload, WorkloadFindings,

@@ -15,7 +15,7 @@ use crate::impact::{NamespaceMemory, NamespaceMode, SideEffects};
 use crate::kubernetes::ObjectRef;
 use crate::kubernetes::capacity::NodeMemory;
 use crate::policy::{Action, Policies, Reach};
-use crate::rules::{Severity, Writes};
+use crate::rules::Severity;
 use crate::yaml::Diagnostic;
 
 /// Everything that a door found.
@@ -63,8 +63,6 @@ pub(crate) struct RunReport {
     pub(crate) excluded: BTreeMap<String, &'static str>,
     /// The memory of the nodes, where it is known.
     pub(crate) nodes: Option<NodeMemory>,
-    /// The writes during a snapshot, for the workloads whose policy gives them.
-    pub(crate) writes: BTreeMap<ObjectRef, Writes>,
     /// The source lines of the findings; empty unless the text is printed.
     pub(crate) excerpts: Excerpts,
     /// True if a purpose is declared under a ruleset that ignores it.
@@ -103,11 +101,6 @@ impl RunReport {
     pub(crate) fn add_not_judged(&mut self, diagnostics: &[Diagnostic]) {
         self.not_judged.extend_from_slice(diagnostics);
         self.passed_over += diagnostics.len();
-    }
-
-    /// Returns the writes that a workload's peak is counted with: the same as in its findings.
-    pub(super) fn writes_of(&self, reported: &CheckedWorkload) -> Writes {
-        self.writes.get(&reported.workload.object).copied().unwrap_or(Writes::ASSUMED)
     }
 
     /// Returns true if a running workload could not be created again for this finding. A fix that only waits for its

@@ -23,7 +23,7 @@ pub(super) struct Measured<'a> {
 /// Lists the findings that count, without the unknown facts.
 pub(super) fn measure_findings(report: &SavedReport) -> Vec<Measured<'_>> {
     let mut gaps: HashMap<(&str, Option<&str>), VecDeque<f64>> = HashMap::new();
-    for saved in report.gaps.iter().flatten() {
+    for saved in report.sections.gaps.iter().flatten() {
         gaps.entry((saved.fingerprint.as_str(), saved.workload_file.as_deref())).or_default().push_back(saved.gap);
     }
     let workloads: HashMap<Home, &SavedWorkload> =
@@ -36,7 +36,7 @@ pub(super) fn measure_findings(report: &SavedReport) -> Vec<Measured<'_>> {
         let server = servers.find(|server| is_about_excess(finding, server));
         measured.push(Measured {
             finding,
-            gap: report.gaps.is_some().then_some(gap),
+            gap: report.sections.gaps.is_some().then_some(gap),
             missing_bytes: server.and_then(SavedServer::missing_bytes),
         });
     }

@@ -2,7 +2,7 @@
 
 use super::fact::Fact;
 use super::model::Workload;
-use crate::kubernetes::{Kind, Lookup, ObjectRef, Place};
+use crate::kubernetes::{Kind, ObjectRef, Place};
 
 impl Workload {
     /// Renames the model after an operator's resource, for reports. `locate` translates the origins of its values.
@@ -23,25 +23,11 @@ impl Workload {
         for place in places {
             *place = locate(place);
         }
-        // The struct is released and takes no new field, so the workload's own name becomes its last reference.
-        let made = std::mem::replace(&mut self.object, resource);
-        self.references.push(Lookup::Object(made));
+        self.object = resource;
     }
 
-    /// The workload that the operator makes, after [`Workload::put_under`]; `None` for any other model.
-    pub(crate) fn component(&self) -> Option<&ObjectRef> {
-        Kind::of(&self.object).filter(|kind| kind.is_operator_resource())?;
-        match self.references.last()? {
-            Lookup::Object(made) => Some(made),
-            Lookup::All(..) | Lookup::Pods(..) => None,
-        }
-    }
-
-    /// The name in reports: `StatefulSet shop/cart`, or `RedisFailover shop/cart (rfr-cart)`.
-    pub(crate) fn title(&self) -> String {
-        match self.component() {
-            Some(made) => format!("{} ({})", self.object, made.name),
-            None => self.object.to_string(),
-        }
+    /// Returns true if it is named after an operator's resource.
+    pub(crate) fn is_under_resource(&self) -> bool {
+        Kind::of(&self.object).is_some_and(Kind::is_operator_resource)
     }
 }

@@ -32,13 +32,6 @@ impl Container {
         Cow::Borrowed(&self.delivery)
     }
 
-    /// Returns true if this directive is appended to the server's command in an inline script. [`Delivery`] is released without
-    /// such a variant, and says [`Delivery::Display`] then.
-    pub(crate) fn delivers_in_script(&self, directive: &str) -> bool {
-        let has_script = self.config.as_ref().is_some_and(|config| config.last_word == Some(LastWord::Script));
-        has_script && matches!(*self.delivery_of(directive), Delivery::Display(_))
-    }
-
     /// Returns true if Plimsoll has a place to write directives.
     pub(super) fn has_delivery(&self) -> bool {
         !matches!(self.delivery, Delivery::Display(_) | Delivery::Unknown(_)) || self.delivers_in_script("maxmemory")

@@ -11,6 +11,7 @@ mod component;
 mod config;
 mod delivery;
 mod detect;
+mod disguises;
 mod disruption;
 mod dragonfly_flags;
 mod external_settings;

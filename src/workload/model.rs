@@ -17,9 +17,6 @@ use super::unknown_fact::UnknownFact;
 use crate::kubernetes::{Lookup, ObjectRef, Place, Pointer};
 use crate::needs::Needs;
 
-/// The reason why a container that is no server gets no directive.
-pub(super) const NO_SERVER: &str = "it runs no Redis server";
-
 /// One workload that runs Redis servers or Sentinels.
 #[derive(Debug, Clone)]
 pub struct Workload {
@@ -82,11 +79,6 @@ impl Workload {
         self.containers.iter().filter(|container| container.role.is_redis())
     }
 
-    /// Lists the containers that run Dragonfly; none in a Pod that also runs Redis.
-    pub(crate) fn dragonflies(&self) -> impl Iterator<Item = &Container> {
-        self.containers.iter().filter(|container| self.is_dragonfly() && container.is_dragonfly())
-    }
-
     /// Returns true if it runs Dragonfly and no Redis. Only Dragonfly's rules judge it, and nothing patches it.
     pub(crate) fn is_dragonfly(&self) -> bool {
         self.flavour.name() == dragonfly::NAME
@@ -131,18 +123,6 @@ pub struct Container {
     pub hands_on_args: bool,
     /// How a directive reaches this server; of one directive [`Container::delivery_of`] knows more.
     pub delivery: Delivery,
-}
-
-impl Container {
-    /// The public model has no role for Dragonfly. Of the containers with [`Role::Other`], only its has another delivery.
-    fn is_dragonfly(&self) -> bool {
-        self.role == Role::Other && !matches!(&self.delivery, Delivery::Display(why) if why == NO_SERVER)
-    }
-
-    /// Returns the role that users see: to them a Dragonfly is a server.
-    pub(crate) fn shown_role(&self) -> Role {
-        if self.is_dragonfly() { Role::Server } else { self.role }
-    }
 }
 
 /// How a directive reaches a server: the one place where it takes effect and wins.

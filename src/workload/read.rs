@@ -16,7 +16,7 @@ use super::flavours::dragonfly::runs_dragonfly;
 use super::flavours::{Flavour, Flavours};
 use super::long_names::has_long_name;
 use super::mesh::add_mesh_timeouts;
-use super::model::{Container, Delivery, NO_SERVER, Workload};
+use super::model::{Container, Delivery, Workload};
 use super::network::read_governing_service;
 use super::operators::CustomOwner;
 use super::placeholder::is_to_be_filled_in;
@@ -269,10 +269,8 @@ impl<'a> StartedContainer<'a> {
             None if self.role == Role::Unknown => {
                 Delivery::Unknown(needs_of_role(self.start.container, &self.start.process))
             }
-            None if servers == 0 && self.is_dragonfly() => {
-                Delivery::Display("Dragonfly derives its own maxmemory".to_owned())
-            }
-            None => Delivery::Display(NO_SERVER.to_owned()),
+            None if servers == 0 && self.is_dragonfly() => Delivery::for_dragonfly(),
+            None => Delivery::for_no_server(),
         };
         let storage = server.map(|read| read_storage(&self.start, read));
         let Startup { container, at, process, mounts, .. } = self.start;

@@ -35,7 +35,7 @@ impl Workload {
             kind: &self.object.kind,
             namespace: &self.object.namespace,
             name: &self.object.name,
-            component: self.component().map(|made| made.name.as_str()),
+            component: None,
             flavour: self.flavour.name(),
             topology: self.topology.name(),
             replicas: self.replicas.value().copied(),

@@ -67,7 +67,7 @@ pub(super) fn write(out: &mut dyn Write, report: &SavedReport, forecast: &Foreca
     counting.retain(|finding| !finding.is_unknown() && repeats.is_first(finding));
     writeln!(out, "## Plimsoll: {}", format_headline(report, &counting))?;
     let mut bytes = MAX_BYTES;
-    if let Some(comparison) = &report.comparison {
+    if let Some(comparison) = &report.sections.comparison {
         write_changes(out, comparison)?;
         bytes -= MAX_CHANGE_BYTES;
     }
@@ -138,7 +138,7 @@ fn format_headline(report: &SavedReport, shown: &[Numbered<SavedFinding>]) -> St
     }
     let summary = &report.summary;
     if parts.is_empty() && report.unread_redis == 0 {
-        parts.push(if report.comparison.is_some() { "no new finding" } else { "nothing found" }.to_owned());
+        parts.push(if report.sections.comparison.is_some() { "no new finding" } else { "nothing found" }.to_owned());
     }
     parts.extend(summary.others());
     format!("{}{} on {}", format_failure(report), parts.join(", "), counted(summary.workloads, "Redis workload"))
@@ -146,7 +146,7 @@ fn format_headline(report: &SavedReport, shown: &[Numbered<SavedFinding>]) -> St
 
 /// The start of a headline, if a Redis may be unread.
 fn format_failure(report: &SavedReport) -> String {
-    if report.comparison.as_ref().is_some_and(|comparison| !comparison.is_complete()) {
+    if report.sections.comparison.as_ref().is_some_and(|comparison| !comparison.is_complete()) {
         return "failed, not everything was compared; ".to_owned();
     }
     describe_unread_redis(report.unread_redis).map_or(String::new(), |why| format!("failed, {why}; "))

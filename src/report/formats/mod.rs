@@ -168,12 +168,13 @@ impl Difference<'_> {
         let named: HashSet<_> = self.added().map(|finding| (&finding.workload, &finding.workload_file)).collect();
         let workloads =
             self.new.workloads.iter().filter(|saved| named.contains(&(&saved.object, &saved.file))).cloned().collect();
-        let added = SavedReport::of_findings(self.added().cloned().collect(), workloads, summary.objects, *time);
+        let mut added = SavedReport::of_findings(self.added().cloned().collect(), workloads, summary.objects, *time);
+        added.sections.advisory.clone_from(&self.new.sections.advisory);
         SavedReport {
             unread: unread.clone(),
             unread_redis: self.new.unread_redis,
             not_judged: not_judged.clone(),
-            advisory: self.new.advisory.clone(),
+
             ..added
         }
     }

@@ -15,7 +15,7 @@ use crate::purpose::KnownPurpose;
 use crate::report::format::ToJson;
 use crate::report::rule_table::RuleTable;
 use crate::report::snapshot::SnapshotView;
-use crate::report::{Inspection, Model, Usage};
+use crate::report::{Inspection, Model, ModelFacts};
 use crate::rules::{Endpoint, RuleInfo};
 use crate::workload::WorkloadView;
 
@@ -38,11 +38,11 @@ struct Models<'a> {
 }
 
 impl<'a> Models<'a> {
-    fn new(models: impl Iterator<Item = (&'a Model, &'a Usage)>) -> Self {
+    fn new(models: impl Iterator<Item = (&'a Model, &'a ModelFacts)>) -> Self {
         let mut all = Self { version: VERSION, workloads: Vec::new(), dragonflies: Vec::new() };
-        for (model, usage) in models {
+        for (model, facts) in models {
             let list = if model.workload.is_dragonfly() { &mut all.dragonflies } else { &mut all.workloads };
-            list.push(ModelView::new(model, usage));
+            list.push(ModelView::new(model, facts));
         }
         all
     }
@@ -64,12 +64,12 @@ struct ModelView<'a> {
 }
 
 impl<'a> ModelView<'a> {
-    fn new(Model { workload, .. }: &'a Model, usage: &'a Usage) -> Self {
+    fn new(Model { workload, .. }: &'a Model, facts: &'a ModelFacts) -> Self {
         let snapshots = workload.servers().filter_map(|server| SnapshotView::of(workload, server)).collect();
         Self {
-            workload: workload.view(),
-            endpoint: usage.endpoint.as_ref(),
-            purpose: usage.purpose.as_ref(),
+            workload: WorkloadView { component: facts.component.as_deref(), ..workload.view() },
+            endpoint: facts.endpoint.as_ref(),
+            purpose: facts.purpose.as_ref(),
             snapshots,
         }
     }
@@ -78,13 +78,13 @@ impl<'a> ModelView<'a> {
 /// What `inspect -o json` prints: `docs/schemas/inspect.schema.json`.
 impl ToJson for [Model] {
     fn to_json(&self) -> Value {
-        json!(Models::new(self.iter().map(|model| (model, Usage::UNKNOWN))))
+        json!(Models::new(self.iter().map(|model| (model, ModelFacts::UNKNOWN))))
     }
 }
 
 impl ToJson for Inspection {
     fn to_json(&self) -> Value {
-        json!(Models::new(self.0.iter().map(|(model, usage)| (model, usage))))
+        json!(Models::new(self.0.iter().map(|(model, facts)| (model, facts))))
     }
 }
 

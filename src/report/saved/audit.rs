@@ -71,7 +71,7 @@ impl SavedAudit {
         };
         for (reported, assessed) in report.assessed() {
             let workload = &reported.workload;
-            let component = workload.component().map(|made| made.name.clone());
+            let component = reported.component.clone();
             for server in list_asked(workload) {
                 let info = &server.answers.info;
                 saved.running_servers.push(RunningServer {

@@ -2,6 +2,7 @@
 //! of. A contract: `docs/schemas/check.schema.json` describes it.
 
 mod audit;
+mod file;
 mod finding;
 mod finding_list;
 mod gap;
@@ -9,50 +10,45 @@ mod memory;
 mod purpose;
 mod read;
 mod rollout;
+mod sections;
 mod snapshot;
 mod undated;
 mod unread;
 mod workload;
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, HashMap};
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-pub(super) use self::audit::{Outgrows, RunningServer, SavedAudit, SavedRisk};
+pub(super) use self::audit::{Outgrows, RunningServer, SavedRisk};
 pub(crate) use self::finding::introduce_fix;
 pub use self::finding::{Inner, SavedEdit, SavedFinding, SavedFix, SavedRelated};
 pub(crate) use self::gap::BASELINE;
 pub use self::memory::{Headroom, SavedOrigin, SavedPeak, SavedServer};
-pub(crate) use self::purpose::attach_purpose;
 pub use self::read::ReadError;
+pub(crate) use self::rollout::SavedNamespace;
 pub use self::rollout::SavedRollout;
-pub(crate) use self::rollout::{SavedAdoptable, SavedExclusion, SavedNamespace};
 pub(crate) use self::snapshot::SavedSnapshot;
 pub(crate) use self::undated::format_time;
 pub use self::unread::SavedUnread;
 pub(crate) use self::unread::{UNREAD_REDIS, describe_unread_redis};
 pub use self::workload::SavedWorkload;
 
-use self::finding_list::{UnsavedFacts, list_advisory, list_findings};
-use self::gap::{SavedGap, list_gaps};
-use self::rollout::SavedSideEffects;
-use self::snapshot::list_snapshots;
-use super::changes::Comparison;
+use self::finding_list::{UnsavedFacts, list_findings};
+use self::purpose::Purposes;
+use self::sections::Sections;
 use super::gate::Gate;
 use super::numbered::{Numbered, number};
 use super::{CheckedFinding, Repair, RunReport};
 use crate::engine::AssumedFault;
-use crate::impact::NamespaceMode;
-use crate::kubernetes::ObjectRef;
-use crate::kubernetes::capacity::NodeMemory;
 use crate::rules::Severity;
 
 /// The version of the shape that this program writes.
 const VERSION: u32 = 1;
 
 /// Everything that a door found, without the models.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone)]
 pub struct SavedReport {
     /// The version of this shape.
     pub version: u32,
@@ -63,61 +59,20 @@ pub struct SavedReport {
     /// How many there are.
     pub summary: SavedSummary,
     /// The Redis workloads, those without findings too.
-    #[serde(with = "purpose")]
     pub workloads: Vec<SavedWorkload>,
     /// What could not be read.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unread: Vec<SavedUnread>,
     /// How many of the `unread`, from the first, may hold Redis: they fail the run.
-    #[serde(default, rename = "unreadRedis", skip_serializing_if = "is_zero")]
     pub(crate) unread_redis: usize,
     /// The objects that may run Redis and are not judged.
-    #[serde(default, rename = "notJudged", skip_serializing_if = "Vec::is_empty")]
     pub(crate) not_judged: Vec<SavedUnread>,
     /// For a cluster, what enforcing the policies would do.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub rollouts: Option<Vec<SavedRollout>>,
     /// What the API server says to the fixes, the safest first, where it was asked.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub repairs: Vec<Repair>,
-    /// The amounts that fixes add to the memory requests of namespaces: at the next rollouts, or when the manifests are created.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) namespaces: Option<Vec<SavedNamespace>>,
-    /// For `check --before`, the effect of the change on each Redis.
-    #[serde(flatten)]
-    pub(crate) comparison: Option<Comparison>,
-    /// For an audit, the risks, the incidents and the next steps.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) audit: Option<SavedAudit>,
-    /// For a cluster, the memory of its nodes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) nodes: Option<NodeMemory>,
-    /// For a cluster, what the annotation `plimsoll.dev/adopt` would let a rollout fix.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) adoptable: Vec<SavedAdoptable>,
-    /// For a cluster, the workloads whose next rollout gives back a raised memory request.
-    #[serde(default, rename = "loweredRequests", skip_serializing_if = "Vec::is_empty")]
-    pub(crate) lowered_requests: Vec<ObjectRef>,
-    /// For a cluster, the workloads whose next rollout drifts or loses values.
-    #[serde(default, rename = "sideEffects", skip_serializing_if = "Vec::is_empty")]
-    pub(crate) side_effects: Vec<SavedSideEffects>,
-    /// For a cluster, the mode of each namespace and its denials under `enforce`.
-    #[serde(default, rename = "namespaceModes", skip_serializing_if = "Vec::is_empty")]
-    pub(crate) namespace_modes: Vec<NamespaceMode>,
-    /// The namespaces for which the webhook is never called.
-    #[serde(default, rename = "excludedNamespaces", skip_serializing_if = "Vec::is_empty")]
-    pub(crate) excluded_namespaces: Vec<SavedExclusion>,
-    /// How far findings are from the allowed values; `None` in the files of earlier releases.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) gaps: Option<Vec<SavedGap>>,
-    /// The write rates that snapshots bear, in the order of the workloads.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) snapshots: Vec<SavedSnapshot>,
-    /// The fingerprints of the findings that fail no run, since nobody has named their rule or its ruleset.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub(crate) advisory: BTreeSet<String>,
+    pub(crate) sections: Sections,
+    pub(super) purposes: Purposes,
     /// One for each finding, in their order; empty if the report was read from a file.
-    #[serde(skip)]
     pub(super) unsaved: Vec<UnsavedFacts>,
 }
 
@@ -188,42 +143,34 @@ pub struct BySeverity {
 impl SavedReport {
     /// A report as it is saved, made at this time.
     pub(crate) fn of_run(report: &RunReport, time: Timestamp) -> Self {
-        let is_of_cluster = !report.rollouts.is_empty();
         let (mut findings, unsaved) = list_findings(report);
         number_repairs(&mut findings, &report.repairs);
-        let workloads: Vec<SavedWorkload> =
-            report.workloads.iter().map(|reported| SavedWorkload::new(reported, report.writes_of(reported))).collect();
+        let workloads: Vec<SavedWorkload> = report.workloads.iter().map(SavedWorkload::new).collect();
+        let mut purposes = Purposes::default();
+        for (saved, checked) in workloads.iter().zip(&report.workloads) {
+            purposes.add(saved, checked.purpose.clone());
+        }
+        let sections = Sections::new(report, &workloads);
         Self {
             version: VERSION,
             time: Timestamp::from_second(time.as_second()).unwrap_or(time),
             findings,
             summary: SavedSummary::count(report),
-            snapshots: list_snapshots(report, &workloads),
             workloads,
             unread: report.unreadable.iter().map(SavedUnread::new).collect(),
             unread_redis: report.unread_redis,
             not_judged: report.not_judged.iter().map(SavedUnread::new).collect(),
-            rollouts: is_of_cluster.then(|| SavedRollout::list(report)),
+            rollouts: if report.rollouts.is_empty() { None } else { Some(SavedRollout::list(report)) },
             repairs: report.repairs.clone(),
-            namespaces: (is_of_cluster || !report.namespaces.is_empty())
-                .then(|| report.namespaces.iter().map(SavedNamespace::new).collect()),
-            comparison: report.comparison.clone(),
-            audit: SavedAudit::new(report),
-            nodes: report.nodes,
-            adoptable: report.adoptable.iter().map(|(workload, rules)| SavedAdoptable::new(workload, rules)).collect(),
-            lowered_requests: report.lowered.iter().cloned().collect(),
-            side_effects: SavedSideEffects::list(report),
-            namespace_modes: report.namespace_modes.clone(),
-            excluded_namespaces: report.excluded.iter().map(|(name, why)| SavedExclusion::new(name, why)).collect(),
-            gaps: Some(list_gaps(report)),
-            advisory: list_advisory(report),
+            sections,
+            purposes,
             unsaved,
         }
     }
 
     /// Returns true if a finding that nobody suppressed fails a run, as far as a saved file tells.
     pub(super) fn fails(&self, finding: &SavedFinding, gate: Gate) -> bool {
-        gate.fails(finding.severity, finding.action) && !self.advisory.contains(&finding.fingerprint)
+        gate.fails(finding.severity, finding.action) && !self.sections.advisory.contains(&finding.fingerprint)
     }
 
     /// Returns the same by the finding's own weight, if this run has made the report.
@@ -263,18 +210,8 @@ impl SavedReport {
             not_judged: Vec::new(),
             rollouts: None,
             repairs: Vec::new(),
-            namespaces: None,
-            comparison: None,
-            audit: None,
-            nodes: None,
-            adoptable: Vec::new(),
-            lowered_requests: Vec::new(),
-            side_effects: Vec::new(),
-            namespace_modes: Vec::new(),
-            excluded_namespaces: Vec::new(),
-            gaps: None,
-            snapshots: Vec::new(),
-            advisory: BTreeSet::new(),
+            sections: Sections::default(),
+            purposes: Purposes::default(),
             unsaved: Vec::new(),
         }
     }
@@ -320,7 +257,9 @@ impl SavedReport {
     /// Lists the current incidents of an audit, as the notes that formats show beside their findings.
     pub(crate) fn incident_notes(&self) -> Vec<SavedUnread> {
         let mut notes = Vec::new();
-        for incident in self.audit.iter().flat_map(|audit| &audit.incidents).filter(|incident| incident.is_current) {
+        for incident in
+            self.sections.audit.iter().flat_map(|audit| &audit.incidents).filter(|incident| incident.is_current)
+        {
             notes.push(SavedUnread {
                 file: None,
                 line: None,
@@ -339,11 +278,6 @@ impl SavedReport {
     pub fn counted(&self) -> impl Iterator<Item = &SavedFinding> {
         self.findings.iter().filter(|finding| finding.counts())
     }
-}
-
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
-fn is_zero(count: &usize) -> bool {
-    *count == 0
 }
 
 /// Tells each fix its number in the order of repair.

@@ -1,55 +1,42 @@
-//! The field `workloads[].purpose`. The released structs of a workload can't gain a field, so in memory the purpose is one
-//! of its labels, under a key that Kubernetes does not allow.
+//! The purposes of a saved report's workloads. The released [`SavedWorkload`] can't gain a field, so the report holds them.
 
-use std::collections::BTreeMap;
-
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use std::collections::{HashMap, VecDeque};
 
 use super::workload::SavedWorkload;
+use crate::kubernetes::ObjectRef;
 use crate::purpose::KnownPurpose;
 
-const KEY: &str = "(purpose)";
+/// The purposes by workload, not by position: a caller may sort or filter the report's workloads.
+#[derive(Debug, Clone, Default)]
+pub(in crate::report) struct Purposes(HashMap<WorkloadKey, VecDeque<Option<KnownPurpose>>>);
 
-#[derive(Serialize, Deserialize)]
-struct WithPurpose {
-    #[serde(flatten)]
-    workload: SavedWorkload,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    purpose: Option<KnownPurpose>,
+/// Two renderings of one chart share all of this, and are told apart by their order.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+struct WorkloadKey {
+    object: ObjectRef,
+    component: Option<String>,
+    file: Option<String>,
+    line: Option<usize>,
 }
 
-/// Stores a workload's purpose among its labels.
-pub(crate) fn attach_purpose(labels: &mut BTreeMap<String, String>, purpose: Option<&KnownPurpose>) {
-    match purpose {
-        Some(purpose) => labels.insert(KEY.to_owned(), serde_json::json!(purpose).to_string()),
-        None => labels.remove(KEY),
-    };
-}
-
-impl SavedWorkload {
-    pub(in crate::report) fn purpose(&self) -> Option<KnownPurpose> {
-        serde_json::from_str(self.labels.get(KEY)?).ok()
+impl Purposes {
+    pub(super) fn add(&mut self, workload: &SavedWorkload, purpose: Option<KnownPurpose>) {
+        self.0.entry(WorkloadKey::of(workload)).or_default().push_back(purpose);
     }
 
-    /// Lists the labels without the purpose.
-    pub(in crate::report) fn shown_labels(&self) -> impl Iterator<Item = (&String, &String)> {
-        self.labels.iter().filter(|(key, _)| *key != KEY)
+    /// Removes and returns the purpose of a workload.
+    pub(in crate::report) fn take(&mut self, workload: &SavedWorkload) -> Option<KnownPurpose> {
+        self.0.get_mut(&WorkloadKey::of(workload))?.pop_front()?
     }
 }
 
-pub(super) fn serialize<S: Serializer>(workloads: &[SavedWorkload], serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.collect_seq(workloads.iter().cloned().map(|mut workload| {
-        let purpose = workload.purpose();
-        workload.labels.remove(KEY);
-        WithPurpose { workload, purpose }
-    }))
-}
-
-pub(super) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<SavedWorkload>, D::Error> {
-    let mut workloads = Vec::new();
-    for WithPurpose { mut workload, purpose } in Vec::deserialize(deserializer)? {
-        attach_purpose(&mut workload.labels, purpose.as_ref());
-        workloads.push(workload);
+impl WorkloadKey {
+    fn of(workload: &SavedWorkload) -> Self {
+        Self {
+            object: workload.object.clone(),
+            component: workload.component().map(str::to_owned),
+            file: workload.file.clone(),
+            line: workload.line,
+        }
     }
-    Ok(workloads)
 }

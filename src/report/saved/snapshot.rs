@@ -22,7 +22,7 @@ pub(super) fn list_snapshots(report: &RunReport, saved: &[SavedWorkload]) -> Vec
     for (index, (reported, saved)) in report.workloads.iter().zip(saved).enumerate() {
         for (server, saved) in reported.workload.servers().zip(&saved.servers) {
             let Some((maxmemory, limit)) = saved.maxmemory_bytes.zip(saved.limit_bytes) else { continue };
-            let demand = Demand::of(&reported.workload, server, report.writes_of(reported));
+            let demand = Demand::of(&reported.workload, server, reported.writes);
             let Some(borne) = demand.borne_rate(maxmemory, limit) else { continue };
             let container = server.name.clone();
             snapshots.push(SavedSnapshot { workload: index, container, writes_per_second: borne.stated() });

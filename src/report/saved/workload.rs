@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::memory::{Headroom, SavedServer};
 use crate::kubernetes::ObjectRef;
 use crate::report::CheckedWorkload;
+use crate::report::checked::format_title;
 use crate::rules::Writes;
 use crate::workload::LONE_SERVER;
 
@@ -56,9 +57,8 @@ impl SavedWorkload {
         self.labels.get(COMPONENT).map(String::as_str)
     }
 
-    /// The name in reports: `StatefulSet shop/cart`, or `RedisFailover shop/cart (rfr-cart)`.
     pub(in crate::report) fn title(&self) -> String {
-        self.component().map_or_else(|| self.object.to_string(), |component| format!("{} ({component})", self.object))
+        format_title(&self.object, self.component())
     }
 
     /// What its most endangered server is left; nothing where it runs none.
@@ -72,10 +72,10 @@ impl SavedWorkload {
         self.servers.iter().map(SavedServer::headroom).min().filter(|_| self.replicas != Some(0))
     }
 
-    pub(super) fn new(reported: &CheckedWorkload, writes: Writes) -> Self {
+    pub(super) fn new(reported: &CheckedWorkload) -> Self {
         let workload = &reported.workload;
         let mut labels = reported.labels.clone();
-        labels.extend(workload.component().map(|made| (COMPONENT.to_owned(), made.name.clone())));
+        labels.extend(reported.component.clone().map(|name| (COMPONENT.to_owned(), name)));
         if workload.is_dragonfly() {
             labels.insert(OTHER_SERVER.to_owned(), workload.flavour.name().to_owned());
         }
@@ -86,7 +86,7 @@ impl SavedWorkload {
             labels,
             topology: workload.topology.name().to_owned(),
             replicas: workload.replicas.value().copied(),
-            servers: workload.servers().map(|server| SavedServer::new(workload, server, writes)).collect(),
+            servers: workload.servers().map(|server| SavedServer::new(workload, server, reported.writes)).collect(),
             asked: !workload.live.is_empty(),
         }
     }

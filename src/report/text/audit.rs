@@ -57,7 +57,7 @@ impl Page<'_> {
         writeln!(self.out, "{BOLD}What has happened{BOLD:#}")?;
         for (reported, assessed) in affected.by_ref().take(if is_folded { MAX_IN_FULL } else { usize::MAX }) {
             let style = if assessed.risk == Risk::Dying { color(Risk::Dying) } else { BOLD };
-            writeln!(self.out, "  {style}{}{style:#}", printable(&reported.workload.title()))?;
+            writeln!(self.out, "  {style}{}{style:#}", printable(&reported.title()))?;
             for incident in &assessed.incidents {
                 self.wrapped(&incident.message, 4)?;
                 if let Some(cause) = &incident.likely_cause {
@@ -120,7 +120,7 @@ impl Page<'_> {
         }
         writeln!(self.out, "{BOLD}{title}{BOLD:#}")?;
         for (reported, assessed) in workloads {
-            self.wrapped(&format!("{}: {}", reported.workload.title(), assessed.memory), 2)?;
+            self.wrapped(&format!("{}: {}", reported.title(), assessed.memory), 2)?;
         }
         writeln!(self.out)
     }
@@ -151,7 +151,7 @@ fn hang(message: &str, width: usize) -> String {
 
 fn name_in_columns(reported: &CheckedWorkload) -> [String; 2] {
     let workload = &reported.workload;
-    let component = workload.component().map_or(String::new(), |made| format!(" ({})", made.name));
+    let component = reported.component.as_ref().map_or(String::new(), |name| format!(" ({name})"));
     let name = format!("{}/{}{component}", short_kind(&workload.object), workload.object.name);
     [printable(&workload.object.namespace), printable(&name)]
 }

@@ -64,7 +64,7 @@ impl RunReport {
             if !shown.is_empty() {
                 // Findings name their own files, but not the overlay or release that they are rendered by.
                 let spot = if text.is_brief && !reported.is_rendered { None } else { reported.spot.as_ref() };
-                page.title(&reported.workload.title(), spot)?;
+                page.title(&reported.title(), spot)?;
                 page.findings(&shown, text, &repeats)?;
             }
         }
@@ -261,7 +261,7 @@ impl Page<'_> {
 
     fn quiet_title(&mut self, reported: &CheckedWorkload) -> io::Result<()> {
         let spot = reported.spot.as_ref().map_or(String::new(), |spot| format!("  {spot}"));
-        let object = printable(&reported.workload.title());
+        let object = printable(&reported.title());
         writeln!(self.out, "  {DIM}{object}{}{DIM:#}", printable(&spot))
     }
 

@@ -32,10 +32,11 @@ pub use self::rule_page::{notice_page, page};
 pub(crate) use self::short::ShortText;
 
 use crate::kubernetes::{Place, Quantity, printable};
+use crate::report::checked::format_title;
 use crate::report::format::ToText;
 use crate::report::page::{BOLD, DIM, Page, fill};
 use crate::report::snapshot::SnapshotView;
-use crate::report::{Inspection, Model, Usage};
+use crate::report::{Inspection, Model, ModelFacts};
 use crate::workload::{
     Config, Container, Delivery, Fact, GoverningService, Memory, Persistence, Probe, Role, Setting, Storage, Strategy,
     Wrong,
@@ -44,24 +45,24 @@ use crate::yaml::Location;
 
 impl ToText for [Model] {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
-        page.models(self.iter().map(|model| (model, Usage::UNKNOWN)))
+        page.models(self.iter().map(|model| (model, ModelFacts::UNKNOWN)))
     }
 }
 
 impl ToText for Inspection {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
-        page.models(self.0.iter().map(|(model, usage)| (model, usage)))
+        page.models(self.0.iter().map(|(model, facts)| (model, facts)))
     }
 }
 
 impl Page<'_> {
-    fn models<'a>(&mut self, models: impl ExactSizeIterator<Item = (&'a Model, &'a Usage)>) -> io::Result<()> {
+    fn models<'a>(&mut self, models: impl ExactSizeIterator<Item = (&'a Model, &'a ModelFacts)>) -> io::Result<()> {
         if models.len() == 0 {
             writeln!(self.out, "No Redis workload.")?;
         }
-        for (model, usage) in models {
-            self.title(&model.workload.title(), model.spot.as_ref())?;
-            self.workload(model, usage)?;
+        for (model, facts) in models {
+            self.title(&format_title(&model.workload.object, facts.component.as_deref()), model.spot.as_ref())?;
+            self.workload(model, facts)?;
             writeln!(self.out)?;
         }
         Ok(())
@@ -82,7 +83,7 @@ fn place(place: &Place) -> String {
 
 /// The model of one workload.
 impl Page<'_> {
-    fn workload(&mut self, model: &Model, usage: &Usage) -> io::Result<()> {
+    fn workload(&mut self, model: &Model, facts: &ModelFacts) -> io::Result<()> {
         let workload = &model.workload;
         self.line(1, "flavour", workload.flavour.name())?;
         let replicas =
@@ -102,10 +103,10 @@ impl Page<'_> {
         if let Some(governing) = &workload.governing {
             self.line(1, "service", &describe_service(governing))?;
         }
-        if let Some(purpose) = &usage.purpose {
+        if let Some(purpose) = &facts.purpose {
             self.line(1, "purpose", &purpose.to_string())?;
         }
-        if let Some(endpoint) = &usage.endpoint {
+        if let Some(endpoint) = &facts.endpoint {
             self.line(1, "connect", &endpoint.to_string())?;
         }
         if let Some(tool) = workload.gitops {
@@ -161,7 +162,7 @@ impl Page<'_> {
             if let Some(snapshot) = SnapshotView::of(&model.workload, container) {
                 self.line(2, "snapshot", &snapshot.to_string())?;
             }
-            if model.workload.component().is_none() {
+            if !model.workload.is_under_resource() {
                 self.line(2, "delivery", &describe_delivery(container))?;
             }
         }

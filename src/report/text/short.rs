@@ -14,7 +14,7 @@ pub(crate) struct ShortText<'a>(pub(crate) &'a SavedReport);
 
 impl ToText for ShortText<'_> {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
-        for line in self.0.comparison.iter().flat_map(Comparison::lines) {
+        for line in self.0.sections.comparison.iter().flat_map(Comparison::lines) {
             writeln!(page.out, "{}", printable(&line))?;
         }
         for note in self.0.incident_notes() {

@@ -55,7 +55,7 @@ impl Subject<'_> {
     }
 
     fn step(&self, risk: Risk, what: &str, command: String) -> Step {
-        let message = format!("{}: {what}", self.reported.workload.title());
+        let message = format!("{}: {what}", self.reported.title());
         Step { risk, message, command, workloads: vec![self.object().clone()] }
     }
 
@@ -190,7 +190,7 @@ fn bound_memory(subjects: &[Subject], commands: &Commands) -> Vec<Step> {
         }
         (all, Some(fullest)) => {
             let urgent = match fullest.assessed.fill.filter(|fill| *fill > NEARLY_FULL) {
-                Some(fill) => format!(", and {} uses {fill}% of its limit", fullest.reported.workload.title()),
+                Some(fill) => format!(", and {} uses {fill}% of its limit", fullest.reported.title()),
                 None => String::new(),
             };
             let message = format!("No maxmemory in {}{urgent}; {plan}", counted(all.len(), "workload"));

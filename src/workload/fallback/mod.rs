@@ -112,7 +112,7 @@ fn fill_in(server: &mut Container, last_word: LastWord, options: &[String], text
         server.delivery = match last_word {
             LastWord::Args => Delivery::Args,
             LastWord::Env(name) => Delivery::Env(name),
-            LastWord::Script => Delivery::Display("add the option to the server's command in the script".to_owned()),
+            LastWord::Script => Delivery::in_script(),
         };
         server.record_assumed(unknown, &[Assumption::NamedNowhere]);
     }

@@ -23,7 +23,7 @@ pub(super) struct AuditIndex<'a>(HashMap<(&'a ObjectRef, Option<&'a str>), Audit
 impl<'a> AuditIndex<'a> {
     pub(super) fn new(report: &'a SavedReport) -> Self {
         let mut index = HashMap::new();
-        let Some(audit) = &report.audit else { return Self(index) };
+        let Some(audit) = &report.sections.audit else { return Self(index) };
         for risk in &audit.risks {
             let audited = Audited { risk, incidents: Vec::new(), servers: Vec::new() };
             index.entry((&risk.workload, risk.component.as_deref())).or_insert(audited);
@@ -96,14 +96,14 @@ impl Audited<'_> {
 }
 
 pub(super) fn name_cluster(report: &SavedReport) -> Option<&str> {
-    report.audit.as_ref()?.cluster.as_deref()
+    report.sections.audit.as_ref()?.cluster.as_deref()
 }
 
 /// Renders the cluster and the namespace that were read.
 pub(super) fn render_scope(report: &SavedReport) -> Markup {
     html! {
         @if let Some(cluster) = name_cluster(report) { "Cluster " strong { bdi { (cluster) } } " · " }
-        @if let Some(namespace) = report.audit.as_ref().and_then(|audit| audit.namespace.as_ref()) {
+        @if let Some(namespace) = report.sections.audit.as_ref().and_then(|audit| audit.namespace.as_ref()) {
             "namespace " bdi { (namespace) } " · "
         }
     }
@@ -111,7 +111,7 @@ pub(super) fn render_scope(report: &SavedReport) -> Markup {
 
 /// Returns a headline if workloads are dying or open; `of` counts all workloads.
 pub(super) fn describe_urgent(report: &SavedReport, of: &str) -> Option<String> {
-    let risks = &report.audit.as_ref()?.risks;
+    let risks = &report.sections.audit.as_ref()?.risks;
     let [dying, open] = [Risk::Dying, Risk::Open].map(|risk| risks.iter().filter(|one| one.risk == risk).count());
     let is = |count| if count == 1 { "is" } else { "are" };
     match (dying, open) {
@@ -123,12 +123,14 @@ pub(super) fn describe_urgent(report: &SavedReport, of: &str) -> Option<String> 
 }
 
 pub(super) fn render_step_link(report: &SavedReport) -> Markup {
-    let has_steps = report.audit.as_ref().is_some_and(|audit| !audit.next_steps.is_empty());
+    let has_steps = report.sections.audit.as_ref().is_some_and(|audit| !audit.next_steps.is_empty());
     html! { @if has_steps { " " a href="#steps" { "Next steps" } " ·" } }
 }
 
 pub(super) fn render_steps(report: &SavedReport) -> Markup {
-    let Some(audit) = report.audit.as_ref().filter(|audit| !audit.next_steps.is_empty()) else { return html! {} };
+    let Some(audit) = report.sections.audit.as_ref().filter(|audit| !audit.next_steps.is_empty()) else {
+        return html! {};
+    };
     html! {
         section aria-labelledby="steps" {
             h2 #steps { "Next steps" }

@@ -24,7 +24,7 @@ pub(super) fn cost(report: &SavedReport, rows: &[Row], forecast: &Forecast) -> M
         return html! {};
     }
     // Earlier releases saved neither gaps nor, for manifests, the raised requests.
-    let lacks_requests = groups.contains_key(&Outlook::FixedAtCreation) && report.gaps.is_none();
+    let lacks_requests = groups.contains_key(&Outlook::FixedAtCreation) && report.sections.gaps.is_none();
     html! {
         section aria-labelledby="cost" {
             h2 #cost { "What it takes to fix" }
@@ -36,7 +36,7 @@ pub(super) fn cost(report: &SavedReport, rows: &[Row], forecast: &Forecast) -> M
                 @if lacks_requests { li { "Fixes may raise memory requests; these saved findings don't say by how much." } }
                 (memory_to_add(rows))
             }
-            (render_namespaces(report.namespaces.as_deref().unwrap_or_default()))
+            (render_namespaces(report.sections.namespaces.as_deref().unwrap_or_default()))
             (render_nodes(report))
         }
     }
@@ -67,7 +67,7 @@ fn render_group(outlook: Outlook, rules: &RuleCounts) -> Markup {
 
 /// Returns the bytes that the fixes add to the requests of all namespaces.
 fn sum_added(report: &SavedReport) -> i64 {
-    report.namespaces.iter().flatten().fold(0, |sum, namespace| namespace.added_bytes.saturating_add(sum))
+    report.sections.namespaces.iter().flatten().fold(0, |sum, namespace| namespace.added_bytes.saturating_add(sum))
 }
 
 fn render_requests(report: &SavedReport) -> Markup {
@@ -144,7 +144,7 @@ fn render_namespaces(namespaces: &[SavedNamespace]) -> Markup {
 
 /// What the nodes have, and what is left of it then.
 fn render_nodes(report: &SavedReport) -> Markup {
-    let Some(nodes) = report.nodes else { return html! {} };
+    let Some(nodes) = report.sections.nodes else { return html! {} };
     let left = nodes.left_after(sum_added(report));
     html! {
         p {

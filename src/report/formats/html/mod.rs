@@ -127,7 +127,7 @@ fn render_table(rows: &[Row], forecast: &Forecast) -> Markup {
 
 fn render_changes(report: &SavedReport) -> Markup {
     html! {
-        @if let Some(comparison) = &report.comparison {
+        @if let Some(comparison) = &report.sections.comparison {
             section aria-labelledby="changes" {
                 h2 #changes { (comparison.title()) }
                 ul { @for line in comparison.lines() { li { bdi { (line) } } } }

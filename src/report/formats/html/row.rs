@@ -7,6 +7,7 @@ use maud::{Markup, html};
 use super::audit::{AuditIndex, Audited};
 use super::memory::{bar, figures, holds_snapshot, load, verdict};
 use crate::policy::Action;
+use crate::purpose::KnownPurpose;
 use crate::report::forecast::{Forecast, Outlook};
 use crate::report::saved::{
     BySeverity, Headroom, Outgrows, SavedFinding, SavedReport, SavedServer, SavedSnapshot, SavedWorkload,
@@ -18,6 +19,7 @@ use crate::workload::{FactName, LONE_SERVER};
 /// A workload with everything reported about it.
 pub(super) struct Row<'a> {
     pub(super) workload: &'a SavedWorkload,
+    pub(super) purpose: Option<KnownPurpose>,
     pub(super) findings: Vec<&'a SavedFinding>,
     /// That of its most endangered server; `None` if it runs none.
     pub(super) headroom: Option<Headroom>,
@@ -33,11 +35,12 @@ pub(super) struct Row<'a> {
 pub(super) fn build_rows(report: &SavedReport) -> (Vec<Row<'_>>, Vec<&SavedFinding>) {
     let (workloads, others) = report.by_workload();
     let audit = AuditIndex::new(report);
+    let mut purposes = report.purposes.clone();
     let mut rows = Vec::with_capacity(workloads.len());
     for (index, WorkloadFindings { workload, findings }) in workloads.into_iter().enumerate() {
-        let start = report.snapshots.partition_point(|snapshot| snapshot.workload < index);
-        let end = report.snapshots.partition_point(|snapshot| snapshot.workload <= index);
-        let snapshots = report.snapshots.get(start..end).unwrap_or_default();
+        let start = report.sections.snapshots.partition_point(|snapshot| snapshot.workload < index);
+        let end = report.sections.snapshots.partition_point(|snapshot| snapshot.workload <= index);
+        let snapshots = report.sections.snapshots.get(start..end).unwrap_or_default();
         let headroom =
             workload.headroom().or_else(|| has_unknown_role(workload, &findings).then_some(Headroom::Unknown));
         let audited = audit.find(workload);
@@ -48,6 +51,7 @@ pub(super) fn build_rows(report: &SavedReport) -> (Vec<Row<'_>>, Vec<&SavedFindi
         }
         rows.push(Row {
             workload,
+            purpose: purposes.take(workload),
             findings,
             headroom,
             server: server.filter(|_| headroom.is_some()),
@@ -56,7 +60,7 @@ pub(super) fn build_rows(report: &SavedReport) -> (Vec<Row<'_>>, Vec<&SavedFindi
             audited,
         });
     }
-    if report.audit.is_some() {
+    if report.sections.audit.is_some() {
         return (rows, others); // An audit has ordered them by risk.
     }
     rows.sort_by_key(|row| {

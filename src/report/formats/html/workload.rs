@@ -9,14 +9,14 @@ use crate::policy::Action;
 use crate::report::forecast::{Forecast, Outlook};
 use crate::report::page::counted;
 use crate::report::rollout::LOWERED;
-use crate::report::saved::{SavedFinding, SavedRollout, SavedServer, SavedWorkload};
+use crate::report::saved::{SavedFinding, SavedRollout, SavedServer};
 use crate::rules::maxmemory::headroom::BorneRate;
 
 pub(super) fn render_details(row: &Row, forecast: &Forecast) -> Markup {
     let workload = row.workload;
     html! {
         div.story {
-            p.facts { (render_facts(workload)) }
+            p.facts { (render_facts(row)) }
             @if let Some(audited) = &row.audited { (audited.render_details()) }
             @if row.headroom.is_some() {
                 @for server in &workload.servers { (render_server(server, row.borne_rate(server), workload.servers.len() > 1)) }
@@ -32,15 +32,16 @@ pub(super) fn render_details(row: &Row, forecast: &Forecast) -> Markup {
     }
 }
 
-fn render_facts(workload: &SavedWorkload) -> Markup {
+fn render_facts(row: &Row) -> Markup {
+    let workload = row.workload;
     html! {
         (workload.topology)
         @if let Some(replicas) = workload.replicas {
             ", " (replicas) @if replicas == 1 { " replica" } @else { " replicas" }
         }
-        @if let Some(purpose) = workload.purpose() { " · " bdi { (render_text(&purpose.to_string())) } }
+        @if let Some(purpose) = &row.purpose { " · " bdi { (render_text(&purpose.to_string())) } }
         @if let Some(file) = &workload.file { " · " bdi { (file) @if let Some(line) = workload.line { ":" (line) } } }
-        @for (key, value) in workload.shown_labels() { " " span.label { bdi { (key) "=" (value) } } }
+        @for (key, value) in &workload.labels { " " span.label { bdi { (key) "=" (value) } } }
     }
 }
 

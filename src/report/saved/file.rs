@@ -1,0 +1,98 @@
+//! The JSON of a saved report, in which each workload has its purpose.
+
+use std::borrow::Cow;
+
+use jiff::Timestamp;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use super::purpose::Purposes;
+use super::sections::Sections;
+use super::{SavedFinding, SavedReport, SavedRollout, SavedSummary, SavedUnread, SavedWorkload};
+use crate::purpose::KnownPurpose;
+use crate::report::Repair;
+
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct ReportFile<'a> {
+    version: u32,
+    time: Timestamp,
+    findings: Cow<'a, [SavedFinding]>,
+    summary: Cow<'a, SavedSummary>,
+    workloads: Vec<WorkloadEntry<'a>>,
+    #[serde(default, skip_serializing_if = "<[_]>::is_empty")]
+    unread: Cow<'a, [SavedUnread]>,
+    #[serde(default, skip_serializing_if = "is_zero")]
+    unread_redis: usize,
+    #[serde(default, skip_serializing_if = "<[_]>::is_empty")]
+    not_judged: Cow<'a, [SavedUnread]>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    rollouts: Option<Cow<'a, [SavedRollout]>>,
+    #[serde(default, skip_serializing_if = "<[_]>::is_empty")]
+    repairs: Cow<'a, [Repair]>,
+    #[serde(flatten)]
+    sections: Cow<'a, Sections>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct WorkloadEntry<'a> {
+    #[serde(flatten)]
+    workload: Cow<'a, SavedWorkload>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    purpose: Option<KnownPurpose>,
+}
+
+impl Serialize for SavedReport {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut purposes = self.purposes.clone();
+        let mut workloads = Vec::with_capacity(self.workloads.len());
+        for workload in &self.workloads {
+            workloads.push(WorkloadEntry { workload: Cow::Borrowed(workload), purpose: purposes.take(workload) });
+        }
+        let file = ReportFile {
+            version: self.version,
+            time: self.time,
+            findings: Cow::Borrowed(&self.findings),
+            summary: Cow::Borrowed(&self.summary),
+            workloads,
+            unread: Cow::Borrowed(&self.unread),
+            unread_redis: self.unread_redis,
+            not_judged: Cow::Borrowed(&self.not_judged),
+            rollouts: self.rollouts.as_deref().map(Cow::Borrowed),
+            repairs: Cow::Borrowed(&self.repairs),
+            sections: Cow::Borrowed(&self.sections),
+        };
+        file.serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for SavedReport {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let file = ReportFile::deserialize(deserializer)?;
+        let mut purposes = Purposes::default();
+        let mut workloads = Vec::with_capacity(file.workloads.len());
+        for WorkloadEntry { workload, purpose } in file.workloads {
+            purposes.add(&workload, purpose);
+            workloads.push(workload.into_owned());
+        }
+        Ok(Self {
+            version: file.version,
+            time: file.time,
+            findings: file.findings.into_owned(),
+            summary: file.summary.into_owned(),
+            workloads,
+            unread: file.unread.into_owned(),
+            unread_redis: file.unread_redis,
+            not_judged: file.not_judged.into_owned(),
+            rollouts: file.rollouts.map(Cow::into_owned),
+            repairs: file.repairs.into_owned(),
+            sections: file.sections.into_owned(),
+            purposes,
+            unsaved: Vec::new(),
+        })
+    }
+}
+
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
+fn is_zero(count: &usize) -> bool {
+    *count == 0
+}

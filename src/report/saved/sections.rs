@@ -1,0 +1,78 @@
+//! The optional sections of a saved report. They are in its JSON, but not in the public Rust API.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::audit::SavedAudit;
+use super::finding_list::list_advisory;
+use super::gap::{SavedGap, list_gaps};
+use super::rollout::{SavedAdoptable, SavedExclusion, SavedNamespace, SavedSideEffects};
+use super::snapshot::{SavedSnapshot, list_snapshots};
+use super::workload::SavedWorkload;
+use crate::impact::NamespaceMode;
+use crate::kubernetes::ObjectRef;
+use crate::kubernetes::capacity::NodeMemory;
+use crate::report::RunReport;
+use crate::report::changes::Comparison;
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(crate) struct Sections {
+    /// The amounts that fixes add to the memory requests of namespaces: at the next rollouts, or when the manifests are created.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) namespaces: Option<Vec<SavedNamespace>>,
+    /// For `check --before`, the effect of the change on each Redis.
+    #[serde(flatten)]
+    pub(crate) comparison: Option<Comparison>,
+    /// For an audit, the risks, the incidents and the next steps.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) audit: Option<SavedAudit>,
+    /// For a cluster, the memory of its nodes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) nodes: Option<NodeMemory>,
+    /// For a cluster, what the annotation `plimsoll.dev/adopt` would let a rollout fix.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) adoptable: Vec<SavedAdoptable>,
+    /// For a cluster, the workloads whose next rollout gives back a raised memory request.
+    #[serde(default, rename = "loweredRequests", skip_serializing_if = "Vec::is_empty")]
+    pub(crate) lowered_requests: Vec<ObjectRef>,
+    /// For a cluster, the workloads whose next rollout drifts or loses values.
+    #[serde(default, rename = "sideEffects", skip_serializing_if = "Vec::is_empty")]
+    pub(crate) side_effects: Vec<SavedSideEffects>,
+    /// For a cluster, the mode of each namespace and its denials under `enforce`.
+    #[serde(default, rename = "namespaceModes", skip_serializing_if = "Vec::is_empty")]
+    pub(crate) namespace_modes: Vec<NamespaceMode>,
+    /// The namespaces for which the webhook is never called.
+    #[serde(default, rename = "excludedNamespaces", skip_serializing_if = "Vec::is_empty")]
+    pub(crate) excluded_namespaces: Vec<SavedExclusion>,
+    /// How far findings are from the allowed values; `None` in the files of earlier releases.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) gaps: Option<Vec<SavedGap>>,
+    /// The write rates that snapshots bear, in the order of the workloads.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) snapshots: Vec<SavedSnapshot>,
+    /// The fingerprints of the findings that fail no run, since nobody has named their rule or its ruleset.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) advisory: BTreeSet<String>,
+}
+
+impl Sections {
+    pub(super) fn new(report: &RunReport, workloads: &[SavedWorkload]) -> Self {
+        let is_of_cluster = !report.rollouts.is_empty();
+        Self {
+            namespaces: (is_of_cluster || !report.namespaces.is_empty())
+                .then(|| report.namespaces.iter().map(SavedNamespace::new).collect()),
+            comparison: report.comparison.clone(),
+            audit: SavedAudit::new(report),
+            nodes: report.nodes,
+            adoptable: report.adoptable.iter().map(|(workload, rules)| SavedAdoptable::new(workload, rules)).collect(),
+            lowered_requests: report.lowered.iter().cloned().collect(),
+            side_effects: SavedSideEffects::list(report),
+            namespace_modes: report.namespace_modes.clone(),
+            excluded_namespaces: report.excluded.iter().map(|(name, why)| SavedExclusion::new(name, why)).collect(),
+            gaps: Some(list_gaps(report)),
+            advisory: list_advisory(report),
+            snapshots: list_snapshots(report, workloads),
+        }
+    }
+}
