@@ -39,7 +39,7 @@ pub(crate) fn compare<'a>(name: &str, old: Side<'a>, new: Side<'a>) -> Compared<
     let outcomes = map_in_parallel(&pairs, |pair| judge_pair(*pair, &old, &new, &random));
     let old_decisions = judge_workloads(old.policies, &old.workloads);
     let mut decisions = judge_workloads(new.policies, &new.workloads);
-    let mut comparison = Comparison::new(name, &old.gaps, &new.gaps);
+    let mut comparison = Comparison::new(name, &old.unjudged, &new.unjudged);
     let mut harms_of_removed: Vec<Vec<WeighedFinding>> = vec![Vec::new(); old.workloads.len()];
     for (pair, Outcome { change, harms }) in pairs.into_iter().zip(outcomes) {
         match pair {
@@ -62,8 +62,8 @@ pub(crate) fn compare<'a>(name: &str, old: Side<'a>, new: Side<'a>) -> Compared<
                     new_findings::drop_fresh_volume(own, &old_workload.workload, &new_workload.workload);
                 }
                 new_findings::add_harms(own, harms);
-                if let Some(gap) = side::find_stand_in(old_workload, new_workload) {
-                    comparison.add_gap(&gap);
+                if let Some(input) = side::find_stand_in(old_workload, new_workload) {
+                    comparison.add_gap(&input);
                 }
             }
         }

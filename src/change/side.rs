@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::manifests::{BaseCheckout, ManifestSet, ManifestWorkload, Project, name_from_here};
+use crate::manifests::{BaseCheckout, ManifestSet, ManifestWorkload, MessageLevel, Project, name_from_here};
 use crate::policy::Policies;
 use crate::yaml::Diagnostic;
 
@@ -11,7 +11,7 @@ pub(crate) struct Side<'a> {
     pub(super) policies: &'a Policies,
     pub(super) workloads: Vec<ManifestWorkload<'a>>,
     /// The inputs that may hold a Redis, and were not read or rendered.
-    pub(super) gaps: Vec<Diagnostic>,
+    pub(super) unjudged: Vec<Diagnostic>,
     /// The copy that it was read from. Its files are named as those of the working tree.
     checkout: Option<&'a BaseCheckout>,
 }
@@ -23,10 +23,10 @@ impl<'a> Side<'a> {
         workloads: Vec<ManifestWorkload<'a>>,
         checkout: Option<&'a BaseCheckout>,
     ) -> Self {
-        let mut side = Self { project, policies, workloads, gaps: Vec::new(), checkout };
-        for mut gap in project.list_hidden_servers() {
-            gap.file = gap.file.map(|file| side.name_file(&file).into());
-            side.gaps.push(gap);
+        let mut side = Self { project, policies, workloads, unjudged: Vec::new(), checkout };
+        for mut input in project.list_hidden_servers() {
+            input.file = input.file.map(|file| side.name_file(&file).into());
+            side.unjudged.push(input);
         }
         side
     }
@@ -52,10 +52,10 @@ impl<'a> Side<'a> {
 
     /// Returns true if a workload that only the other side shows, in `file`, may be in an input that this one could not read.
     pub(super) fn may_hide(&self, file: &str, other: &Side) -> bool {
-        let is_only_here = |gap: &Diagnostic| other.gaps.iter().all(|shared| shared.file != gap.file);
-        let gaps = &self.project.gaps;
-        let mut unlikely = gaps.notes.iter().chain(&gaps.skipped).filter_map(|gap| gap.file.as_deref());
-        self.gaps.iter().any(|gap| gap.file.as_deref() == Some(file) || is_only_here(gap))
+        let is_only_here = |input: &Diagnostic| other.unjudged.iter().all(|shared| shared.file != input.file);
+        let notes = self.project.unjudged.list_messages(&[MessageLevel::Note, MessageLevel::Skipped]);
+        let mut unlikely = notes.iter().filter_map(|input| input.file.as_deref());
+        self.unjudged.iter().any(|input| input.file.as_deref() == Some(file) || is_only_here(input))
             || unlikely.any(|unrendered| self.name_file(unrendered) == file)
     }
 }

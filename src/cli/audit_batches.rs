@@ -15,7 +15,6 @@ use crate::kubernetes::capacity::NodeMemory;
 use crate::manifests::{ManifestSet, ManifestWorkload, find_labels_to_give, judge_workloads};
 use crate::policy::{Policies, Reach};
 use crate::report::{History, RunReport};
-use crate::rules::ruleset::fails_on_unjudged;
 use crate::workload::Workload;
 use crate::yaml::Diagnostic;
 
@@ -82,10 +81,8 @@ impl Audited {
     /// Adds to the report how many objects were read, and which were not judged.
     pub(super) fn count_objects(&mut self, set: &ManifestSet, policies: &Policies) {
         self.report.objects = set.objects + self.alone.len();
-        self.report.add_not_judged(&set.list_passed_over());
-        if !fails_on_unjudged(policies.newest_ruleset()) {
-            self.report.unjudged.suspected = set.count_suspected();
-        }
+        self.report.add_unjudged(set.list_passed_over());
+        self.report.ruleset = policies.newest_ruleset();
     }
 
     /// Prints the notes that each batch would repeat.

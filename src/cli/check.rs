@@ -24,12 +24,11 @@ use super::progress::{self, Progress};
 use super::purposes::{add_purposes, note_unmatched};
 use crate::engine;
 use crate::manifests::{
-    ManifestSet, ManifestWorkload, Manifests, Project, RenderOptions, find_labels_to_give, find_misplaced,
-    find_wrong_types, locate_places,
+    ManifestSet, ManifestWorkload, Manifests, MessageLevel, Project, RenderOptions, find_labels_to_give,
+    find_misplaced, find_wrong_types, locate_places,
 };
 use crate::policy::{Policies, Reach};
 use crate::report::{self, CheckedFinding, RunReport};
-use crate::rules::ruleset::fails_on_unjudged;
 use crate::yaml::{Diagnostic, Location};
 
 #[derive(Debug, Args)]
@@ -102,7 +101,7 @@ impl Check {
             None => report_with_fixes(&project, workloads, &policies, input.paths(), outputs.detail()),
         };
         report.fix_arguments = self.fix_arguments.write(input.paths());
-        add_gaps(&mut report, &project, &policies, &input.options);
+        add_unjudged(&mut report, &project, &policies, &input.options);
         report.add_unread(&refused, 0);
         let mut threshold = self.threshold.with_settings(&settings);
         threshold.may_be_empty = self.changed || earlier.is_some() || project.has_sources;
@@ -175,28 +174,17 @@ fn print_mistakes(workloads: &[ManifestWorkload], policies: &Policies) -> Vec<Di
 }
 
 /// Adds to the report what was not read, not rendered or not judged, and what the webhook never reviews.
-fn add_gaps(report: &mut RunReport, project: &Project, policies: &Policies, options: &RenderOptions) {
+fn add_unjudged(report: &mut RunReport, project: &Project, policies: &Policies, options: &RenderOptions) {
     report.find_excluded(policies, &Reach::default());
-    report.unjudged.fails = fails_on_unjudged(policies.newest_ruleset());
-    report.add_unread(&project.gaps.errors, project.gaps.errors.len());
-    report.add_not_judged(&project.gaps.passed_over);
-    report.add_not_judged(&project.gaps.suspected);
-    report.add_not_judged(&project.gaps.newly_named);
-    report.unjudged.suspected = project.gaps.suspected.len() + project.gaps.newly_named.len();
-    report.unjudged.servers = project.gaps.servers;
-    if options.follows_deployments {
-        report.unjudged.servers += project.gaps.newly_named.len();
-    } else {
-        report.unjudged.newly_named = project.gaps.newly_named.len();
-    }
-    if project.gaps.downloads > 0 && !options.allows_download && !options.is_off {
-        report.unjudged.download_command = Some(write_download_command());
+    let errors = project.unjudged.list_messages(&[MessageLevel::Error]);
+    report.add_unread(&errors, errors.len());
+    report.add_unjudged(project.unjudged.list_passed_over());
+    if project.unjudged.needs_download() && !options.allows_download && !options.is_off {
+        report.download_command = Some(write_download_command());
     }
     for set in project.sets() {
-        report.unjudged.servers += set.count_unjudged_servers();
-        report.unjudged.suspected += set.count_suspected();
         report.add_unread(&set.diagnostics, set.unread_redis);
-        report.add_not_judged(&set.list_passed_over());
+        report.add_unjudged(set.list_passed_over());
     }
 }
 

@@ -21,7 +21,7 @@ use crate::fix::{
     Outcome, Selection, Tense, find_waiting, fix_manifests, fix_project, fix_releases, write_diff, write_summary,
 };
 use crate::kubernetes::Quantity;
-use crate::manifests::{ManifestSet, STDIN, read_stdin};
+use crate::manifests::{ManifestSet, MessageLevel, STDIN, read_stdin};
 use crate::policy::Policies;
 use crate::report::Page;
 use crate::rules;
@@ -153,7 +153,7 @@ fn fix_paths(
     let sets: Vec<&ManifestSet> = project.sets().collect();
     let policies = add_purposes(policies, &sets, &settings.file.purposes, &input.options.boundary);
     note_ignored_purposes(&sets, &policies);
-    let has_unread = !project.gaps.errors.is_empty() || project.sets().any(|set| set.unread_redis > 0);
+    let has_unread = project.unjudged.has_level(MessageLevel::Error) || project.sets().any(|set| set.unread_redis > 0);
     progress::stage("Finding fixes");
     let waiting = find_waiting(project.sets(), &policies, selection);
     let releases = fix_releases(&mut project, &editable, &policies, selection);

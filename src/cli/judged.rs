@@ -74,7 +74,7 @@ pub(super) fn add_decisions(
     policies: &Policies,
     detail: Detail,
 ) {
-    report.is_brief = ruleset::prints_briefly(policies.newest_ruleset());
+    report.ruleset = policies.newest_ruleset();
     if matches!(detail, Detail::Edits | Detail::All) {
         report.namespaces.extend(measure_creation(policies, &workloads, &decisions));
     }

@@ -20,10 +20,7 @@ pub(crate) fn fix_project(
     selection: &Selection,
 ) -> Outcome {
     let mut outcome = fix_plain(project, policies, selection);
-    outcome.is_partial |= !project.gaps.errors.is_empty()
-        || !project.gaps.passed_over.is_empty()
-        || project.gaps.servers > 0
-        || !project.gaps.newly_named.is_empty();
+    outcome.is_partial |= project.unjudged.has_reported();
     let patched: Vec<_> = project.renderings.iter().map(|set| project.patches.find_changed(set, policies)).collect();
     let mut overlays = fix_overlays(project, editable, &patched, (policies, selection));
     outcome.append(std::mem::take(&mut overlays.outcome));

@@ -25,7 +25,7 @@ pub(super) enum Risk {
     LargeStep(LargeStep),
     /// Another reader of the source may mount a volume.
     LostSnapshots,
-    /// Release 0.3 took the configuration for refused, so the fix would restart the server at a Helm upgrade.
+    /// The server may run unpatched because of a newer directive, so the fix would restart it at a Helm upgrade.
     NewerDirective,
 }
 

@@ -34,6 +34,7 @@ mod subchart;
 mod test_data;
 mod typos;
 mod unjudged;
+mod unjudged_inputs;
 mod unseen;
 mod workload;
 mod wrong_types;
@@ -67,6 +68,7 @@ pub(crate) use self::set::{DocumentId, ManifestSet};
 pub(crate) use self::subchart::list_subcharts;
 pub(crate) use self::test_data::is_test_data;
 pub(crate) use self::unjudged::name_unjudged;
+pub(crate) use self::unjudged_inputs::{MessageLevel, UnjudgedInput};
 pub(crate) use self::unseen::Unseen;
 pub(crate) use self::workload::{
     ManifestWorkload, find_labels_to_give, judge_workloads, locate_in_manifests, locate_values_in_manifests,

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use super::document::CLUSTER;
 use crate::kubernetes::{Kind, ObjectRef, Snapshot, json, list, text};
 use crate::operators::resource_of;
+use crate::rules::Ruleset;
 use crate::workload::{Reading, is_enterprise_server, is_operators, is_to_be_filled_in};
 use crate::yaml::{Diagnostic, Position, Span};
 
@@ -34,10 +35,8 @@ pub(crate) enum Reason {
     UnknownKind,
     /// What a Job starts runs to an end, and a server does not.
     Job,
-    /// An operator makes Redis workloads of it.
-    Operator,
-    /// The same, for an operator that release 0.2 did not name: it fails no run before ruleset 0.3.
-    NewOperator,
+    /// An operator makes Redis workloads of it. It can fail a run from this ruleset on.
+    Operator(Ruleset),
     /// Kustomize makes objects of it and of the files beside it.
     Kustomization,
     /// The image of a container that is named like a server is a placeholder.
@@ -66,10 +65,10 @@ impl Reason {
             return Some(Self::Kustomization);
         }
         if is_operators(name, object) {
-            return Some(Self::Operator);
+            return Some(Self::Operator(Ruleset::FIRST));
         }
         if is_enterprise_server(name) {
-            return Some(Self::NewOperator);
+            return Some(Self::Operator(Ruleset::V0_3));
         }
         if name.group() == "batch" {
             // Most run a client.
@@ -143,7 +142,7 @@ pub(super) fn find_unjudged_owners(objects: impl Iterator<Item = Arc<Value>>) ->
     }
     owners
         .into_iter()
-        .map(|name| Unjudged { file: Arc::clone(&CLUSTER), line: 0, name, reason: Reason::NewOperator })
+        .map(|name| Unjudged { file: Arc::clone(&CLUSTER), line: 0, name, reason: Reason::Operator(Ruleset::V0_3) })
         .collect()
 }
 
@@ -166,7 +165,7 @@ pub(crate) fn name_unjudged(unjudged: &[Unjudged]) -> Vec<Diagnostic> {
                 "a Kustomization is not judged: build it first: `kubectl kustomize … | plimsoll check -`".to_owned()
             }
             Reason::Job => format!("{name}{more}: runs a Redis server, but a {} is not judged", name.kind),
-            Reason::Operator | Reason::NewOperator => {
+            Reason::Operator(_) => {
                 format!("{name}{more}: not judged: its Redis operator ({}) is not supported", name.group())
             }
             Reason::Placeholder => format!(

@@ -328,7 +328,7 @@ impl<'a> ManifestWorkload<'a> {
             values: chart.values.as_ref(),
             unread_keys: &chart.unread_keys,
             rendering: None,
-            is_newly_judged: self.inventory.set().is_newly_judged,
+            since: self.inventory.set().since,
         }
     }
 

@@ -74,16 +74,16 @@ pub(crate) enum DataOutcome {
 
 impl Comparison {
     /// Starts a comparison with the inputs that each side could not read.
-    pub(crate) fn new(before: &str, old_gaps: &[Diagnostic], new_gaps: &[Diagnostic]) -> Self {
-        let mut not_compared: Vec<String> = new_gaps.iter().map(ToString::to_string).collect();
-        for gap in old_gaps.iter().filter(|old| new_gaps.iter().all(|new| new.file != old.file)) {
-            not_compared.push(format!("in {before}, {gap}"));
+    pub(crate) fn new(before: &str, old_unjudged: &[Diagnostic], new_unjudged: &[Diagnostic]) -> Self {
+        let mut not_compared: Vec<String> = new_unjudged.iter().map(ToString::to_string).collect();
+        for input in old_unjudged.iter().filter(|old| new_unjudged.iter().all(|new| new.file != old.file)) {
+            not_compared.push(format!("in {before}, {input}"));
         }
         Self { before: before.to_owned(), changes: Vec::new(), not_compared, old_findings: 0 }
     }
 
-    pub(crate) fn add_gap(&mut self, gap: &Diagnostic) {
-        let line = gap.to_string();
+    pub(crate) fn add_gap(&mut self, input: &Diagnostic) {
+        let line = input.to_string();
         if !self.not_compared.contains(&line) {
             self.not_compared.push(line);
         }
@@ -105,7 +105,7 @@ impl Comparison {
         self.changes
             .iter()
             .map(Change::describe)
-            .chain(self.not_compared.iter().map(|gap| format!("not compared: {gap}")))
+            .chain(self.not_compared.iter().map(|input| format!("not compared: {input}")))
     }
 
     /// Returns the sentences for the end of a summary.

@@ -35,6 +35,7 @@ mod topics;
 mod trend;
 mod triage;
 mod trial;
+mod unjudged;
 mod worse;
 
 pub use self::cases::{CaseResult, CaseResults};
@@ -61,7 +62,7 @@ pub use self::released::{LocatedFinding, Report, ReportedWorkload};
 pub use self::repair::Repair;
 pub use self::rollout::NextRollout;
 pub use self::rule_table::{RulePage, RuleTable};
-pub(crate) use self::run::{RunReport, UnjudgedCounts};
+pub(crate) use self::run::RunReport;
 pub(crate) use self::saved::BASELINE;
 pub use self::saved::{
     BySeverity, Headroom, Inner, ReadError, SavedEdit, SavedFinding, SavedFix, SavedOrigin, SavedPeak, SavedRelated,
@@ -77,3 +78,4 @@ pub use self::trial::{
     ApplyResult, Denial, ObjectChange, Remark, StoredAs, Trial, TrialCounts, TrialEvent, TrialInput, TrialStage,
     TriedObject, WebhookEffect,
 };
+pub(crate) use self::unjudged::Strictness;

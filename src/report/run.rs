@@ -14,8 +14,9 @@ use crate::engine::Judged;
 use crate::impact::{NamespaceMemory, NamespaceMode, SideEffects};
 use crate::kubernetes::ObjectRef;
 use crate::kubernetes::capacity::NodeMemory;
+use crate::manifests::UnjudgedInput;
 use crate::policy::{Action, Policies, Reach};
-use crate::rules::Severity;
+use crate::rules::{Ruleset, Severity, ruleset};
 use crate::yaml::Diagnostic;
 
 /// Everything that a door found.
@@ -30,9 +31,9 @@ pub(crate) struct RunReport {
     /// How many objects may run Redis and are not judged, such as the resources of operators.
     pub(crate) passed_over: usize,
     /// Those objects, each with the reason.
-    pub(crate) not_judged: Vec<Diagnostic>,
-    /// Their weight for the exit code of `check`.
-    pub(crate) unjudged: UnjudgedCounts,
+    pub(crate) unjudged: Vec<UnjudgedInput>,
+    /// The command that judges those that wait for a download.
+    pub(crate) download_command: Option<String>,
     /// The one namespace of a cluster that was audited; nothing where there is no such bound.
     pub(crate) namespace: Option<String>,
     /// The name of the cluster that was audited.
@@ -67,40 +68,24 @@ pub(crate) struct RunReport {
     pub(crate) excerpts: Excerpts,
     /// True if a purpose is declared under a ruleset that ignores it.
     pub(crate) has_idle_purpose: bool,
-    /// True if the ruleset has the text leave out details that nobody asked for.
-    pub(crate) is_brief: bool,
+    /// The newest ruleset that is named.
+    pub(crate) ruleset: Option<Ruleset>,
     /// The arguments with which `plimsoll fix` reads and judges the same. Each starts with a space.
     pub(crate) fix_arguments: String,
 }
 
-/// Counts of the objects that are not judged.
-#[derive(Debug, Default)]
-pub(crate) struct UnjudgedCounts {
-    /// Those that probably run Redis, and don't only mention it.
-    pub(crate) servers: usize,
-    /// Those of the `servers` that `--strict` lets pass.
-    pub(crate) suspected: usize,
-    /// True if the ruleset fails a run for the `servers`.
-    pub(crate) fails: bool,
-    /// Further servers, for which only a newer ruleset fails.
-    pub(crate) newly_named: usize,
-    /// The command that judges those that wait for a download.
-    pub(crate) download_command: Option<String>,
-}
-
 impl RunReport {
+    /// Returns true if the text leaves out details that nobody asked for.
+    pub(crate) fn is_brief(&self) -> bool {
+        ruleset::prints_briefly(self.ruleset)
+    }
+
     /// Adds what could not be read, of which the first `of_redis` may hold Redis.
     pub(crate) fn add_unread(&mut self, diagnostics: &[Diagnostic], of_redis: usize) {
         let (first, others) = diagnostics.split_at(of_redis.min(diagnostics.len()));
         self.unreadable.splice(self.unread_redis..self.unread_redis, first.iter().cloned());
         self.unreadable.extend_from_slice(others);
         self.unread_redis += first.len();
-    }
-
-    /// Adds objects that may run Redis and are not judged.
-    pub(crate) fn add_not_judged(&mut self, diagnostics: &[Diagnostic]) {
-        self.not_judged.extend_from_slice(diagnostics);
-        self.passed_over += diagnostics.len();
     }
 
     /// Returns true if a running workload could not be created again for this finding. A fix that only waits for its

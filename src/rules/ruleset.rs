@@ -91,7 +91,7 @@ pub(crate) fn lowers_minor_resources(named: Option<Ruleset>) -> bool {
     named >= Some(Ruleset::V0_4)
 }
 
-/// Returns true if `check` and `fix` leave out what nobody deploys, and `check` fails for servers that 0.3 did not name.
+/// Returns true if `check` and `fix` leave out what nobody deploys.
 pub(crate) fn follows_deployments(named: Option<Ruleset>) -> bool {
     named >= Some(Ruleset::V0_4)
 }

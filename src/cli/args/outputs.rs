@@ -113,7 +113,7 @@ impl Outputs {
     pub(crate) fn write_findings(&self, report: &RunReport, gate: Gate) -> Result<(), Failure> {
         // A threshold of info asks for them too.
         let is_folded = !self.shows_all && gate != Gate::Severity(Severity::Info);
-        let text = ReportText { report, is_folded, is_brief: report.is_brief && !self.shows_details, gate };
+        let text = ReportText { report, is_folded, is_brief: report.is_brief() && !self.shows_details, gate };
         if self.targets.iter().all(Output::is_full_text) {
             self.write(|_, page| text.write_text(page))?;
         } else {

@@ -19,11 +19,11 @@ use crate::cli::failure::Failure;
 use crate::cli::progress;
 use crate::manifests::{
     BaseCheckout, Boundary, Capabilities, ChartStore, ChartValues, DeployedIgnores, Downloads, Excludes, Manifests,
-    Project, RenderOptions, Sources, Survey, find_deployed, find_sources, folder_of, is_in_kustomization, list_sources,
-    name_undeployed,
+    MessageLevel, Project, RenderOptions, Sources, Survey, find_deployed, find_sources, folder_of, is_in_kustomization,
+    list_sources, name_undeployed,
 };
 use crate::policy::Policies;
-use crate::rules::{Ruleset, ruleset};
+use crate::rules::Ruleset;
 use crate::yaml::Diagnostic;
 
 /// Manifests, overlays and charts. Flatten it first, as [`SettingsArgs`] requires.
@@ -176,7 +176,7 @@ impl ProjectArgs {
             store,
             vendored,
             is_off,
-            follows_deployments: false,
+            ruleset: None,
             typed: ChartValues {
                 files: self.values.clone(),
                 set: self.set.clone(),
@@ -202,7 +202,7 @@ impl Input {
 
     /// Sets the ruleset, which decides whether files that nobody deploys are read.
     pub(crate) fn set_ruleset(&mut self, named: Option<Ruleset>) {
-        self.options.follows_deployments = ruleset::follows_deployments(named);
+        self.options.ruleset = named;
     }
 
     /// Keeps a file that configures the run from being read as a manifest.
@@ -231,7 +231,7 @@ impl Input {
             sources.inner.clear();
             sources.charts.clear();
         }
-        if !self.options.follows_deployments {
+        if !self.options.follows_deployments() {
             print_diagnostics(name_test_data(&std::mem::take(&mut sources.undeployed)).as_slice());
         }
         let mut project = self.read_sources(sources)?;
@@ -259,7 +259,7 @@ impl Input {
         sources.files.retain(|file| file.as_os_str() != "-");
         let survey = Survey::new(&sources);
         let mut project = Project::read(sources, &self.options);
-        survey.add_gaps(&mut project, &self.options);
+        survey.add_to(&mut project, &self.options);
         Ok((project, plain))
     }
 
@@ -284,7 +284,7 @@ impl Input {
         sources.leave_out(&self.own_files);
         let survey = Survey::new(&sources);
         let mut project = Project::read(sources, &self.options);
-        survey.add_gaps(&mut project, &self.options);
+        survey.add_to(&mut project, &self.options);
         project
     }
 
@@ -305,7 +305,7 @@ impl Input {
         undeployed.retain(|folder| self.options.is_changed(folder));
         let survey = Survey::new(&sources);
         let mut project = Project::read(sources, &self.options);
-        survey.add_gaps(&mut project, &self.options);
+        survey.add_to(&mut project, &self.options);
         if self.options.changed.is_some() {
             project.plain.keep_notes(|file| self.options.is_changed(file.as_ref()));
         }
@@ -319,18 +319,14 @@ impl Input {
         print_diagnostics(&project.overlays.notes);
         print_diagnostics(&project.patches.describe(project.sets()));
         if self.shows_all {
-            print_all_diagnostics(&project.gaps.skipped);
-            print_all_diagnostics(&project.gaps.notes);
+            print_all_diagnostics(&project.unjudged.list_messages(&[MessageLevel::Skipped, MessageLevel::Note]));
         } else {
-            print_diagnostics(&project.gaps.count_skipped());
-            print_diagnostics(&project.gaps.fold_notes());
+            print_diagnostics(&project.unjudged.fold_skipped());
+            print_diagnostics(&project.unjudged.fold_notes());
         }
-        print_all_diagnostics(&project.gaps.warnings);
-        print_all_diagnostics(&project.gaps.newly_named);
-        print_all_diagnostics(&project.gaps.errors);
+        print_all_diagnostics(&project.unjudged.list_messages(&[MessageLevel::Warning, MessageLevel::Error]));
         let is_explained = project.has_sources
-            || project.gaps.servers > 0
-            || !project.gaps.newly_named.is_empty()
+            || project.unjudged.has_level(MessageLevel::Warning)
             || !undeployed.is_empty()
             || !project.plain.diagnostics.is_empty()
             || !project.plain.notes.is_empty();

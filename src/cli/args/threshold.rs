@@ -4,7 +4,7 @@ use clap::Args;
 
 use super::gate::GateArgs;
 use super::settings::Settings;
-use crate::report::{Gate, RunReport};
+use crate::report::{Gate, RunReport, Strictness};
 use crate::rules::Severity;
 
 /// Part of what was named could not be read, and nothing else is wrong: it must not look like a clean bill.
@@ -63,13 +63,7 @@ impl ThresholdArgs {
             Some(comparison) if !comparison.is_complete() => return UNSEEN,
             _ => {}
         }
-        if report.unread_redis > 0 || (report.unjudged.fails && report.unjudged.servers > 0) {
-            return UNSEEN;
-        }
-        let has_unknown = report.counted().any(|found| found.is_unknown() && !found.is_advisory());
-        if self.strict
-            && (has_unknown || !report.unreadable.is_empty() || report.passed_over > report.unjudged.suspected)
-        {
+        if report.fails_as_incomplete(if self.strict { Strictness::Strict } else { Strictness::Usual }) {
             return UNSEEN;
         }
         if (report.objects == 0 && !self.may_be_empty) || (self.require_workloads && report.workloads.is_empty()) {

@@ -21,7 +21,7 @@ const EXAMPLE_LIMIT: u64 = 1 << 30;
 pub(super) struct Survey {
     pub(super) servers: Vec<Server>,
     /// True if something that may hold a Redis could not be read or rendered.
-    has_gaps: bool,
+    may_lack_servers: bool,
 }
 
 /// A workload or an operator's resource that runs servers.
@@ -81,13 +81,11 @@ pub(super) fn read_servers(args: &ProjectArgs, ruleset: Ruleset) -> Result<Surve
             server.needs_file |= is_shared;
         }
     }
-    Ok(Survey { servers, has_gaps: has_gaps(&project) })
+    Ok(Survey { servers, may_lack_servers: may_lack_servers(&project) })
 }
 
-fn has_gaps(project: &Project) -> bool {
-    let gaps = &project.gaps;
-    gaps.servers + gaps.errors.len() + gaps.newly_named.len() > 0
-        || project.sets().any(|set| set.unread_redis + set.count_unjudged_servers() > 0)
+fn may_lack_servers(project: &Project) -> bool {
+    project.unjudged.has_server() || project.sets().any(|set| set.unread_redis + set.count_unjudged_servers() > 0)
 }
 
 impl Survey {
@@ -136,7 +134,7 @@ impl Survey {
         for server in &self.servers {
             page.wrapped(&server.describe(), 2)?;
         }
-        if self.has_gaps {
+        if self.may_lack_servers {
             page.wrapped("The files that could not be read or rendered may hold more.", 0)?;
         }
         Ok(())

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use crate::cli::args::project::ProjectArgs;
 use crate::cli::args::settings::Settings;
 use crate::cli::failure::Failure;
-use crate::manifests::{ManifestSet, Manifests};
+use crate::manifests::{ManifestSet, Manifests, MessageLevel};
 use crate::policy::Policies;
 use crate::report::{Trial, TrialEvent};
 
@@ -26,17 +26,8 @@ pub(super) fn read_groups(
     let input = args.resolve(settings)?;
     let (project, mut plain) = input.read_to_apply(settings)?;
     let patches = project.patches.describe(project.sets());
-    for diagnostic in [
-        &project.overlays.notes,
-        &patches,
-        &project.gaps.notes,
-        &project.gaps.warnings,
-        &project.gaps.newly_named,
-        &project.gaps.errors,
-    ]
-    .into_iter()
-    .flatten()
-    {
+    let unjudged = project.unjudged.list_messages(&[MessageLevel::Note, MessageLevel::Warning, MessageLevel::Error]);
+    for diagnostic in [&project.overlays.notes, &patches, &unjudged].into_iter().flatten() {
         trial.add(TrialEvent::Problem(diagnostic.clone()));
     }
     plain.fill_namespaces(input.options.namespace.as_deref());
@@ -48,7 +39,7 @@ pub(super) fn read_groups(
     }
     // With nothing else to say, a source without a sign of Redis may be the one that the user meant.
     if groups.iter().all(|group| group.manifests.documents.is_empty()) {
-        for diagnostic in project.gaps.skipped {
+        for diagnostic in project.unjudged.list_messages(&[MessageLevel::Skipped]) {
             trial.add(TrialEvent::Problem(diagnostic));
         }
     }

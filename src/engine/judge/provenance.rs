@@ -5,6 +5,7 @@ use serde_json::Value;
 use super::ignore::names_rule;
 use crate::engine::verdict::Judged;
 use crate::policy::{Action, Ignored};
+use crate::rules::Ruleset;
 use crate::workload::{ParentChart, RenderingFacts};
 
 /// The origin of a manifest. A stored object has the default.
@@ -23,8 +24,8 @@ pub(crate) struct Provenance<'a> {
     /// The top keys of the values that may be meant for a server, and reach none.
     pub(crate) unread_keys: &'a [&'static str],
     pub(crate) rendering: Option<&'a RenderingFacts>,
-    /// True if its findings fail no run before the ruleset that follows deployments.
-    pub(crate) is_newly_judged: bool,
+    /// The ruleset that has to be named before its findings fail a run.
+    pub(crate) since: Option<Ruleset>,
 }
 
 impl Provenance<'_> {

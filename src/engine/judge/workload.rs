@@ -20,7 +20,7 @@ use crate::kubernetes::{Inventory, ObjectRef};
 use crate::patch;
 use crate::patch::resource::write_fields;
 use crate::policy::{Action, Policies, Target};
-use crate::rules::{Applicability, BriefWording, Edit, Fix, Remark, Ruleset, ruleset};
+use crate::rules::{Applicability, BriefWording, Edit, Fix, Remark, ruleset};
 use crate::workload::Workload;
 
 /// Judges a workload that nobody is applying: a manifest as its CREATE would be, an object that a cluster has stored
@@ -92,8 +92,8 @@ pub(super) fn judge_first(assessor: &Assessor, resource: Resource, provenance: &
         let action = provenance.cap(action);
         let assumed = AssumedFault::of(&one.violation);
         let mut weight = Weight::of(policies, &one, &part.model, action);
-        if provenance.is_newly_judged && !ruleset::follows_deployments(one.policy.ruleset) {
-            weight.ruleset_to_count = Some(Ruleset::first_with(ruleset::follows_deployments));
+        if provenance.since > one.policy.ruleset {
+            weight.ruleset_to_count = weight.ruleset_to_count.max(provenance.since);
         }
         let is_brief = ruleset::prints_briefly(one.policy.ruleset);
         let violation = one.into_violation();

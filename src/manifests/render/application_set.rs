@@ -37,12 +37,12 @@ pub(super) fn read_application_set(installer: &Installer) -> Vec<Release> {
         let sources = list_sources(&shared.with_value(template.clone()));
         let searches_files = sources.iter().any(|it| it.below("helm").is_some() || it.below("chart").is_some());
         let first = releases.len();
-        for Generated { parameters, is_newly_judged, .. } in generate(installer, generator, searches_files) {
+        for Generated { parameters, since, .. } in generate(installer, generator, searches_files) {
             let application = shared.with_value(fill(&template, &parameters));
             let hint = if parameters.is_empty() { (*generator.value).clone() } else { Value::Object(parameters) };
             for application in fill_from_files(installer, application) {
                 for mut release in read_filled(installer, &application, &hint) {
-                    release.is_newly_judged |= is_newly_judged;
+                    release.since = release.since.max(since);
                     releases.push(release);
                 }
             }

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::chart::ChartSource;
-use super::fields::{has_hydrator, list_source_paths};
+use super::fields::{list_source_paths, ruleset_of_application};
 use super::file_pattern::{Wanted, find_matching, split_pattern};
 use super::helm_invocation::{HelmInvocation, Values};
 use super::layer::{Layer, scalar};
@@ -34,7 +34,7 @@ pub(super) fn read_application(installer: &Installer, application: &Layer) -> Ve
         let chart = find_chart(installer, &source);
         let invocation = chart.clone().and_then(|chart| plan_source(installer, application, &source, chart));
         let release = Release::new(&name, &values, invocation).with_chart(chart.ok());
-        releases.push(Release { is_newly_judged: has_hydrator(&application.value), ..release });
+        releases.push(Release { since: ruleset_of_application(&application.value), ..release });
     }
     releases
 }

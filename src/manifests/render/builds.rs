@@ -30,6 +30,7 @@ use crate::manifests::parallel::map_in_batches;
 use crate::manifests::read::{Keep, Manifests};
 use crate::manifests::read_bounded::read_file;
 use crate::manifests::set::ManifestSet;
+use crate::rules::Ruleset;
 use crate::yaml::Diagnostic;
 
 /// Bounds the levels of deployers that deploy others.
@@ -147,7 +148,9 @@ impl Builder<'_> {
         let notes =
             plugins.iter().map(|kind| format!("it is built without the Secrets of the plugin {kind}")).collect();
         // With a clear sign of a server, such an overlay has always failed the run.
-        set.is_newly_judged = !plugins.is_empty() && *sign < Sign::Server;
+        if !plugins.is_empty() && *sign < Sign::Server {
+            set.since = Some(Ruleset::V0_4);
+        }
         Caveats { has_stand_in: !assumptions.is_empty(), assumptions, notes }.add_to(
             &mut set,
             "the overlay",

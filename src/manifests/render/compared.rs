@@ -10,6 +10,7 @@ use crate::manifests::base_checkout::BaseCheckout;
 use crate::manifests::boundary::Boundary;
 use crate::manifests::set::ManifestSet;
 use crate::manifests::unjudged::name_unjudged;
+use crate::manifests::unjudged_inputs::MessageLevel;
 use crate::yaml::Diagnostic;
 
 impl Project {
@@ -25,7 +26,7 @@ impl Project {
 
     /// Lists the inputs that probably hold a Redis, and were not read, rendered or judged.
     pub(crate) fn list_hidden_servers(&self) -> Vec<Diagnostic> {
-        let mut hidden = [self.gaps.errors.as_slice(), &self.gaps.warnings, &self.gaps.newly_named].concat();
+        let mut hidden = self.unjudged.list_messages(&[MessageLevel::Error, MessageLevel::Warning]);
         for set in self.sets() {
             hidden.extend(set.diagnostics.iter().take(set.unread_redis).cloned());
             for server in set.unjudged.iter().filter(|unjudged| unjudged.is_server()) {

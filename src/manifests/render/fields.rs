@@ -6,6 +6,7 @@ use serde_json::Value;
 
 use super::kustomize_options::list_set;
 use crate::kubernetes::{ObjectRef, list, text};
+use crate::rules::Ruleset;
 
 /// Pointers to maps or to lists of maps, each with their fields.
 type Schema = &'static [(&'static str, &'static str)];
@@ -179,4 +180,9 @@ fn add_unknown(fields: &mut Vec<String>, object: &Value, path: &str, schema: Sch
 
 fn as_list(value: &Value) -> &[Value] {
     value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice)
+}
+
+/// Returns the ruleset that has to be named before the releases of an Application fail a run.
+pub(super) fn ruleset_of_application(application: &Value) -> Option<Ruleset> {
+    if has_hydrator(application) { Some(Ruleset::V0_4) } else { None }
 }

@@ -8,6 +8,7 @@ use super::layer::{Layer, scalar};
 use super::paths::Named;
 use super::release::Installer;
 use crate::kubernetes::{list, selects, text};
+use crate::rules::Ruleset;
 
 /// Bounds the Applications of a `matrix` or `merge` generator.
 const MAX_APPLICATIONS: usize = 1000;
@@ -18,8 +19,8 @@ pub(super) struct Generated {
     pub(super) parameters: Parameters,
     /// True if the cluster or another server adds more.
     is_partial: bool,
-    /// True if release 0.3 did not find them.
-    pub(super) is_newly_judged: bool,
+    /// The ruleset that has to be named before it fails a run.
+    pub(super) since: Option<Ruleset>,
 }
 
 /// A file or folder that a git generator finds.
@@ -66,11 +67,7 @@ impl Generated {
         for (name, value) in &other.parameters {
             json_patch::merge(parameters.entry(name).or_insert(Value::Null), value);
         }
-        Self {
-            parameters,
-            is_partial: self.is_partial || other.is_partial,
-            is_newly_judged: self.is_newly_judged || other.is_newly_judged,
-        }
+        Self { parameters, is_partial: self.is_partial || other.is_partial, since: self.since.max(other.since) }
     }
 
     fn find(&self, name: &str) -> Option<String> {
@@ -97,11 +94,12 @@ fn list_elements(generator: &Layer) -> Vec<Generated> {
         .below("list/elementsYaml")
         .filter(|text| !text.value.as_str().is_some_and(|text| text.contains("{{")));
     let mut all = Vec::new();
-    for (elements, is_newly_judged) in
-        [(generator.items("list/elements"), false), (in_text.iter().flat_map(Layer::embedded).collect(), true)]
-    {
+    for (elements, since) in [
+        (generator.items("list/elements"), None),
+        (in_text.iter().flat_map(Layer::embedded).collect(), Some(Ruleset::V0_4)),
+    ] {
         for parameters in elements.iter().filter_map(|element| element.value.as_object().cloned()) {
-            all.push(Generated { parameters, is_partial: false, is_newly_judged });
+            all.push(Generated { parameters, is_partial: false, since });
         }
     }
     all
@@ -117,7 +115,9 @@ fn multiply(firsts: &[Generated], second: &Layer, generate: &dyn Fn(&Layer) -> V
         let seconds = if filled.value == second.value || room == 0 { &unfilled } else { &generate(&filled) };
         for second in seconds.iter().take(room) {
             let mut combined = second.overridden_by(first);
-            combined.is_newly_judged |= !second.is_partial && unfilled.iter().all(|generated| generated.is_partial);
+            if !second.is_partial && unfilled.iter().all(|generated| generated.is_partial) {
+                combined.since = combined.since.max(Some(Ruleset::V0_4));
+            }
             all.push(combined);
         }
     }
@@ -128,7 +128,9 @@ fn multiply(firsts: &[Generated], second: &Layer, generate: &dyn Fn(&Layer) -> V
 fn merge(bases: Vec<Generated>, overrides: &[Generated], keys: &[Value]) -> Vec<Generated> {
     let mut all = Vec::new();
     for mut base in bases {
-        base.is_newly_judged |= !base.is_partial;
+        if !base.is_partial {
+            base.since = base.since.max(Some(Ruleset::V0_4));
+        }
         let mut is_replaced = false;
         for other in overrides {
             let mut pairs: Vec<_> =
@@ -137,7 +139,10 @@ fn merge(bases: Vec<Generated>, overrides: &[Generated], keys: &[Value]) -> Vec<
                 .retain(|[own, others]| (own.is_some() || !base.is_partial) && (others.is_some() || !other.is_partial));
             if all.len() < MAX_APPLICATIONS && pairs.iter().all(|[own, others]| own == others) {
                 is_replaced |= pairs.len() == keys.len() || other.parameters.is_empty();
-                all.push(Generated { is_newly_judged: true, ..base.overridden_by(other) });
+                all.push(Generated {
+                    since: base.since.max(other.since).max(Some(Ruleset::V0_4)),
+                    ..base.overridden_by(other)
+                });
             }
         }
         if !is_replaced {
@@ -150,22 +155,20 @@ fn merge(bases: Vec<Generated>, overrides: &[Generated], keys: &[Value]) -> Vec<
 fn search_git(installer: &Installer, git: &Layer) -> Vec<Generated> {
     let prefix = git.text("pathParamPrefix");
     let has_prefix = !prefix.is_empty();
+    let since = if has_prefix { Some(Ruleset::V0_4) } else { None };
     let name = if has_prefix { format!("{prefix}.path") } else { "path".to_owned() };
     let mut all = Vec::new();
     for GitPath { path, .. } in find_paths(installer, &git.items("directories"), Wanted::Folders) {
-        all.push(Generated {
-            parameters: describe_folder(&name, &path),
-            is_partial: false,
-            is_newly_judged: has_prefix,
-        });
+        all.push(Generated { parameters: describe_folder(&name, &path), is_partial: false, since });
     }
     for GitPath { path, entry, is_nested } in find_paths(installer, &git.items("files"), Wanted::Files) {
+        let since = if is_nested { Some(Ruleset::V0_4) } else { since };
         let (folder, file) = path.rsplit_once('/').unwrap_or((".", &path));
         for mut parameters in Layer::of_file(&entry).iter().filter_map(|layer| layer.value.as_object().cloned()) {
             parameters.extend(describe_folder(&name, folder));
             parameters.insert(format!("{name}.filename"), file.into());
             parameters.insert(format!("{name}.filenameNormalized"), normalize(file).into());
-            all.push(Generated { parameters, is_partial: false, is_newly_judged: has_prefix || is_nested });
+            all.push(Generated { parameters, is_partial: false, since });
         }
     }
     all

@@ -15,6 +15,7 @@ use super::{application_set, argo, flux};
 use crate::manifests::boundary::Boundary;
 use crate::manifests::document::Document;
 use crate::manifests::set::ManifestSet;
+use crate::rules::Ruleset;
 use crate::workload::UndefinedVariable;
 use crate::yaml::{Diagnostic, Location, Position, Span};
 
@@ -44,7 +45,9 @@ impl Job {
         {
             let values = environment.files.iter().cloned().map(Values::File).collect();
             let mut release = Release::new("", &[], Ok(HelmInvocation { values, ..invocation.clone() }));
-            release.is_newly_judged = !environment.files.is_empty();
+            if !environment.files.is_empty() {
+                release.since = Some(Ruleset::V0_4);
+            }
             let location = environment.files.last().map_or_else(|| self.location.clone(), Named::start);
             jobs.push(Self { title: self.title.clone(), location, release, environment: Some(environment) });
         }
@@ -144,7 +147,7 @@ pub(super) fn read_releases(
     for mut release in releases {
         release.installer = Some(installer.object.clone());
         release.has_hidden_variables = set.facts.has_hidden_variables;
-        release.is_newly_judged |= set.is_newly_judged;
+        release.since = release.since.max(set.since);
         for variable in set.facts.undefined_variables.iter().filter(|variable| variable.is_in(&document.name)) {
             release.undefined_variables.push(UndefinedVariable { name: variable.name.clone(), object: None });
         }

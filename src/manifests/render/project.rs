@@ -11,7 +11,7 @@ use super::capabilities::Capabilities;
 use super::chart::{Chart, ChartSource};
 use super::download::Downloads;
 use super::environment::Environment;
-use super::fields::has_hydrator;
+use super::fields::ruleset_of_application;
 use super::helm_invocation::{HelmInvocation, Values};
 use super::job::{
     Job, advise, drop_repeats, folder_of_job, is_external, list_remote_charts, may_install, read_releases,
@@ -30,12 +30,14 @@ use super::sources::Sources;
 use super::store::ChartStore;
 use super::tools::Tools;
 use super::unapplied::{name_deployers, name_release};
-use super::unrendered::{Gaps, Unrendered};
+use super::unrendered::{Unrendered, list_unrendered};
 use crate::kubernetes::ObjectRef;
 use crate::manifests::boundary::Boundary;
 use crate::manifests::document::Document;
 use crate::manifests::parallel::map_in_batches;
 use crate::manifests::set::ManifestSet;
+use crate::manifests::unjudged_inputs::{MessageLevel, UnjudgedInput, UnjudgedInputs};
+use crate::rules::{Ruleset, ruleset};
 use crate::yaml::Diagnostic;
 
 /// The levels of releases that other releases install, as in Argo CD's app of apps.
@@ -65,8 +67,8 @@ pub(crate) struct RenderOptions {
     pub(crate) vendored: Vec<PathBuf>,
     /// True if no program may be started.
     pub(crate) is_off: bool,
-    /// True from ruleset 0.4 on: only what is deployed is judged.
-    pub(crate) follows_deployments: bool,
+    /// The newest ruleset that is named.
+    pub(crate) ruleset: Option<Ruleset>,
     /// From the command line, for every chart.
     pub(crate) typed: ChartValues,
     /// From the settings, by the canonical folder of a chart; a chart may have several.
@@ -80,6 +82,11 @@ impl RenderOptions {
         Tools::new(self.allows_download, self.downloads, self.store.clone(), self.typed.capabilities.clone())
     }
 
+    /// Returns true if only what is deployed is judged.
+    pub(crate) fn follows_deployments(&self) -> bool {
+        ruleset::follows_deployments(self.ruleset)
+    }
+
     /// Returns true if a file, or anything in a folder, counts as changed.
     pub(crate) fn is_changed(&self, path: &Path) -> bool {
         let Some(changed) = &self.changed else { return true };
@@ -91,7 +98,7 @@ impl RenderOptions {
 pub(crate) struct Project {
     pub(crate) plain: ManifestSet,
     pub(crate) renderings: Vec<ManifestSet>,
-    pub(crate) gaps: Gaps,
+    pub(crate) unjudged: UnjudgedInputs,
     pub(crate) patches: Patches,
     pub(crate) overlays: Overlays,
     pub(crate) releases: HelmReleases,
@@ -122,7 +129,6 @@ impl Project {
             plain,
             renderings: Vec::new(),
             unrendered: Vec::new(),
-            newly_unrendered: Vec::new(),
             unapplied: Vec::new(),
             releases: Vec::new(),
             installed: BTreeSet::new(),
@@ -144,14 +150,18 @@ impl Project {
         run.render_nested(next);
         let sets = std::iter::once(&run.plain).chain(run.renderings.iter().map(|(set, _)| set));
         let patches = Patches::read(sets, &overlays.applied, &options.boundary);
-        let mut gaps = run.take_gaps();
+        let mut unjudged = run.take_unjudged();
         let affected = run.renderings.into_iter().filter(|(_, is_affected)| *is_affected);
         let renderings = affected.map(|(set, _)| set).collect();
 
         links_out.retain(|link| link.file.as_deref().is_some_and(|file| options.is_changed(Path::new(file))));
-        gaps.errors.extend(links_out);
+        for link in links_out {
+            unjudged
+                .all
+                .push(UnjudgedInput { level: MessageLevel::Error, ..UnjudgedInput::unsupported(link, Ruleset::FIRST) });
+        }
         let releases = HelmReleases { tools: run.tools, all: run.releases, vendored: options.vendored.clone() };
-        Self { plain: run.plain, renderings, gaps, patches, overlays, releases, has_sources, inputs: run.inputs }
+        Self { plain: run.plain, renderings, unjudged, patches, overlays, releases, has_sources, inputs: run.inputs }
     }
 
     /// Builds an overlay as if the drafts were written. The error is a sentence.
@@ -182,8 +192,6 @@ struct Run<'a> {
     /// Each with whether a changed file affects it.
     renderings: Vec<(ManifestSet, bool)>,
     unrendered: Vec<Unrendered>,
-    /// Those that release 0.3 did not see.
-    newly_unrendered: Vec<Unrendered>,
     /// The releases that are rendered without some of their fields.
     unapplied: Vec<Diagnostic>,
     releases: Vec<HelmRelease>,
@@ -201,22 +209,24 @@ struct Run<'a> {
 }
 
 impl Run<'_> {
-    fn take_gaps(&mut self) -> Gaps {
-        let mut gaps = Gaps::new(&self.unrendered);
-        gaps.add_newly_unrendered(&self.newly_unrendered);
-        for (set, _) in self.renderings.iter_mut().filter(|(set, is_affected)| set.is_newly_judged && *is_affected) {
-            gaps.take_from(set);
+    fn take_unjudged(&mut self) -> UnjudgedInputs {
+        let mut inputs = list_unrendered(std::mem::take(&mut self.unrendered));
+        for (set, is_affected) in &mut self.renderings {
+            if *is_affected {
+                inputs.all.extend(set.take_dated_inputs());
+            }
         }
         let affected = self.renderings.iter().filter(|(_, is_affected)| *is_affected).map(|(set, _)| set);
         let sets: Vec<&ManifestSet> = affected.chain([&self.plain]).collect();
         let mut deployers = name_deployers(&sets, &self.options.boundary);
-        deployers.retain(|gap| gap.file.as_deref().is_some_and(|file| self.options.is_changed(Path::new(file))));
-        for gap in self.unapplied.drain(..).chain(deployers) {
-            if !gaps.newly_named.contains(&gap) {
-                gaps.newly_named.push(gap);
+        deployers
+            .retain(|deployer| deployer.file.as_deref().is_some_and(|file| self.options.is_changed(Path::new(file))));
+        for diagnostic in self.unapplied.drain(..).chain(deployers) {
+            if inputs.all.iter().all(|input| input.diagnostic != diagnostic) {
+                inputs.all.push(UnjudgedInput::unsupported(diagnostic, Ruleset::V0_4));
             }
         }
-        gaps
+        inputs
     }
 
     fn add_overlays(&mut self, built: Vec<Built>) {
@@ -234,6 +244,7 @@ impl Run<'_> {
                         advice: None,
                         obstacle,
                         is_external: false,
+                        since: None,
                         is_client,
                     });
                 }
@@ -264,9 +275,9 @@ impl Run<'_> {
                     std::iter::once(*set).chain(sets.iter().map(|(set, _)| *set)).collect();
                 names.push(document.name.clone());
                 for job in self.read_releases(document, set, &nearest) {
-                    // Before ruleset 0.4 their findings fail no run, so those on the chart's defaults must stay.
-                    let is_unseen = set.is_newly_judged || has_hydrator(document.value());
-                    if self.options.follows_deployments || !is_unseen {
+                    // While their findings fail no run, those on the chart's defaults must stay.
+                    let since = set.since.max(ruleset_of_application(document.value()));
+                    if since <= self.options.ruleset {
                         self.installed.extend(folder_of_job(&job).cloned());
                     }
                     if *is_affected || is_changed(self.options, &job) {
@@ -306,7 +317,7 @@ impl Run<'_> {
             if is_in_settings || job.release.invocation.as_ref().is_ok_and(|invocation| !invocation.values.is_empty()) {
                 all.push(job);
             } else {
-                all.extend(job.list_environments(!self.options.follows_deployments));
+                all.extend(job.list_environments(!self.options.follows_deployments()));
             }
         }
         self.render(all);
@@ -323,7 +334,7 @@ impl Run<'_> {
                 jobs.extend(Job::of_chart(chart, invocation).list_environments(false));
             }
         }
-        jobs.retain(|job| job.release.is_newly_judged);
+        jobs.retain(|job| job.release.since.is_some());
         let guessed = std::mem::replace(&mut self.installers, written);
         self.render(jobs);
         let next = self.render_nested(next);
@@ -410,9 +421,9 @@ impl Run<'_> {
                 self.failed.extend(folder_of_job(job).cloned());
             }
             let is_client = sign == Sign::Mention && job.release.is_client();
-            let gaps = if job.release.is_newly_judged { &mut self.newly_unrendered } else { &mut self.unrendered };
             let advice = job.environment.as_ref().map(Environment::advise);
-            gaps.push(Unrendered {
+            self.unrendered.push(Unrendered {
+                since: job.release.since,
                 title: job.title.clone(),
                 location: job.location.clone(),
                 sign,
@@ -474,7 +485,7 @@ impl Run<'_> {
         origin.purpose = job.release.purpose();
         origin.environment.clone_from(&job.environment);
         let mut set = invocation.read(text, origin);
-        set.is_newly_judged = job.release.is_newly_judged;
+        set.since = job.release.since;
         let mut caveats = invocation.list_caveats(&self.tools, text);
         let left_out = LeftOut::list(text);
         if let Some(first) = left_out.first() {

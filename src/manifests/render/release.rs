@@ -17,6 +17,7 @@ use crate::manifests::files::{CHART, folder_of};
 use crate::manifests::set::ManifestSet;
 use crate::policy::Ignored;
 use crate::purpose::{PURPOSE, Purpose};
+use crate::rules::Ruleset;
 use crate::workload::UndefinedVariable;
 use crate::yaml::Location;
 
@@ -26,8 +27,8 @@ pub(super) struct Release {
     pub(super) invocation: Result<HelmInvocation, Obstacle>,
     /// Known also if the values are not.
     pub(super) chart: Option<ChartSource>,
-    /// True if release 0.3 did not see it, so that it fails no run before ruleset 0.4.
-    pub(super) is_newly_judged: bool,
+    /// The ruleset that has to be named before it fails a run.
+    pub(super) since: Option<Ruleset>,
     /// The object that installs it, if there is one.
     pub(super) installer: Option<Layer>,
     /// Those in that object.
@@ -61,7 +62,7 @@ impl Release {
             chart: invocation.as_ref().ok().map(|invocation| invocation.chart.clone()),
             invocation,
             installer: None,
-            is_newly_judged: false,
+            since: None,
             undefined_variables: Vec::new(),
             has_hidden_variables: false,
         }

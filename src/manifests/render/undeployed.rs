@@ -50,7 +50,7 @@ pub(crate) fn find_deployed(
     excludes: &Excludes,
     options: &RenderOptions,
 ) -> Sources {
-    if !options.follows_deployments {
+    if !options.follows_deployments() {
         return find(paths, excludes, &options.boundary);
     }
     let mut excludes = excludes.clone();

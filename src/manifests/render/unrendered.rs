@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use super::obstacle::Obstacle;
 use super::signs::Sign;
-use crate::manifests::set::ManifestSet;
+use crate::manifests::unjudged_inputs::{MessageLevel, RedisEvidence, UnjudgedCause, UnjudgedInput, UnjudgedInputs};
+use crate::rules::Ruleset;
 use crate::yaml::{Diagnostic, Location};
 
 /// One of them.
@@ -20,142 +21,95 @@ pub(super) struct Unrendered {
     pub(super) is_external: bool,
     /// True if it only mentions Redis as a client does.
     pub(super) is_client: bool,
+    /// The ruleset that has to be named before it fails a run.
+    pub(super) since: Option<Ruleset>,
 }
 
-/// The messages about all of them.
-#[derive(Debug, Default)]
-pub(crate) struct Gaps {
-    /// Those that probably hold Redis, and fail every run.
-    pub(crate) errors: Vec<Diagnostic>,
-    /// The others that probably hold Redis.
-    pub(crate) warnings: Vec<Diagnostic>,
-    /// Those that only mention it.
-    pub(crate) notes: Vec<Diagnostic>,
-    /// Those without a sign of it.
-    pub(crate) skipped: Vec<Diagnostic>,
-    /// One for each of the warnings and notes that fails the run under `--strict`.
-    pub(crate) passed_over: Vec<Diagnostic>,
-    /// One for each of the other warnings. Release 0.2 did not name these, so only ruleset 0.3 fails for them.
-    pub(crate) suspected: Vec<Diagnostic>,
-    /// How many of `passed_over` and `suspected` probably hold Redis.
-    pub(crate) servers: usize,
-    /// The servers that release 0.3 did not name, so that only ruleset 0.4 fails for them. They are in no other list.
-    pub(crate) newly_named: Vec<Diagnostic>,
-    /// Those of `passed_over` that are mere clients.
-    pub(crate) clients: Vec<Diagnostic>,
-    /// How many may hold Redis and wait for a download.
-    pub(crate) downloads: usize,
+/// Lists them as unjudged inputs. Those that wait for one tool and one ruleset share a line.
+pub(super) fn list_unrendered(mut all: Vec<Unrendered>) -> UnjudgedInputs {
+    all.sort_by_key(|unrendered| unrendered.since);
+    let mut inputs = UnjudgedInputs::default();
+    for of_ruleset in all.chunk_by(|left, right| left.since == right.since) {
+        let mut added = fold_by_tool(of_ruleset);
+        added.sort_by_key(|input| input.level != MessageLevel::Error);
+        for mut input in added {
+            if input.level == MessageLevel::Error && input.since > Ruleset::FIRST {
+                input.level = MessageLevel::Warning;
+            }
+            inputs.all.push(input);
+        }
+    }
+    inputs
 }
 
-impl Gaps {
-    pub(super) fn new(unrendered: &[Unrendered]) -> Self {
-        let mut gaps = Self::default();
-        let mut by_tool: BTreeMap<&str, Vec<&Unrendered>> = BTreeMap::new();
-        for one in unrendered {
-            let is_related = one.sign >= Sign::Implied;
-            if is_related && !one.is_error() {
-                let list = if one.sign == Sign::Implied { &mut gaps.suspected } else { &mut gaps.passed_over };
-                list.push(one.describe(0));
-                gaps.servers += usize::from(one.sign.is_likely());
+fn fold_by_tool(all: &[Unrendered]) -> Vec<UnjudgedInput> {
+    let mut inputs = Vec::new();
+    let mut by_tool: BTreeMap<&str, Vec<&Unrendered>> = BTreeMap::new();
+    for unrendered in all {
+        match unrendered.obstacle {
+            Obstacle::MissingTool(tool) if unrendered.is_related() => {
+                by_tool.entry(tool).or_default().push(unrendered);
+                if unrendered.is_reported_singly() {
+                    inputs.push(UnjudgedInput { level: MessageLevel::Folded, ..unrendered.to_input(0) });
+                }
             }
-            if one.is_client {
-                gaps.clients.push(one.describe(0));
-            } else if is_related && matches!(one.obstacle, Obstacle::Download(_)) {
-                gaps.downloads += 1;
-            }
-            match &one.obstacle {
-                Obstacle::MissingTool(tool) if is_related => by_tool.entry(*tool).or_default().push(one),
-                Obstacle::MissingTool(_) => {}
-                // A repository has many releases, and most have nothing to do with Redis.
-                _ if one.is_expected() && !is_related => {}
-                _ => gaps.add(one, one.describe(0)),
-            }
+            Obstacle::MissingTool(_) => {}
+            // A repository has many releases, and most have nothing to do with Redis.
+            _ if unrendered.is_expected() && !unrendered.is_related() => {}
+            _ => inputs.push(unrendered.to_input(0)),
         }
-        for waiting in by_tool.into_values() {
-            if let Some(worst) = waiting.iter().rev().max_by_key(|one| (one.sign.is_likely(), one.sign)) {
-                gaps.add(worst, worst.describe(waiting.len() - 1));
-            }
+    }
+    for waiting in by_tool.into_values() {
+        if let Some(worst) =
+            waiting.iter().rev().max_by_key(|unrendered| (unrendered.sign.is_likely(), unrendered.sign))
+        {
+            let mut line = worst.to_input(waiting.len() - 1);
+            line.is_reported &= !worst.is_reported_singly();
+            inputs.push(line);
         }
-        gaps
     }
-
-    fn add(&mut self, unrendered: &Unrendered, diagnostic: Diagnostic) {
-        let list = match unrendered.sign {
-            _ if unrendered.is_error() => &mut self.errors,
-            sign if sign.is_likely() => &mut self.warnings,
-            Sign::Mention => &mut self.notes,
-            _ => &mut self.skipped,
-        };
-        list.push(diagnostic);
-    }
-
-    /// Adds the releases that release 0.3 did not see.
-    pub(super) fn add_newly_unrendered(&mut self, unrendered: &[Unrendered]) {
-        let added = Self::new(unrendered);
-        self.newly_named.extend(added.errors.into_iter().chain(added.warnings));
-        self.notes.extend(added.notes);
-        self.clients.extend(added.clients);
-        self.skipped.extend(added.skipped);
-        self.downloads += added.downloads;
-    }
-
-    /// Takes over the gaps in a rendering that release 0.3 did not make.
-    pub(super) fn take_from(&mut self, set: &mut ManifestSet) {
-        self.newly_named.extend(set.list_passed_over());
-        set.unjudged.retain(|object| !object.is_passed_over());
-        self.newly_named.extend(set.diagnostics.drain(..std::mem::take(&mut set.unread_redis)));
-        set.notes.append(&mut set.diagnostics);
-    }
-
-    /// Adds servers that no rendering would hold.
-    pub(super) fn add_suspected(&mut self, found: Vec<Diagnostic>) {
-        self.servers += found.len();
-        self.warnings.extend_from_slice(&found);
-        self.suspected.extend(found);
-    }
-
-    /// Returns true if a file is named as not judged.
-    pub(super) fn names(&self, file: &str) -> bool {
-        self.list_named().any(|named| named == file)
-    }
-
-    /// Lists the files that are named as not judged.
-    pub(super) fn list_named(&self) -> impl Iterator<Item = &str> {
-        let lists = [&self.errors, &self.passed_over, &self.suspected, &self.newly_named];
-        lists.into_iter().flatten().filter_map(|gap| gap.file.as_deref())
-    }
-
-    /// Keeps the mere clients out of reports and exit codes.
-    pub(crate) fn skip_clients(&mut self) {
-        self.passed_over.retain(|gap| !self.clients.contains(gap));
-    }
-
-    /// Returns the notes, with one line for all mere clients.
-    pub(crate) fn fold_notes(&self) -> Vec<Diagnostic> {
-        let mut notes = self.notes.clone();
-        notes.retain(|note| !self.clients.contains(note));
-        let count = self.notes.len() - notes.len();
-        if count < 2 {
-            return self.notes.clone();
-        }
-        let message =
-            format!("{count} overlays, charts or releases can't be rendered, and seem to be only clients of Redis");
-        notes.push(Diagnostic { message, ..Diagnostic::default() }.with_help("`check --all` lists them"));
-        notes
-    }
-
-    /// Returns one line for all that show no sign of Redis.
-    pub(crate) fn count_skipped(&self) -> Vec<Diagnostic> {
-        if self.skipped.len() < 2 {
-            return self.skipped.clone();
-        }
-        let count = self.skipped.len();
-        let message = format!("{count} overlays, charts or releases can't be rendered, and show no sign of Redis");
-        vec![Diagnostic { message, ..Diagnostic::default() }.with_help("`check --all` lists them")]
-    }
+    inputs
 }
 
 impl Unrendered {
+    /// `others` is the number of further inputs that its line counts.
+    fn to_input(&self, others: usize) -> UnjudgedInput {
+        let evidence = match self.sign {
+            Sign::Server | Sign::Implied | Sign::ImpliedMention => RedisEvidence::Server,
+            Sign::Mention if self.is_client && others == 0 => RedisEvidence::Client,
+            Sign::Mention => RedisEvidence::Mention,
+            Sign::Faint | Sign::Absent => RedisEvidence::Absent,
+        };
+        let level = match evidence {
+            RedisEvidence::Server if self.is_error() => MessageLevel::Error,
+            RedisEvidence::Server => MessageLevel::Warning,
+            RedisEvidence::Mention | RedisEvidence::Client => MessageLevel::Note,
+            RedisEvidence::Absent => MessageLevel::Skipped,
+        };
+        let cause = match self.obstacle {
+            Obstacle::MissingTool(_) => UnjudgedCause::NeedsTool,
+            Obstacle::Download(_) => UnjudgedCause::NeedsDownload,
+            Obstacle::Unsupported(_) | Obstacle::Outside(_) => UnjudgedCause::Unsupported,
+            Obstacle::Failed(_) | Obstacle::MissingSource(_) => UnjudgedCause::Failed,
+        };
+        let since = match self.since {
+            Some(since) => since,
+            None if self.sign == Sign::Implied => Ruleset::V0_3,
+            None => Ruleset::FIRST,
+        };
+        let is_reported = self.sign.is_likely() || self.is_reported_singly();
+        UnjudgedInput { diagnostic: self.describe(others), evidence, cause, since, level, is_reported }
+    }
+
+    fn is_related(&self) -> bool {
+        self.sign >= Sign::Implied
+    }
+
+    /// Returns true if reports name it even where it shares a line, or only mentions Redis.
+    fn is_reported_singly(&self) -> bool {
+        self.since.is_none() && self.is_related() && !self.is_error()
+    }
+
     /// A release that can't be rendered offline is normal, like a resource of an unsupported operator.
     fn is_expected(&self) -> bool {
         self.is_external && !matches!(self.obstacle, Obstacle::MissingTool(_) | Obstacle::Failed(_))
@@ -193,5 +147,43 @@ impl Unrendered {
         let message = format!("{}{more} {verdict}: {reason}", self.title);
         let diagnostic = Diagnostic { message, help: help.map(str::to_owned), ..Diagnostic::default() };
         diagnostic.with_location(&self.location.file, self.location.span)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::yaml::{Position, Span};
+
+    fn without_helm(title: &str, sign: Sign, since: Option<Ruleset>) -> Unrendered {
+        Unrendered {
+            title: title.to_owned(),
+            location: Location { file: "apps.yaml".into(), span: Span::at(Position::START) },
+            sign,
+            obstacle: Obstacle::MissingTool("helm"),
+            advice: None,
+            is_external: false,
+            is_client: false,
+            since,
+        }
+    }
+
+    #[test]
+    fn releases_that_lack_one_tool_share_a_line_and_are_reported_singly() {
+        let inputs =
+            list_unrendered(vec![without_helm("a", Sign::Implied, None), without_helm("b", Sign::Mention, None)]);
+        let lines = inputs.list_messages(&[MessageLevel::Note, MessageLevel::Warning]);
+        assert!(matches!(&*lines, [line] if line.message.starts_with("a (and 1 more)")), "{lines:?}");
+        let rulesets: Vec<Ruleset> = inputs.list_passed_over().iter().map(|input| input.since).collect();
+        assert_eq!(rulesets, [Ruleset::FIRST, Ruleset::V0_3]);
+    }
+
+    #[test]
+    fn a_server_of_a_later_ruleset_is_no_error_and_keeps_its_ruleset() {
+        let later = Ruleset((0, 5));
+        let inputs =
+            list_unrendered(vec![without_helm("a", Sign::Server, Some(later)), without_helm("b", Sign::Server, None)]);
+        assert!(matches!(&*inputs.list_messages(&[MessageLevel::Error]), [line] if line.message.starts_with("b may")));
+        assert!(matches!(&*inputs.list_passed_over(), [input] if input.since == later));
     }
 }

@@ -24,6 +24,7 @@ use super::unjudged::{Unjudged, find_unjudged_owners};
 use super::unseen::Unseen;
 use crate::kubernetes::{ClientIndex, Kind, ObjectRef};
 use crate::policy::Labels;
+use crate::rules::Ruleset;
 use crate::workload::RenderingFacts;
 use crate::yaml::Diagnostic;
 
@@ -49,8 +50,8 @@ pub(crate) struct ManifestSet {
     pub(crate) assuming: Option<String>,
     /// True if it was rendered with another chart than the one that is deployed.
     pub(crate) has_stand_in: bool,
-    /// True for a rendering that release 0.3 did not make, so that it fails no run before ruleset 0.4.
-    pub(super) is_newly_judged: bool,
+    /// The ruleset that has to be named before it fails a run.
+    pub(super) since: Option<Ruleset>,
     /// Those that hold for all its workloads.
     pub(super) facts: RenderingFacts,
     /// By the message of a note on the rendering, its words without the name of the release.
@@ -119,7 +120,7 @@ impl ManifestSet {
             absent,
             assuming: None,
             has_stand_in: false,
-            is_newly_judged: false,
+            since: None,
             facts: RenderingFacts::default(),
             caveats: BTreeMap::new(),
             documents,

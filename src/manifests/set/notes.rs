@@ -2,7 +2,9 @@
 
 use super::ManifestSet;
 use crate::manifests::unjudged::{Reason, name_unjudged};
+use crate::manifests::unjudged_inputs::{RedisEvidence, UnjudgedCause, UnjudgedInput};
 use crate::policy::{self};
+use crate::rules::Ruleset;
 use crate::yaml::Diagnostic;
 
 impl ManifestSet {
@@ -17,20 +19,37 @@ impl ManifestSet {
         self.diagnostics.append(&mut others);
     }
 
-    /// Names each object that may run Redis and is not judged.
-    pub(crate) fn list_passed_over(&self) -> Vec<Diagnostic> {
-        let passed_over = self.unjudged.iter().filter(|unjudged| unjudged.is_passed_over());
-        passed_over.flat_map(|one| name_unjudged(std::slice::from_ref(one))).collect()
+    /// Lists the objects that may run Redis and are not judged.
+    pub(crate) fn list_passed_over(&self) -> Vec<UnjudgedInput> {
+        let mut inputs = Vec::new();
+        for object in self.unjudged.iter().filter(|object| object.is_passed_over()) {
+            let since = if let Reason::Operator(since) = object.reason { since } else { Ruleset::FIRST };
+            let evidence = if object.is_server() { RedisEvidence::Server } else { RedisEvidence::Mention };
+            for diagnostic in name_unjudged(std::slice::from_ref(object)) {
+                inputs.push(UnjudgedInput { evidence, ..UnjudgedInput::unsupported(diagnostic, since) });
+            }
+        }
+        inputs
+    }
+
+    /// Takes out all that would fail a run before the ruleset of this rendering is named.
+    pub(in crate::manifests) fn take_dated_inputs(&mut self) -> Vec<UnjudgedInput> {
+        let Some(since) = self.since else { return Vec::new() };
+        let mut inputs = Vec::new();
+        for input in self.list_passed_over() {
+            inputs.push(UnjudgedInput::unsupported(input.diagnostic, since.max(input.since)));
+        }
+        self.unjudged.retain(|object| !object.is_passed_over());
+        for unread in self.diagnostics.drain(..std::mem::take(&mut self.unread_redis)) {
+            inputs.push(UnjudgedInput { cause: UnjudgedCause::Failed, ..UnjudgedInput::unsupported(unread, since) });
+        }
+        self.notes.append(&mut self.diagnostics);
+        inputs
     }
 
     /// Counts the objects that probably run Redis and are not judged.
     pub(crate) fn count_unjudged_servers(&self) -> usize {
         self.unjudged.iter().filter(|unjudged| unjudged.is_server()).count()
-    }
-
-    /// Counts those that `--strict` lets pass before ruleset 0.3.
-    pub(crate) fn count_suspected(&self) -> usize {
-        self.unjudged.iter().filter(|unjudged| unjudged.reason == Reason::NewOperator).count()
     }
 
     /// Warns that Plimsoll objects among the manifests have no effect, which is easy to miss.

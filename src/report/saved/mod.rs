@@ -159,7 +159,7 @@ impl SavedReport {
             workloads,
             unread: report.unreadable.iter().map(SavedUnread::new).collect(),
             unread_redis: report.unread_redis,
-            not_judged: report.not_judged.iter().map(SavedUnread::new).collect(),
+            not_judged: report.unjudged.iter().map(|input| SavedUnread::new(&input.diagnostic)).collect(),
             rollouts: if report.rollouts.is_empty() { None } else { Some(SavedRollout::list(report)) },
             repairs: report.repairs.clone(),
             sections,

@@ -8,9 +8,8 @@ use anstyle::AnsiColor;
 use crate::kubernetes::printable;
 use crate::report::page::{BOLD, Page, counted};
 use crate::report::repeats::Repeats;
-use crate::report::{RunReport, UnjudgedCounts};
-use crate::rules::ruleset::{fails_on_unjudged, follows_deployments};
-use crate::rules::{Applicability, Finding, Ruleset};
+use crate::report::{RunReport, Strictness};
+use crate::rules::{Applicability, Finding};
 use crate::workload::{FactName, Needs, Workload, is_known_image};
 
 impl Page<'_> {
@@ -29,16 +28,16 @@ impl Page<'_> {
     }
 
     /// Says that the numbers above leave out a Redis.
-    pub(super) fn unjudged(&mut self, counts: &UnjudgedCounts) -> io::Result<()> {
-        let what = match counts.servers + counts.newly_named {
-            0 => return Ok(()),
+    pub(super) fn unjudged(&mut self, report: &RunReport) -> io::Result<()> {
+        let servers: Vec<_> = report.unjudged.iter().filter(|input| report.misses_server(input)).collect();
+        let Some(ruleset) = servers.iter().map(|input| input.ruleset_to_fail()).min() else { return Ok(()) };
+        let what = match servers.len() {
             1 => "1 input that may run Redis was not judged".to_owned(),
             count => format!("{count} inputs that may run Redis were not judged"),
         };
-        if counts.fails && counts.servers > 0 {
+        if servers.iter().any(|input| report.fails_for(input, Strictness::Usual)) {
             return writeln!(self.out, "{0}Failed: {what}.{0:#}", AnsiColor::Red.on_default().bold());
         }
-        let ruleset = Ruleset::first_with(if counts.servers > 0 { fails_on_unjudged } else { follows_deployments });
         writeln!(self.out, "{0}{what}; that fails with --ruleset {ruleset}.{0:#}", AnsiColor::Yellow.on_default())
     }
 
@@ -62,7 +61,7 @@ impl Page<'_> {
         let unsafe_ = tried.len() - safe;
         let verb = if is_certain { "can repair" } else { "can try to repair" };
         let findings = counted(if safe == 0 { unsafe_ } else { safe }, "finding");
-        let arguments = if report.is_brief { printable(&report.fix_arguments) } else { String::new() };
+        let arguments = if report.is_brief() { printable(&report.fix_arguments) } else { String::new() };
         match (safe, unsafe_) {
             (0, 0) => Ok(()),
             (0, _) => writeln!(self.out, "`plimsoll fix{arguments} --unsafe` {verb} {findings}."),
@@ -71,8 +70,8 @@ impl Page<'_> {
         }
     }
 
-    pub(super) fn download(&mut self, counts: &UnjudgedCounts) -> io::Result<()> {
-        let Some(command) = &counts.download_command else { return Ok(()) };
+    pub(super) fn download(&mut self, report: &RunReport) -> io::Result<()> {
+        let Some(command) = &report.download_command else { return Ok(()) };
         writeln!(self.out, "Servers wait for a download. If you trust these files, run `{BOLD}{command}{BOLD:#}`.")
     }
 }

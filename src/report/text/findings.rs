@@ -305,7 +305,7 @@ impl Page<'_> {
             writeln!(self.out, "{0}Failed: {why}.{0:#}", color(Severity::High))?;
         }
         if report.comparison.as_ref().is_none_or(Comparison::is_complete) {
-            self.unjudged(&report.unjudged)?;
+            self.unjudged(report)?;
         }
         if report.workloads.is_empty() && report.namespace.is_some() {
             writeln!(self.out, "{DIM}`-n NAMESPACE` audits another namespace, `-A` all of them.{DIM:#}")?;
@@ -319,7 +319,7 @@ impl Page<'_> {
             };
             writeln!(self.out, "{DIM}`plimsoll explain RULE` says {offer}.{DIM:#}")?;
         }
-        self.download(&report.unjudged)
+        self.download(report)
     }
 }
 

@@ -120,7 +120,7 @@ impl<'a> Inventory<'a> {
         let is_on = !values.iter().any(|layer| turns_off(&layer.value));
         // A copy of somebody else's chart is not rendered with its defaults.
         let is_left_out =
-            self.options.follows_deployments && self.charts.iter().all(|own| own.folder.real != chart.folder.real);
+            self.options.follows_deployments() && self.charts.iter().all(|own| own.folder.real != chart.folder.real);
         let has_server =
             (is_left_out && chart.sign().is_likely()) || self.list_renderings(&chart).into_iter().any(holds_redis);
         depends_on_bundle(&chart, &values) || (is_on && has_server)

@@ -17,6 +17,7 @@ use self::inventory::Inventory;
 use super::chart::Chart;
 use super::project::{Project, RenderOptions};
 use super::sources::Sources;
+use crate::rules::Ruleset;
 
 /// The sources that are looked at again after the rendering.
 pub(crate) struct Survey {
@@ -35,8 +36,8 @@ impl Survey {
         }
     }
 
-    /// Adds what it finds to the project's gaps, and the readers of the repository's charts to its releases.
-    pub(crate) fn add_gaps(self, project: &mut Project, options: &RenderOptions) {
+    /// Adds what it finds to the project's unjudged inputs, and the readers of the repository's charts to its releases.
+    pub(crate) fn add_to(self, project: &mut Project, options: &RenderOptions) {
         let paths = [self.tool_files, std::mem::take(&mut project.plain.other_files)].concat();
         let mut inventory = Inventory::new(project, options, &self.charts, &paths);
         // These two mark the values files that they use.
@@ -49,10 +50,10 @@ impl Survey {
         let others = other_files::name_files(&inventory, &self.unread_files, &found);
         let readers = inventory.readers;
         project.releases.all.extend(readers);
-        project.gaps.add_suspected(found);
-        project.gaps.newly_named.extend(others);
-        if options.follows_deployments {
-            project.gaps.skip_clients();
+        project.unjudged.add_unsupported(found, Ruleset::V0_3);
+        project.unjudged.add_unsupported(others, Ruleset::V0_4);
+        if options.follows_deployments() {
+            project.unjudged.skip_clients();
         }
     }
 }

@@ -47,7 +47,7 @@ const FROM_CLUSTER: &str = "kubectl get deployment,statefulset,service,configmap
 /// `unread` holds the files with other endings, and `named` the messages of the survey so far.
 pub(super) fn name_files(inventory: &Inventory, unread: &[PathBuf], named: &[Diagnostic]) -> Vec<Diagnostic> {
     let mut named: BTreeSet<&str> = named.iter().filter_map(|gap| gap.file.as_deref()).collect();
-    named.extend(inventory.project.gaps.list_named());
+    named.extend(inventory.project.unjudged.list_named());
     let unused = inventory.files.iter().filter(|file| !inventory.used.contains(&file.real)).map(|file| &file.name);
     let mut files: Vec<&PathBuf> = unread.iter().chain(unused).collect();
     files.retain(|file| is_source(file) && !named.contains(&*file.to_string_lossy()));
@@ -61,7 +61,7 @@ pub(super) fn name_files(inventory: &Inventory, unread: &[PathBuf], named: &[Dia
         return Vec::new();
     }
     let Ok(patterns) = Patterns::new() else { return Vec::new() };
-    let gaps = map_in_parallel(&related, |file| {
+    let unjudged = map_in_parallel(&related, |file| {
         let text = read_related(file)?;
         let lines = patterns.find(&text, has_ending(file, &JSONNET) || has_ending(file, &["cue"]));
         let line = lines.iter().find(|line| !is_covered(file, line, &named))?;
@@ -69,7 +69,7 @@ pub(super) fn name_files(inventory: &Inventory, unread: &[PathBuf], named: &[Dia
         let message = "this file may define a Redis and is not judged: Plimsoll does not render it".to_owned();
         Some(describe(&location, message, &format!("{} {PIPE}", choose_command(file, &text, line.form, &related))))
     });
-    gaps.into_iter().flatten().collect()
+    unjudged.into_iter().flatten().collect()
 }
 
 fn is_source(file: &Path) -> bool {

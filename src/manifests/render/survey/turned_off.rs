@@ -51,7 +51,7 @@ pub(super) fn name_charts(inventory: &Inventory) -> Vec<Diagnostic> {
             || !options.typed.set.is_empty()
             || options.charts.iter().any(|(folder, _)| *folder == chart.folder.real);
         let is_vendored = options.vendored.iter().any(|folder| chart.folder.real.starts_with(folder));
-        if !has_values && !is_vendored && !inventory.project.gaps.names(&chart.file().label()) {
+        if !has_values && !is_vendored && !inventory.project.unjudged.names(&chart.file().label()) {
             found.extend(name_chart(inventory, &inventory.project.releases.tools, chart));
         }
     }

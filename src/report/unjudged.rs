@@ -1,0 +1,65 @@
+//! Decides whether the inputs that were not read or not judged fail a run.
+
+use super::run::RunReport;
+use crate::manifests::UnjudgedInput;
+use crate::rules::Ruleset;
+
+/// The setting of `--strict`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Strictness {
+    Usual,
+    Strict,
+}
+
+impl RunReport {
+    pub(crate) fn add_unjudged(&mut self, inputs: Vec<UnjudgedInput>) {
+        self.passed_over += inputs.len();
+        self.unjudged.extend(inputs);
+    }
+
+    /// Returns true if the run fails for anything that it could not read, judge or determine.
+    pub(crate) fn fails_as_incomplete(&self, strictness: Strictness) -> bool {
+        if self.unread_redis > 0 || self.unjudged.iter().any(|input| self.fails_for(input, strictness)) {
+            return true;
+        }
+        let has_unknown = self.counted().any(|found| found.is_unknown() && !found.is_advisory());
+        strictness == Strictness::Strict && (has_unknown || !self.unreadable.is_empty())
+    }
+
+    pub(super) fn fails_for(&self, input: &UnjudgedInput, strictness: Strictness) -> bool {
+        match strictness {
+            Strictness::Strict => input.since == Ruleset::FIRST || self.ruleset >= Some(input.since),
+            Strictness::Usual => self.misses_server(input) && self.ruleset >= Some(input.ruleset_to_fail()),
+        }
+    }
+
+    /// Returns true if the findings probably leave out a server. An audit sees the workloads that such an input makes.
+    pub(super) fn misses_server(&self, input: &UnjudgedInput) -> bool {
+        input.is_server() && self.triage.is_none()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::yaml::Diagnostic;
+
+    #[test]
+    fn an_input_fails_no_run_before_its_ruleset() {
+        for (since, named, usual, strict) in [
+            ("0.1", "", false, true),
+            ("0.1", "0.3", true, true),
+            ("0.3", "0.2", false, false),
+            ("0.4", "0.3", false, false),
+            ("0.4", "0.4", true, true),
+            ("0.5", "", false, false),
+            ("0.5", "0.4", false, false),
+            ("0.5", "0.5", true, true),
+        ] {
+            let mut report = RunReport { ruleset: named.parse().ok(), ..RunReport::default() };
+            report.add_unjudged(vec![UnjudgedInput::unsupported(Diagnostic::default(), since.parse().unwrap())]);
+            assert_eq!(report.fails_as_incomplete(Strictness::Usual), usual, "{since} under {named}");
+            assert_eq!(report.fails_as_incomplete(Strictness::Strict), strict, "{since} under {named}");
+        }
+    }
+}
