@@ -38,6 +38,7 @@ mod audit;
 pub mod budget;
 mod cel;
 mod change;
+mod check;
 pub mod cli;
 pub mod cluster;
 pub mod engine;

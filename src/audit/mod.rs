@@ -12,6 +12,7 @@ mod outages;
 mod pods;
 mod quote;
 mod rights;
+mod run;
 mod scan;
 mod selector;
 mod shard;
@@ -22,6 +23,7 @@ pub(crate) use self::installation::{find_saved_installed, read_installed, read_w
 pub(crate) use self::outages::{Evidence, Subject};
 pub(crate) use self::pods::Pods;
 pub(crate) use self::rights::{audit_role, continuous_audit_roles};
+pub(crate) use self::run::{AuditCommand, AuditRun, Session, try_fixes};
 pub(crate) use self::scan::{AuditScope, measure_saved_nodes, scan};
 pub(crate) use self::selector::parse_selector;
 pub(crate) use self::shard::Shard;

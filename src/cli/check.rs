@@ -1,6 +1,6 @@
 //! `plimsoll check`: what is wrong with manifests that nobody has applied yet.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::Args;
@@ -17,19 +17,14 @@ use super::args::threshold::ThresholdArgs;
 use super::baseline::Baseline;
 use super::before::{EarlierState, Present};
 use super::failure::Failure;
-use super::ignores::{add_ignores, note_missed_ignores};
-use super::judged::{Detail, places, report_workloads, with_locations};
-use super::next_commands::{preview_fixes, write_download_command};
 use super::progress::{self, Progress};
-use super::purposes::{add_purposes, note_unmatched};
-use crate::engine;
-use crate::manifests::{
-    ManifestSet, ManifestWorkload, Manifests, MessageLevel, Project, RenderOptions, find_labels_to_give,
-    find_misplaced, find_wrong_types, locate_places,
-};
-use crate::policy::{Policies, Reach};
-use crate::report::{self, CheckedFinding, RunReport};
-use crate::yaml::{Diagnostic, Location};
+use super::purposes::{add_purposes, note_older_ruleset, note_unmatched};
+use crate::check::{ProjectCheck, find_missed_ignores, locate_exceptions};
+use crate::kubernetes::shell_word;
+use crate::manifests::{ManifestSet, ManifestWorkload, find_labels_to_give, find_misplaced, find_wrong_types};
+use crate::policy::Policies;
+use crate::report::RunReport;
+use crate::yaml::Diagnostic;
 
 #[derive(Debug, Args)]
 pub(crate) struct Check {
@@ -67,7 +62,7 @@ impl Check {
         progress::stage("Reading manifests");
         let mut settings = if self.changed { self.input.load_settings_here()? } else { self.input.load_settings()? };
         let policy_args = self.policies.with_settings(&settings)?;
-        let policies = add_ignores(policy_args.load()?, &settings.file.ignored);
+        let policies = policy_args.load()?.with_ignore_entries(&settings.file.ignored);
         let baseline_file = self.baseline.as_ref().or(settings.file.baseline.as_ref());
         let baseline = self.read_baseline(baseline_file, &settings)?;
         let mut input = if self.changed {
@@ -91,30 +86,20 @@ impl Check {
         if !self.changed && settings.is_whole_project(input.paths()) {
             note_unmatched(&sets, &settings.file.purposes);
         }
-        let workloads = find_workloads(&project, &policies, &input.options);
-        let refused = print_mistakes(&workloads, &policies);
-        let mut report = match &earlier {
-            Some(earlier) => {
-                let present = Present { input: &input, settings: &settings, project: &project, policies: &policies };
-                earlier.report(&present, workloads, outputs.detail())?
-            }
-            None => report_with_fixes(&project, workloads, &policies, input.paths(), outputs.detail()),
-        };
-        report.fix_arguments = self.fix_arguments.write(input.paths());
-        add_unjudged(&mut report, &project, &policies, &input.options);
-        report.add_unread(&refused, 0);
+        let check = ProjectCheck { project: &project, policies: &policies, detail: outputs.detail() };
+        let mut report = self.report(&Present { input: &input, settings: &settings, check }, earlier.as_ref())?;
         let mut threshold = self.threshold.with_settings(&settings);
         threshold.may_be_empty = self.changed || earlier.is_some() || project.has_sources;
         let is_whole = !project.plain.absent;
         drop(project); // The report says all, and a format may take as much memory again.
         // With only some of the findings, an exception would look unused.
         if input.options.changed.is_none() && earlier.is_none() {
-            report.exceptions = check_exceptions(&policies, &report, policy_args.files());
+            report.exceptions = locate_exceptions(&policies, &report, policy_args.files());
         }
         if let Some(baseline) = &baseline {
             baseline.apply(&mut report);
         }
-        note_missed_ignores(&report, &settings.file.ignored);
+        print_diagnostics(&find_missed_ignores(&report, &settings.file.ignored));
         report.put_fatal_first();
         outputs.write_findings(&report, threshold.gate())?;
         note_newer_ruleset(policies.newest_ruleset());
@@ -123,43 +108,33 @@ impl Check {
         Ok(ExitCode::from(code))
     }
 
+    /// Reports the present state, or the change since an earlier one.
+    fn report(&self, present: &Present, earlier: Option<&EarlierState>) -> Result<RunReport, Failure> {
+        let Present { input, check, .. } = present;
+        let workloads = check.find_workloads(&input.options);
+        let refused = print_mistakes(&workloads, check.policies);
+        progress::stage("Checking workloads");
+        let mut report = match earlier {
+            Some(earlier) => earlier.report(present, workloads)?,
+            None => check.report(workloads, input.paths()),
+        };
+        if report.has_idle_purpose {
+            note_older_ruleset();
+        }
+        report.add_unread(&refused, 0);
+        report.fix_arguments = self.fix_arguments.write(input.paths());
+        if check.project.unjudged.needs_download() && !input.options.allows_download && !input.options.is_off {
+            report.download_command = Some(write_download_command());
+        }
+        Ok(report)
+    }
+
     fn read_baseline(&self, file: Option<&PathBuf>, settings: &Settings) -> Result<Option<Baseline>, Failure> {
         match file {
             Some(file) if !self.no_baseline => Ok(Some(Baseline::read(&settings.source_of(file))?)),
             _ => Ok(None),
         }
     }
-}
-
-/// Judges the workloads, and notes what `fix` would try on the same paths.
-fn report_with_fixes(
-    project: &Project,
-    workloads: Vec<ManifestWorkload>,
-    policies: &Policies,
-    paths: &[PathBuf],
-    detail: Detail,
-) -> RunReport {
-    let previews = match detail {
-        Detail::Excerpts | Detail::All => preview_fixes(&workloads, policies, paths),
-        Detail::Places | Detail::Edits => Vec::new(),
-    };
-    let mut report = report_workloads(project.objects(), workloads, policies, detail);
-    for (preview, workload) in previews.into_iter().zip(&mut report.workloads) {
-        preview.add_to(workload);
-    }
-    report
-}
-
-/// Returns the workloads of all sets; with `--changed`, those that a changed file affects.
-fn find_workloads<'a>(project: &'a Project, policies: &Policies, options: &RenderOptions) -> Vec<ManifestWorkload<'a>> {
-    let mut workloads = project.plain.workloads_under(Some(policies));
-    if options.changed.is_some() {
-        workloads.retain(|workload| workload.files().iter().any(|file| options.is_changed(Path::new(file))));
-    }
-    for rendering in &project.renderings {
-        workloads.extend(rendering.workloads_under(Some(policies)));
-    }
-    workloads
 }
 
 /// Prints the mistakes that are no findings. Returns those for which the API server refuses an object.
@@ -173,37 +148,23 @@ fn print_mistakes(workloads: &[ManifestWorkload], policies: &Policies) -> Vec<Di
     refused
 }
 
-/// Adds to the report what was not read, not rendered or not judged, and what the webhook never reviews.
-fn add_unjudged(report: &mut RunReport, project: &Project, policies: &Policies, options: &RenderOptions) {
-    report.find_excluded(policies, &Reach::default());
-    let errors = project.unjudged.list_messages(&[MessageLevel::Error]);
-    report.add_unread(&errors, errors.len());
-    report.add_unjudged(project.unjudged.list_passed_over());
-    if project.unjudged.needs_download() && !options.allows_download && !options.is_off {
-        report.download_command = Some(write_download_command());
-    }
-    for set in project.sets() {
-        report.add_unread(&set.diagnostics, set.unread_redis);
-        report.add_unjudged(set.list_passed_over());
-    }
-}
-
-/// What has become of the exceptions, each with its place in the files that hold them.
-fn check_exceptions(policies: &Policies, report: &RunReport, files: &[PathBuf]) -> Vec<report::CheckedFinding> {
-    let workloads = report.workloads.iter().map(|reported| &reported.workload.object);
-    let judged = engine::exception_findings(policies, workloads, report.all().map(|found| &found.weighed.judged));
-    if judged.is_empty() {
-        return Vec::new();
-    }
-    let documents = Manifests::read(files).documents;
-    let mut found = Vec::with_capacity(judged.len());
-    for judged in judged {
-        let located = places(&judged.finding).map(|place| {
-            let document = documents.iter().find(|document| document.name == place.object)?;
-            locate_places(&[(document, place)]).pop()
+/// Returns the command of this run with `--allow-download`. The values of `--set` may be secrets, and are left out.
+fn write_download_command() -> String {
+    let mut words = vec!["plimsoll".to_owned()];
+    for argument in std::env::args_os().skip(1) {
+        let argument = argument.to_string_lossy();
+        let mut word = &*argument;
+        if let Some(assignment) = word.strip_prefix("--set=") {
+            words.push("--set".to_owned());
+            word = assignment;
+        }
+        let is_assignment = words.last().is_some_and(|last| last == "--set");
+        words.push(match word.split_once('=') {
+            Some((key, _)) if is_assignment => format!("{}=VALUE", shell_word(key)),
+            _ => shell_word(word),
         });
-        let located: Vec<Option<Location>> = located.collect();
-        found.push(with_locations(CheckedFinding::new(judged.into()), &mut located.into_iter()));
     }
-    found
+    let end = words.iter().position(|word| word == "--").unwrap_or(words.len());
+    words.insert(end, "--allow-download".to_owned());
+    words.join(" ")
 }

@@ -13,7 +13,6 @@ use super::args::project::{Input, ProjectArgs};
 use super::args::ruleset_notes::note_newer_ruleset;
 use super::args::settings::Settings;
 use super::failure::Failure;
-use super::ignores::add_ignores;
 use super::output::{print, print_bytes};
 use super::progress::{self, Progress};
 use super::purposes::{add_purposes, note_ignored_purposes};
@@ -65,7 +64,7 @@ impl Fix {
             return Err(Failure::Usage(advice.to_owned()));
         }
         settings.excludes.skips_test_data = true;
-        let mut policies = add_ignores(self.policies.with_settings(&settings)?.load()?, &settings.file.ignored);
+        let mut policies = self.policies.with_settings(&settings)?.load()?.with_ignore_entries(&settings.file.ignored);
         if let Some(bytes) = self.memory {
             policies = policies.with_first_limit(bytes);
         }

@@ -67,6 +67,15 @@ impl Policies {
         self
     }
 
+    /// Adds the `[[ignore]]` entries of plimsoll.toml, whose reach depends on the ruleset.
+    pub(crate) fn with_ignore_entries(self, entries: &[Ignored]) -> Self {
+        let mut entries = entries.to_vec();
+        for entry in &mut entries {
+            entry.matches_findings = rules::ruleset::ignores_by_file_of_finding(self.newest_ruleset());
+        }
+        self.with_ignored(&entries)
+    }
+
     /// Adds what a repository says of its servers' purposes.
     pub(crate) fn with_repository(self, repository: RepositoryPurposes) -> Self {
         Self { repository: Some(Arc::new(repository)), ..self }

@@ -116,17 +116,6 @@ impl RunReport {
         }
     }
 
-    /// Lowers the actions in those namespaces to `audit`: nothing there is denied, patched or warned of.
-    pub(crate) fn lower_excluded_actions(&mut self) {
-        for reported in &mut self.workloads {
-            if self.excluded.contains_key(&reported.workload.object.namespace) {
-                for found in &mut reported.findings {
-                    found.weighed.pass_unreviewed();
-                }
-            }
-        }
-    }
-
     /// Finds out which fixes restart the Pods of workloads that run.
     pub(crate) fn find_restarts(&mut self) {
         for CheckedWorkload { workload, findings, .. } in &mut self.workloads {

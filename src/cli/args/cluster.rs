@@ -104,12 +104,6 @@ impl ClusterArgs {
     }
 }
 
-/// A connection that is kept for later requests, so that a credential plugin runs only once.
-pub(crate) struct Session {
-    pub(crate) reader: ClusterReader,
-    pub(crate) runtime: tokio::runtime::Runtime,
-}
-
 /// Runs what asks an API server to its end.
 pub(crate) fn block_on<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
     start_runtime()?.block_on(work)

@@ -2,9 +2,9 @@
 
 use serde_json::Value;
 
-use super::cluster::{ClusterArgs, Session, start_runtime};
+use super::cluster::{ClusterArgs, start_runtime};
 use super::diagnostics::print_diagnostics;
-use crate::audit::{AuditScope, Pods, scan};
+use crate::audit::{AuditScope, Pods, Session, scan};
 use crate::cli::failure::Failure;
 use crate::cli::progress;
 use crate::kubernetes::capacity::NodeMemory;

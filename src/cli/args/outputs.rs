@@ -12,8 +12,8 @@ use jiff::Timestamp;
 
 use super::formats::FormatArgs;
 use super::links::refuse_report_link;
+use crate::check::Detail;
 use crate::cli::failure::Failure;
-use crate::cli::judged::Detail;
 use crate::cli::output::print;
 use crate::cli::progress;
 use crate::report::{

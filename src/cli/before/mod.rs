@@ -12,10 +12,10 @@ use super::args::links::refuse_links_out;
 use super::args::project::Input;
 use super::args::settings::Settings;
 use super::failure::Failure;
-use super::judged::{Detail, report_decisions};
 use super::progress;
 use super::purposes::gather_purposes;
-use crate::change::{Compared, Side, compare};
+use crate::change::{Side, compare};
+use crate::check::ProjectCheck;
 use crate::manifests::{BaseCheckout, ManifestSet, ManifestWorkload, Project, find_repository};
 use crate::policy::Policies;
 use crate::report::{ChangeKind, RunReport};
@@ -33,8 +33,7 @@ pub(super) struct EarlierState {
 pub(super) struct Present<'a> {
     pub(super) input: &'a Input,
     pub(super) settings: &'a Settings,
-    pub(super) project: &'a Project,
-    pub(super) policies: &'a Policies,
+    pub(super) check: ProjectCheck<'a>,
 }
 
 impl EarlierState {
@@ -88,12 +87,7 @@ impl EarlierState {
     }
 
     /// Reads the earlier state, and reports what the change does to the workloads.
-    pub(super) fn report(
-        &self,
-        present: &Present,
-        workloads: Vec<ManifestWorkload>,
-        detail: Detail,
-    ) -> Result<RunReport, Failure> {
+    pub(super) fn report(&self, present: &Present, workloads: Vec<ManifestWorkload>) -> Result<RunReport, Failure> {
         progress::stage("Reading the earlier state");
         let checkout = self.follow_moves(present.input);
         let checkout = checkout.as_ref();
@@ -102,7 +96,7 @@ impl EarlierState {
             None => present.input.of_other_path(Path::new(&self.name)),
         };
         // `helm dependency build` writes charts that git does not hold.
-        input.options.store.add_dependencies(present.project.releases.list_chart_folders());
+        input.options.store.add_dependencies(present.check.project.releases.list_chart_folders());
         let project = input.read_quietly(&present.settings.excludes.for_checkout(checkout));
         if self.revision.is_none() && project.objects() == 0 && !project.has_sources && !Path::new(&self.name).is_dir()
         {
@@ -116,20 +110,19 @@ impl EarlierState {
         let old_workloads = project.sets().flat_map(|set| set.workloads_under(Some(&policies))).collect();
         progress::stage("Comparing");
         let old = Side::new(&project, &policies, old_workloads, checkout);
-        let new = Side::new(present.project, present.policies, workloads, None);
-        let Compared { comparison, workloads, decisions } = compare(&self.name, old, new);
-        let is_replaced = comparison.changes.iter().any(|change| change.kind == ChangeKind::Replaced);
+        let new = Side::new(present.check.project, present.check.policies, workloads, None);
+        let compared = compare(&self.name, old, new);
+        let is_replaced = compared.comparison.changes.iter().any(|change| change.kind == ChangeKind::Replaced);
         if is_replaced
             && checkout.is_none()
-            && present.project.has_sources
+            && present.check.project.has_sources
             && present.input.options.typed.release.is_none()
         {
             let message =
                 "to compare a chart with a running release, pass its --release-name, -n and --values".to_owned();
             print_diagnostics(&[Diagnostic { message, ..Diagnostic::default() }]);
         }
-        let mut report = report_decisions(present.project.objects(), workloads, decisions, present.policies, detail);
-        report.comparison = Some(comparison);
+        let mut report = present.check.report_change(compared);
         if let (Some(checkout), Some(_)) = (checkout, &self.revision) {
             name_removed_files(&mut report, checkout);
         }
@@ -160,7 +153,7 @@ impl EarlierState {
 
     /// Returns the policies of the present state, with their paths leading into the earlier one.
     fn adapt_policies(&self, present: &Present, project: &Project, input: &Input) -> Policies {
-        let mut ignored = present.policies.ignored.to_vec();
+        let mut ignored = present.check.policies.ignored.to_vec();
         let mut purposes = present.settings.file.purposes.clone();
         if let Some(checkout) = &self.checkout {
             let of_ignored = ignored.iter_mut().flat_map(|ignored| &mut ignored.paths);
@@ -170,7 +163,7 @@ impl EarlierState {
         }
         let sets: Vec<&ManifestSet> = project.sets().collect();
         let mut policies =
-            present.policies.clone().with_namespaces(project.sets().flat_map(ManifestSet::namespaces).collect());
+            present.check.policies.clone().with_namespaces(project.sets().flat_map(ManifestSet::namespaces).collect());
         policies.ignored = ignored.into();
         gather_purposes(policies, &sets, &purposes, &input.options.boundary, &mut Vec::new())
     }

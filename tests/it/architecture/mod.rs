@@ -13,7 +13,7 @@ use plimsoll::kubernetes::{Kind, KindRole};
 use self::source::{SourceFile, read_all, rust_files};
 
 /// A room, and the rooms that it may import.
-const MAY_IMPORT: [(&str, &[&str]); 28] = [
+const MAY_IMPORT: [(&str, &[&str]); 29] = [
     ("purpose", &[]),
     ("trust", &[]),
     ("budget", &[]),
@@ -50,7 +50,21 @@ const MAY_IMPORT: [(&str, &[&str]); 28] = [
     ("admission", &["engine", "policy", "cluster", "kubernetes", "budget"]),
     (
         "audit",
-        &["operators", "report", "engine", "policy", "rules", "manifests", "cluster", "live", "workload", "kubernetes"],
+        &[
+            "check",
+            "impact",
+            "operators",
+            "report",
+            "engine",
+            "policy",
+            "rules",
+            "manifests",
+            "cluster",
+            "live",
+            "workload",
+            "kubernetes",
+            "yaml",
+        ],
     ),
     (
         "adopt",
@@ -88,6 +102,22 @@ const MAY_IMPORT: [(&str, &[&str]); 28] = [
         ],
     ),
     ("change", &["manifests", "report", "engine", "policy", "rules", "workload", "kubernetes", "yaml"]),
+    (
+        "check",
+        &[
+            "change",
+            "fix",
+            "impact",
+            "manifests",
+            "report",
+            "engine",
+            "policy",
+            "rules",
+            "workload",
+            "kubernetes",
+            "yaml",
+        ],
+    ),
     ("sizing", &["purpose", "rules", "workload", "kubernetes"]),
     (
         "cli",
@@ -113,6 +143,7 @@ const MAY_IMPORT: [(&str, &[&str]); 28] = [
             "impact",
             "fix",
             "change",
+            "check",
             "sizing",
         ],
     ),

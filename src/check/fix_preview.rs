@@ -1,11 +1,10 @@
-//! The facts behind the commands that the summary of `check` suggests.
+//! Finds the fixes that `plimsoll fix` would try, for the summary of `check`.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use crate::fix::{Selection, has_generated_header};
-use crate::kubernetes::shell_word;
 use crate::manifests::{ManifestWorkload, STDIN, is_test_data, map_in_parallel, read_head};
 use crate::policy::Policies;
 use crate::report::CheckedWorkload;
@@ -78,25 +77,4 @@ fn find_generated(workloads: &[ManifestWorkload]) -> BTreeSet<String> {
 
 fn is_in_test_data(file: &Path, named: &[PathBuf]) -> bool {
     file.ancestors().take_while(|path| !named.iter().any(|named| named.starts_with(path))).any(is_test_data)
-}
-
-/// Returns the command of this run with `--allow-download`. The values of `--set` may be secrets, and are left out.
-pub(super) fn write_download_command() -> String {
-    let mut words = vec!["plimsoll".to_owned()];
-    for argument in std::env::args_os().skip(1) {
-        let argument = argument.to_string_lossy();
-        let mut word = &*argument;
-        if let Some(assignment) = word.strip_prefix("--set=") {
-            words.push("--set".to_owned());
-            word = assignment;
-        }
-        let is_assignment = words.last().is_some_and(|last| last == "--set");
-        words.push(match word.split_once('=') {
-            Some((key, _)) if is_assignment => format!("{}=VALUE", shell_word(key)),
-            _ => shell_word(word),
-        });
-    }
-    let end = words.iter().position(|word| word == "--").unwrap_or(words.len());
-    words.insert(end, "--allow-download".to_owned());
-    words.join(" ")
 }

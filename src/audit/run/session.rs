@@ -1,13 +1,16 @@
 //! Gathers the evidence on the workloads of an audit that lack ready Pods.
 
-use super::args::cluster::Session;
-use super::args::diagnostics::print_diagnostics;
 use crate::audit::{Evidence, Subject};
-use crate::cluster::ReadError;
+use crate::cluster::ClusterReader;
 use crate::manifests::{ManifestSet, ManifestWorkload};
-use crate::yaml::Diagnostic;
 
-/// Reads it from the cluster, or else from the dump. Events that can't be read change no exit code.
+/// A connection that is kept for later requests, so that a credential plugin runs only once.
+pub(crate) struct Session {
+    pub(crate) reader: ClusterReader,
+    pub(crate) runtime: tokio::runtime::Runtime,
+}
+
+/// Reads the evidence from the cluster, or else from the dump. Events that can't be read change no exit code.
 pub(super) fn gather_evidence(
     session: Option<&Session>,
     set: &ManifestSet,
@@ -19,9 +22,4 @@ pub(super) fn gather_evidence(
     let mut evidence = runtime.block_on(Evidence::read(reader, &subjects));
     runtime.block_on(evidence.read_nodes(reader));
     evidence
-}
-
-pub(super) fn note_unread_events(error: &ReadError) {
-    let message = format!("events can't be read, so a workload without ready Pods may lack its reason: {error}");
-    print_diagnostics(&[Diagnostic { message, ..Diagnostic::default() }]);
 }

@@ -1,15 +1,16 @@
 //! `plimsoll audit`: what is wrong with the Redis that a cluster runs already, and what enforcing policies would do to it.
 
-use std::collections::BTreeSet;
+mod selection;
+
 use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::Args;
 use jiff::Timestamp;
-use kube::core::SelectorExt as _;
 
-use super::args::cluster::ClusterArgs;
-use super::args::cluster_settings::ClusterSettingsArgs;
+use self::selection::{AuditSelection, Name};
+use super::args::cluster::{ClusterArgs, block_on};
+use super::args::cluster_settings::{ClusterSettingsArgs, LocalPolicies};
 use super::args::diagnostics::print_diagnostics;
 use super::args::live::{LiveObjects, LiveScope, add_policies_of, note_lowering, policy_objects};
 use super::args::outputs::OutputArgs;
@@ -18,20 +19,16 @@ use super::args::ruleset_notes::note_newer_ruleset;
 use super::args::running::RunningArgs;
 use super::args::threshold::ThresholdArgs;
 use super::args::workload::WorkloadName;
-use super::audit_batches::{Audited, BatchInputs};
 use super::failure::Failure;
-use super::forecast::list_namespace_modes;
 use super::installed::note_idle_labels;
-use super::judged::{report_server, to_checked};
 use super::progress::{self, Progress};
-use super::repairs::try_fixes;
+use super::purposes::note_older_ruleset;
 use super::watch::{WatchArgs, Watched};
-use crate::audit::{Pods, Shard, find_saved_installed, measure_saved_nodes, parse_selector};
-use crate::engine;
-use crate::kubernetes::{Kind, ObjectRef, printable, shell_word};
-use crate::manifests::{Batch, ManifestSet, ManifestWorkload, Unseen, name_unjudged};
+use crate::audit::{AuditRun, Pods, Shard, find_saved_installed, measure_saved_nodes, try_fixes};
+use crate::kubernetes::{Kind, shell_word};
+use crate::manifests::{ManifestSet, Unseen, name_unjudged};
 use crate::policy::{Installed, Mode, Policies, Reach};
-use crate::report::{CheckedFinding, Commands, RunReport};
+use crate::report::{Commands, RunReport};
 use crate::rules;
 
 /// The arguments.
@@ -91,8 +88,24 @@ impl Audit {
         }
         let policies = self.settings.load(&self.policies)?;
         let _progress = Progress::start();
-        let LiveObjects { mut set, unread, is_whole, nodes, namespace, pods, installed, session } =
-            self.read_objects()?;
+        let objects = self.read_objects()?;
+        let is_whole = objects.is_whole;
+        let mut report = self.report(objects, policies, names)?;
+        if self.server_dry_run {
+            progress::stage("Trying fixes in a dry run");
+            block_on(async {
+                try_fixes(&self.cluster.connect().await?.reader, &mut report).await;
+                Ok(())
+            })?;
+        }
+        outputs.write_findings(&report, self.threshold.gate())?;
+        note_newer_ruleset(report.ruleset);
+        Ok(ExitCode::from(self.threshold.code(&report, is_whole)))
+    }
+
+    /// Runs the audit that the arguments describe.
+    fn report(&self, objects: LiveObjects, policies: LocalPolicies, names: Vec<Name>) -> Result<RunReport, Failure> {
+        let LiveObjects { set, unread, is_whole, nodes, namespace, pods, installed, session } = objects;
         let installed = installed.as_ref();
         let policies = policies.beside(installed);
         let policies = if self.policies.are_files() { policies } else { add_policies_of(&set, &policies) };
@@ -105,90 +118,50 @@ impl Audit {
         note_idle_labels(&enforced, &reach, installed, |name| self.covers(name, namespace.as_deref()));
         let lists_modes = is_whole && self.reads_whole_namespaces() && (installed.is_some() || self.all_namespaces);
         let is_same = enforced.defaults() == policies.defaults() && Mode::from(self.policies.mode()) == Mode::Enforce;
-        let judges_again = lists_modes && !is_same;
         let now = if self.from_dump.is_empty() { Some(Timestamp::now()) } else { pods.last_change() };
-        let inputs = BatchInputs {
+        let run = AuditRun {
             policies: &policies,
             enforced: &enforced,
-            judges_again,
+            installed,
+            lists_modes,
+            judges_again: lists_modes && !is_same,
+            is_one_batch: !names.is_empty() || self.running.is_wanted(),
             reach: &reach,
             nodes,
             pods,
             session,
             now,
         };
-        let Audited { mut report, histories, denied, alone, .. } =
-            self.judge(&mut set, &inputs, &names, namespace.as_ref())?;
-        drop(inputs);
+        let selection = self.select(names, namespace.as_ref());
+        let unread_redis = set.unread_redis;
+        progress::stage("Checking workloads");
+        let (mut report, histories) = run.report(set, &selection)?;
+        if report.has_idle_purpose {
+            note_older_ruleset();
+        }
+        selection.narrow(&mut report);
         // Under settings that are only guessed, every plan would seem to be lost.
         if installed.is_none() && !self.settings.given.contains("write_to") && !self.policies.are_files() {
             report.side_effects.clear();
         }
-
-        let unread_redis = set.unread_redis;
-        drop(set); // A report says all, and there may be thousands of workloads.
-
-        report.workloads.extend(alone.into_iter().map(|server| report_server(server, &policies)));
-        // A shard knows only what its own namespaces add.
-        report.nodes = nodes.filter(|_| self.shard.is_none() && names.is_empty());
         report.cluster = if self.reads_cluster() { self.cluster.name() } else { None };
-        report.add_unread(&unread, unread_redis);
         report.namespace = namespace;
-        self.add_exceptions(&mut report, &policies);
-        report.find_excluded(&policies, &reach);
-        report.lower_excluded_actions();
-        if lists_modes {
-            report.namespace_modes = list_namespace_modes(&enforced, installed, &report, denied);
-        }
+        report.add_unread(&unread, unread_redis);
         report.triage(histories, self.rule.clone(), &self.repeat_options());
-        self.check_fixes(&mut report)?;
-        outputs.write_findings(&report, self.threshold.gate())?;
-        note_newer_ruleset(policies.newest_ruleset());
-        Ok(ExitCode::from(self.threshold.code(&report, is_whole)))
+        Ok(report)
     }
 
-    /// Judges the workloads that were asked for. `read` is the only namespace that was read from a cluster.
-    fn judge(
-        &self,
-        set: &mut ManifestSet,
-        inputs: &BatchInputs,
-        names: &[Name],
-        read: Option<&String>,
-    ) -> Result<Audited, Failure> {
-        progress::stage("Checking workloads");
-        // Names and addresses are sought among all workloads.
-        let needs_all = !names.is_empty() || self.running.is_wanted();
-        let batches = if needs_all { vec![set.as_one_batch()] } else { set.split_into_batches(inputs.policies) };
-        let mut audited = Audited::default();
-        for batch in &batches {
-            let mut workloads = self.select_workloads(set, batch, inputs.policies)?;
-            keep_named(&mut workloads, names, read.or(self.namespace.as_ref()))?;
-            audited.add_histories(inputs, set, &workloads);
-            if self.running.is_wanted() {
-                progress::stage("Querying servers");
-                let cluster = if self.from_dump.is_empty() { Some(&self.cluster) } else { None };
-                audited.alone = self.running.ask(cluster, &mut workloads)?;
-                progress::stage("Checking workloads");
-            }
-            audited.add_findings(inputs, set, workloads);
-            set.forget_trees();
+    /// `read` is the only namespace that was read from a cluster.
+    fn select<'a>(&'a self, names: Vec<Name<'a>>, read: Option<&'a String>) -> AuditSelection<'a> {
+        AuditSelection {
+            names,
+            namespace: if self.all_namespaces { None } else { self.namespace.as_ref() },
+            searched: read.or(self.namespace.as_ref()),
+            selector: &self.selector,
+            shard: self.shard,
+            running: &self.running,
+            cluster: if self.from_dump.is_empty() { Some(&self.cluster) } else { None },
         }
-        if batches.len() > 1 {
-            audited.restore_order(set);
-        }
-        audited.print_notes();
-        audited.count_objects(set, inputs.policies);
-        Ok(audited)
-    }
-
-    /// Notes which fixes restart Pods and, if asked, which ones the API server refuses.
-    fn check_fixes(&self, report: &mut RunReport) -> Result<(), Failure> {
-        if self.server_dry_run {
-            progress::stage("Trying fixes in a dry run");
-            try_fixes(&self.cluster, report)?;
-        }
-        report.find_restarts();
-        Ok(())
     }
 
     /// Returns the policies under `enforce`, over the installed settings. Each option that is given replaces its setting.
@@ -242,16 +215,6 @@ impl Audit {
         self.watch.run(&self.cluster, watched)
     }
 
-    /// Adds the findings on exceptions, for the workloads that this audit covers.
-    fn add_exceptions(&self, report: &mut RunReport, policies: &Policies) {
-        report.exceptions = check_exceptions(policies, report);
-        report.exceptions.retain(|found| self.is_in_shard(&found.finding().workload));
-        if !self.names.is_empty() {
-            let named: BTreeSet<&ObjectRef> = report.workloads.iter().map(|one| &one.workload.object).collect();
-            report.exceptions.retain(|found| named.contains(&found.finding().workload));
-        }
-    }
-
     /// Returns the options that suggested commands need to see what this audit saw.
     fn repeat_options(&self) -> Commands {
         let paths: Vec<String> = self.from_dump.iter().map(|path| shell_word(&path.display().to_string())).collect();
@@ -261,29 +224,6 @@ impl Audit {
             paths => format!(" --from-dump {}", paths.join(" ")),
         };
         Commands { cluster: self.cluster.repeat(), source, policies: self.policies.repeat_given(&self.settings.given) }
-    }
-
-    /// The workloads that were asked for. All are read first: Sentinels of one namespace may watch the servers of another.
-    fn select_workloads<'a>(
-        &self,
-        set: &'a ManifestSet,
-        batch: &Batch,
-        policies: &Policies,
-    ) -> Result<Vec<ManifestWorkload<'a>>, Failure> {
-        let mut workloads = set.workloads_of(batch, policies);
-        if let Some(namespace) = self.namespace.as_ref().filter(|_| !self.all_namespaces) {
-            workloads.retain(|workload| workload.workload.object.namespace == *namespace);
-        }
-        if !self.from_dump.is_empty() {
-            let selector = parse_selector(&self.selector).map_err(|error| Failure::Usage(error.to_string()))?;
-            workloads.retain(|workload| selector.matches(&workload.labels()));
-        }
-        workloads.retain(|workload| self.is_in_shard(&workload.workload.object));
-        Ok(workloads)
-    }
-
-    fn is_in_shard(&self, workload: &ObjectRef) -> bool {
-        self.shard.is_none_or(|shard| shard.holds(&workload.namespace))
     }
 
     /// Returns false for a dump, and if only standalone servers are queried and no objects are selected.
@@ -347,54 +287,9 @@ impl Audit {
     }
 }
 
-/// A workload as the command line names it.
-struct Name<'a> {
-    text: &'a str,
-    /// `None` for a name without a kind.
-    with_kind: Option<WorkloadName>,
-}
-
-impl<'a> Name<'a> {
-    fn parse(text: &'a str) -> Result<Self, Failure> {
-        Ok(Self { text, with_kind: text.contains('/').then(|| WorkloadName::parse(text)).transpose()? })
-    }
-
-    /// A component of an operator's resource has the resource's name and its own.
-    fn matches(&self, workload: &ManifestWorkload) -> bool {
-        let mut objects = [workload.name(), &workload.workload.object].into_iter();
-        objects.any(|object| self.with_kind.as_ref().map_or(object.name == self.text, |name| name.matches(object)))
-    }
-}
-
-/// Keeps the workloads of these names, if any are given. A name without a workload is an error, not a clean audit.
-fn keep_named(
-    workloads: &mut Vec<ManifestWorkload>,
-    names: &[Name],
-    namespace: Option<&String>,
-) -> Result<(), Failure> {
-    if let Some(name) = names.iter().find(|name| !workloads.iter().any(|workload| name.matches(workload))) {
-        let place = namespace.map_or(String::new(), |name| format!(" in namespace {name}; `-A` looks in all"));
-        return Err(Failure::Usage(printable(&format!("there is no Redis workload {}{place}", name.text))));
-    }
-    if !names.is_empty() {
-        // The components of a resource are judged together.
-        let named = workloads.iter().filter(|workload| names.iter().any(|name| name.matches(workload)));
-        let named: BTreeSet<ObjectRef> = named.map(|workload| workload.name().clone()).collect();
-        workloads.retain(|workload| named.contains(workload.name()));
-    }
-    Ok(())
-}
-
 fn parse_rule(text: &str) -> Result<String, String> {
     if text.starts_with("custom/") || rules::entry(text).is_some() {
         return Ok(rules::resolve_alias(text).to_owned());
     }
     Err("there is no such rule; `plimsoll rules` lists them, and those of a policy begin with `custom/`".to_owned())
-}
-
-/// What has become of the exceptions.
-fn check_exceptions(policies: &Policies, report: &RunReport) -> Vec<CheckedFinding> {
-    let workloads = report.workloads.iter().map(|reported| &reported.workload.object);
-    let judged = engine::exception_findings(policies, workloads, report.all().map(|found| &found.weighed.judged));
-    to_checked(judged)
 }

@@ -1,16 +1,14 @@
-//! From judged workloads to a report, with the place of each finding where it is in a file.
+//! Adds judged workloads to a report, with the place of each finding where it is in a file.
 
 use serde_json::Value;
 
 use super::edits::find_edits;
 use super::excerpts::ExcerptReader;
 use super::newer_ruleset::add_newer_actions;
-use super::progress;
-use super::purposes::note_older_ruleset;
 use crate::engine::{self, WeighedFinding};
 use crate::impact::measure_creation;
 use crate::kubernetes::{Place, Pointer, Snapshot};
-use crate::manifests::{ManifestWorkload, judge_workloads, locate_in_manifests};
+use crate::manifests::{ManifestWorkload, locate_in_manifests};
 use crate::policy::{Policies, Target};
 use crate::report::{CheckedFinding, CheckedWorkload, Excerpts, RunReport, TextEdit};
 use crate::rules::{Context, Derivation, Door, Finding, Lifecycle, Scene, Writes, ruleset};
@@ -21,7 +19,7 @@ use crate::yaml::Location;
 struct JudgedWorkload<'a> {
     workload: ManifestWorkload<'a>,
     root: Place,
-    decisions: Vec<CheckedFinding>,
+    findings: Vec<CheckedFinding>,
 }
 
 /// How much is found out about places in files.
@@ -37,68 +35,39 @@ pub(crate) enum Detail {
     All,
 }
 
-/// Judges all workloads, then finds all places at once.
-pub(crate) fn report_workloads(
-    objects: usize,
-    workloads: Vec<ManifestWorkload>,
-    policies: &Policies,
-    detail: Detail,
-) -> RunReport {
-    progress::stage("Checking workloads");
-    let decisions = judge_workloads(policies, &workloads);
-    report_decisions(objects, workloads, decisions, policies, detail)
-}
-
-/// Reports workloads that are judged already. `decisions` holds the findings of each.
-pub(super) fn report_decisions(
-    objects: usize,
-    workloads: Vec<ManifestWorkload>,
-    decisions: Vec<Vec<WeighedFinding>>,
-    policies: &Policies,
-    detail: Detail,
-) -> RunReport {
-    progress::stage("Locating findings");
-    let mut report = RunReport { objects, ..RunReport::default() };
-    add_decisions(&mut report, workloads, decisions, policies, detail);
-    if report.has_idle_purpose {
-        note_older_ruleset();
-    }
-    report
-}
-
-/// Adds judged workloads to a report.
-pub(super) fn add_decisions(
+/// Adds workloads to a report. `findings` holds those of each.
+pub(crate) fn add_workloads(
     report: &mut RunReport,
     workloads: Vec<ManifestWorkload>,
-    decisions: Vec<Vec<WeighedFinding>>,
+    findings: Vec<Vec<WeighedFinding>>,
     policies: &Policies,
     detail: Detail,
 ) {
     report.ruleset = policies.newest_ruleset();
     if matches!(detail, Detail::Edits | Detail::All) {
-        report.namespaces.extend(measure_creation(policies, &workloads, &decisions));
+        report.namespaces.extend(measure_creation(policies, &workloads, &findings));
     }
-    let mut decisions: Vec<Vec<CheckedFinding>> = decisions.into_iter().map(to_checked).collect();
-    add_newer_actions(&mut decisions, &workloads, policies);
+    let mut findings: Vec<Vec<CheckedFinding>> = findings.into_iter().map(to_checked).collect();
+    add_newer_actions(&mut findings, &workloads, policies);
     let mut found = Vec::with_capacity(workloads.len());
-    for (workload, decisions) in workloads.into_iter().zip(decisions) {
+    for (workload, findings) in workloads.into_iter().zip(findings) {
         let root = Place::new(workload.name().clone(), Pointer::root());
-        found.push(JudgedWorkload { workload, root, decisions });
+        found.push(JudgedWorkload { workload, root, findings });
     }
     let locations = locate_all(&found);
     report.excerpts.extend(collect_excerpts(&found, &locations, detail));
     let mut locations = locations.into_iter();
     let mut edits = collect_edits(&found, detail).into_iter();
 
-    for JudgedWorkload { workload, decisions, .. } in found {
+    for JudgedWorkload { workload, findings, .. } in found {
         let spot = locations.next().flatten();
         let purpose = workload.purpose(policies);
         let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
         report.has_idle_purpose |= purpose.is_some() && !ruleset::follows_purposes(policy.ruleset);
-        let mut findings = Vec::with_capacity(decisions.len());
-        for found in decisions {
+        let mut located = Vec::with_capacity(findings.len());
+        for found in findings {
             let found = with_locations(found, &mut locations);
-            findings.push(CheckedFinding { edits: edits.next().unwrap_or_default(), ..found });
+            located.push(CheckedFinding { edits: edits.next().unwrap_or_default(), ..found });
         }
         let mut checked = CheckedWorkload {
             component: workload.made_name(),
@@ -108,7 +77,7 @@ pub(super) fn add_decisions(
             spot,
             is_rendered: workload.is_rendered(),
             is_generated: false,
-            findings,
+            findings: located,
             workload: model_among_others(workload),
         };
         checked.workload.shrink_for_report();
@@ -120,9 +89,9 @@ pub(super) fn add_decisions(
 fn locate_all(found: &[JudgedWorkload]) -> Vec<Option<Location>> {
     let mut wanted: Vec<(&ManifestWorkload, &Place)> = Vec::new();
     let mut whole_objects = Vec::new();
-    for JudgedWorkload { workload, root, decisions } in found {
+    for JudgedWorkload { workload, root, findings } in found {
         wanted.push((workload, root));
-        for place in decisions.iter().flat_map(|decision| places(decision.finding())) {
+        for place in findings.iter().flat_map(|checked| places(checked.finding())) {
             if workload.is_rendered() && place.at == Pointer::root() {
                 whole_objects.push(wanted.len());
             }
@@ -140,7 +109,7 @@ fn locate_all(found: &[JudgedWorkload]) -> Vec<Option<Location>> {
 }
 
 /// Returns the model to show, in which a master is part of a replication if other workloads follow it.
-pub(super) fn model_among_others(workload: ManifestWorkload) -> Box<Workload> {
+pub(crate) fn model_among_others(workload: ManifestWorkload) -> Box<Workload> {
     let context = Context::new(Door::Files, Lifecycle::Creating, Derivation::default());
     let is_master =
         Scene::new(&context, &workload.workload, workload.object(), workload.inventory()).is_master_of_others();
@@ -164,7 +133,7 @@ fn collect_edits(found: &[JudgedWorkload], detail: Detail) -> Vec<Vec<TextEdit>>
     }
     let judged = found
         .iter()
-        .flat_map(|found| found.decisions.iter().map(move |decision| (&found.workload, &decision.weighed.judged)));
+        .flat_map(|found| found.findings.iter().map(move |checked| (&found.workload, &checked.weighed.judged)));
     find_edits(&judged.collect::<Vec<_>>())
 }
 
@@ -175,9 +144,9 @@ fn collect_excerpts(found: &[JudgedWorkload], locations: &[Option<Location>], de
     }
     let mut reader = ExcerptReader::default();
     let mut locations = locations.iter();
-    for JudgedWorkload { workload, decisions, .. } in found {
+    for JudgedWorkload { workload, findings, .. } in found {
         locations.next();
-        for finding in decisions.iter().map(CheckedFinding::finding) {
+        for finding in findings.iter().map(CheckedFinding::finding) {
             for (place, location) in places(finding).zip(&mut locations) {
                 if let Some(location) = location {
                     reader.add((workload, place), location, finding.quoted.as_deref());
@@ -189,12 +158,12 @@ fn collect_excerpts(found: &[JudgedWorkload], locations: &[Option<Location>], de
 }
 
 /// The places of a finding: its own, then the related ones.
-pub(crate) fn places(finding: &Finding) -> impl Iterator<Item = &Place> {
+pub(super) fn places(finding: &Finding) -> impl Iterator<Item = &Place> {
     std::iter::once(&finding.at).chain(finding.related.iter().map(|related| &related.place))
 }
 
 /// Gives a finding the locations of its places, which are the next of all.
-pub(crate) fn with_locations(
+pub(super) fn with_locations(
     mut found: CheckedFinding,
     locations: &mut impl Iterator<Item = Option<Location>>,
 ) -> CheckedFinding {
@@ -205,6 +174,13 @@ pub(crate) fn with_locations(
     found
 }
 
-pub(crate) fn to_checked(findings: Vec<impl Into<WeighedFinding>>) -> Vec<CheckedFinding> {
+fn to_checked(findings: Vec<impl Into<WeighedFinding>>) -> Vec<CheckedFinding> {
     findings.into_iter().map(|finding| CheckedFinding::new(finding.into())).collect()
+}
+
+/// Lists the exceptions that are expired, about to expire or unused.
+pub(crate) fn check_exceptions(policies: &Policies, report: &RunReport) -> Vec<CheckedFinding> {
+    let workloads = report.workloads.iter().map(|reported| &reported.workload.object);
+    let judged = engine::exception_findings(policies, workloads, report.all().map(|found| &found.weighed.judged));
+    to_checked(judged)
 }

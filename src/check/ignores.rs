@@ -1,24 +1,15 @@
-//! The `[[ignore]]` entries of plimsoll.toml, whose reach depends on the ruleset.
+//! Finds the `[[ignore]]` entries of plimsoll.toml that reach further under a newer ruleset.
 
 use std::fs;
 
-use super::args::diagnostics::print_diagnostics;
 use crate::engine::names_rule;
-use crate::policy::{Ignored, Policies};
+use crate::policy::Ignored;
 use crate::report::RunReport;
 use crate::rules::ruleset::{Ruleset, ignores_by_file_of_finding};
 use crate::yaml::Diagnostic;
 
-pub(super) fn add_ignores(policies: Policies, entries: &[Ignored]) -> Policies {
-    let mut entries = entries.to_vec();
-    for entry in &mut entries {
-        entry.matches_findings = ignores_by_file_of_finding(policies.newest_ruleset());
-    }
-    policies.with_ignored(&entries)
-}
-
 /// Names the findings that still count under an older ruleset, although an entry lists their file.
-pub(super) fn note_missed_ignores(report: &RunReport, entries: &[Ignored]) {
+pub(crate) fn find_missed_ignores(report: &RunReport, entries: &[Ignored]) -> Vec<Diagnostic> {
     let ruleset = Ruleset::first_with(ignores_by_file_of_finding);
     let mut notes = Vec::new();
     for reported in &report.workloads {
@@ -39,5 +30,5 @@ pub(super) fn note_missed_ignores(report: &RunReport, entries: &[Ignored]) {
             }
         }
     }
-    print_diagnostics(&notes);
+    notes
 }

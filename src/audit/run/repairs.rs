@@ -1,7 +1,5 @@
 //! The fixes of an audit, put to the API server as dry runs.
 
-use super::args::cluster::{ClusterArgs, block_on};
-use super::failure::Failure;
 use crate::cluster::ClusterReader;
 use crate::engine::{Judged, ObjectPatch};
 use crate::report::{CheckedWorkload, Repair, RunReport};
@@ -10,22 +8,17 @@ use crate::workload::Workload;
 
 /// Asks what the API server says to each fix that is a patch, one after the other: a refusal goes on its finding, and all
 /// in order in the report.
-pub(crate) fn try_fixes(cluster: &ClusterArgs, report: &mut RunReport) -> Result<(), Failure> {
-    report.repairs = block_on(async {
-        let reader = cluster.connect().await?.reader;
-        let mut repairs = Vec::new();
-        for CheckedWorkload { workload, findings, .. } in &mut report.workloads {
-            for found in findings.iter_mut().filter(|found| found.counts()) {
-                if let Some(repair) = try_fix(&reader, workload, &found.weighed.judged).await {
-                    found.refused.clone_from(&repair.refused);
-                    repairs.push(repair);
-                }
+pub(crate) async fn try_fixes(reader: &ClusterReader, report: &mut RunReport) {
+    for CheckedWorkload { workload, findings, .. } in &mut report.workloads {
+        for found in findings.iter_mut().filter(|found| found.counts()) {
+            if let Some(repair) = try_fix(reader, workload, &found.weighed.judged).await {
+                found.refused.clone_from(&repair.refused);
+                report.repairs.push(repair);
             }
         }
-        Ok(repairs)
-    })?;
+    }
+
     Repair::sort(&mut report.repairs);
-    Ok(())
 }
 
 /// Nothing where a human must choose, so that there is no patch.

@@ -1,0 +1,87 @@
+//! The steps of one audit, from the objects that were read to its report.
+
+mod batches;
+mod forecast;
+mod repairs;
+mod session;
+
+pub(crate) use self::batches::AuditRun;
+pub(crate) use self::repairs::try_fixes;
+pub(crate) use self::session::Session;
+
+use self::batches::Audited;
+use self::forecast::list_namespace_modes;
+use crate::check::{check_exceptions, report_server};
+use crate::manifests::{ManifestSet, ManifestWorkload, find_labels_to_give};
+use crate::report::{History, RunReport};
+use crate::workload::Workload;
+use crate::yaml::Diagnostic;
+
+/// The steps that an audit leaves to its command.
+pub(crate) trait AuditCommand {
+    type Error;
+
+    /// Keeps the workloads that were asked for. All are read first: Sentinels of one namespace may watch the servers of another.
+    fn select(&self, workloads: &mut Vec<ManifestWorkload>) -> Result<(), Self::Error>;
+
+    /// Adds the answers of running servers, if those are wanted. Returns the servers that have no workload.
+    fn query(&self, workloads: &mut [ManifestWorkload]) -> Result<Vec<Workload>, Self::Error>;
+
+    fn print(&self, notes: &[Diagnostic]);
+}
+
+impl AuditRun<'_> {
+    /// Returns the report, and the histories of its workloads for the triage.
+    pub(crate) fn report<C: AuditCommand>(
+        self,
+        set: ManifestSet,
+        command: &C,
+    ) -> Result<(RunReport, Vec<History>), C::Error> {
+        let Audited { mut report, histories, denied, alone, events_error } = self.judge(set, command)?;
+        if let Some(error) = events_error {
+            let message =
+                format!("events can't be read, so a workload without ready Pods may lack its reason: {error}");
+            command.print(&[Diagnostic { message, ..Diagnostic::default() }]);
+        }
+        for server in alone {
+            report.workloads.push(report_server(server, self.policies));
+        }
+        report.nodes = self.nodes;
+        report.exceptions = check_exceptions(self.policies, &report);
+        report.find_excluded(self.policies, self.reach);
+        for checked in &mut report.workloads {
+            if report.excluded.contains_key(&checked.workload.object.namespace) {
+                for found in &mut checked.findings {
+                    found.weighed.pass_unreviewed();
+                }
+            }
+        }
+        if self.lists_modes {
+            report.namespace_modes = list_namespace_modes(self.enforced, self.installed, &report, denied);
+        }
+        report.find_restarts();
+        Ok((report, histories))
+    }
+
+    /// Judges the workloads a batch at a time, and frees the set.
+    fn judge<C: AuditCommand>(&self, mut set: ManifestSet, command: &C) -> Result<Audited, C::Error> {
+        let batches = if self.is_one_batch { vec![set.as_one_batch()] } else { set.split_into_batches(self.policies) };
+        let mut audited = Audited::default();
+        for batch in &batches {
+            let mut workloads = set.workloads_of(batch, self.policies);
+            command.select(&mut workloads)?;
+            audited.add_histories(self, &set, &workloads);
+            audited.alone.extend(command.query(&mut workloads)?);
+            let unknown: Vec<Diagnostic> = workloads.iter().flat_map(ManifestWorkload::unknown_rules).collect();
+            command.print(&unknown);
+            command.print(&find_labels_to_give(self.policies, &workloads));
+            audited.add_findings(self, &set, workloads);
+            set.forget_trees();
+        }
+        if batches.len() > 1 {
+            audited.restore_order(&set);
+        }
+        audited.count_objects(&set, self.policies);
+        Ok(audited)
+    }
+}

@@ -1,0 +1,15 @@
+//! Builds the report on a set of manifests: locates the findings, and adds source lines, edits and unjudged inputs.
+//!
+//! `project` does so for `plimsoll check`, and an audit shares `findings`. Nothing here prints.
+
+mod edits;
+mod excerpts;
+mod findings;
+mod fix_preview;
+mod ignores;
+mod newer_ruleset;
+mod project;
+
+pub(crate) use self::findings::{Detail, add_workloads, check_exceptions, model_among_others, report_server};
+pub(crate) use self::ignores::find_missed_ignores;
+pub(crate) use self::project::{ProjectCheck, locate_exceptions};

@@ -1,0 +1,87 @@
+//! The steps of `plimsoll check`, from a project that was read to its report.
+
+use std::path::{Path, PathBuf};
+
+use super::findings::{Detail, add_workloads, check_exceptions, places, with_locations};
+use super::fix_preview::preview_fixes;
+use crate::change::Compared;
+use crate::engine::WeighedFinding;
+use crate::manifests::{
+    ManifestWorkload, Manifests, MessageLevel, Project, RenderOptions, judge_workloads, locate_places,
+};
+use crate::policy::{Policies, Reach};
+use crate::report::{CheckedFinding, RunReport};
+
+/// A project with the policies that judge it.
+pub(crate) struct ProjectCheck<'a> {
+    pub(crate) project: &'a Project,
+    pub(crate) policies: &'a Policies,
+    pub(crate) detail: Detail,
+}
+
+impl<'a> ProjectCheck<'a> {
+    /// Returns the workloads of all sets; with `--changed`, those that a changed file affects.
+    pub(crate) fn find_workloads(&self, options: &RenderOptions) -> Vec<ManifestWorkload<'a>> {
+        let mut workloads = self.project.plain.workloads_under(Some(self.policies));
+        if options.changed.is_some() {
+            workloads.retain(|workload| workload.files().iter().any(|file| options.is_changed(Path::new(file))));
+        }
+        for rendering in &self.project.renderings {
+            workloads.extend(rendering.workloads_under(Some(self.policies)));
+        }
+        workloads
+    }
+
+    /// Judges the workloads. For the text, it also notes what `fix` would try on the same paths.
+    pub(crate) fn report(&self, workloads: Vec<ManifestWorkload>, paths: &[PathBuf]) -> RunReport {
+        let previews = match self.detail {
+            Detail::Excerpts | Detail::All => preview_fixes(&workloads, self.policies, paths),
+            Detail::Places | Detail::Edits => Vec::new(),
+        };
+        let findings = judge_workloads(self.policies, &workloads);
+        let mut report = self.build_report(workloads, findings);
+        for (preview, workload) in previews.into_iter().zip(&mut report.workloads) {
+            preview.add_to(workload);
+        }
+        report
+    }
+
+    /// Reports the change that led to this project.
+    pub(crate) fn report_change(&self, compared: Compared) -> RunReport {
+        RunReport { comparison: Some(compared.comparison), ..self.build_report(compared.workloads, compared.decisions) }
+    }
+
+    fn build_report(&self, workloads: Vec<ManifestWorkload>, findings: Vec<Vec<WeighedFinding>>) -> RunReport {
+        let Self { project, policies, detail } = *self;
+        let mut report = RunReport { objects: project.objects(), ..RunReport::default() };
+        add_workloads(&mut report, workloads, findings, policies, detail);
+        report.find_excluded(policies, &Reach::default());
+        let errors = project.unjudged.list_messages(&[MessageLevel::Error]);
+        report.add_unread(&errors, errors.len());
+        report.add_unjudged(project.unjudged.list_passed_over());
+        for set in project.sets() {
+            report.add_unread(&set.diagnostics, set.unread_redis);
+            report.add_unjudged(set.list_passed_over());
+        }
+        report
+    }
+}
+
+/// Lists the findings on exceptions, each with its place in the files that hold them.
+pub(crate) fn locate_exceptions(policies: &Policies, report: &RunReport, files: &[PathBuf]) -> Vec<CheckedFinding> {
+    let findings = check_exceptions(policies, report);
+    if findings.is_empty() {
+        return findings;
+    }
+    let documents = Manifests::read(files).documents;
+    let mut located = Vec::with_capacity(findings.len());
+    for found in findings {
+        let mut locations = Vec::new();
+        for place in places(found.finding()) {
+            let document = documents.iter().find(|document| document.name == place.object);
+            locations.push(document.and_then(|document| locate_places(&[(document, place)]).pop()));
+        }
+        located.push(with_locations(found, &mut locations.into_iter()));
+    }
+    located
+}
