@@ -10,7 +10,7 @@ use super::args::fix_arguments::FixArguments;
 use super::args::merged_notes::merge_repeats;
 use super::args::outputs::OutputArgs;
 use super::args::policies::PolicyArgs;
-use super::args::project::ProjectArgs;
+use super::args::project::{FileAccess, LoadedProject, ProjectArgs};
 use super::args::ruleset_notes::note_newer_ruleset;
 use super::args::settings::Settings;
 use super::args::threshold::ThresholdArgs;
@@ -18,10 +18,10 @@ use super::baseline::Baseline;
 use super::before::{EarlierState, Present};
 use super::failure::Failure;
 use super::progress::{self, Progress};
-use super::purposes::{add_purposes, note_older_ruleset, note_unmatched};
+use super::purposes::{note_older_ruleset, note_unmatched};
 use crate::check::{ProjectCheck, find_missed_ignores, locate_exceptions};
 use crate::kubernetes::shell_word;
-use crate::manifests::{ManifestSet, ManifestWorkload, find_labels_to_give, find_misplaced, find_wrong_types};
+use crate::manifests::{ManifestWorkload, find_labels_to_give, find_misplaced, find_wrong_types};
 use crate::policy::Policies;
 use crate::report::RunReport;
 use crate::yaml::Diagnostic;
@@ -59,7 +59,6 @@ impl Check {
     pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
         let outputs = self.outputs.resolve()?;
         let _progress = Progress::start();
-        progress::stage("Reading manifests");
         let mut settings = if self.changed { self.input.load_settings_here()? } else { self.input.load_settings()? };
         let policy_args = self.policies.with_settings(&settings)?;
         let policies = policy_args.load()?.with_ignore_entries(&settings.file.ignored);
@@ -75,16 +74,12 @@ impl Check {
         input.shows_all = outputs.shows_all;
         let earlier =
             self.before.as_ref().map(|name| EarlierState::find(name, input.paths(), &mut settings)).transpose()?;
-        let project = match &earlier {
-            Some(earlier) => earlier.read_present(&input, &settings)?,
-            None => input.read(&settings)?,
+        let LoadedProject { project, policies, .. } = match &earlier {
+            Some(earlier) => earlier.load_present(&input, &settings, policies)?,
+            None => input.load(&settings, policies, FileAccess::Read)?,
         };
-        let policies = policies.with_namespaces(project.sets().flat_map(ManifestSet::namespaces).collect());
-        let policies = input.add_ignored(&project, policies);
-        let sets: Vec<&ManifestSet> = project.sets().collect();
-        let policies = add_purposes(policies, &sets, &settings.file.purposes, &input.options.boundary);
         if !self.changed && settings.is_whole_project(input.paths()) {
-            note_unmatched(&sets, &settings.file.purposes);
+            note_unmatched(&project, &settings.file.purposes);
         }
         let check = ProjectCheck { project: &project, policies: &policies, detail: outputs.detail() };
         let mut report = self.report(&Present { input: &input, settings: &settings, check }, earlier.as_ref())?;

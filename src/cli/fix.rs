@@ -9,18 +9,16 @@ use clap::Args;
 use super::args::diagnostics::print_diagnostics;
 use super::args::manifests::print_notes;
 use super::args::policies::PolicyArgs;
-use super::args::project::{Input, ProjectArgs};
+use super::args::project::{FileAccess, Input, LoadedProject, ProjectArgs};
 use super::args::ruleset_notes::note_newer_ruleset;
 use super::args::settings::Settings;
 use super::failure::Failure;
 use super::output::{print, print_bytes};
 use super::progress::{self, Progress};
-use super::purposes::{add_purposes, note_ignored_purposes};
-use crate::fix::{
-    Outcome, Selection, Tense, find_waiting, fix_manifests, fix_project, fix_releases, write_diff, write_summary,
-};
+use super::purposes::note_ignored_purposes;
+use crate::fix::{Outcome, Selection, Tense, find_waiting, fix_manifests, fix_project, write_diff, write_summary};
 use crate::kubernetes::Quantity;
-use crate::manifests::{ManifestSet, MessageLevel, STDIN, read_stdin};
+use crate::manifests::{ManifestSet, MessageLevel, STDIN, complete_policies, read_stdin};
 use crate::policy::Policies;
 use crate::report::Page;
 use crate::rules;
@@ -125,9 +123,9 @@ fn fix_stream(
     let (text, _) = yaml::decode(bytes.to_vec()).map_err(|error| Failure::Run(format!("{STDIN} {error}")))?;
     let mut set = ManifestSet::of_text(STDIN, &text, input.options.namespace.as_deref());
     print_notes(&set);
-    let policies = policies.with_namespaces(set.namespaces());
-    let policies = add_purposes(policies, &[&set], &settings.file.purposes, &input.options.boundary);
-    note_ignored_purposes(&[&set], &policies);
+    let (policies, mistakes) = complete_policies(policies, [&set], &settings.file.purposes, &input.options.boundary);
+    print_diagnostics(&mistakes);
+    note_ignored_purposes([&set], &policies);
     let waiting = find_waiting([&set], &policies, selection);
     let mut outcome = fix_manifests(&mut set, &policies, selection, bytes);
     outcome.waiting = waiting;
@@ -142,23 +140,14 @@ fn fix_paths(
     selection: &Selection,
 ) -> Result<(Outcome, bool), Failure> {
     let _progress = Progress::start();
-    progress::stage("Reading manifests");
-    let (mut project, editable) = input.read_to_edit(settings)?;
+    let LoadedProject { mut project, policies, editable } = input.load(settings, policies, FileAccess::Edit)?;
     if project.plain.absent {
         return Err(Failure::Usage("nothing was fixed, since a path can't be read".to_owned()));
     }
-    let policies = policies.with_namespaces(project.sets().flat_map(ManifestSet::namespaces).collect());
-    let policies = input.add_ignored(&project, policies);
-    let sets: Vec<&ManifestSet> = project.sets().collect();
-    let policies = add_purposes(policies, &sets, &settings.file.purposes, &input.options.boundary);
-    note_ignored_purposes(&sets, &policies);
+    note_ignored_purposes(project.sets(), &policies);
     let has_unread = project.unjudged.has_level(MessageLevel::Error) || project.sets().any(|set| set.unread_redis > 0);
     progress::stage("Finding fixes");
-    let waiting = find_waiting(project.sets(), &policies, selection);
-    let releases = fix_releases(&mut project, &editable, &policies, selection);
-    let mut outcome = fix_project(&mut project, &editable, &policies, selection).with_releases(releases);
-    outcome.waiting = waiting;
-    Ok((outcome, has_unread))
+    Ok((fix_project(&mut project, &editable, &policies, selection), has_unread))
 }
 
 /// Reads a memory limit in bytes.

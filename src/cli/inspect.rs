@@ -5,10 +5,9 @@ use std::process::ExitCode;
 use clap::Args;
 
 use super::args::diagnostics::print_diagnostics;
-use super::args::project::ProjectArgs;
+use super::args::project::{FileAccess, LoadedProject, ProjectArgs};
 use super::failure::Failure;
 use super::output::print_report;
-use super::purposes::add_purposes;
 use crate::check::model_among_others;
 use crate::kubernetes::{Place, Pointer};
 use crate::manifests::{ManifestSet, ManifestWorkload, find_misplaced, locate_in_manifests};
@@ -34,12 +33,10 @@ impl Inspect {
     pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
         let settings = self.input.load_settings()?;
         let input = self.input.resolve(&settings)?;
-        let project = input.read(&settings)?;
         let ruleset = Ruleset::first_with(ruleset::follows_purposes);
         let policies =
             Policies::pinned_profile("baseline", Some(ruleset)).map_err(|error| Failure::Run(error.to_string()))?;
-        let sets: Vec<&ManifestSet> = project.sets().collect();
-        let policies = add_purposes(policies, &sets, &settings.file.purposes, &input.options.boundary);
+        let LoadedProject { project, policies, .. } = input.load(&settings, policies, FileAccess::Read)?;
         let models = read_models(project.sets().flat_map(ManifestSet::workloads).collect(), &policies);
         print_report(self.output, &models)?;
         Ok(if project.objects() == 0 { ExitCode::from(NOTHING) } else { ExitCode::SUCCESS })

@@ -41,7 +41,6 @@ mod withheld;
 mod words;
 
 pub(crate) use self::diff::write_diff;
-pub(crate) use self::helm::fix_releases;
 pub(crate) use self::plan::Selection;
 pub(crate) use self::project::fix_project;
 pub(crate) use self::run::{Outcome, fix_manifests};

@@ -6,14 +6,30 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
+use super::helm::fix_releases;
 use super::overlays::fix_overlays;
 use super::plan::{PlannedFixes, Selection};
 use super::run::{Outcome, fix_manifests};
+use super::waiting::find_waiting;
 use crate::manifests::Project;
 use crate::policy::Policies;
 
 /// Computes the fixed files of a project, and writes none. Of the files of overlays, only the `editable` change.
 pub(crate) fn fix_project(
+    project: &mut Project,
+    editable: &BTreeSet<PathBuf>,
+    policies: &Policies,
+    selection: &Selection,
+) -> Outcome {
+    let waiting = find_waiting(project.sets(), policies, selection);
+    // Releases come first: their edits replace renderings, whose remaining fixes are listed afterwards.
+    let releases = fix_releases(project, editable, policies, selection);
+    let mut outcome = fix_manifests_and_overlays(project, editable, policies, selection).with_releases(releases);
+    outcome.waiting = waiting;
+    outcome
+}
+
+fn fix_manifests_and_overlays(
     project: &mut Project,
     editable: &BTreeSet<PathBuf>,
     policies: &Policies,

@@ -26,6 +26,7 @@ mod purposes;
 mod read;
 mod read_bounded;
 mod render;
+mod repository;
 mod resource;
 mod set;
 mod signs;
@@ -40,7 +41,6 @@ mod workload;
 mod wrong_types;
 
 pub(crate) use self::base_checkout::{BaseCheckout, name_from_here};
-pub(crate) use self::batches::Batch;
 pub(crate) use self::boundary::{Boundary, find_link_out, find_repository};
 pub(crate) use self::document::Document;
 pub(crate) use self::excludes::Excludes;
@@ -49,20 +49,20 @@ pub(crate) use self::labels::{find_missing_labels, namespace_labels, with_name_l
 pub(crate) use self::locate::locate_places;
 pub(crate) use self::misplaced::find_misplaced;
 pub(crate) use self::parallel::{count_parallel_work, map_in_batches, map_in_parallel};
-pub(crate) use self::purposes::{add_clients, is_declared_in};
+pub(crate) use self::purposes::is_declared_in;
 pub(crate) use self::read::{Manifests, STDIN};
 pub(crate) use self::read_bounded::{read_file, read_head, read_stdin, set_max_file_size};
-pub(crate) use self::render::add_deployed_purposes;
 pub(crate) use self::render::{
     Address, DeployedIgnores, Downloads, Drafts, Form, Hop, Overlay, Overlays, PatchList, Piece, Pieces, is_deployer,
-    is_in_kustomization,
+    is_in_kustomization, read_project,
 };
 pub(crate) use self::render::{
-    Capabilities, ChartStore, ChartValues, Project, RenderOptions, Sources, Survey, answer_as_helm, find_sources,
-    list_sources, normalize,
+    Capabilities, ChartStore, ChartValues, Project, RenderOptions, Sources, answer_as_helm, find_sources, list_sources,
+    normalize,
 };
 pub(crate) use self::render::{ChartFolder, HelmRelease, HelmReleases, ReleaseEdits, ValuesKind, ValuesSource};
 pub(crate) use self::render::{find_deployed, name_undeployed};
+pub(crate) use self::repository::complete_policies;
 pub(crate) use self::resource::has_resource;
 pub(crate) use self::set::{DocumentId, ManifestSet};
 pub(crate) use self::subchart::list_subcharts;

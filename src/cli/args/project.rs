@@ -19,8 +19,8 @@ use crate::cli::failure::Failure;
 use crate::cli::progress;
 use crate::manifests::{
     BaseCheckout, Boundary, Capabilities, ChartStore, ChartValues, DeployedIgnores, Downloads, Excludes, Manifests,
-    MessageLevel, Project, RenderOptions, Sources, Survey, find_deployed, find_sources, folder_of, is_in_kustomization,
-    list_sources, name_undeployed,
+    MessageLevel, Project, RenderOptions, Sources, complete_policies, find_deployed, find_sources, folder_of,
+    is_in_kustomization, list_sources, name_undeployed, read_project,
 };
 use crate::policy::Policies;
 use crate::rules::Ruleset;
@@ -73,6 +73,21 @@ pub(crate) struct Input {
     own_files: BTreeSet<PathBuf>,
     /// True if each overlay or chart that is skipped gets a line.
     pub(crate) shows_all: bool,
+}
+
+/// The use that a command makes of a project's files.
+#[derive(Clone, Copy)]
+pub(crate) enum FileAccess {
+    Read,
+    Edit,
+}
+
+/// A project, and the policies with all that its files add to them.
+pub(crate) struct LoadedProject {
+    pub(crate) project: Project,
+    pub(crate) policies: Policies,
+    /// The canonical files of overlays and charts that may be edited.
+    pub(crate) editable: BTreeSet<PathBuf>,
 }
 
 impl ProjectArgs {
@@ -193,11 +208,26 @@ impl ProjectArgs {
 }
 
 impl Input {
-    /// Adds the rules that annotations switch off in deployed folders, and prints the mistakes in all such annotations.
-    pub(crate) fn add_ignored(&self, project: &Project, policies: Policies) -> Policies {
-        let DeployedIgnores { ignored, mistakes } = DeployedIgnores::read(project.sets(), &self.options.boundary);
+    /// Reads and renders the project, and adds its ignored rules, Namespaces and purposes to the policies. Standard error
+    /// names what could not be read, and the mistakes in annotations.
+    pub(crate) fn load(
+        &self,
+        settings: &Settings,
+        policies: Policies,
+        access: FileAccess,
+    ) -> Result<LoadedProject, Failure> {
+        progress::stage("Reading manifests");
+        let (project, editable) = match access {
+            FileAccess::Read => (self.read(settings)?, BTreeSet::new()),
+            FileAccess::Edit => self.read_to_edit(settings)?,
+        };
+        let boundary = &self.options.boundary;
+        let DeployedIgnores { ignored, mistakes } = DeployedIgnores::read(project.sets(), boundary);
         print_diagnostics(&mistakes);
-        policies.with_ignored(&ignored)
+        let (policies, mistakes) =
+            complete_policies(policies.with_ignored(&ignored), project.sets(), &settings.file.purposes, boundary);
+        print_diagnostics(&mistakes);
+        Ok(LoadedProject { project, policies, editable })
     }
 
     /// Sets the ruleset, which decides whether files that nobody deploys are read.
@@ -211,7 +241,7 @@ impl Input {
     }
 
     /// Reads and renders everything, and says on standard error what could not be.
-    pub(crate) fn read(&self, settings: &Settings) -> Result<Project, Failure> {
+    fn read(&self, settings: &Settings) -> Result<Project, Failure> {
         let find = if self.options.is_off { list_sources } else { find_sources };
         self.read_sources(find_deployed(find, &self.paths, &settings.excludes, &self.options))
     }
@@ -222,7 +252,7 @@ impl Input {
 
     /// Reads as [`Self::read`] does, and lists the canonical files that may be edited. Patches and templates are never
     /// taken for manifests, also if nothing is rendered.
-    pub(crate) fn read_to_edit(&self, settings: &Settings) -> Result<(Project, BTreeSet<PathBuf>), Failure> {
+    fn read_to_edit(&self, settings: &Settings) -> Result<(Project, BTreeSet<PathBuf>), Failure> {
         let mut sources = find_deployed(find_sources, &self.paths, &settings.excludes, &self.options);
         if self.options.is_off && !(sources.overlays.is_empty() && sources.charts.is_empty()) {
             let message = "overlays and charts are skipped, since rendering is off".to_owned();
@@ -257,10 +287,7 @@ impl Input {
         plain.diagnostics.append(&mut sources.errors);
         // Standard input can be read only once.
         sources.files.retain(|file| file.as_os_str() != "-");
-        let survey = Survey::new(&sources);
-        let mut project = Project::read(sources, &self.options);
-        survey.add_to(&mut project, &self.options);
-        Ok((project, plain))
+        Ok((read_project(sources, &self.options), plain))
     }
 
     /// Returns the same input in another checkout. The paths that are not there are left out.
@@ -282,10 +309,7 @@ impl Input {
         let find = if self.options.is_off { list_sources } else { find_sources };
         let mut sources = find_deployed(find, &self.paths, excludes, &self.options);
         sources.leave_out(&self.own_files);
-        let survey = Survey::new(&sources);
-        let mut project = Project::read(sources, &self.options);
-        survey.add_to(&mut project, &self.options);
-        project
+        read_project(sources, &self.options)
     }
 
     fn check_values(&self, sources: &Sources) -> Result<(), Failure> {
@@ -303,9 +327,7 @@ impl Input {
         sources.leave_out(&self.own_files);
         let mut undeployed = std::mem::take(&mut sources.undeployed);
         undeployed.retain(|folder| self.options.is_changed(folder));
-        let survey = Survey::new(&sources);
-        let mut project = Project::read(sources, &self.options);
-        survey.add_to(&mut project, &self.options);
+        let mut project = read_project(sources, &self.options);
         if self.options.changed.is_some() {
             project.plain.keep_notes(|file| self.options.is_changed(file.as_ref()));
         }

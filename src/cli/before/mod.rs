@@ -9,14 +9,13 @@ use std::thread;
 use self::revision::{Revision, find_commit};
 use super::args::diagnostics::print_diagnostics;
 use super::args::links::refuse_links_out;
-use super::args::project::Input;
+use super::args::project::{FileAccess, Input, LoadedProject};
 use super::args::settings::Settings;
 use super::failure::Failure;
 use super::progress;
-use super::purposes::gather_purposes;
 use crate::change::{Side, compare};
 use crate::check::ProjectCheck;
-use crate::manifests::{BaseCheckout, ManifestSet, ManifestWorkload, Project, find_repository};
+use crate::manifests::{BaseCheckout, ManifestWorkload, Project, complete_policies, find_repository};
 use crate::policy::Policies;
 use crate::report::{ChangeKind, RunReport};
 use crate::yaml::Diagnostic;
@@ -76,11 +75,16 @@ impl EarlierState {
     }
 
     /// Reads the present files, while git writes those of the revision.
-    pub(super) fn read_present(&self, input: &Input, settings: &Settings) -> Result<Project, Failure> {
-        let Some(revision) = &self.revision else { return input.read(settings) };
+    pub(super) fn load_present(
+        &self,
+        input: &Input,
+        settings: &Settings,
+        policies: Policies,
+    ) -> Result<LoadedProject, Failure> {
+        let Some(revision) = &self.revision else { return input.load(settings, policies, FileAccess::Read) };
         thread::scope(|scope| {
             let writing = scope.spawn(|| revision.write_files());
-            let project = input.read(settings)?;
+            let project = input.load(settings, policies, FileAccess::Read)?;
             writing.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))?;
             Ok(project)
         })
@@ -161,11 +165,10 @@ impl EarlierState {
                 *path = checkout.redirect(path);
             }
         }
-        let sets: Vec<&ManifestSet> = project.sets().collect();
-        let mut policies =
-            present.check.policies.clone().with_namespaces(project.sets().flat_map(ManifestSet::namespaces).collect());
+        let mut policies = present.check.policies.clone();
         policies.ignored = ignored.into();
-        gather_purposes(policies, &sets, &purposes, &input.options.boundary, &mut Vec::new())
+        let (policies, _mistakes) = complete_policies(policies, project.sets(), &purposes, &input.options.boundary);
+        policies
     }
 }
 

@@ -3,10 +3,9 @@
 use std::str::FromStr;
 use std::{fmt, io};
 
-use crate::cli::args::project::ProjectArgs;
+use crate::cli::args::project::{FileAccess, LoadedProject, ProjectArgs};
 use crate::cli::failure::Failure;
-use crate::cli::progress::{self, Progress};
-use crate::cli::purposes::add_purposes;
+use crate::cli::progress::Progress;
 use crate::manifests::{ManifestSet, ManifestWorkload, Project};
 use crate::policy::Policies;
 use crate::purpose::{KnownPurpose, Purpose};
@@ -57,15 +56,12 @@ pub(super) struct PurposeFlag {
 /// Reads and renders the working directory. Standard error names what could not be.
 pub(super) fn read_servers(args: &ProjectArgs, ruleset: Ruleset) -> Result<Survey, Failure> {
     let _progress = Progress::start();
-    progress::stage("Reading manifests");
     let settings = args.load_settings()?;
     let mut input = args.resolve(&settings)?;
     input.set_ruleset(Some(ruleset));
-    let project = input.read(&settings)?;
     let policies =
         Policies::pinned_profile("baseline", Some(ruleset)).map_err(|error| Failure::Run(error.to_string()))?;
-    let sets: Vec<&ManifestSet> = project.sets().collect();
-    let policies = add_purposes(policies, &sets, &[], &input.options.boundary);
+    let LoadedProject { project, policies, .. } = input.load(&settings, policies, FileAccess::Read)?;
     let mut servers = Vec::new();
     for manifest in project.sets().flat_map(ManifestSet::workloads) {
         // Sentinels alone have no purpose.

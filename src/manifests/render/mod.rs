@@ -78,7 +78,7 @@ pub(crate) use self::rendered_again::{ChartFolder, HelmRelease, HelmReleases, Re
 pub(super) use self::signs::describes_release;
 pub(crate) use self::sources::{Sources, find_sources, list_sources};
 pub(crate) use self::store::ChartStore;
-pub(crate) use self::survey::Survey;
+pub(crate) use self::survey::read_project;
 pub(crate) use self::undeployed::{find_deployed, name_undeployed};
 pub(crate) use self::unnamed::is_in_kustomization;
 pub(crate) use self::written::{Address, Form, Hop, PatchList, Piece, Pieces};

@@ -109,7 +109,7 @@ pub(crate) struct Project {
 }
 
 impl Project {
-    pub(crate) fn read(sources: Sources, options: &RenderOptions) -> Self {
+    pub(super) fn read(sources: Sources, options: &RenderOptions) -> Self {
         let Sources { files, overlays, inner, charts, errors, mut links_out, absent, .. } = sources;
         let has_sources = !overlays.is_empty() || !charts.is_empty();
         let tools = options.tools();

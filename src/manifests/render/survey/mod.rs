@@ -19,8 +19,16 @@ use super::project::{Project, RenderOptions};
 use super::sources::Sources;
 use crate::rules::Ruleset;
 
+/// Reads and renders the sources, and names those that may hold a Redis which no rendering shows.
+pub(crate) fn read_project(sources: Sources, options: &RenderOptions) -> Project {
+    let survey = Survey::new(&sources);
+    let mut project = Project::read(sources, options);
+    survey.add_to(&mut project, options);
+    project
+}
+
 /// The sources that are looked at again after the rendering.
-pub(crate) struct Survey {
+struct Survey {
     charts: Vec<Chart>,
     /// The files of helmfile and Terraform.
     tool_files: Vec<PathBuf>,
@@ -28,7 +36,7 @@ pub(crate) struct Survey {
 }
 
 impl Survey {
-    pub(crate) fn new(sources: &Sources) -> Self {
+    fn new(sources: &Sources) -> Self {
         Self {
             charts: sources.charts.clone(),
             tool_files: sources.tool_files.clone(),
@@ -37,7 +45,7 @@ impl Survey {
     }
 
     /// Adds what it finds to the project's unjudged inputs, and the readers of the repository's charts to its releases.
-    pub(crate) fn add_to(self, project: &mut Project, options: &RenderOptions) {
+    fn add_to(self, project: &mut Project, options: &RenderOptions) {
         let paths = [self.tool_files, std::mem::take(&mut project.plain.other_files)].concat();
         let mut inventory = Inventory::new(project, options, &self.charts, &paths);
         // These two mark the values files that they use.
