@@ -14,7 +14,7 @@ use super::args::project::{FileAccess, LoadedProject, ProjectArgs};
 use super::args::ruleset_notes::note_newer_ruleset;
 use super::args::settings::Settings;
 use super::args::threshold::ThresholdArgs;
-use super::baseline::Baseline;
+use super::baseline::read_baseline;
 use super::before::{EarlierState, Present};
 use super::failure::Failure;
 use super::progress::{self, Progress};
@@ -23,7 +23,7 @@ use crate::check::{ProjectCheck, find_missed_ignores, locate_exceptions};
 use crate::kubernetes::shell_word;
 use crate::manifests::{ManifestWorkload, find_labels_to_give, find_misplaced, find_wrong_types};
 use crate::policy::Policies;
-use crate::report::RunReport;
+use crate::report::{Baseline, RunReport};
 use crate::yaml::Diagnostic;
 
 #[derive(Debug, Args)]
@@ -126,7 +126,7 @@ impl Check {
 
     fn read_baseline(&self, file: Option<&PathBuf>, settings: &Settings) -> Result<Option<Baseline>, Failure> {
         match file {
-            Some(file) if !self.no_baseline => Ok(Some(Baseline::read(&settings.source_of(file))?)),
+            Some(file) if !self.no_baseline => Ok(Some(read_baseline(&settings.source_of(file))?)),
             _ => Ok(None),
         }
     }

@@ -1,6 +1,7 @@
 //! What commands have to say: each report is data, and each format is a function of it (`text/`, `json/`). What was found
 //! comes in; nothing here reads, judges, prints to a terminal or decides how a command ends.
 
+mod baseline;
 mod cases;
 mod causes;
 mod changes;
@@ -38,6 +39,7 @@ mod trial;
 mod unjudged;
 mod worse;
 
+pub(crate) use self::baseline::Baseline;
 pub use self::cases::{CaseResult, CaseResults};
 pub(crate) use self::changes::{Change, ChangeKind, Comparison, DataOutcome};
 pub use self::checked::TextEdit;
@@ -63,7 +65,6 @@ pub use self::repair::Repair;
 pub use self::rollout::NextRollout;
 pub use self::rule_table::{RulePage, RuleTable};
 pub(crate) use self::run::RunReport;
-pub(crate) use self::saved::BASELINE;
 pub use self::saved::{
     BySeverity, Headroom, Inner, ReadError, SavedEdit, SavedFinding, SavedFix, SavedOrigin, SavedPeak, SavedRelated,
     SavedReport, SavedRollout, SavedServer, SavedSummary, SavedUnread, SavedWorkload, WorkloadFindings,

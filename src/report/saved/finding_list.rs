@@ -9,13 +9,15 @@ use crate::report::{CheckedFinding, RunReport};
 /// The facts of a finding that formats need, and for which neither the released [`SavedFinding`] nor the file has a field.
 #[derive(Debug, Clone)]
 pub(in crate::report) struct UnsavedFacts {
+    /// Its position in [`RunReport::all`].
+    pub(in crate::report) position_in_run: usize,
     pub(super) weight: Weight,
     pub(super) assumed: Option<AssumedFault>,
 }
 
 impl UnsavedFacts {
-    fn new(found: &CheckedFinding) -> Self {
-        Self { weight: found.weighed.weight, assumed: found.weighed.assumed.clone() }
+    fn new(found: &CheckedFinding, position_in_run: usize) -> Self {
+        Self { position_in_run, weight: found.weighed.weight, assumed: found.weighed.assumed.clone() }
     }
 }
 
@@ -24,11 +26,11 @@ pub(super) fn list_findings(report: &RunReport) -> (Vec<SavedFinding>, Vec<Unsav
     let mut all = Vec::new();
     for workload in &report.workloads {
         for found in &workload.findings {
-            all.push((SavedFinding::new(found, workload.spot.as_ref()), UnsavedFacts::new(found)));
+            all.push((SavedFinding::new(found, workload.spot.as_ref()), UnsavedFacts::new(found, all.len())));
         }
     }
     for found in &report.exceptions {
-        all.push((SavedFinding::new(found, None), UnsavedFacts::new(found)));
+        all.push((SavedFinding::new(found, None), UnsavedFacts::new(found, all.len())));
     }
     all.sort_by_cached_key(|(finding, _)| !finding.is_fatal());
     all.into_iter().unzip()

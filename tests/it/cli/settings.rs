@@ -61,6 +61,17 @@ fn a_chart_is_rendered_once_for_each_of_its_entries() {
 }
 
 #[test]
+fn a_baseline_does_not_accept_a_new_fatal_finding_in_place_of_an_old_one() {
+    let queue = REDIS.replace("cache", "queue");
+    let repository = Repository::new(&[("apps/cache.yaml", &too_high()), ("apps/queue.yaml", &queue)]);
+    repository.check("apps --ruleset 0.4 -o json=accepted.json");
+    repository.write("apps/queue.yaml", &format!("{queue}      securityContext: {{runAsNonRoot: true}}\n"));
+    let checked = repository.check("apps --ruleset 0.4 --baseline accepted.json -o short");
+    assert!(checked.out.contains("root-cannot-start") && checked.out.lines().count() == 1, "{}", checked.out);
+    assert_eq!(checked.code, 14);
+}
+
+#[test]
 fn a_baseline_accepts_only_what_it_holds() {
     let repository = Repository::new(&[("a/cache.yaml", &too_high())]);
     assert_eq!(repository.check(". --baseline known.json").code, 2);

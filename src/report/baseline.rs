@@ -1,0 +1,54 @@
+//! Findings that were saved earlier and accepted, so that only new and worse ones fail a run.
+
+use std::collections::HashSet;
+
+use super::difference::{DiffStatus, Difference};
+use super::run::RunReport;
+use super::saved::{BASELINE, SavedReport};
+
+pub(crate) struct Baseline(SavedReport);
+
+impl Baseline {
+    pub(crate) fn new(mut saved: SavedReport) -> Self {
+        // A report that was made with a baseline may be the next baseline.
+        for finding in &mut saved.findings {
+            finding.suppressed_by.take_if(|by| by == BASELINE);
+        }
+        Self(saved)
+    }
+
+    /// Suppresses the findings that the baseline holds, unless they became worse.
+    pub(crate) fn apply(&self, report: &mut RunReport) {
+        let accepted = self.find_accepted(report);
+        let all = report.workloads.iter_mut().flat_map(|workload| &mut workload.findings).chain(&mut report.exceptions);
+        for (position, found) in all.enumerate() {
+            if accepted.contains(&position) {
+                found.weighed.judged.suppressed_by = Some(BASELINE.to_owned());
+            }
+        }
+    }
+
+    /// Returns their positions in [`RunReport::all`].
+    fn find_accepted(&self, report: &RunReport) -> HashSet<usize> {
+        let unknown = self.0.findings.iter().filter(|finding| finding.is_unknown());
+        let unknown: HashSet<&str> = unknown.map(|finding| finding.fingerprint.as_str()).collect();
+        let current = SavedReport::of_run(report, self.0.time);
+        // A difference begins with the known findings that count, in their order.
+        let mut compared = Difference::new(&self.0, &current).findings.into_iter();
+        let mut accepted = HashSet::new();
+        for (finding, facts) in current.findings.iter().zip(&current.unsaved) {
+            if !finding.counts() {
+                continue;
+            }
+            let is_accepted = if finding.is_unknown() {
+                unknown.contains(finding.fingerprint.as_str())
+            } else {
+                compared.next().is_some_and(|compared| compared.status == DiffStatus::Unchanged)
+            };
+            if is_accepted {
+                accepted.insert(facts.position_in_run);
+            }
+        }
+        accepted
+    }
+}
