@@ -68,6 +68,6 @@ pub(crate) fn print_notes(manifests: &ManifestSet) {
     print_diagnostics(&manifests.find_own_objects());
     print_diagnostics(&name_unjudged(&manifests.unjudged));
     print_diagnostics(&manifests.repeats);
-    print_diagnostics(&merge_repeats(&manifests.notes));
+    print_diagnostics(&merge_repeats(&manifests.list_notes()));
     print_diagnostics(&manifests.diagnostics);
 }

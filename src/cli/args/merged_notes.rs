@@ -1,6 +1,6 @@
 //! Merges the notes that several overlays, charts or releases repeat.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use crate::manifests::{ManifestSet, name_unjudged};
 use crate::yaml::Diagnostic;
@@ -20,18 +20,27 @@ pub(super) fn merge_notes(renderings: &[ManifestSet]) -> Vec<Diagnostic> {
     let mut groups = Groups::default();
     for set in renderings {
         let namespaces = set.list_used_namespaces();
-        let lists =
-            [&set.find_own_objects(), &name_unjudged(&set.unjudged), &set.repeats, &set.notes, &set.diagnostics];
+        let lists = [&set.find_own_objects(), &name_unjudged(&set.unjudged), &set.repeats, &set.notes];
         for note in lists.into_iter().flatten() {
-            let mut topic = set.caveats.get(&note.message).unwrap_or(&note.message).clone();
-            // Overlays put one object into different namespaces.
-            for namespace in &namespaces {
-                topic = topic.replace(&format!(" {namespace}/"), " ");
-            }
-            groups.add(&topic, note);
+            groups.add(&without_namespaces(&note.message, &namespaces), note);
+        }
+        for caveat in &set.caveats {
+            groups.add(&without_namespaces(&caveat.topic, &namespaces), &caveat.note);
+        }
+        for error in &set.diagnostics {
+            groups.add(&without_namespaces(&error.message, &namespaces), error);
         }
     }
     groups.merge()
+}
+
+/// Overlays put one object into different namespaces.
+fn without_namespaces(topic: &str, namespaces: &BTreeSet<&str>) -> String {
+    let mut topic = topic.to_owned();
+    for namespace in namespaces {
+        topic = topic.replace(&format!(" {namespace}/"), " ");
+    }
+    topic
 }
 
 /// Returns each of some notes once.

@@ -1,6 +1,6 @@
 //! The ways in which a rendering may differ from what the cluster gets.
 
-use crate::manifests::set::ManifestSet;
+use crate::manifests::set::{Caveat, ManifestSet};
 use crate::yaml::{Diagnostic, Location};
 
 #[derive(Debug, Clone, Default)]
@@ -27,10 +27,9 @@ impl Caveats {
             self.notes.push(format!("it is judged {assuming}"));
             set.assuming = Some(assuming);
         }
-        for note in self.notes {
-            let diagnostic = Diagnostic { message: format!("{title}: {note}"), ..Diagnostic::default() };
-            set.caveats.insert(diagnostic.message.clone(), note);
-            set.notes.push(diagnostic.with_location(&location.file, location.span));
+        for topic in self.notes {
+            let diagnostic = Diagnostic { message: format!("{title}: {topic}"), ..Diagnostic::default() };
+            set.caveats.push(Caveat { note: diagnostic.with_location(&location.file, location.span), topic });
         }
     }
 }

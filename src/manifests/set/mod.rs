@@ -28,6 +28,13 @@ use crate::rules::Ruleset;
 use crate::workload::RenderingFacts;
 use crate::yaml::Diagnostic;
 
+/// A note on how a rendering may differ from what the cluster gets.
+pub(crate) struct Caveat {
+    pub(crate) note: Diagnostic,
+    /// Its words without the name of the release.
+    pub(crate) topic: String,
+}
+
 /// All manifests together.
 pub(crate) struct ManifestSet {
     /// What could not be read.
@@ -54,8 +61,7 @@ pub(crate) struct ManifestSet {
     pub(super) since: Option<Ruleset>,
     /// Those that hold for all its workloads.
     pub(super) facts: RenderingFacts,
-    /// By the message of a note on the rendering, its words without the name of the release.
-    pub(crate) caveats: BTreeMap<String, String>,
+    pub(crate) caveats: Vec<Caveat>,
     documents: Vec<Document>,
     /// Several documents have one name where folders hold the same application.
     by_name: NameIndex,
@@ -122,7 +128,7 @@ impl ManifestSet {
             has_stand_in: false,
             since: None,
             facts: RenderingFacts::default(),
-            caveats: BTreeMap::new(),
+            caveats: Vec::new(),
             documents,
             by_name,
             namesakes,
@@ -163,7 +169,8 @@ impl ManifestSet {
 
     /// Returns the objects that were kept, which for a rendering are all, and the messages about them.
     pub(crate) fn into_manifests(self) -> Manifests {
-        let Self { documents, diagnostics, notes, unjudged, objects, .. } = self;
+        let notes = self.list_notes();
+        let Self { documents, diagnostics, unjudged, objects, .. } = self;
         Manifests { documents, diagnostics, notes, unjudged, objects, ..Manifests::default() }
     }
 

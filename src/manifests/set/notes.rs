@@ -8,6 +8,11 @@ use crate::rules::Ruleset;
 use crate::yaml::Diagnostic;
 
 impl ManifestSet {
+    /// Lists its notes, and then its caveats.
+    pub(crate) fn list_notes(&self) -> Vec<Diagnostic> {
+        self.notes.iter().chain(self.caveats.iter().map(|caveat| &caveat.note)).cloned().collect()
+    }
+
     /// Forgets the messages about all files but those that `is_wanted` accepts.
     pub(crate) fn keep_notes(&mut self, is_wanted: impl Fn(&str) -> bool) {
         self.unjudged.retain(|unjudged| is_wanted(&unjudged.file));
