@@ -177,3 +177,55 @@ impl SavedReport {
         Self::of_run(&report.to_run_report(), time)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::kubernetes::Snapshot;
+    use crate::policy::Policies;
+
+    fn report_of(names: &[&str]) -> Report {
+        let policies = Policies::profile("baseline").unwrap();
+        let mut report = Report { objects: names.len(), passed_over: 3, ..Report::default() };
+        for name in names {
+            let spec = json!({"containers": [{"name": "redis", "image": "redis:7.4.5"}]});
+            let pod = json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": spec});
+            let workload = Box::new(Workload::read(&pod, &Snapshot::new()).unwrap());
+            let mut findings = Vec::new();
+            for judged in crate::engine::judge(&policies, &workload, &pod, &Snapshot::new()) {
+                findings.push(LocatedFinding {
+                    judged,
+                    spot: None,
+                    related: Vec::new(),
+                    edits: Vec::new(),
+                    refused: None,
+                    restarts: false,
+                });
+            }
+            report.workloads.push(ReportedWorkload { workload, labels: BTreeMap::new(), spot: None, findings });
+        }
+        report
+    }
+
+    #[test]
+    fn a_callers_report_is_printed_and_saved() {
+        let report = report_of(&["cart"]);
+        let mut text = Vec::new();
+        report.write_text(&mut Page::new(&mut text, None)).unwrap();
+        let text = String::from_utf8(text).unwrap();
+        assert!(text.contains("Pod cart") && text.contains("3 not judged"), "{text}");
+        assert_eq!(SavedReport::new(&report, Timestamp::UNIX_EPOCH).findings.len(), report.all().count());
+    }
+
+    #[test]
+    fn a_purpose_stays_with_its_workload_when_a_caller_sorts_them() {
+        let mut file = json!(SavedReport::new(&report_of(&["cart", "jobs"]), Timestamp::UNIX_EPOCH));
+        file["workloads"][1]["purpose"] = json!({"value": "cache", "source": "annotation"});
+        let mut saved = SavedReport::read(file.to_string().as_bytes()).unwrap();
+        assert!(saved.workloads[1].labels.is_empty());
+        saved.workloads.reverse();
+        assert_eq!(json!(saved)["workloads"], json!([file["workloads"][1], file["workloads"][0]]));
+    }
+}

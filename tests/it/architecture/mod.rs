@@ -1,6 +1,7 @@
 //! Data flows one way: which room may import which, as docs/architecture.md has it, and no circle between files.
 
 mod imports;
+mod released_types;
 mod sentences;
 mod source;
 

@@ -31,3 +31,17 @@ fn no_code_searches_or_splits_a_message() {
     }
     assert!(offenders.is_empty(), "pass the fact as data instead:\n{}", offenders.join("\n"));
 }
+
+#[test]
+fn no_message_is_a_key() {
+    let as_key = Regex::new(r"\.(get|get_mut|entry|contains_key|remove|insert)\(\s*&?(\w+(\(\))?\.)*(message|description|sentence|advice)\b").unwrap();
+    for code in
+        ["assumed.insert(judged.finding.message.clone(), a)", "brief.get(sentence)", "a.get(&b.finding().message)"]
+    {
+        assert!(as_key.is_match(code), "{code}");
+    }
+    for file in read_all().values() {
+        let hit = as_key.find(&file.code).map(|hit| hit.as_str());
+        assert_eq!(hit, None, "{}: make the fact a field of the message's owner", file.path.display());
+    }
+}
