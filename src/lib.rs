@@ -1,9 +1,8 @@
-//! The load line for Redis on Kubernetes: one engine behind an admission webhook and commands for manifests and
-//! policies.
+//! Checks and fixes Redis on Kubernetes: one engine behind an admission webhook, a cluster audit and commands for manifests.
 //!
-//! Data flows one way: `kubernetes` and `redis` → `workload` → `rules` → `patch` and `policy` → `engine` → a door.
-//! The middle rooms do no I/O; the doors do all of it and decide nothing. `docs/architecture.md` is the map,
-//! and a test (`tests/it/architecture/`) holds which room may import which.
+//! Data flows one way: `kubernetes` and `redis` → `workload` → `rules` → `patch` and `policy` → `engine` → an entry point.
+//! The modules up to `engine` do no I/O. `docs/architecture.md` describes each, and `tests/it/architecture/` checks which
+//! module may import which.
 //!
 //! # Example
 //!
@@ -32,36 +31,50 @@
 //! assert_eq!(too_large.action, plimsoll::policy::Action::Deny);
 //! ```
 
+// Languages and basic terms.
+pub mod budget;
+mod cel;
+pub mod kubernetes;
+mod needs;
+mod purpose;
+pub mod redis;
+mod shell;
+pub mod yaml;
+
+// The model of a Redis workload.
+mod operators;
+pub mod workload;
+
+// Findings, fixes and decisions. No module up to here does I/O.
+pub mod engine;
+pub mod patch;
+pub mod policy;
+pub mod rules;
+
+// Input: files, the API server and running servers.
+pub mod cluster;
+mod live;
+mod manifests;
+mod trust;
+
+// Results and their formats.
+mod impact;
+pub mod report;
+
+// The webhook, and the work of each command.
 pub mod admission;
 mod adopt;
 mod audit;
-pub mod budget;
-mod cel;
 mod change;
 mod check;
-pub mod cli;
-pub mod cluster;
-pub mod engine;
 mod fix;
-mod impact;
-pub mod kubernetes;
+mod sandbox;
+mod sizing;
+
+// The command line.
+pub mod cli;
+
 #[cfg(test)]
 #[expect(dead_code, reason = "the integration tests use all of it")]
 #[path = "../tests/it/support/left_out.rs"]
 mod left_out;
-mod live;
-mod manifests;
-mod needs;
-mod operators;
-pub mod patch;
-pub mod policy;
-mod purpose;
-pub mod redis;
-pub mod report;
-pub mod rules;
-mod sandbox;
-mod shell;
-mod sizing;
-mod trust;
-pub mod workload;
-pub mod yaml;

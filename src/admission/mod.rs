@@ -1,4 +1,4 @@
-//! The webhook: HTTP, TLS, the review envelope, limits and live look-ups. Decides nothing.
+//! Serves the webhook: HTTP, TLS, the review envelope, limits and look-ups. The engine makes the decisions.
 
 mod call;
 #[cfg(test)]

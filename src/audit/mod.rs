@@ -1,5 +1,4 @@
-//! What runs in a cluster, read once and without changing anything, as a set of objects that is judged as manifests are; and
-//! the same kept current, with a report object for each workload (`watch/`).
+//! Audits the Redis workloads of a cluster: once (`run/`), or continuously with a report object for each (`watch/`).
 //!
 //! All kinds of the one table are listed page by page; of what comes only that stays in memory which a rule may ask for. What
 //! can't be read makes the facts unknown that hang on it, and the rest goes on. Secrets are never read.

@@ -1,4 +1,4 @@
-//! What reading objects may take: work and memory, drawn from one budget for a whole review.
+//! Limits the work and memory that reading objects may take, with one budget for a whole review.
 //!
 //! Who writes an object writes its scripts and files too, and a few lines of them can ask for hours or gigabytes. The core has
 //! no clock, so it counts work instead of time: an object comes to the same however busy the machine is. What is past the

@@ -1,4 +1,4 @@
-//! Expressions in CEL over one variable: type-checked when they are read, bounded in size and steps, and run on JSON.
+//! Checks and runs CEL expressions over one JSON variable, within limits on their size and steps.
 //!
 //! What they are about comes in as data, a [`Schema`]: the variable, its fields, samples to try each expression on. How
 //! amounts are read comes in as [`Amounts`]. Nothing here knows Redis.

@@ -1,4 +1,4 @@
-//! The commands.
+//! Parses the command line, runs the chosen command, and prints its result.
 
 mod adopt;
 pub(crate) mod args;

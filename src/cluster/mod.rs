@@ -1,4 +1,4 @@
-//! A live cluster: how it is reached, look-ups and lists, kinds and policies watched, their status written, and Leases.
+//! Talks to the API server: connects, looks up, lists and watches objects, and writes statuses and Leases.
 
 mod active_policies;
 mod annotations;

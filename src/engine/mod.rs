@@ -1,4 +1,5 @@
-//! What a request comes to. Pure: what is not in the inventory is unknown.
+//! Decides whether an object is admitted, patched, warned of or denied. It does no I/O: an object that is not in the
+//! inventory is unknown.
 //!
 //! | where | what |
 //! |---|---|

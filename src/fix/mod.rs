@@ -1,4 +1,4 @@
-//! `plimsoll fix`: from findings to edited files.
+//! `plimsoll fix`: applies the fixes of findings to manifests, overlays and Helm values.
 //!
 //! | file | job |
 //! |---|---|

@@ -1,4 +1,4 @@
-//! Who would be denied, patched, restarted or warned by another policy, and what it costs.
+//! Predicts which workloads another policy would deny, patch, restart or warn of, and the memory that it would add.
 //!
 //! The manifests count as stored already, as the old policy would have stored them. Each workload is asked about twice
 //! under either policy: created anew, and rolled out (its Pod template changed by somebody, as `kubectl rollout restart`

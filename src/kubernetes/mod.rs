@@ -1,5 +1,5 @@
-//! Kubernetes' own terms: names of objects, places in them, quantities, kinds, and the objects around a workload as a
-//! read-only snapshot that answers found, absent or unknown.
+//! Defines Kubernetes' terms: names of objects, places in them, quantities and kinds. A read-only snapshot holds the objects
+//! around a workload, and answers found, absent or unknown.
 //!
 //! Nothing here performs a look-up: `workload` names the references that it needs, a door fetches them into a
 //! [`Snapshot`] and asks again. What was never fetched is unknown, never absent.

@@ -1,5 +1,5 @@
-//! Manifests as users have them: files, folders and standard input, in YAML and JSON, with Lists taken apart; and the
-//! objects of a cluster as a set of the same form.
+//! Reads files, folders and standard input into sets of objects, and renders overlays and charts (`render/`). The objects
+//! of a cluster make a set of the same form.
 //!
 //! Bad input is not an internal error: what can't be read becomes a diagnostic, and the rest goes on. A file is read
 //! document by document, so that a bad one takes no other with it. Neither texts nor spans are kept: [`locate_places`]

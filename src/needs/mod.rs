@@ -1,4 +1,4 @@
-//! What it would take to see a fact: data, of which text is made for messages only.
+//! Describes the input that is missing when a fact is unknown. It is data, and is worded only for messages.
 
 use std::fmt;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Operators' resources, translated into the workloads that the operator makes of them.
+//! Translates an operator's resource into the workloads that the operator makes of it.
 //!
 //! [`expand`] is the entry. A [`Component`] is an ordinary StatefulSet or Deployment that starts with everything which the
 //! operator later sets on the running servers, so the model and the rules read it unchanged. Its places map back to the

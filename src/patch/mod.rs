@@ -1,4 +1,4 @@
-//! From fixes to RFC 6902 patches: staged, minimal, idempotent.
+//! Turns fixes into minimal, idempotent JSON patches (RFC 6902).
 //!
 //! Fixes change a working copy of the object as received ([`apply_to_fixpoint`]); the patch is what the copy differs in
 //! ([`diff`]). What we wrote is recorded in the [`Mark`], so that later updates neither lose it nor roll out

@@ -1,5 +1,4 @@
-//! What people decided: profiles, policies, exceptions and custom rules. [`Policies`] holds what was loaded and says
-//! which policy holds for a workload.
+//! Loads profiles, policies, exceptions and custom rules. [`Policies`] holds them, and finds the policy of a workload.
 
 pub(crate) mod action;
 pub(crate) mod api;

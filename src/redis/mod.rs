@@ -1,5 +1,5 @@
-//! Redis' own language: redis.conf, command lines and memory units, as each version of each server reads them.
-//! No Kubernetes here but for the names of images, and no I/O: files come through [`Files`].
+//! Parses redis.conf, command lines and memory sizes as each version of each server does. Of Kubernetes it knows only the
+//! names of images, and it does no I/O: files come through [`Files`].
 //!
 //! The oracle is `tests/data/redis-conf/`: what real servers answered to 692 configurations.
 

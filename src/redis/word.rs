@@ -24,7 +24,7 @@ impl Word {
         if self.secret { None } else { std::str::from_utf8(&self.bytes).ok() }
     }
 
-    /// The word as the server reads it, secrets included: for comparisons inside this room only.
+    /// The word as the server reads it, secrets included: for comparisons inside this module only.
     pub(crate) fn bytes(&self) -> &[u8] {
         &self.bytes
     }

@@ -1,5 +1,6 @@
-//! What commands have to say: each report is data, and each format is a function of it (`text/`, `json/`). What was found
-//! comes in; nothing here reads, judges, prints to a terminal or decides how a command ends.
+//! Holds the results of the commands as data, and writes them in each format (`text/`, `json/`, `formats/`).
+//!
+//! `run` is the report of `check` and `audit`, `saved/` is its JSON, and `released` is its form in the public API.
 
 mod baseline;
 mod cases;

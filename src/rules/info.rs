@@ -1,4 +1,4 @@
-//! What is known of a rule besides its check. Other rooms ask this and never name a rule: what holds for one rule alone
+//! What is known of a rule besides its check. Other modules ask this and never name a rule: what holds for one rule alone
 //! is written in its own file.
 
 use std::fmt;

@@ -103,7 +103,7 @@ fn code(path: &Path, found: &mut Vec<(PathBuf, String)>) {
     found.push((path.to_owned(), lines.collect::<Vec<_>>().join("\n")));
 }
 
-/// What holds for one rule is written in its own file; other rooms ask its metadata.
+/// What holds for one rule is written in its own file; other modules ask its metadata.
 #[test]
 fn no_other_room_names_a_rule() {
     let mut found = Vec::new();

@@ -1,4 +1,4 @@
-//! What `try` runs: the real webhook on loopback, asked as an API server would ask it.
+//! Runs the real webhook on loopback for `plimsoll try`, and calls it as an API server would.
 
 mod applied;
 mod client;

@@ -1,4 +1,4 @@
-//! Sizes for a Redis: from its data set and its writes to limit, maxmemory, claim and CPU.
+//! Computes the memory limit, maxmemory, claim and CPU of a Redis from its data set and its writes.
 //!
 //! The memory is that of [`Demand`](crate::rules::Demand), which the rules and the HTML page use too.
 

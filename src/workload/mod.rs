@@ -1,4 +1,5 @@
-//! What Redis a workload really is: containers and their roles, topology, memory, the effective configuration with origins.
+//! Builds the model of a Redis workload: its containers and their roles, its topology, its memory, and its effective
+//! configuration with the origin of each value.
 //!
 //! [`Workload::read`] is the entry. It reads JSON trees, trusts no shape and never fails: what is absurd counts as unset,
 //! what can't be seen is unknown and says what it needs. No rule lives here.

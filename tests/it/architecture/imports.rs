@@ -1,4 +1,4 @@
-//! Which file imports which: paths followed through the faces of rooms to the file that defines the name.
+//! Which file imports which: paths followed through the faces of modules to the file that defines the name.
 
 use std::collections::{BTreeMap, BTreeSet};
 

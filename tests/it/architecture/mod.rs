@@ -1,4 +1,4 @@
-//! Data flows one way: which room may import which, as docs/architecture.md has it, and no circle between files.
+//! Data flows one way: which module may import which, as docs/architecture.md has it, and no circle between files.
 
 mod imports;
 mod released_types;
@@ -13,7 +13,7 @@ use plimsoll::kubernetes::{Kind, KindRole};
 
 use self::source::{SourceFile, read_all, rust_files};
 
-/// A room, and the rooms that it may import.
+/// A module, and the modules that it may import.
 const MAY_IMPORT: [(&str, &[&str]); 29] = [
     ("purpose", &[]),
     ("trust", &[]),
@@ -150,7 +150,7 @@ const MAY_IMPORT: [(&str, &[&str]); 29] = [
     ),
 ];
 
-/// The rooms that compute: no I/O, no clock, no threads.
+/// The modules that compute: no I/O, no clock, no threads.
 const CORE: [&str; 14] = [
     "purpose",
     "operators",
@@ -168,7 +168,7 @@ const CORE: [&str; 14] = [
     "engine",
 ];
 
-/// What would be I/O or concurrency in a room that has none.
+/// What would be I/O or concurrency in a module that has none.
 const IO: [&str; 10] = [
     "std::fs",
     "net::Tcp",
@@ -197,12 +197,15 @@ const OF_OPERATORS: [&str; 8] = [
     "ignoreannotations",
 ];
 
-fn in_room<'a>(files: &'a BTreeMap<String, SourceFile>, room: &'a str) -> impl Iterator<Item = &'a SourceFile> {
-    files.iter().filter(move |(module, _)| module.split("::").next() == Some(room)).map(|(_, file)| file)
+fn in_module<'a>(files: &'a BTreeMap<String, SourceFile>, module: &'a str) -> impl Iterator<Item = &'a SourceFile> {
+    files
+        .iter()
+        .filter(move |(path_in_crate, _)| path_in_crate.split("::").next() == Some(module))
+        .map(|(_, file)| file)
 }
 
-/// The rooms behind `crate::`.
-fn imported_rooms(code: &str) -> impl Iterator<Item = &str> {
+/// The modules behind `crate::`.
+fn imported_modules(code: &str) -> impl Iterator<Item = &str> {
     code.split("crate::").skip(1).map(|rest| {
         let end = rest.find(|letter: char| !letter.is_ascii_lowercase()).unwrap_or(rest.len());
         rest.get(..end).unwrap_or_default()
@@ -210,12 +213,12 @@ fn imported_rooms(code: &str) -> impl Iterator<Item = &str> {
 }
 
 #[test]
-fn rooms_import_what_they_may() {
+fn modules_import_what_they_may() {
     let files = read_all();
-    for (room, allowed) in MAY_IMPORT {
-        for file in in_room(&files, room) {
-            let mut rooms = imported_rooms(&file.code);
-            let wrong = rooms.find(|name| *name != room && !name.is_empty() && !allowed.contains(name));
+    for (module, allowed) in MAY_IMPORT {
+        for file in in_module(&files, module) {
+            let mut modules = imported_modules(&file.code);
+            let wrong = modules.find(|name| *name != module && !name.is_empty() && !allowed.contains(name));
             assert_eq!(wrong, None, "{} may import {allowed:?} only", file.path.display());
         }
     }
@@ -224,25 +227,25 @@ fn rooms_import_what_they_may() {
 #[test]
 fn the_page_shows_this_table() {
     let page = include_str!("../../../docs/architecture.md");
-    for (room, allowed) in MAY_IMPORT {
-        let row = page.lines().find(|line| line.starts_with(&format!("| `{room}` |"))).unwrap();
+    for (module, allowed) in MAY_IMPORT {
+        let row = page.lines().find(|line| line.starts_with(&format!("| `{module}` |"))).unwrap();
         let shown = row.trim_end_matches(" |").rsplit(" | ").next().unwrap();
-        let expected = match room {
+        let expected = match module {
             "cli" => "all".to_owned(),
             _ if allowed.is_empty() => "nothing here".to_owned(),
             _ => allowed.join(", "),
         };
-        assert_eq!(shown, expected, "{room} in docs/architecture.md");
+        assert_eq!(shown, expected, "{module} in docs/architecture.md");
     }
 }
 
 #[test]
-fn every_room_is_in_the_table() {
+fn every_module_is_in_the_table() {
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
     let folders = fs::read_dir(source).unwrap().map(|entry| entry.unwrap().path()).filter(|path| path.is_dir());
     for folder in folders {
         let name = folder.file_name().unwrap().to_string_lossy().into_owned();
-        assert!(MAY_IMPORT.iter().any(|(room, _)| *room == name), "src/{name} is not in the table");
+        assert!(MAY_IMPORT.iter().any(|(module, _)| *module == name), "src/{name} is not in the table");
     }
 }
 
@@ -256,18 +259,18 @@ fn no_circle_runs_through_files() {
 }
 
 #[test]
-fn no_room_offers_what_another_room_holds() {
-    for (module, file) in read_all() {
-        let room = module.split("::").next().unwrap_or_default();
+fn no_module_offers_what_another_module_holds() {
+    for (path_in_crate, file) in read_all() {
+        let module = path_in_crate.split("::").next().unwrap_or_default();
         let offered =
             file.uses.iter().filter(|used| used.is_offered && used.path.first().is_some_and(|first| first == "crate"));
         let foreign: Vec<String> = offered
-            .filter(|used| used.path.get(1).is_some_and(|other| other != room))
+            .filter(|used| used.path.get(1).is_some_and(|other| other != module))
             .map(|used| used.path.join("::"))
             // Released as `workload::Needs` and `workload::Name`.
-            .filter(|path| !(module == "workload" && path.starts_with("crate::needs::")))
+            .filter(|path| !(path_in_crate == "workload" && path.starts_with("crate::needs::")))
             .collect();
-        assert!(foreign.is_empty(), "{module} offers {foreign:?}");
+        assert!(foreign.is_empty(), "{path_in_crate} offers {foreign:?}");
     }
 }
 
@@ -282,8 +285,8 @@ fn one_style_of_modules() {
 #[test]
 fn the_core_does_no_input_or_output() {
     let files = read_all();
-    for room in CORE {
-        for file in in_room(&files, room) {
+    for module in CORE {
+        for file in in_module(&files, module) {
             let is_allowed = |name: &str| name == "thread::" && file.path.ends_with(STARTS_THREAD);
             let found = IO.iter().find(|name| file.code.contains(**name) && !is_allowed(name));
             assert_eq!(found, None, "{}", file.path.display());
@@ -294,11 +297,11 @@ fn the_core_does_no_input_or_output() {
 /// `audit` and `live` may not import `adopt`, so they reach neither the commands that write nor the annotations.
 #[test]
 fn only_adopt_writes_to_servers_and_workloads() {
-    for (module, file) in read_all() {
-        let is_allowed = ["adopt::apply", "adopt::undo", "adopt::write"].contains(&module.as_str());
+    for (path_in_crate, file) in read_all() {
+        let is_allowed = ["adopt::apply", "adopt::undo", "adopt::write"].contains(&path_in_crate.as_str());
         let is_offered = ["live", "live::route", "live::pod_servers", "cluster", "cluster::annotations"];
         let writes = ["OpenServer", "Annotator"].iter().any(|name| file.code.contains(name));
-        assert!(!writes || is_allowed || is_offered.contains(&module.as_str()), "{module}");
+        assert!(!writes || is_allowed || is_offered.contains(&path_in_crate.as_str()), "{path_in_crate}");
     }
 }
 

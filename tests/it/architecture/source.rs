@@ -22,7 +22,7 @@ pub(crate) struct Use {
     pub(crate) path: Vec<String>,
     /// The name in this file; `*` for all.
     pub(crate) name: String,
-    /// Whether it is a `pub use`, by which a room's face offers what its files define.
+    /// Whether it is a `pub use`, by which a module's face offers what its files define.
     pub(crate) is_offered: bool,
 }
 
