@@ -1,4 +1,4 @@
-//! Recognises a workload that passes connections on, such as HAProxy, and reads where it sends them.
+//! Recognises a workload that passes connections on, and reads where it sends them.
 
 use std::collections::BTreeSet;
 

@@ -76,7 +76,7 @@ pub(super) fn gather_evidence(
 
 /// Lists the clients of one definition of a Service, and those that have none among their own manifests.
 fn list_clients(repository: &RepositoryPurposes, mut address: ServiceAddress) -> Vec<&Arc<Value>> {
-    let mut clients = Vec::from_iter(repository.clients.get(&address).into_iter().flatten());
+    let mut clients: Vec<_> = repository.clients.get(&address).into_iter().flatten().collect();
     if address.defined_at.take().is_some() {
         clients.extend(repository.clients.get(&address).into_iter().flatten());
     }
