@@ -10,7 +10,7 @@ use super::exception::Exception;
 use super::model::Policy;
 use super::ruleset_source::RulesetSource;
 use super::set::Policies;
-use crate::kubernetes::{Inventory, ObjectRef};
+use crate::kubernetes::ObjectRef;
 use crate::rules::Ruleset;
 use crate::yaml::{Diagnostic, Diagnostics};
 
