@@ -107,16 +107,16 @@ fn list_costs(fixed: &[Violation]) -> Vec<String> {
             Remark::Cost(cost) => push_once(&mut costs, cost.word_for_list()),
             Remark::WriteRate(rate) if rate.is_risk() => push_once(&mut costs, rate.to_string()),
             Remark::MoreToSchedule { pods: Some(0), .. } | Remark::Caveat(_) => {
-                push_once(&mut costs, remark.to_string())
+                push_once(&mut costs, remark.to_string());
             }
             Remark::MoreToSchedule { bytes, pods } => {
                 to_schedule = to_schedule.saturating_add(bytes.saturating_mul(pods.unwrap_or(1)));
             }
             Remark::Assumption(text) | Remark::FixAssumption(text) => {
-                push_once(&mut assumptions, format!("changed {text}"))
+                push_once(&mut assumptions, format!("changed {text}"));
             }
             Remark::Condition { field, condition } => {
-                push_once(&mut assumptions, format!("{field} was changed, but {condition}"))
+                push_once(&mut assumptions, format!("{field} was changed, but {condition}"));
             }
             _ => {}
         }

@@ -122,9 +122,22 @@ const LIMIT: &str = "resources.limits.memory";
 /// Limits from here on are not written by us: 1Ei is more than any machine has.
 const ABSURD: u64 = 1 << 60;
 
-/// Returns true if the user removes a limit that was taken over from Plimsoll, and the new one is no lower.
-fn is_given_back(context: &Context, server: &Container, limit: u64) -> bool {
-    context.owned.is_waiting(&server.name, LIMIT) && limit_before(context, server).is_some_and(|before| before <= limit)
+/// Trusts a first limit also if the user removes one that was taken over from Plimsoll, and the new one is no lower.
+fn trust_limit(context: &Context, server: &Container, limit: u64) -> Applicability {
+    if context.owned.is_waiting(&server.name, LIMIT)
+        && limit_before(context, server).is_some_and(|before| before <= limit)
+    {
+        return Applicability::Safe;
+    }
+    context.safe_on_create(&server.name, LIMIT)
+}
+
+/// Returns true for an owned limit from which the server's maxmemory was derived. Taking that over must not move the limit.
+fn is_limit_of_maxmemory(context: &Context, workload: &Workload, server: &Container, limit: u64) -> bool {
+    let Some(maxmemory) = server.config.as_ref().and_then(|config| config.maxmemory.value()) else { return false };
+    context.owned.contains(&server.name, LIMIT)
+        && limit_before(context, server) == Some(limit)
+        && context.derivation.maxmemory_for(workload, server, limit) == Some(maxmemory.value)
 }
 
 fn limit_before(context: &Context, server: &Container) -> Option<u64> {
@@ -161,11 +174,7 @@ impl MemoryLimitMissing {
                 "set the memory limit and the request to what the data set needs and a third more: {text} is too small for a server"
             )).into();
         }
-        // Taking over the maxmemory that Plimsoll derived from its own limit must not move that limit.
-        let stays = context.owned.contains(&server.name, LIMIT)
-            && limit_before(context, server) == Some(bytes)
-            && context.derivation.maxmemory_for(workload, server, bytes) == Some(maxmemory);
-        let needed = if stays { bytes } else { needed };
+        let needed = if is_limit_of_maxmemory(context, workload, server, bytes) { bytes } else { needed };
         let is_short = needed > bytes;
         let (number, reason) =
             if is_short { (size::quantity(needed), format!(" ({needs})")) } else { (text, String::new()) };
@@ -178,11 +187,7 @@ impl MemoryLimitMissing {
         if saves && server.storage.as_ref().is_some_and(Storage::is_in_memory) {
             return choose_limit(format!("{number}{reason} and what its data files take: their volume is in memory"));
         }
-        let trust = if is_given_back(context, server, bytes.max(needed)) {
-            Applicability::Safe
-        } else {
-            context.safe_on_create(&server.name, LIMIT)
-        };
+        let trust = trust_limit(context, server, bytes.max(needed));
         let at = server.at.join("resources/limits/memory");
         let both = Fix::new(trust, &format!("set the memory limit and the request to {number}"));
         let fix = match &server.memory.request {

@@ -147,7 +147,6 @@ fn walk(tool: Tool, write_to: &str) {
             own[index] = take_over(&manifests[index], &key, &entry);
             keys[index] = Some(key);
         }
-        println!("taking over {keys:?}");
         let taken = deploy(cluster, tool, &namespace, &own);
         let given = deploy(cluster, tool, &namespace, &manifests);
         for (index, key) in keys.iter().enumerate() {
