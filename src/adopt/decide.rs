@@ -260,6 +260,15 @@ fn judge_own_values(subject: &Subject, asked: &[Asked]) -> Option<NextStep> {
             Some(_) => {}
         }
     }
+    // A server that evicts is full all the time, and slightly above its maxmemory between two commands.
+    if let Some(full) = asked.iter().find(|asked| asked.sample.data - asked.sample.data / 100 > asked.sample.maxmemory)
+    {
+        let message = format!(
+            "{} holds more than its maxmemory, and evicts keys or refuses writes: raise the limit, or delete keys",
+            full.server.pod
+        );
+        return Some(NextStep::new(Step::Bounded, message));
+    }
     Some(NextStep::new(Step::Bounded, "nothing to do: it runs with a maxmemory".to_owned()))
 }
 

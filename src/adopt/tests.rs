@@ -144,6 +144,12 @@ fn replicas_come_first_and_a_running_value_of_the_user_stays() {
     assert_eq!(entry.list_to_set(Timing::Now), [(1, 96 * MIB), (0, 96 * MIB)]);
     is_left_alone(&plan(set(1), vec![own.clone()]), Step::Configure, "maxmemory 50mb, which a restart loses");
     is_left_alone(&plan(set_with("args", json!(["--maxmemory", "50mb"])), vec![own]), Step::Bounded, "nothing to do");
+    let full = with(server(0, 60), |sample| sample.maxmemory = 50 * MIB);
+    is_left_alone(
+        &plan(set_with("args", json!(["--maxmemory", "50mb"])), vec![full]),
+        Step::Bounded,
+        "holds more than",
+    );
     let above = with(server(0, 1), |sample| sample.maxmemory = 1024 * MIB);
     is_left_alone(&plan(set(1), vec![above]), Step::RaiseLimit, "its limit can't hold");
 }
