@@ -69,6 +69,12 @@ impl Assessor<'_, '_> {
             _ => self.describe(assessment, &format!(" in {path}"), resource, part)?,
         };
         if let Some(gap) = operator.gap_at_start(resource.object, field) {
+            let origin = &assessment.violation.at.object;
+            if origin.kind == "ConfigMap" && !component.makes(origin) {
+                let caveat =
+                    format!("change it in ConfigMap {} too, which a restarted server reads first", origin.name);
+                assessment.violation.remarks.push(Remark::Caveat(caveat));
+            }
             assessment.violation.remarks.push(Remark::Cost(Cost::GapAtStart(gap)));
         }
         if let Some(condition) = operator.condition(resource.object, field) {

@@ -138,4 +138,7 @@ fn the_gap_of_opstree_is_told_until_the_file_has_a_maxmemory() {
     let updated = ask(&mut namespace, &followed, Some(&created.stored));
     assert!(updated.denial.is_empty() && !updated.warnings.concat().contains("no maxmemory,"), "{updated:#?}");
     assert!(!updated.stored["spec"]["redisConfig"]["dynamicConfig"].to_string().contains("maxmemory"));
+    let lowered = edited(&followed, "spec: {kubernetesConfig: {resources: {limits: {memory: 128Mi}}}}");
+    let denial = ask(&mut namespace, &lowered, Some(&updated.stored)).denial;
+    assert!(denial.contains("change it in ConfigMap memory too"), "{denial}");
 }
