@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, HashSet};
 use jiff::Timestamp;
 use serde_json::Value;
 
+use super::late_maxmemory::explain_restarts;
 use super::outages::{Evidence, Subject, find_outages};
 use super::pods::{Exit, PodState, Pods, TroubledContainer};
 use crate::engine::{MissedPlan, Standing};
@@ -45,6 +46,7 @@ pub(crate) fn read_histories(
         let mut incidents = find_exits(workload, unreported, now);
         add_outages(&mut incidents, workload, evidence);
         own.retain(|pod| pod.is_active);
+        explain_restarts(&mut incidents, workload, &own);
         incidents.extend(find_missed_plans(workload, &own));
         incidents.extend(find_older_revision(workload, pods, &own));
         incidents.extend(find_sentinels_on_one_node(workload, &own));

@@ -7,6 +7,7 @@ mod choice;
 mod config_maps;
 mod incidents;
 mod installation;
+mod late_maxmemory;
 mod outages;
 mod pods;
 mod quote;

@@ -39,6 +39,7 @@ pub(super) struct PodState {
     pub(super) is_active: bool,
     /// The last start of any of its containers.
     pub(super) started: Option<Timestamp>,
+    pub(super) unready_since: Option<Timestamp>,
     pub(super) troubled: Vec<TroubledContainer>,
     pub(super) missed_plan: Option<MissedPlan>,
     /// The whole Pod, where it may differ from its workload's template.
@@ -143,6 +144,8 @@ impl PodState {
         }
         let statuses = list(pod, "/status/containerStatuses");
         let started = statuses.iter().filter_map(|status| read_time(status, "/state/running/startedAt")).max();
+        let mut conditions = list(pod, "/status/conditions").iter();
+        let unready = conditions.find(|condition| condition["type"] == "Ready" && condition["status"] == "False");
         let mut initial: Vec<&Value> = list(pod, "/status/initContainerStatuses").iter().collect();
         initial.retain(|status| json::at(status, "/state/terminated/exitCode").and_then(Value::as_i64) != Some(0));
         Some(Self {
@@ -151,6 +154,7 @@ impl PodState {
             node: text(pod, "/spec/nodeName").to_owned(),
             is_active: phase != "Failed",
             started,
+            unready_since: unready.and_then(|condition| read_time(condition, "/lastTransitionTime")),
             troubled: statuses.iter().chain(initial).filter_map(TroubledContainer::read).collect(),
             missed_plan: MissedPlan::of(pod),
             object: None,

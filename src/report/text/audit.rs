@@ -60,7 +60,9 @@ impl Page<'_> {
             writeln!(self.out, "  {style}{}{style:#}", printable(&reported.title()))?;
             for incident in &assessed.incidents {
                 self.wrapped(&incident.message, 4)?;
-                if let Some(cause) = &incident.likely_cause {
+                if let Some(explanation) = &incident.explanation {
+                    self.wrapped(explanation, 6)?;
+                } else if let Some(cause) = &incident.likely_cause {
                     self.wrapped(&format!("likely cause: {}: {}", cause.rule, cause.message), 6)?;
                 } else if incident.is_current && incident.obstacle.is_none() {
                     self.wrapped("no finding explains it", 6)?;

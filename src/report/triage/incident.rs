@@ -53,6 +53,9 @@ pub(crate) struct Incident {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) since: Option<Timestamp>,
     pub(crate) likely_cause: Option<Cause>,
+    /// A cause that is no finding.
+    #[serde(skip)]
+    pub(crate) explanation: Option<String>,
     /// The harm of the findings that may have caused it.
     #[serde(skip)]
     pub(crate) harm: Option<Harm>,
@@ -129,6 +132,7 @@ impl Incident {
             obstacle: None,
             since: None,
             likely_cause: None,
+            explanation: None,
             harm: None,
         }
     }

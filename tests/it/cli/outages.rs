@@ -182,3 +182,12 @@ fn a_message_is_bounded_and_stays_text_in_every_format() {
         assert!(!["sarif", "markdown"].contains(&format) || !out.contains("[a](b)"), "{format}: {out}");
     }
 }
+
+#[test]
+fn a_server_that_restarted_beside_a_crashed_one_lacks_opstrees_maxmemory() {
+    let dump = std::fs::read_to_string(root().join("tests/fixtures/engine/late-maxmemory.yaml")).unwrap();
+    for (dump, is_told) in [(dump.replace("T09:20:00Z", "T10:20:00Z"), false), (dump, true)] {
+        let printed = piped(&["audit", "-A", "--from-dump", "-"], dump).out;
+        assert_eq!(printed.contains("cart-0 started while cart-2 was not ready"), is_told, "{printed}");
+    }
+}
