@@ -80,7 +80,7 @@ fn offer_exception(judged: &[Judged], review: &Review) -> Option<String> {
     let workload = &denied.first()?.workload;
     let options: BTreeSet<String> = denied.iter().map(|finding| format!("--rule {}", finding.rule)).collect();
     Some(printable(&format!(
-        "To deploy it as it is, ask the policy's owner for an exception: plimsoll exception create {}/{} -n {} {} --for 7d \
+        "To deploy it as it is, ask an administrator to allow and apply this exception: plimsoll exception create {}/{} -n {} {} --for 7d \
          --reason TEXT",
         workload.kind.to_lowercase(),
         shell_word(&workload.name),

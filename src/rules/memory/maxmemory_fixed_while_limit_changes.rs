@@ -118,7 +118,7 @@ impl ModelRule for MaxmemoryFixedWhileLimitChanges {
 /// Words the advice for a running Pod. The next Pod has the template's limit, and must be able to load this one's data.
 fn advise_at_resize(maxmemory: u64, derived: u64, limit: u64) -> String {
     if derived > maxmemory {
-        return "leave maxmemory, and raise the limit in the Pod template: the next Pod has that limit, and could not load more data".to_owned();
+        return "to hold more data, raise the limit in the Pod template: the next Pod gets that limit, and must load the data".to_owned();
     }
     let derived = size::directive(derived);
     if floor_of_use(maxmemory) > limit {
