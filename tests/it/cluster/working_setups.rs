@@ -45,7 +45,8 @@ fn the_dry_run_of_a_valid_shrink_passes_as_the_apply_does() {
         "{told}"
     );
     assert!(!told.contains("maxmemory stays"), "{told}");
-    assert_eq!(apply(&release("256Mi", "100mb"), &[]), "");
+    let told = apply(&release("256Mi", "100mb"), &[]);
+    assert!(told.lines().count() == 1 && told.contains("maxmemory falls from 700mb to 100mb"), "{told}");
 }
 
 #[test]
