@@ -2,6 +2,7 @@
 //! installs them. `matchPolicy` is left out: none of these resources has a second version.
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -24,8 +25,8 @@ pub(crate) enum Stage {
 
 /// All registrations.
 pub(crate) struct Hooks {
-    mutating: Vec<Hook>,
-    validating: Vec<Hook>,
+    mutating: &'static [Hook],
+    validating: &'static [Hook],
     /// The labels of the namespaces among the manifests.
     namespaces: BTreeMap<String, Labels>,
 }
@@ -104,10 +105,12 @@ pub(crate) fn resource(object: &ObjectRef) -> Option<&'static str> {
 impl Hooks {
     /// The shipped ones, in a cluster with these namespaces.
     pub(crate) fn shipped(namespaces: BTreeMap<String, Labels>) -> Result<Self, SandboxError> {
-        let documents = Manifests::parse("webhooks.yaml", MANIFEST).documents;
-        let mutating = read_hooks(&documents, "MutatingWebhookConfiguration");
-        let validating = read_hooks(&documents, "ValidatingWebhookConfiguration");
-        let (Some(mutating), Some(validating)) = (mutating, validating) else {
+        // `try` starts a cluster for each rendering, and compiling the conditions is most of that.
+        static SHIPPED: LazyLock<[Option<Vec<Hook>>; 2]> = LazyLock::new(|| {
+            let documents = Manifests::parse("webhooks.yaml", MANIFEST).documents;
+            ["MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"].map(|kind| read_hooks(&documents, kind))
+        });
+        let [Some(mutating), Some(validating)] = &*SHIPPED else {
             return Err(SandboxError::NotLoaded("the registration of the webhooks"));
         };
         Ok(Self { mutating, validating, namespaces })
@@ -115,15 +118,15 @@ impl Hooks {
 
     /// Whether any webhook is registered for the kind of an object.
     pub(crate) fn are_for(&self, object: &ObjectRef) -> bool {
-        let mut rules = self.mutating.iter().chain(&self.validating).flat_map(|hook| &hook.registration.rules);
+        let mut rules = self.mutating.iter().chain(self.validating).flat_map(|hook| &hook.registration.rules);
         rules.any(|rule| rule.names(object))
     }
 
     /// Returns the first webhook that is called, or why the first one for the kind is not.
     pub(crate) fn called(&self, stage: Stage, asking: &Asking) -> Called {
         let hooks = match stage {
-            Stage::Mutate => &self.mutating,
-            Stage::Validate => &self.validating,
+            Stage::Mutate => self.mutating,
+            Stage::Validate => self.validating,
         };
         let operation = if asking.old.is_some() { "UPDATE" } else { "CREATE" };
         let mut kept_away = None;
