@@ -9,6 +9,8 @@ mod outline;
 mod parse;
 mod run;
 mod syntax;
+#[cfg(test)]
+mod testing;
 mod text;
 mod tools;
 

@@ -216,7 +216,7 @@ fn imported_modules(code: &str) -> impl Iterator<Item = &str> {
 fn modules_import_what_they_may() {
     let files = read_all();
     for (module, allowed) in MAY_IMPORT {
-        for file in in_module(&files, module) {
+        for file in in_module(files, module) {
             let mut modules = imported_modules(&file.code);
             let wrong = modules.find(|name| *name != module && !name.is_empty() && !allowed.contains(name));
             assert_eq!(wrong, None, "{} may import {allowed:?} only", file.path.display());
@@ -253,7 +253,7 @@ fn every_module_is_in_the_table() {
 fn no_circle_runs_through_files() {
     let files = read_all();
     assert!(files.len() > 100, "only {} files were read", files.len());
-    let imports = imports::imports(&files);
+    let imports = imports::imports(files);
     assert!(imports["rules::memory::maxmemory_missing"].contains("workload::model"), "{imports:#?}");
     assert_eq!(imports::circle(&imports), None);
 }
@@ -286,7 +286,7 @@ fn one_style_of_modules() {
 fn the_core_does_no_input_or_output() {
     let files = read_all();
     for module in CORE {
-        for file in in_module(&files, module) {
+        for file in in_module(files, module) {
             let is_allowed = |name: &str| name == "thread::" && file.path.ends_with(STARTS_THREAD);
             let found = IO.iter().find(|name| file.code.contains(**name) && !is_allowed(name));
             assert_eq!(found, None, "{}", file.path.display());

@@ -14,7 +14,7 @@ fn released_report_types_stay_in_their_file() {
     for name in RELEASED {
         assert!(files["report::released"].defines.contains(name), "{name}");
     }
-    for (module, file) in &files {
+    for (module, file) in files {
         for used in &file.uses {
             let is_released = used.path.last().is_some_and(|name| RELEASED.contains(&name.as_str()));
             assert!(

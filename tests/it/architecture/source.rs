@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
 /// One file of the crate.
 pub(crate) struct SourceFile {
@@ -27,7 +28,12 @@ pub(crate) struct Use {
 }
 
 /// All files by module path (`workload::start::script`), but for those that only tests compile.
-pub(crate) fn read_all() -> BTreeMap<String, SourceFile> {
+pub(crate) fn read_all() -> &'static BTreeMap<String, SourceFile> {
+    static FILES: LazyLock<BTreeMap<String, SourceFile>> = LazyLock::new(read_files);
+    &FILES
+}
+
+fn read_files() -> BTreeMap<String, SourceFile> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
     let mut files = BTreeMap::new();
     for path in rust_files(&root) {

@@ -53,9 +53,14 @@ pub(super) fn expect(case: &Case, alert: Option<&str>) -> Value {
 
 #[track_caller]
 pub(super) fn passes(promtool: &Path, options: &[&str], tests: &[Value]) {
+    passes_every("1m", promtool, options, tests);
+}
+
+/// The same with another interval between evaluations of the alerts.
+pub(super) fn passes_every(interval: &str, promtool: &Path, options: &[&str], tests: &[Value]) {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("rules.yaml"), rule_file(options)).unwrap();
-    let file = json!({"rule_files": ["rules.yaml"], "evaluation_interval": "1m", "tests": tests});
+    let file = json!({"rule_files": ["rules.yaml"], "evaluation_interval": interval, "tests": tests});
     fs::write(folder.path().join("test.yaml"), file.to_string()).unwrap();
     for arguments in [["check", "rules", "rules.yaml"], ["test", "rules", "test.yaml"]] {
         let ran = run(Command::new(promtool).args(arguments).current_dir(folder.path()), "");

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::dashboard::{fill, queries, send_review, start_webhook};
 use super::prometheus::{Targets, program};
 use super::rule_file;
-use super::unit::{Case, expect, passes};
+use super::unit::{Case, expect, passes, passes_every};
 use crate::support::client::{Client, post};
 use crate::support::command::{plimsoll, root};
 use crate::support::control_plane::{PATIENCE, wait_until};
@@ -82,7 +82,8 @@ fn the_documented_query_counts_a_finding_that_occurred_once() {
             "promql_expr_test": [{"expr": format!("round({})", documented_query()), "eval_time": "2d", "exp_samples": samples}],
         }));
     }
-    passes(&promtool, &["--webhook"], &tests);
+    // The query reads no alert, so they need not run in each minute of two days.
+    passes_every("1d", &promtool, &["--webhook"], &tests);
 }
 
 #[test]

@@ -101,10 +101,14 @@ fn shared_objects(test: &str) -> Option<Vec<Stored>> {
         }
     }
     assert!(all.len() >= 140, "only {} objects", all.len());
-    // Most releases store a chart as the one before did.
+    Some(distinct(all))
+}
+
+/// Drops the objects that an earlier release stored alike from the same manifest, as most do.
+fn distinct(mut all: Vec<Stored>) -> Vec<Stored> {
     let mut seen = BTreeSet::new();
     all.retain(|stored| seen.insert((stored.manifests.clone(), stored.object.to_string())));
-    Some(all)
+    all
 }
 
 /// The policies that a cluster may have after an upgrade, by name: each profile, without a ruleset and with the newest.
@@ -208,7 +212,7 @@ fn a_stored_mark_opens_whole() {
 
 #[test]
 fn a_stored_object_applied_alone_restarts_nothing() {
-    own_objects().iter().for_each(assert_alone_restarts_nothing);
+    distinct(own_objects()).iter().for_each(assert_alone_restarts_nothing);
 }
 
 #[test]
@@ -240,6 +244,6 @@ fn a_public_chart_applied_alone_restarts_nothing() {
 #[test]
 fn a_shared_manifest_applied_again_restarts_nothing() {
     let Some(mut objects) = shared_objects("a_shared_manifest_applied_again_restarts_nothing") else { return };
-    objects.extend(own_objects().into_iter().filter(|stored| !stored.has_own_manifest()));
+    objects.extend(distinct(own_objects()).into_iter().filter(|stored| !stored.has_own_manifest()));
     objects.iter().for_each(assert_manifest_restarts_nothing);
 }

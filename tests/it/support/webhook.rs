@@ -274,7 +274,9 @@ impl Webhook {
         const HOOKS: [&str; 2] = [r#"hook="mutate""#, r#"hook="validate""#];
         let silent = self.mode() == "observe";
         let before = if silent { HOOKS.map(|hook| self.reviews(&[hook])) } else { [0, 0] };
-        let ran = self.cluster.kubectl(&["create", "--dry-run=server", "-n", namespace, "-f", "-"], PROBE);
+        let ran = self
+            .cluster
+            .kubectl(&["create", "--dry-run=server", "--validate=false", "-n", namespace, "-f", "-"], PROBE);
         if silent {
             return std::array::from_fn(|index| self.reviews(&[HOOKS[index]]) > before[index]);
         }

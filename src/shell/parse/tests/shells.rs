@@ -1,8 +1,9 @@
 //! Runs real shells.
 
-use std::process::{Command, Output, Stdio};
+use std::process::{Output, Stdio};
 
 use crate::left_out::left_out;
+use crate::shell::testing::real_program;
 
 const PATH: &str = "/usr/bin:/bin";
 pub(super) const BASH: &[&str] = &["bash"];
@@ -26,7 +27,7 @@ fn run(shell: &[&str], options: &[&str], script: &str) -> Output {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("script");
     std::fs::write(&file, script).unwrap();
-    let mut command = Command::new(shell[0]);
+    let mut command = real_program(shell[0]);
     command.args(&shell[1..]).args(options).arg("script").current_dir(&folder);
     command.env_clear().env("PATH", PATH).env("LC_ALL", "C.UTF-8").stdin(Stdio::null());
     command.output().unwrap()

@@ -17,13 +17,14 @@ mod test;
 use crate::needs::Needs;
 use std::fmt::Debug;
 use std::io::{Read, Write};
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngSeed, TestRunner};
 
 use crate::left_out::left_out;
 use crate::shell::dialect::Dialect;
+use crate::shell::testing::real_program;
 use crate::shell::text::{Piece, Shape, Text, Unknown};
 
 /// Samples a test draws; `ORACLE_CASES` and `ORACLE_SEED` ask for other ones.
@@ -113,7 +114,7 @@ pub(super) struct Real {
 pub(super) fn run(words: &[&str], input: &str) -> Option<Real> {
     let (program, arguments) = words.split_first()?;
     let path = std::env::var("PATH").unwrap_or_default();
-    let mut command = Command::new(program);
+    let mut command = real_program(program);
     command.args(arguments).env_clear().env("PATH", path);
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
     match command.spawn() {
