@@ -23,6 +23,7 @@ mod kubeconfigs;
 mod lookups;
 mod manifests;
 mod messages;
+mod mission;
 mod mutated;
 mod neighbours;
 mod nodes;
