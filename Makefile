@@ -1,12 +1,13 @@
 # `make try` builds Plimsoll and shows the webhook at work.
-# `make test` is what a contributor runs; .ci/run adds the linters. `make test-all` adds the long tests, which are `#[ignore]`d.
+# `make test` is the quick suite and `make test-slow` the other (tests/suites.txt); .ci/run runs both, and the linters.
+# `make test-all` adds the long tests, which are `#[ignore]`d.
 # `make bless` writes all that is generated or expected; read its diff as you would read a change of the code.
 # `make bench` measures; docs/performance.md says what the rows mean.
 # `make image` and `make dist` write the container image and the release tarball into target/dist.
 
 .PHONY: try image dist
-.PHONY: test test-all bless bless-cluster bench bench-hostile bench-cluster bench-audit bench-check bench-survival fuzz
-.PHONY: programs control-plane debian-packages servers clients prometheus sarif-schema nothing-left-out
+.PHONY: test test-slow test-all bless bless-cluster bench bench-hostile bench-cluster bench-audit bench-check bench-survival fuzz
+.PHONY: programs control-plane debian-packages servers newest-servers kustomize krew prometheus sarif-schema nothing-left-out
 
 # A test or script that this machine can't run adds a line to this file instead of failing; `make test` prints them last.
 # .ci/run names a file of its own.
@@ -19,11 +20,14 @@ try:
 	@$(or $(CARGO_TARGET_DIR),target)/debug/plimsoll try --ruleset latest
 
 # Many tests wait for a server, so even two processors have room for four.
-test test-all: export RUST_TEST_THREADS ?= $(shell n=$$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN); echo $$((n < 4 ? 4 : n)))
+test test-slow test-all: export RUST_TEST_THREADS ?= $(shell n=$$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN); echo $$((n < 4 ? 4 : n)))
 # The API servers and kubectl spend much of their time collecting garbage.
-test test-all: export GOGC ?= 400
-test: programs
-	@cargo test --no-fail-fast; code=$$?; tests/left-out.sh; exit $$code
+test test-slow test-all: export GOGC ?= 400
+test: control-plane newest-servers kustomize
+	@tests/suite.py quick
+
+test-slow: programs
+	@tests/suite.py slow
 
 test-all: programs
 	@tests/all.sh
@@ -80,12 +84,13 @@ fuzz:
 	fuzz/run.sh $(or $(SECONDS),900)
 
 # All that the tests run, installed once into ~/.cache/plimsoll (or $XDG_CACHE_HOME/plimsoll). A plain `cargo test` finds it there.
-programs: control-plane servers clients debian-packages prometheus sarif-schema
+# Only debian-packages installs into the system, and only as root.
+programs: control-plane servers kustomize krew debian-packages prometheus sarif-schema
 
 control-plane: | nothing-left-out
 	@tests/programs/install.sh kubernetes
 
-servers clients prometheus: | nothing-left-out
+servers newest-servers kustomize krew prometheus: | nothing-left-out
 	@tests/programs/install.sh $@
 
 debian-packages: | nothing-left-out

@@ -10,10 +10,14 @@ fi
 lines=$(sort -u "${PLIMSOLL_LEFT_OUT:?must name the file that the run wrote}")
 
 if [ $# = 0 ]; then
-    if [ -z "$lines" ]; then
-        printf '\nnothing was left out for want of a program or an input\n' >&2
-    else
-        printf '\n%s\n%s LEFT OUT: these did not run, or only in part. An "ok" of theirs above is no pass.\n' \
+    public='\.\./shared/[a-z]* is absent$|PLIMSOLL_CHARTS names no folder'
+    count=$(grep -E "$public" <<<"$lines" | sed 's/: [^:]*$//' | sort -u | grep -c . || true)
+    if [ "$count" -gt 0 ]; then
+        echo "Skipped in $count of the tests: other projects' charts and manifests, which are not part of this repository. You don't need them." >&2
+    fi
+    lines=$(grep -Ev "$public" <<<"$lines" || true)
+    if [ -n "$lines" ]; then
+        printf '%s\n%s LEFT OUT: these did not run, or only in part. An "ok" of theirs above is no pass.\n' \
             "$lines" "$(grep -c . <<<"$lines")" >&2
     fi
     exit

@@ -1,4 +1,4 @@
-# Runs the linters and `make test`. Tests of other people's charts need ../shared, so they are listed as left out.
+# Runs the linters and both suites of tests. Tests of other people's charts need ../shared, so they are listed as left out.
 name: ci
 
 on:
@@ -22,7 +22,7 @@ jobs:
   ci:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
-    # The tests use the packages of Debian 12, which `make test` installs as root. Their kubelet makes namespaces and cgroups.
+    # The tests use the packages of Debian 12, which `make test-slow` installs as root. Their kubelet makes namespaces and cgroups.
     container:
       image: rust:1.95-bookworm
       options: --privileged --cgroupns=host --init --shm-size=1g

@@ -58,3 +58,28 @@ fn the_check_passes_only_what_is_on_the_list() {
     }
     assert!(!summarize(&list.path().with_extension("lost"), &["--check"]).ok);
 }
+
+#[test]
+fn absent_public_inputs_are_mentioned_once() {
+    let list = tempfile::NamedTempFile::new().unwrap();
+    let lines = [("a::b", "corpus"), ("a::b", "cases"), ("a::c", "charts")];
+    fs::write(&list, lines.map(|(test, folder)| format!("LEFT OUT: {test}: ../shared/{folder} is absent\n")).concat())
+        .unwrap();
+    let shown = summarize(list.path(), &[]).stderr;
+    assert!(shown.starts_with("Skipped in 2 of the tests: ") && shown.lines().count() == 1, "{shown}");
+}
+
+#[test]
+fn each_test_needs_a_suite_and_each_line_of_the_table_a_test() {
+    let assign = |names: &str| {
+        let code = format!(
+            "import suite; print(*suite.assign([{names}], suite.read_table('quick a::\\nslow a::b')).values())"
+        );
+        run(Command::new("python3").args(["-Bc", &code]).current_dir(root().join("tests")), "")
+    };
+    assert_eq!(assign("'a::a', 'a::b'").done(), "quick slow\n");
+    for (names, error) in [("'a::b', 'c::d'", "c::d belongs to no suite"), ("'a::a'", "no test begins with a::b")] {
+        let ran = assign(names);
+        assert!(!ran.ok && ran.stderr.contains(error), "{ran:?}");
+    }
+}

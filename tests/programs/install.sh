@@ -5,11 +5,12 @@
 #   kubernetes-oldest   the same in the oldest supported version
 #   kubernetes-newest   the same in a version that conda-forge lacks: always built from Go modules
 #   servers             Redis and Valkey in other versions than Debian's
-#   clients             Kustomize and Krew
+#   newest-servers      only the newest Redis and the newest Valkey
+#   kustomize, krew     these clients
 #   prometheus          prometheus, promtool and redis_exporter out of Debian's packages
 #   linters             shellcheck, ruff, mypy, cargo-deny and actionlint
 #
-# Prints the folder of the programs, except for `servers` and `clients`. Where this machine lacks the installer, it reports what is left
+# Prints the folder of the programs, except for servers and clients. Where this machine lacks the installer, it reports what is left
 # out and prints nothing. An installer that fails is an error.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
@@ -34,7 +35,10 @@ from_conda() {
     if ! has micromamba || [ "$(uname -sm)" != "Linux x86_64" ]; then return 1; fi
     echo "installing ${packages[*]} into $folder" >&2
     rm -rf "$folder"
-    micromamba create --yes --quiet --root-prefix "$cache/conda/root" --prefix "$folder" \
+    # Micromamba writes into the home folder, so it gets one in the cache. The user's proxies and mirrors still hold.
+    mkdir -p "$cache/conda/home"
+    env "CONDARC=${CONDARC:-$HOME/.condarc}" "MAMBARC=${MAMBARC:-$HOME/.mambarc}" "HOME=$cache/conda/home" \
+        micromamba create --yes --quiet --root-prefix "$cache/conda/root" --prefix "$folder" \
         --override-channels --channel conda-forge "${packages[@]}" >&2 || exit
     echo "${packages[*]}" >"$folder/complete"
 }
@@ -64,7 +68,7 @@ kubernetes() {
 
 servers() {
     local name
-    for name in $(pinned 'redis-|valkey-'); do
+    for name in $1; do
         from_conda "$name" || left_out "$name: it needs micromamba on Linux x86-64"
     done
 }
@@ -113,8 +117,11 @@ linters() {
 [ $# -gt 0 ] || set -- ""
 for what in "$@"; do
     case $what in
-        kubernetes | servers | prometheus | linters) "$what" ;;
-        clients) from_conda clients || left_out "Kustomize and Krew: they need micromamba on Linux x86-64" ;;
+        kubernetes | prometheus | linters) "$what" ;;
+        servers) servers "$(pinned 'redis-|valkey-')" ;;
+        newest-servers) servers "$(pinned redis- | tail -n 1) $(pinned valkey- | tail -n 1)" ;;
+        kustomize) from_conda kustomize || left_out "Kustomize: it needs micromamba on Linux x86-64" ;;
+        krew) from_conda kubectl-krew || left_out "Krew: it needs micromamba on Linux x86-64" ;;
         kubernetes-oldest) kubernetes_from_conda 2 || left_out "the oldest Kubernetes: it needs micromamba on Linux x86-64" ;;
         kubernetes-newest) kubernetes_from_go || left_out "the newest Kubernetes: it needs Go" ;;
         *)

@@ -29,11 +29,11 @@ pub(crate) fn left_out(test: &str, why: &str) {
     if !REPORTED.lock().unwrap().insert(line.clone()) {
         return;
     }
-    // Not `eprintln!`: the runner hides that for a test that does not fail.
-    std::io::stderr().write_all(format!("\n{line}").as_bytes()).unwrap();
-    if let Some(path) = file {
+    match file {
         // One write of a file opened for appending: tests that run at the same time do not mix their lines.
-        File::options().create(true).append(true).open(path).unwrap().write_all(line.as_bytes()).unwrap();
+        Some(path) => File::options().create(true).append(true).open(path).unwrap().write_all(line.as_bytes()).unwrap(),
+        // Not `eprintln!`: the runner hides that for a test that does not fail.
+        None => std::io::stderr().write_all(format!("\n{line}").as_bytes()).unwrap(),
     }
 }
 

@@ -23,7 +23,7 @@ use crate::support::releases::own_releases;
 
 /// Sequences for each workload; the first starts without Plimsoll.
 const SEEDS: u64 = 4;
-/// The first of them, which `make test` walks.
+/// The first of them, which the slow suite walks.
 const QUICK_SEEDS: u64 = 2;
 const STEPS: usize = 16;
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";

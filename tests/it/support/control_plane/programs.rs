@@ -60,7 +60,7 @@ pub(crate) fn tool(name: &str) -> Result<PathBuf, String> {
 
 /// Finds Kustomize or Krew. They are apart from the control plane, whose folder tests put on `PATH`.
 pub(crate) fn client(name: &str) -> Result<PathBuf, String> {
-    let folder = pinned(&["clients"]).pop().and_then(|(_, folder)| folder);
+    let folder = pinned(&[name]).pop().and_then(|(_, folder)| folder);
     folder.map(|folder| folder.join(name)).ok_or_else(|| format!("{name} is absent; run `make programs`"))
 }
 
