@@ -28,7 +28,7 @@ pinned() { grep -E "^($1)" "$here/pinned.txt" | cut -d' ' -f1; }
 
 # Installs a line of pinned.txt. Returns false if it is not in the cache and cannot be installed on this machine.
 from_conda() {
-    local folder=$cache/conda/$1 packages
+    local folder=$cache/conda/$1 packages settings
     read -ra packages <<<"$(grep "^$1 " "$here/pinned.txt" | cut -d' ' -f2-)"
     if [ "$(cat "$folder/complete" 2>/dev/null)" = "${packages[*]}" ]; then return 0; fi
     # The pinned versions were chosen among the builds for this platform.
@@ -37,9 +37,12 @@ from_conda() {
     rm -rf "$folder"
     # Micromamba writes into the home folder, so it gets one in the cache. The user's proxies and mirrors still hold.
     mkdir -p "$cache/conda/home"
-    env "CONDARC=${CONDARC:-$HOME/.condarc}" "MAMBARC=${MAMBARC:-$HOME/.mambarc}" "HOME=$cache/conda/home" \
-        micromamba create --yes --quiet --root-prefix "$cache/conda/root" --prefix "$folder" \
-        --override-channels --channel conda-forge "${packages[@]}" >&2 || exit
+    for settings in "$HOME"/.{condarc,mambarc}; do
+        if [ -f "$settings" ]; then ln -sf "$settings" "$cache/conda/home/"; fi
+    done
+    HOME=$cache/conda/home micromamba create --yes --quiet --root-prefix "$cache/conda/root" --prefix "$folder" \
+        --override-channels --channel conda-forge "${packages[@]}" >&2 ||
+        { echo "install.sh: micromamba could not install ${packages[*]}" >&2 && exit 1; }
     echo "${packages[*]}" >"$folder/complete"
 }
 
