@@ -50,8 +50,8 @@ impl Assessor<'_, '_> {
             let [kept, wanted] = [kept, wanted].map(size::directive);
             let target = ObjectRef::of(resource.object);
             one.hold(Hold::KeptLower(format!(
-                "{name}: maxmemory is {kept}, not {wanted}: {} reaches the old Pods at once. When all Pods have the new \
-                 limit, any update raises it: kubectl patch {} {name} -n {} --type=merge -p '{{}}'",
+                "{name}: maxmemory is {kept}, not {wanted}: {} reaches the old Pods at once. After the rollout, \
+                 run: kubectl patch {} {name} -n {} --type=merge -p '{{}}'",
                 write.field.path(),
                 target.kind.to_lowercase(),
                 shell_word(&target.namespace),
@@ -77,22 +77,23 @@ impl Assessor<'_, '_> {
         find_following_field(one, resource).is_some_and(|field| !self.lowers_limit(resource, &field))
     }
 
-    /// Warns of the user's own maxmemory that reaches the old Pods at once, and that their limit can't hold.
+    /// Warns of a maxmemory that reaches the old Pods at once, and that their limit can't hold.
     pub(crate) fn warn_of_early_raise(&self, resource: &Value) -> Option<String> {
         let stored = self.stored?;
         for old in self.old {
             let Some(memory) = old.server().map(|server| &server.memory) else { continue };
             let fields = old.directive_fields(resource, MAXMEMORY);
             let Some(field) = fields.iter().find(|field| field.is_live()) else { continue };
-            if Marked::of(resource).owned.contains_key(field) {
-                continue;
-            }
             let [before, now] = [stored, resource].map(|object| size::of_directive(field.get(object)?.as_str()?));
             let is_reported = self.policies.mode(self.policy_of(resource, old)).cap() >= Action::Warn;
             if is_reported && now > before && memory.limit_bytes().is_some_and(|limit| now >= Some(limit)) {
+                let ending = if Marked::of(resource).owned.contains_key(field) {
+                    "a Pod that fills up before the rollout replaces it can be OOM-killed"
+                } else {
+                    "raise the limit first, and maxmemory after the rollout"
+                };
                 return Some(format!(
-                    "maxmemory {} in {} reaches the running Pods of {} at once, and their memory limit is {}; raise the limit \
-                     first, and maxmemory after the rollout",
+                    "maxmemory {} in {} reaches the running Pods of {} at once, and their memory limit is {}; {ending}",
                     field.get(resource)?.as_str()?,
                     field.path(),
                     old.name(),
@@ -165,11 +166,22 @@ impl Assessor<'_, '_> {
             return None;
         }
         let old = find_readers(stored, self.old, &write.field);
+        // The stored limit says nothing of the Pods that a raise has not replaced yet.
+        let lags =
+            Marked::of(stored).owned.get(&write.field).is_some_and(|entry| lowest_limit(&old) > entry.limit_bytes());
+        if write.field.is_live() && lags && old.iter().any(|(_, part)| self.has_older_pods(part)) {
+            return None;
+        }
         let most = lowest_limit(&old).map_or(wanted, most_data_under).max(running);
         if write.field.is_live() && wanted > most && old.iter().all(|(_, part)| self.serves_under_stored_limit(part)) {
             return Some(hold_at(most, &write.field, &Marked::of(stored)));
         }
         Some(write.clone())
+    }
+
+    fn has_older_pods(&self, part: &Part) -> bool {
+        let inventory = self.surroundings.inventory;
+        part.children().iter().any(|name| inventory.object(name).found().is_some() && !self.is_rolled_out(part, name))
     }
 
     fn serves_under_stored_limit(&self, part: &Part) -> bool {

@@ -21,7 +21,7 @@ const RULES: [&str; 4] =
     ["memory-limit-missing", "memory-request-below-limit", "maxmemory-missing", "maxmemory-above-ratio"];
 
 /// The kinds of warning that belong to no rule, each with words that only it has.
-const REMARKS: [(&str, &str); 9] = [
+const REMARKS: [(&str, &str); 10] = [
     ("demanded", "the policy demands "),
     ("way-back", "to restart it without Plimsoll's values"),
     ("gitops", "(Argo CD: write it "),
@@ -30,6 +30,7 @@ const REMARKS: [(&str, &str); 9] = [
     ("no-room", "; not fixed: ResourceQuota "),
     ("unanswered", "the mutating webhook gave no answer"),
     ("deferred", "dry run: "),
+    ("early", "before the rollout replaces it can be OOM-killed"),
     ("held-back", "reaches the old Pods at once"),
 ];
 

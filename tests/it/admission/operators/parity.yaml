@@ -120,6 +120,10 @@ cases:
 - name: go back to the higher limit
   steps: [*create, *lower, *create]
   answer: 1Gi 768mb, fix:maxmemory-missing, fix:memory-request-below-limit
+  # These operators send the higher maxmemory to the old Pods.
+  except:
+    opstree: &early 1Gi 768mb, early, fix:maxmemory-missing, fix:memory-request-below-limit
+    valkey: *early
 - name: "delivery: deny"
   policy: "delivery: deny"
   steps: [*create]

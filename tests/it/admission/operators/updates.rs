@@ -103,6 +103,9 @@ fn a_way_back_gives_serving_pods_no_more_than_they_can_hold() {
         let lowered = Shop::new("baseline").change("single", &limit_of("kubernetesConfig", limit)).stored;
         let back = Shop::new("baseline").with(&[child(limit, 1, ready)]).admit(&resource("single"), Some(&lowered));
         assert_eq!(*back.at(DYNAMIC), json!([format!("maxmemory {maxmemory}")]));
+        assert_eq!(back.warnings.contains("can be OOM-killed"), ready == 0, "{}", back.warnings);
+        let during = Shop::new("baseline").with(&[child("1Gi", 0, 1)]).admit(&back.stored, Some(&back.stored));
+        assert_eq!(during.at(DYNAMIC), back.at(DYNAMIC), "an old Pod still runs");
         let later = Shop::new("baseline").with(&[child("1Gi", 1, 1)]).admit(&back.stored, Some(&back.stored));
         assert_eq!(*later.at(DYNAMIC), json!(["maxmemory 768mb"]));
     }
