@@ -62,9 +62,10 @@ impl Page<'_> {
                 self.wrapped(&incident.message, 4)?;
                 if let Some(explanation) = &incident.explanation {
                     self.wrapped(explanation, 6)?;
-                } else if let Some(cause) = &incident.likely_cause {
+                }
+                if let Some(cause) = &incident.likely_cause {
                     self.wrapped(&format!("likely cause: {}: {}", cause.rule, cause.message), 6)?;
-                } else if incident.is_current && incident.obstacle.is_none() {
+                } else if incident.is_current && incident.obstacle.is_none() && incident.explanation.is_none() {
                     self.wrapped("no finding explains it", 6)?;
                 }
             }
