@@ -4,7 +4,7 @@
 use std::path::PathBuf;
 
 /// The newest ruleset, which the last release has too.
-const NEWEST: &str = "0.4";
+const NEWEST: &str = "0.6";
 
 /// A binary under one ruleset.
 pub(crate) struct Build {

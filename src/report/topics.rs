@@ -37,6 +37,11 @@ const RULESETS: [(Ruleset, &str); Ruleset::AFTER_FIRST.len() + 1] = [
         "Findings and fixes follow each server's purpose: cache, queue or store. Only files that are deployed are \
          checked, policies inherit the installed settings, and findings are printed briefly.",
     ),
+    (
+        Ruleset::V0_6,
+        "A ConfigMap that would break its server is refused. The profile resilient only warns of your own maxmemory up to \
+         75% of the limit. There is no ruleset 0.5.",
+    ),
 ];
 
 const ABOUT_RULESETS: &str = "A ruleset keeps an upgrade from refusing or changing your workloads: a new rule is enforced \
@@ -95,9 +100,7 @@ impl Topic {
     pub(crate) fn ruleset(ruleset: Ruleset) -> Option<Self> {
         let (_, summary) = RULESETS.iter().find(|(known, _)| *known == ruleset)?;
         let added: Vec<&str> = rules::all().iter().filter(|rule| rule.since == ruleset.0).map(|rule| rule.id).collect();
-        Some(Self(format!(
-            "## Ruleset {ruleset}\n{summary}\n\n{ABOUT_RULESETS}\n\n## Rules that it adds\n{}",
-            added.join(", ")
-        )))
+        let added = if added.is_empty() { "None.".to_owned() } else { added.join(", ") };
+        Some(Self(format!("## Ruleset {ruleset}\n{summary}\n\n{ABOUT_RULESETS}\n\n## Rules that it adds\n{added}")))
     }
 }

@@ -21,8 +21,10 @@ impl Ruleset {
     pub(crate) const V0_2: Self = Self((0, 2));
     pub(crate) const V0_3: Self = Self((0, 3));
     pub(crate) const V0_4: Self = Self((0, 4));
+    /// There is no ruleset 0.5: that version brought none.
+    pub(crate) const V0_6: Self = Self((0, 6));
     /// The rules of this version. No behaviour may depend on it, or a release would change what an older ruleset does.
-    pub(crate) const CURRENT: Self = Self::V0_4;
+    pub(crate) const CURRENT: Self = Self::V0_6;
     /// The default of the Helm chart.
     pub(crate) const CHART: Self = Self::V0_2;
     /// The ruleset that `check --before` counts as naming.
@@ -31,7 +33,7 @@ impl Ruleset {
     pub(crate) const LAST_COUNTED: Self = Self::V0_2;
 
     /// The rulesets that have to be named before their rules deny or patch, oldest first.
-    pub(crate) const AFTER_FIRST: [Self; 3] = [Self::V0_2, Self::V0_3, Self::V0_4];
+    pub(crate) const AFTER_FIRST: [Self; 4] = [Self::V0_2, Self::V0_3, Self::V0_4, Self::V0_6];
 
     /// Reads the `since` of a dated fact. A misspelt one counts as the newest, so that it denies nothing by surprise.
     pub(crate) fn of_dated_fact(since: &str) -> Self {
@@ -52,7 +54,13 @@ impl Ruleset {
         if self < Self::FIRST {
             return Some(format!("ruleset {self} is unknown, and enforces no rule; {}", list_rulesets()));
         }
-        None
+        let known = self.nearest_known();
+        (known != self).then(|| format!("ruleset {self} is unknown: it acts as {known}; {}", list_rulesets()))
+    }
+
+    /// Returns the newest ruleset up to this number, or the first one.
+    pub(crate) fn nearest_known(self) -> Self {
+        Self::AFTER_FIRST.into_iter().rfind(|known| *known <= self).unwrap_or(Self::FIRST)
     }
 
     /// Returns the oldest ruleset that opens a gate.
@@ -185,5 +193,19 @@ impl fmt::Display for Ruleset {
 impl serde::Serialize for Ruleset {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.collect_str(self)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_number_between_two_rulesets_acts_as_the_older_one() {
+        let between: Ruleset = "0.5".parse().unwrap();
+        assert_eq!(between.nearest_known(), Ruleset::V0_4);
+        let warning = between.warn_if_unknown().unwrap();
+        assert!(warning.starts_with("ruleset 0.5 is unknown: it acts as 0.4; "), "{warning}");
+        assert_eq!(Ruleset::AFTER_FIRST.map(Ruleset::warn_if_unknown), [const { None }; Ruleset::AFTER_FIRST.len()]);
     }
 }

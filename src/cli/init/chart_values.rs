@@ -10,7 +10,6 @@ use crate::cli::args::ruleset_notes::warn_of_unknown;
 use crate::cli::args::settings::Settings;
 use crate::cli::failure::Failure;
 use crate::manifests::{Boundary, list_sources, read_file};
-use crate::rules::Ruleset;
 
 pub(super) const VALUES: &str = "plimsoll-values.yaml";
 
@@ -21,7 +20,7 @@ pub(super) fn write(file: &NewFile, settings: &Settings, top: &Path) -> Result<(
     let profile = settings.file.defaults().profile;
     warn_of_unknown(settings.file.ruleset);
     // The chart takes only rulesets that exist. Its default is not that of the commands, so none is written as "".
-    let ruleset = settings.file.ruleset.map(|ruleset| ruleset.clamp(Ruleset::FIRST, Ruleset::CURRENT).to_string());
+    let ruleset = settings.file.ruleset.map(|ruleset| ruleset.nearest_known().to_string());
     let application = find_argo_application(settings, top);
     let write_to = if application.is_some() { "pods" } else { "workload" };
     let text = format!(

@@ -108,7 +108,7 @@ fn a_profile_does_what_its_page_says() {
 fn a_ruleset_lists_the_rules_that_it_adds() {
     let overview = plimsoll(&["explain", "rulesets"]).out;
     let newest: u16 = NEWEST_RULESET.strip_prefix("0.").unwrap().parse().unwrap();
-    for minor in 1..=newest {
+    for minor in (1..=newest).filter(|minor| *minor != 5) {
         assert!(overview.contains(&format!("## 0.{minor}\n")), "{overview}");
         let page = plimsoll(&["explain", &format!("0.{minor}")]).out;
         let listed: Vec<&str> = page.lines().last().unwrap().split(", ").collect();
@@ -117,8 +117,10 @@ fn a_ruleset_lists_the_rules_that_it_adds() {
         }
     }
     assert!(plimsoll(&["explain", "latest"]).out.starts_with(&format!("## Ruleset 0.{newest}\n")));
-    let unknown = plimsoll(&["explain", "9.9"]);
-    assert!(unknown.code == 2 && unknown.err.contains("there is no ruleset 9.9"), "{}", unknown.err);
+    for number in ["0.5", "9.9"] {
+        let unknown = plimsoll(&["explain", number]);
+        assert!(unknown.code == 2 && unknown.err.contains(&format!("there is no ruleset {number}")), "{}", unknown.err);
+    }
 }
 
 #[test]

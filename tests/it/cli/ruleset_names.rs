@@ -67,7 +67,7 @@ fn a_misspelt_ruleset_is_told_the_valid_ones() {
 
 #[test]
 fn an_unknown_number_warns_once_and_fails_nothing() {
-    for (number, warnings) in [("9.9", 1), ("0.0", 1), ("0.1", 0), (NEWEST_RULESET, 0)] {
+    for (number, warnings) in [("9.9", 1), ("0.5", 1), ("0.0", 1), ("0.1", 0), (NEWEST_RULESET, 0)] {
         for command in [
             "check redis.yaml --fail-on deny --ruleset NUMBER",
             "check redis.yaml --fail-on deny --policy policy.yaml",

@@ -38,6 +38,7 @@ fn the_values_agree_with_existing_settings() {
             ("", "--profile=baseline"),
             ("ruleset = 0.3\nprofile = 'cache'", "--profile=cache --ruleset=0.3"),
             ("ruleset = 'latest'", &format!("--profile=baseline --ruleset={NEWEST_RULESET}")),
+            ("ruleset = '0.5'", "--profile=baseline --ruleset=0.4"),
             ("ruleset = '9.9'", &format!("--profile=baseline --ruleset={NEWEST_RULESET}")),
         ] {
             let repository = Repository::new(&[("plimsoll.toml", settings)]);
