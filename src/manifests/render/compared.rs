@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use super::kustomization::Drafts;
-use super::missing_parts::Reduction;
+use super::helm::rendered_again::ReleaseEdits;
+use super::kustomize::kustomization::Drafts;
+use super::kustomize::missing_parts::Reduction;
 use super::options::RenderOptions;
-use super::paths::normalize;
 use super::project::Project;
-use super::rendered_again::ReleaseEdits;
-use super::sources::Sources;
-use super::tools::Tools;
+use super::sources::find::Sources;
+use super::sources::paths::normalize;
+use super::tools::command::Tools;
 use crate::manifests::base_checkout::BaseCheckout;
 use crate::manifests::boundary::Boundary;
 use crate::manifests::set::ManifestSet;

@@ -2,12 +2,12 @@
 
 use std::path::Path;
 
-use super::patches::Patches;
+use super::gitops::patches::Patches;
+use super::gitops::unapplied::{UnappliedDeployer, name_deployers};
+use super::helm::rendered_again::HelmReleases;
 use super::project::Project;
 use super::reach::trail::{Identities, Trail};
-use super::rendered_again::HelmReleases;
 use super::run::Run;
-use super::unapplied::{UnappliedDeployer, name_deployers};
 use super::unrendered::list_unrendered;
 use crate::manifests::set::ManifestSet;
 use crate::manifests::unjudged_inputs::{MessageLevel, UnjudgedInput, UnjudgedInputs};

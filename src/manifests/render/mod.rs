@@ -1,113 +1,55 @@
 //! Renders the Kustomize overlays, Helm charts and GitOps releases among the manifests with the user's own tools, and
 //! traces places in a rendering back to the user's files.
 //!
-//! `sources` finds what can be rendered, `run` renders it, `origin` traces. The files are not trusted: `paths` keeps
-//! to the boundary, `tools` run on a `vetted_copy` under `confine`, and Kustomize reaches Helm through `helm_guard`.
+//! `sources/` finds what can be rendered, and `gitops/` reads how Flux and Argo CD deploy it. `run` renders it through `helm/`
+//! and `kustomize/`, and `trace/` leads back to the files. Those are not trusted: `sources/paths` keeps to the boundary, and
+//! `tools/` runs each program on a copy.
 
-mod actions;
-mod application_set;
-mod archive;
-mod archive_limits;
-mod argo;
-mod builds;
-mod built;
-mod bundled;
-mod capabilities;
 mod caveats;
-mod chart;
-mod chart_jobs;
-mod chart_marks;
+mod chart_store;
 mod compared;
-mod confine;
-mod deployer;
-mod download;
-mod environment;
-mod expressions;
-mod fields;
-mod file_pattern;
 mod finish;
-mod flux;
-mod generators;
-mod guessed;
-mod helm_charts;
-mod helm_guard;
-mod helm_invocation;
-mod ignores;
-mod job;
-mod kustomization;
-mod kustomize_options;
-mod layer;
-mod left_out;
-mod loose_patches;
-mod loose_values;
-mod matching;
-mod missing_parts;
-mod namesakes;
+mod gitops;
+mod helm;
+mod kustomize;
 mod obstacle;
 mod options;
-mod origin;
-mod overlay;
-mod overlay_chart;
-mod overlay_releases;
-mod owners;
-mod patches;
-mod paths;
 mod project;
-mod public_charts;
-mod published;
-mod purposes;
-mod random_keys;
 mod reach;
-mod release;
-mod release_values;
-mod remote_chart;
-mod rendered_again;
-mod renderer;
 mod run;
-mod section;
-mod signs;
 mod sources;
 mod states;
-mod store;
 mod survey;
-mod template;
 mod tools;
-mod unapplied;
-mod undeployed;
-mod unnamed;
-mod unrelated;
+mod trace;
 mod unrendered;
-mod variables;
-mod version;
-mod vetted_copy;
-mod written;
 
-pub(crate) use self::built::Overlays;
-pub(crate) use self::capabilities::Capabilities;
-pub(crate) use self::deployer::is_deployer;
-pub(crate) use self::download::Downloads;
-pub(crate) use self::guessed::ChartEntry;
-pub(crate) use self::helm_guard::answer_as_helm;
-pub(crate) use self::ignores::DeployedIgnores;
-pub(crate) use self::kustomization::Drafts;
-pub(crate) use self::loose_values::UnpairedValues;
-pub(crate) use self::options::{ChartValues, RenderOptions};
-pub(super) use self::origin::Origin;
-pub(crate) use self::overlay::Overlay;
-pub(crate) use self::owners::{Owner, Owners};
-pub(crate) use self::paths::normalize;
-pub(crate) use self::project::Project;
-pub(crate) use self::public_charts::PublicChart;
-pub(crate) use self::purposes::add_deployed_purposes;
-pub(crate) use self::reach::files::ChangedFiles;
-pub(crate) use self::reach::workloads::ReachedWorkloads;
-pub(crate) use self::rendered_again::{
+pub(crate) use self::chart_store::download::Downloads;
+pub(crate) use self::chart_store::store::ChartStore;
+pub(crate) use self::gitops::deployer::is_deployer;
+pub(crate) use self::gitops::ignores::DeployedIgnores;
+pub(crate) use self::gitops::owners::{Owner, Owners};
+pub(crate) use self::gitops::purposes::add_deployed_purposes;
+pub(crate) use self::helm::capabilities::Capabilities;
+pub(crate) use self::helm::guessed::ChartEntry;
+pub(crate) use self::helm::loose_values::UnpairedValues;
+pub(crate) use self::helm::public_charts::PublicChart;
+pub(crate) use self::helm::rendered_again::{
     ChartFolder, HelmRelease, HelmReleases, InstalledRelease, ReleaseEdits, ValuesKind, ValuesSource,
 };
-pub(super) use self::signs::describes_release;
-pub(crate) use self::sources::{Sources, find_sources, list_sources};
+pub(crate) use self::kustomize::built::Overlays;
+pub(crate) use self::kustomize::kustomization::Drafts;
+pub(crate) use self::kustomize::overlay::Overlay;
+pub(crate) use self::kustomize::unnamed::is_in_kustomization;
+pub(crate) use self::kustomize::written::{Address, Form, Hop, PatchList, Piece, Pieces};
+pub(crate) use self::options::{ChartValues, RenderOptions};
+pub(crate) use self::project::Project;
+pub(crate) use self::reach::files::ChangedFiles;
+pub(crate) use self::reach::workloads::ReachedWorkloads;
+pub(crate) use self::sources::find::{Sources, find_sources, list_sources};
+pub(crate) use self::sources::paths::normalize;
+pub(super) use self::sources::signs::describes_release;
+pub(crate) use self::sources::undeployed::{find_deployed, name_undeployed};
 pub(crate) use self::states::{read_both, read_project};
-pub(crate) use self::store::ChartStore;
-pub(crate) use self::undeployed::{find_deployed, name_undeployed};
-pub(crate) use self::unnamed::is_in_kustomization;
-pub(crate) use self::written::{Address, Form, Hop, PatchList, Piece, Pieces};
+pub(crate) use self::tools::helm_guard::answer_as_helm;
+pub(super) use self::trace::origin::Origin;

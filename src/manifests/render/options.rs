@@ -3,11 +3,11 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::capabilities::Capabilities;
-use super::download::Downloads;
+use super::chart_store::download::Downloads;
+use super::chart_store::store::ChartStore;
+use super::helm::capabilities::Capabilities;
 use super::reach::files::ChangedFiles;
-use super::store::ChartStore;
-use super::tools::Tools;
+use super::tools::command::Tools;
 use crate::manifests::boundary::Boundary;
 use crate::rules::{Ruleset, ruleset};
 

@@ -4,13 +4,13 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use super::built::Overlays;
-use super::kustomization::Drafts;
-use super::loose_values::UnpairedValues;
+use super::gitops::patches::Patches;
+use super::helm::loose_values::UnpairedValues;
+use super::helm::rendered_again::HelmReleases;
+use super::kustomize::built::Overlays;
+use super::kustomize::kustomization::Drafts;
+use super::kustomize::overlay::Overlay;
 use super::obstacle::Obstacle;
-use super::overlay::Overlay;
-use super::patches::Patches;
-use super::rendered_again::HelmReleases;
 use crate::manifests::boundary::Boundary;
 use crate::manifests::set::ManifestSet;
 use crate::manifests::unjudged_inputs::UnjudgedInputs;

@@ -4,15 +4,15 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use super::job::{Job, folder_of_job, is_external, list_remote_charts};
+use super::helm::job::{Job, folder_of_job, is_external, list_remote_charts};
 use super::options::RenderOptions;
 use super::project::Project;
 use super::reach::neighbours::{Neighbours, SharedFacts};
 use super::reach::trail::Identities;
 use super::run::Run;
-use super::sources::Sources;
+use super::sources::find::Sources;
 use super::survey::Survey;
-use super::tools::Tools;
+use super::tools::command::Tools;
 use crate::manifests::document::Document;
 
 /// Reads and renders the sources, and names those that may hold a Redis which no rendering shows.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashSet};
 
 use super::obstacle::Obstacle;
 use super::reach::trail::Trail;
-use super::signs::Sign;
+use super::sources::signs::Sign;
 use crate::manifests::unjudged_inputs::{MessageLevel, RedisEvidence, UnjudgedCause, UnjudgedInput, UnjudgedInputs};
 use crate::rules::Ruleset;
 use crate::yaml::{Diagnostic, Location};

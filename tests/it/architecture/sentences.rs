@@ -9,7 +9,7 @@ const MAY_SEARCH: [(&str, &str); 5] = [
     ("engine/message/quotes.rs", "its last pass over every text guards against leaks"),
     ("cli/args/settings_file.rs", "the messages are the TOML parser's"),
     ("yaml/syntax_error.rs", "the messages are the YAML parser's"),
-    ("manifests/render/tools.rs", "the messages are Helm's"),
+    ("manifests/render/tools/command.rs", "the messages are Helm's"),
     ("cli/self_test/mod.rs", "it reads warnings as any client of the API server gets them"),
 ];
 

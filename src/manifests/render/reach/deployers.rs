@@ -4,7 +4,7 @@ use std::path::Path;
 
 use super::files::ChangedFiles;
 use crate::manifests::document::Document;
-use crate::manifests::render::owners::Owners;
+use crate::manifests::render::gitops::owners::Owners;
 use crate::manifests::set::ManifestSet;
 
 impl ChangedFiles {

@@ -10,12 +10,12 @@ use crate::manifests::boundary::Boundary;
 use crate::manifests::excludes::Excludes;
 use crate::manifests::files::{CHART, folder_of, search};
 use crate::manifests::read_bounded::read_file;
-use crate::manifests::render::chart::Chart;
-use crate::manifests::render::helm_invocation::{HelmInvocation, Values};
+use crate::manifests::render::helm::chart::Chart;
+use crate::manifests::render::helm::helm_invocation::{HelmInvocation, Values};
 use crate::manifests::render::obstacle::Obstacle;
-use crate::manifests::render::paths::Named;
-use crate::manifests::render::tools::{Once, make_once};
-use crate::manifests::render::vetted_copy::{ChartFile, ChartFiles};
+use crate::manifests::render::sources::paths::Named;
+use crate::manifests::render::tools::command::{Once, make_once};
+use crate::manifests::render::tools::vetted_copy::{ChartFile, ChartFiles};
 
 /// The entries of a chart that every release of it reads.
 const CHART_PARTS: [&str; 7] = [CHART, "requirements.yaml", "values.yaml", "templates", "charts", "crds", "files"];

@@ -10,11 +10,11 @@ use super::trail::Trail;
 use crate::kubernetes::{is_same_namespace, list, text};
 use crate::manifests::document::Document;
 use crate::manifests::files::folder_of;
-use crate::manifests::render::chart::ChartSource;
-use crate::manifests::render::helm_invocation::HelmInvocation;
-use crate::manifests::render::job::{Job, is_external};
+use crate::manifests::render::helm::chart::ChartSource;
+use crate::manifests::render::helm::helm_invocation::HelmInvocation;
+use crate::manifests::render::helm::job::{Job, is_external};
 use crate::manifests::render::obstacle::Obstacle;
-use crate::manifests::render::tools::Tools;
+use crate::manifests::render::tools::command::Tools;
 use crate::manifests::set::ManifestSet;
 
 impl ChangedFiles {

@@ -10,13 +10,13 @@ use super::files::ChangedFiles;
 use super::trail::Trail;
 use crate::kubernetes::{ObjectRef, list, text};
 use crate::manifests::document::Document;
-use crate::manifests::render::kustomization::{Input, Role, Scan};
-use crate::manifests::render::layer::Layer;
-use crate::manifests::render::missing_parts::{MissingPart, PartKind};
+use crate::manifests::render::kustomize::kustomization::{Input, Role, Scan};
+use crate::manifests::render::kustomize::missing_parts::{MissingPart, PartKind};
+use crate::manifests::render::kustomize::overlay::Overlay;
 use crate::manifests::render::obstacle::Obstacle;
-use crate::manifests::render::origin::may_name;
-use crate::manifests::render::overlay::Overlay;
-use crate::manifests::render::tools::Tools;
+use crate::manifests::render::tools::command::Tools;
+use crate::manifests::render::trace::layer::Layer;
+use crate::manifests::render::trace::origin::may_name;
 
 const GENERATORS: [(&str, &str); 2] = [("/configMapGenerator", "ConfigMap"), ("/secretGenerator", "Secret")];
 

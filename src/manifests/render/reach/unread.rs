@@ -8,7 +8,7 @@ use super::files::{ChangedFiles, is_prose};
 use crate::manifests::boundary::find_repository;
 use crate::manifests::files::{CHART, KUSTOMIZATIONS, folder_of};
 use crate::manifests::read_bounded::read_file;
-use crate::manifests::render::paths::normalize;
+use crate::manifests::render::sources::paths::normalize;
 
 /// The endings of files that may import each other from anywhere.
 const LANGUAGES: [&[&str]; 3] = [&["jsonnet", "libsonnet"], &["cue"], &["pkl"]];

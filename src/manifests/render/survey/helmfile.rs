@@ -9,11 +9,11 @@ use serde_json::{Value, json};
 use super::command::{PIPE, describe, quote};
 use super::inventory::{Inventory, ToolRelease, has_ending, parse_values, read_values};
 use crate::kubernetes::json::mentions;
-use crate::manifests::render::actions::{MASK, may_print};
-use crate::manifests::render::layer::Layer;
-use crate::manifests::render::paths::{Named, normalize};
-use crate::manifests::render::rendered_again::HelmRelease;
-use crate::manifests::render::signs::Sign;
+use crate::manifests::render::helm::actions::{MASK, may_print};
+use crate::manifests::render::helm::rendered_again::HelmRelease;
+use crate::manifests::render::sources::paths::{Named, normalize};
+use crate::manifests::render::sources::signs::Sign;
+use crate::manifests::render::trace::layer::Layer;
 use crate::yaml::{Diagnostic, Location, Span};
 
 /// Stands for `{{ .Release.Name }}`, which is known for each release.

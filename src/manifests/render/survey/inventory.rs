@@ -6,16 +6,16 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use crate::manifests::files::{CHART, folder_of};
-use crate::manifests::render::actions::{MASK, mask_actions};
-use crate::manifests::render::bundled::{bundles_server, depends_on_bundle, name_chart, turns_off};
-use crate::manifests::render::chart::{Chart, ChartSource};
-use crate::manifests::render::helm_invocation::{HelmInvocation, Values};
-use crate::manifests::render::layer::Layer;
+use crate::manifests::render::helm::actions::{MASK, mask_actions};
+use crate::manifests::render::helm::chart::{Chart, ChartSource};
+use crate::manifests::render::helm::helm_invocation::{HelmInvocation, Values};
+use crate::manifests::render::helm::rendered_again::HelmRelease;
 use crate::manifests::render::options::RenderOptions;
-use crate::manifests::render::paths::Named;
 use crate::manifests::render::project::Project;
-use crate::manifests::render::rendered_again::HelmRelease;
-use crate::manifests::render::signs::Sign;
+use crate::manifests::render::sources::bundled::{bundles_server, depends_on_bundle, name_chart, turns_off};
+use crate::manifests::render::sources::paths::Named;
+use crate::manifests::render::sources::signs::Sign;
+use crate::manifests::render::trace::layer::Layer;
 use crate::manifests::set::ManifestSet;
 use crate::yaml::Location;
 

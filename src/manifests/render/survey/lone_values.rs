@@ -5,13 +5,13 @@ use serde_json::Value;
 use super::command::{describe, quote};
 use super::inventory::{Inventory, parse_values};
 use crate::manifests::files::CHART;
-use crate::manifests::render::bundled::{bundles_server, read_defaults};
-use crate::manifests::render::chart::Chart;
-use crate::manifests::render::layer::Layer;
-use crate::manifests::render::loose_values::{UnpairedValues, is_foreign, is_of_server_chart, list_names};
-use crate::manifests::render::paths::Named;
-use crate::manifests::render::public_charts::PublicChart;
-use crate::manifests::render::signs::Sign;
+use crate::manifests::render::helm::chart::Chart;
+use crate::manifests::render::helm::loose_values::{UnpairedValues, is_foreign, is_of_server_chart, list_names};
+use crate::manifests::render::helm::public_charts::PublicChart;
+use crate::manifests::render::sources::bundled::{bundles_server, read_defaults};
+use crate::manifests::render::sources::paths::Named;
+use crate::manifests::render::sources::signs::Sign;
+use crate::manifests::render::trace::layer::Layer;
 use crate::yaml::Diagnostic;
 
 /// Keys that the settings of a client don't have.

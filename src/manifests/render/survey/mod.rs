@@ -15,10 +15,10 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use self::inventory::Inventory;
-use super::chart::Chart;
+use super::helm::chart::Chart;
 use super::options::RenderOptions;
 use super::project::Project;
-use super::sources::Sources;
+use super::sources::find::Sources;
 use crate::manifests::files::{CHART, folder_of};
 use crate::manifests::unjudged_inputs::UnjudgedInput;
 use crate::rules::Ruleset;

@@ -2,7 +2,7 @@
 
 use regex::Regex;
 
-use crate::manifests::render::signs::is_server;
+use crate::manifests::render::sources::signs::is_server;
 
 /// Words in the names of images and charts that only work with a server.
 const CLIENT_WORDS: [&str; 8] = ["backup", "benchmark", "cli", "client", "dump", "metrics", "tools", "ui"];

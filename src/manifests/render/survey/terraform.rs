@@ -7,9 +7,9 @@ use serde_json::{Value, json};
 use super::command::{PIPE, describe, quote};
 use super::hcl::{Block, read_blocks, read_literal};
 use super::inventory::{Inventory, ToolRelease, has_ending, parse_values};
-use crate::manifests::render::layer::Layer;
-use crate::manifests::render::paths::Named;
-use crate::manifests::render::signs::Sign;
+use crate::manifests::render::sources::paths::Named;
+use crate::manifests::render::sources::signs::Sign;
+use crate::manifests::render::trace::layer::Layer;
 use crate::yaml::{Diagnostic, Location, Position, Span};
 
 /// Bounds a chain of variables and locals.

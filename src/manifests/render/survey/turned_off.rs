@@ -7,16 +7,16 @@ use serde_json::Value;
 
 use super::command::{describe, quote};
 use super::inventory::{Inventory, holds_redis};
-use crate::manifests::render::bundled::read_defaults;
-use crate::manifests::render::chart::{Chart, ChartSource, list_dependencies};
-use crate::manifests::render::helm_invocation::{HelmInvocation, Values};
-use crate::manifests::render::layer::{Layer, find};
-use crate::manifests::render::left_out::LeftOut;
-use crate::manifests::render::paths::Named;
-use crate::manifests::render::signs::{Sign, is_server};
-use crate::manifests::render::template::list_value_keys;
-use crate::manifests::render::tools::Tools;
-use crate::manifests::render::vetted_copy::ChartFiles;
+use crate::manifests::render::helm::chart::{Chart, ChartSource, list_dependencies};
+use crate::manifests::render::helm::helm_invocation::{HelmInvocation, Values};
+use crate::manifests::render::helm::left_out::LeftOut;
+use crate::manifests::render::helm::template::list_value_keys;
+use crate::manifests::render::sources::bundled::read_defaults;
+use crate::manifests::render::sources::paths::Named;
+use crate::manifests::render::sources::signs::{Sign, is_server};
+use crate::manifests::render::tools::command::Tools;
+use crate::manifests::render::tools::vetted_copy::ChartFiles;
+use crate::manifests::render::trace::layer::{Layer, find};
 use crate::manifests::set::ManifestSet;
 use crate::yaml::Diagnostic;
 

@@ -1,0 +1,68 @@
+//! A packaged chart: a gzipped tar file with one folder. Anybody may have made it, so only plain files are taken from it.
+
+use std::fs::File;
+use std::io::{self, Read};
+use std::path::{Component, Path, PathBuf};
+
+use flate2::read::MultiGzDecoder;
+use tar::{Archive, Entry};
+
+use super::archive_limits::{Excess, MAX_BYTES, check_archive, check_path};
+use crate::manifests::files::CHART;
+use crate::manifests::render::tools::vetted_copy::create;
+
+const MAX_CHART_YAML: u64 = 1 << 20;
+
+/// Returns the text of its `Chart.yaml`.
+pub(crate) fn read_chart_yaml(archive: &Path) -> io::Result<String> {
+    for entry in open(archive)?.entries()? {
+        let entry = entry?;
+        if find_path(&entry)?.is_some_and(|path| path.as_os_str() == CHART) {
+            let mut text = String::new();
+            entry.take(MAX_CHART_YAML).read_to_string(&mut text)?;
+            return Ok(text);
+        }
+    }
+    Err(io::Error::other("it has no Chart.yaml"))
+}
+
+/// Writes the chart's files into an empty folder.
+pub(crate) fn unpack(archive: &Path, folder: &Path) -> io::Result<()> {
+    check_archive(archive).map_err(io::Error::other)?;
+    let mut archive = open(archive)?;
+    for entry in archive.entries()? {
+        let mut entry = entry?;
+        let Some(path) = find_path(&entry)? else { continue };
+        if io::copy(&mut entry, &mut create(&folder.join(path))?)? < entry.size() {
+            return Err(io::Error::other("it is cut off"));
+        }
+    }
+    // The checksum comes after the last file.
+    let mut rest = archive.into_inner();
+    io::copy(&mut rest, &mut io::sink())?;
+    if rest.limit() == 0 {
+        return Err(io::Error::other(Excess::Bytes));
+    }
+    Ok(())
+}
+
+fn open(archive: &Path) -> io::Result<Archive<io::Take<MultiGzDecoder<File>>>> {
+    Ok(Archive::new(MultiGzDecoder::new(File::open(archive)?).take(MAX_BYTES)))
+}
+
+/// Returns the path of a plain file in the chart; `None` for any other entry.
+fn find_path(entry: &Entry<impl Read>) -> io::Result<Option<PathBuf>> {
+    if !entry.header().entry_type().is_file() {
+        return Ok(None);
+    }
+    check_path(&entry.path_bytes()).map_err(io::Error::other)?;
+    let mut names = Vec::new();
+    for component in entry.path()?.components() {
+        match component {
+            Component::Normal(name) => names.push(name.to_owned()),
+            Component::CurDir => {}
+            _ => return Err(io::Error::other("one of its paths leads out of the chart")),
+        }
+    }
+    Ok((names.len() > 1).then(|| names.iter().skip(1).collect()))
+}

@@ -1,0 +1,8 @@
+//! Finds the charts that a repository names but does not hold: in local folders, in archives, or by download.
+
+pub(super) mod archive;
+pub(super) mod archive_limits;
+pub(super) mod download;
+pub(super) mod remote_chart;
+pub(super) mod store;
+pub(super) mod version;

@@ -1,0 +1,57 @@
+//! The expressions in the templates of an ApplicationSet.
+
+use serde_json::{Map, Value};
+
+use crate::manifests::render::trace::layer::scalar;
+
+pub(crate) type Parameters = Map<String, Value>;
+
+/// Replaces `{{name}}` and `{{ .name }}` by the parameters of one Application. Other expressions stay.
+pub(crate) fn fill(template: &Value, parameters: &Parameters) -> Value {
+    map_expressions(template, &mut |expression| find_parameter(parameters, name_of(expression)).and_then(scalar))
+}
+
+/// Finds a parameter by its whole name, or by the keys that dots separate.
+pub(crate) fn find_parameter<'a>(parameters: &'a Parameters, name: &str) -> Option<&'a Value> {
+    parameters.get(name).or_else(|| {
+        let (first, rest) = name.split_once('.')?;
+        parameters.get(first)?.pointer(&format!("/{}", rest.replace('.', "/")))
+    })
+}
+
+pub(crate) fn name_of(expression: &str) -> &str {
+    expression.trim_start_matches('.')
+}
+
+/// Replaces the expressions in all strings; one stays if `replace` returns `None`.
+pub(crate) fn map_expressions(value: &Value, replace: &mut dyn FnMut(&str) -> Option<String>) -> Value {
+    match value {
+        Value::String(text) => {
+            let (mut filled, mut text) = (String::new(), text.as_str());
+            while let Some((before, expression, after)) = split_expression(text) {
+                match replace(expression) {
+                    Some(value) => filled.extend([before, &value]),
+                    None => filled.push_str(text.strip_suffix(after).unwrap_or(text)),
+                }
+                text = after;
+            }
+            Value::String(filled + text)
+        }
+        Value::Array(items) => items.iter().map(|item| map_expressions(item, replace)).collect(),
+        Value::Object(fields) => {
+            fields.iter().map(|(key, value)| (key.clone(), map_expressions(value, replace))).collect()
+        }
+        other => other.clone(),
+    }
+}
+
+/// Returns the text before the first expression, the expression without its braces, and the text after it.
+pub(crate) fn split_expression(text: &str) -> Option<(&str, &str, &str)> {
+    let (before, rest) = text.split_once("{{")?;
+    let rest = rest.trim_start_matches([' ', '-']);
+    // Braces in a quoted text end nothing.
+    let quote = rest.chars().next().filter(|first| ['`', '"'].contains(first));
+    let quoted = quote.and_then(|quote| Some(rest.get(1..)?.find(quote)? + 1)).unwrap_or(0);
+    let (expression, after) = rest.split_at(quoted + rest.get(quoted..)?.find("}}")?);
+    Some((before, expression.trim_end_matches([' ', '-']), after.strip_prefix("}}")?))
+}

@@ -1,0 +1,257 @@
+//! The options of Flux or Argo CD that could not be applied to a folder of this repository, as without Kustomize or in an
+//! ApplicationSet. This finds the objects that they may change.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use regex::Regex;
+
+use super::fields::list_source_paths;
+use crate::kubernetes::{Lookup, ObjectRef};
+use crate::manifests::boundary::Boundary;
+use crate::manifests::document::Document;
+use crate::manifests::excludes::Excludes;
+use crate::manifests::files::folder_of;
+use crate::manifests::render::kustomize::kustomize_options::{ARGO_OPTIONS, FLUX_OPTIONS, list_set};
+use crate::manifests::render::sources::find::find_sources;
+use crate::manifests::render::sources::paths::Named;
+use crate::manifests::render::trace::layer::Layer;
+use crate::manifests::set::{DocumentId, ManifestSet};
+use crate::manifests::workload::ManifestWorkload;
+use crate::policy::{Policies, labels_of};
+use crate::workload::is_to_be_filled_in;
+use crate::yaml::Diagnostic;
+
+/// The last two are those of Flux before `v1`.
+const PATCH_FIELDS: [&str; 3] = ["patches", "patchesJson6902", "patchesStrategicMerge"];
+
+/// The objects whose options are applied, each with its canonical folder.
+type Applied = BTreeSet<(ObjectRef, PathBuf)>;
+
+/// The options that are not applied, of all Flux Kustomizations and Argo CD Applications of a run.
+#[derive(Default)]
+pub(crate) struct Patches(Vec<PatchedFolder>);
+
+struct PatchedFolder {
+    /// The Kustomization or Application.
+    owner: Document,
+    /// The canonical paths of the folder, its components, and the bases that they use.
+    paths: BTreeSet<PathBuf>,
+    targets: Vec<Target>,
+    /// The names of its other options, which change no value that a fix depends on.
+    others: Vec<String>,
+}
+
+/// The objects that a patch selects. An empty field selects all.
+#[derive(Default)]
+struct Target {
+    kind: String,
+    name: String,
+    labels: String,
+}
+
+impl Patches {
+    pub(crate) fn read<'a>(
+        sets: impl Iterator<Item = &'a ManifestSet>,
+        applied: &Applied,
+        boundary: &Boundary,
+    ) -> Self {
+        let mut folders = Vec::new();
+        for set in sets {
+            for kind in ["Kustomization", "Application", "ApplicationSet"] {
+                folders
+                    .extend(set.documents_of_kind(kind).flat_map(|document| read_folders(document, applied, boundary)));
+            }
+        }
+        Self(folders)
+    }
+
+    /// Returns the workloads and Services of a set that may be patched.
+    pub(crate) fn find_changed(&self, set: &ManifestSet, policies: &Policies) -> BTreeSet<DocumentId> {
+        let mut changed = BTreeSet::new();
+        if self.0.is_empty() {
+            return changed;
+        }
+        for workload in set.workloads_under(Some(policies)) {
+            if self.0.iter().any(|folder| folder.may_change_workload(set, &workload)) {
+                changed.extend(set.find_id(&workload, workload.name()));
+            }
+        }
+        for id in set.ids_of_kind("Service") {
+            let Some(service) = set.document(id) else { continue };
+            if self.0.iter().any(|folder| folder.selects(set, &service.name, Some(id)) && folder.holds(set, id)) {
+                changed.insert(id);
+            }
+        }
+        changed
+    }
+
+    /// Returns a note for each Kustomization or Application that may patch a Redis workload.
+    pub(crate) fn describe<'a>(&self, sets: impl Iterator<Item = &'a ManifestSet>) -> Vec<Diagnostic> {
+        if self.0.is_empty() {
+            return Vec::new();
+        }
+        let mut changed: BTreeMap<usize, Vec<String>> = BTreeMap::new();
+        for set in sets {
+            for workload in set.workloads().iter().filter(|workload| workload.is_first()) {
+                for (index, folder) in self.0.iter().enumerate() {
+                    let is_held = || set.find_id(workload, workload.name()).is_some_and(|id| folder.holds(set, id));
+                    if folder.may_change_workload(set, workload) || !folder.others.is_empty() && is_held() {
+                        changed.entry(index).or_default().push(workload.name().to_string());
+                    }
+                }
+            }
+        }
+        let mut notes = Vec::new();
+        for (index, names) in changed {
+            let (Some(folder), Some((first, others))) = (self.0.get(index), names.split_first()) else { continue };
+            let more = if others.is_empty() { String::new() } else { format!(" (and {} more)", others.len()) };
+            let owner = &folder.owner.name;
+            let patches = (!folder.targets.is_empty()).then(|| "patches or components".to_owned());
+            let others = (!folder.others.is_empty()).then(|| format!("options ({})", folder.others.join(", ")));
+            let what = patches.into_iter().chain(others).collect::<Vec<_>>().join(" and ");
+            let message = format!("{owner}: its {what} may change {first}{more}, and are not applied");
+            notes.push(folder.owner.diagnostic(message).with_help("pipe the patched manifests to `plimsoll check -`"));
+        }
+        notes
+    }
+}
+
+/// Reads the folders that an object patches; none if it is of another API group.
+fn read_folders(document: &Document, applied: &Applied, boundary: &Boundary) -> Vec<PatchedFolder> {
+    let object = Layer::new(document.value().clone(), None);
+    let mut folders = Vec::new();
+    match document.name.group() {
+        "kustomize.toolkit.fluxcd.io" => {
+            let spec = object.below("spec");
+            folders.extend(
+                spec.and_then(|spec| PatchedFolder::read(document, &spec.text("path"), &spec, applied, boundary)),
+            );
+        }
+        "argoproj.io" => {
+            let application = object.below("spec/template").unwrap_or(object);
+            for source in list_source_paths(&application.value).iter().filter_map(|path| application.below(path)) {
+                let Some(fields) = source.below("kustomize") else { continue };
+                folders.extend(PatchedFolder::read(document, &source.text("path"), &fields, applied, boundary));
+            }
+        }
+        _ => {}
+    }
+    folders
+}
+
+impl PatchedFolder {
+    /// Returns `None` if `fields` hold no option that is left, or the path is not in this repository.
+    fn read(owner: &Document, path: &str, fields: &Layer, applied: &Applied, boundary: &Boundary) -> Option<Self> {
+        let components = fields.items("components");
+        let mut targets: Vec<Target> = components.iter().map(|_| Target::default()).collect();
+        for patch in PATCH_FIELDS.iter().flat_map(|field| fields.items(field)) {
+            targets.extend(Target::of_patch(&patch));
+        }
+        let is_option = |key: &&str| FLUX_OPTIONS.contains(key) || ARGO_OPTIONS.contains(key);
+        let others = list_set(&fields.value).filter(|key| *key != "components" && !PATCH_FIELDS.contains(key));
+        let others: Vec<String> = others.filter(is_option).map(str::to_owned).collect();
+        if targets.is_empty() && others.is_empty() {
+            return None;
+        }
+        // A placeholder may stand for any folder below the written part.
+        let known = match path.split_once(['$', '{']) {
+            Some((start, _)) => start.rsplit_once('/').map_or("", |(above, _)| above),
+            None => path,
+        };
+        let folder = Named::new(&folder_of(Path::new(&*owner.file)), boundary)?.find_in_repository(known)?;
+        // Every repository has a top, so that path may be another's.
+        let is_top = known.trim_matches(['.', '/']).is_empty();
+        if applied.contains(&(owner.name.clone(), folder.real.clone())) || is_top && targets.is_empty() {
+            return None;
+        }
+        let components = components.iter().filter_map(|component| folder.join(component.value.as_str()?));
+        let mut paths: Vec<PathBuf> = components.map(|component| component.real).collect();
+        paths.push(folder.real);
+        let bases = find_sources(&paths, &Excludes::default(), boundary).bases();
+        paths.extend(bases.iter().filter_map(|file| fs::canonicalize(file).ok()));
+        Some(Self { owner: owner.clone(), paths: paths.into_iter().collect(), targets, others })
+    }
+
+    /// Returns true if a patch may select the workload, a ConfigMap that it reads, or its governing Service.
+    fn may_change_workload(&self, set: &ManifestSet, workload: &ManifestWorkload) -> bool {
+        let mut names = vec![workload.name()];
+        for reference in &workload.workload.references {
+            match reference {
+                Lookup::Object(name) if name.kind == "ConfigMap" => names.push(name),
+                _ => {}
+            }
+        }
+        let service = workload.workload.governing.as_ref().and_then(|governing| governing.service.value());
+        names.extend(service.map(|service| &service.object));
+        set.find_id(workload, workload.name()).is_some_and(|id| self.holds(set, id))
+            && names.into_iter().any(|name| self.selects(set, name, set.find_id(workload, name)))
+    }
+
+    /// Returns true if an object, or the base that it was rendered from, is deployed from this folder.
+    fn holds(&self, set: &ManifestSet, id: DocumentId) -> bool {
+        let Some(document) = set.document(id) else { return false };
+        let file = match set.origin() {
+            Some(_) => set.find_base(&document.name).map(|(file, _)| file),
+            None => Some(document.file.clone()),
+        };
+        let real = file.and_then(|file| fs::canonicalize(&*file).ok());
+        real.is_some_and(|real| real.ancestors().any(|path| self.paths.contains(path)))
+    }
+
+    /// Kustomize matches the name before and after an overlay's prefix, and a generated ConfigMap's without its hash.
+    fn selects(&self, set: &ManifestSet, name: &ObjectRef, id: Option<DocumentId>) -> bool {
+        let mut names = vec![name.name.as_str()];
+        match set.find_base(name) {
+            Some((_, base)) => names.push(&base.name),
+            None if set.origin().is_some() => names.extend(name.name.rsplit_once('-').map(|(start, _)| start)),
+            None => {}
+        }
+        let labels = id.and_then(|id| set.document(id)).map(|document| labels_of(document.value()));
+        self.targets.iter().any(|target| {
+            may_match(&target.kind, &name.kind)
+                && names.iter().any(|name| may_match(&target.name, name))
+                && labels.as_ref().is_none_or(|labels| may_select(&target.labels, labels))
+        })
+    }
+}
+
+impl Target {
+    /// A patch without `target` selects the objects that it names itself.
+    fn of_patch(patch: &Layer) -> Vec<Self> {
+        if let Some(target) = patch.below("target") {
+            let [kind, name, labels] = ["kind", "name", "labelSelector"].map(|key| target.text(key));
+            return vec![Self { kind, name, labels }];
+        }
+        let mut objects = patch.below("patch").map(|text| text.embedded()).unwrap_or_default();
+        if objects.is_empty() {
+            objects.push(patch.clone());
+        }
+        let mut targets = Vec::new();
+        for object in objects {
+            targets.push(Self { kind: object.text("kind"), name: object.text("metadata/name"), labels: String::new() });
+        }
+        targets
+    }
+}
+
+/// Kustomize takes kinds and names for regular expressions that match the whole text.
+pub(crate) fn may_match(pattern: &str, text: &str) -> bool {
+    if pattern.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-') && !text.contains('$') {
+        return pattern.is_empty() || pattern == text;
+    }
+    is_to_be_filled_in(pattern.trim_end_matches('$'))
+        || is_to_be_filled_in(text)
+        || Regex::new(&format!("^(?:{pattern})$")).ok().is_none_or(|regex| regex.is_match(text))
+}
+
+/// Returns false only if a `key=value` of the selector is certainly not among the labels.
+pub(crate) fn may_select(selector: &str, labels: &BTreeMap<String, String>) -> bool {
+    let mut required = selector.split(',').filter(|term| !term.contains("!=")).filter_map(|term| term.split_once('='));
+    is_to_be_filled_in(selector)
+        || required.all(|(key, wanted)| {
+            let wanted = wanted.trim_start_matches('=').trim();
+            labels.get(key.trim()).is_some_and(|value| value == wanted || is_to_be_filled_in(value))
+        })
+}

@@ -1,0 +1,68 @@
+//! Masks the actions of a Go template, so that the YAML around them parses. Every byte keeps its position.
+
+/// The start of a masked action that prints a value. The shortest action has more bytes.
+pub(crate) const MASK: &str = "____";
+/// The first words of actions that print nothing where they stand.
+const CONTROLS: [&str; 7] = ["if", "else", "end", "range", "with", "define", "/*"];
+
+/// Replaces each action that prints a value by underscores, and all others by blanks.
+pub(crate) fn mask_actions(text: &str) -> String {
+    let (mut masked, mut rest) = (String::with_capacity(text.len()), text);
+    while let Some(start) = rest.find("{{") {
+        let (before, from) = rest.split_at(start);
+        let is_comment = from.trim_start_matches(['{', '-', ' ']).starts_with("/*");
+        let inside = if is_comment { from.find("*/").unwrap_or_default() } else { 0 };
+        let Some(end) = from[inside..].find("}}") else { break };
+        let (action, after) = from.split_at(inside + end + 2);
+        masked.push_str(before);
+        let starts_line = masked.trim_end_matches([' ', '\t']).chars().next_back().is_none_or(|last| last == '\n');
+        let next = after.trim_start_matches([' ', '\t']);
+        let is_alone = starts_line && (next.is_empty() || next.starts_with(['\n', '\r']) || next.starts_with("{{"));
+        let mut filler = if is_alone || is_comment || !prints_value(action) { ' ' } else { '_' };
+        for byte in action.bytes() {
+            if byte == b'\n' {
+                filler = ' ';
+            }
+            masked.push(if byte == b'\n' { '\n' } else { filler });
+        }
+        rest = after;
+    }
+    masked + rest
+}
+
+fn prints_value(action: &str) -> bool {
+    let first = action.trim_matches(['{', '}', '-', ' ']).split([' ', '(']).next().unwrap_or_default();
+    !CONTROLS.contains(&first) && !action.contains(":=") && !action.contains("indent ")
+}
+
+/// Returns true if `text` may be what a masked scalar prints.
+pub(crate) fn may_print(masked: &str, text: &str) -> bool {
+    let pieces: Vec<&str> = masked.split(MASK).collect();
+    let [first, middle @ .., last] = pieces.as_slice() else { return masked == text };
+    let Some(mut rest) = text.strip_prefix(first) else { return false };
+    for piece in middle {
+        let Some((_, after)) = rest.split_once(piece.trim_start_matches('_')) else { return false };
+        rest = after;
+    }
+    rest.ends_with(last.trim_start_matches('_'))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn masked_text_keeps_its_positions() {
+        let text = "{{- if .a }}\nb: {{ .ü }}-c\nd: {{- toYaml . | nindent 2 }}\n{{/* }}\n*/}}\ne: {{";
+        let masked = mask_actions(text);
+        assert_eq!(masked.len(), text.len());
+        let lines: Vec<&str> = masked.lines().map(str::trim_end).collect();
+        assert_eq!(lines, ["", "b: _________-c", "d:", "", "", "e: {{"]);
+    }
+
+    #[test]
+    fn a_mask_stands_for_any_text() {
+        assert!(may_print("_______-redis", "shop-redis") && may_print("a/_____/b/______.yaml", "a/x/b/y.yaml"));
+        assert!(!may_print("_______-redis", "shop-web") && !may_print("redis", "redis-2"));
+    }
+}

@@ -1,0 +1,36 @@
+//! The guessed environments of a project's charts, as the entries of plimsoll.toml that give the same renderings.
+
+use super::environment::ChartKind;
+use super::job::CHART_TITLE;
+use crate::manifests::render::project::Project;
+use crate::manifests::render::sources::paths::Named;
+
+/// A chart with its values files.
+pub(crate) struct ChartEntry {
+    pub(crate) path: String,
+    pub(crate) values: Vec<String>,
+}
+
+impl Project {
+    /// Lists all environments of each chart that runs Redis in one of them.
+    pub(crate) fn list_guessed_entries(&self) -> Vec<ChartEntry> {
+        let mut charts = Vec::new();
+        for set in &self.renderings {
+            let Some(guess) = set.origin().and_then(|origin| origin.environment.as_ref()) else { continue };
+            if guess.kind != ChartKind::Installer && !set.workloads().is_empty() {
+                charts.push(&guess.chart.real);
+            }
+        }
+        let name = |place: &Named| place.label().trim_start_matches("./").to_owned();
+        let mut entries = Vec::new();
+        for release in self.releases.list().iter().filter(|release| release.title == CHART_TITLE) {
+            if let Some(chart) = release.invocation.local_chart().filter(|chart| charts.contains(&&chart.folder.real)) {
+                entries.push(ChartEntry {
+                    path: name(&chart.folder),
+                    values: release.invocation.list_files().map(name).collect(),
+                });
+            }
+        }
+        entries
+    }
+}

@@ -1,0 +1,231 @@
+//! A chart to render, for a release or on its own.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use super::chart::{Chart, ChartSource};
+use super::environment::{ChartKind, Environment};
+use super::helm_invocation::{HelmInvocation, Values};
+use crate::manifests::boundary::Boundary;
+use crate::manifests::document::Document;
+use crate::manifests::render::chart_store::remote_chart::RemoteChart;
+use crate::manifests::render::gitops::release::{Installer, Release};
+use crate::manifests::render::gitops::{application_set, argo, flux};
+use crate::manifests::render::obstacle::{CHART_REFUSES, Obstacle};
+use crate::manifests::render::reach::trail::Trail;
+use crate::manifests::render::sources::paths::Named;
+use crate::manifests::render::trace::origin::layer_of;
+use crate::manifests::set::ManifestSet;
+use crate::rules::Ruleset;
+use crate::workload::UndefinedVariable;
+use crate::yaml::{Diagnostic, Location, Position, Span};
+
+/// The title of a job that no release asks for.
+pub(crate) const CHART_TITLE: &str = "the chart";
+
+pub(crate) const INSTALLERS: [&str; 4] = ["HelmRelease", "HelmChart", "Application", "ApplicationSet"];
+
+pub(crate) struct Job {
+    pub(crate) title: String,
+    pub(crate) location: Location,
+    pub(crate) release: Release,
+    /// The guess that it follows from.
+    pub(crate) environment: Option<Environment>,
+    /// True if it follows from the defaults of a chart of Applications, and an environment has the same release.
+    pub(crate) is_replaced: bool,
+    pub(crate) trail: Trail,
+}
+
+impl Job {
+    pub(crate) fn of_chart(chart: &Chart, invocation: HelmInvocation) -> Self {
+        let release = Release::new("", &[], Ok(invocation));
+        Self {
+            title: CHART_TITLE.to_owned(),
+            location: chart.file().start(),
+            release,
+            environment: None,
+            is_replaced: false,
+            trail: Trail::default(),
+        }
+    }
+
+    /// Makes a job for each environment of a chart of Applications that has no values.
+    pub(crate) fn list_environments(&self, keeps_defaults: bool) -> Vec<Self> {
+        let chart = self.release.chart.as_ref().and_then(ChartSource::local);
+        self.in_environments(chart.map(|chart| Environment::list(chart, keeps_defaults)).unwrap_or_default())
+    }
+
+    pub(crate) fn in_environments(&self, environments: Vec<Environment>) -> Vec<Self> {
+        let Ok(invocation) = &self.release.invocation else { return Vec::new() };
+        let mut jobs = Vec::new();
+        for environment in environments {
+            let mut invocation = invocation.clone();
+            invocation.values = environment.files.iter().cloned().map(Values::File).collect();
+            invocation.caveats.notes.extend(environment.describe());
+            let mut release = Release::new("", &[], Ok(invocation));
+            if !environment.files.is_empty() && environment.kind != ChartKind::Copy {
+                release.since = Some(Ruleset::V0_4);
+            }
+            let location = environment.files.last().map_or_else(|| self.location.clone(), Named::start);
+            jobs.push(Self {
+                title: self.title.clone(),
+                location,
+                release,
+                environment: Some(environment),
+                is_replaced: false,
+                trail: Trail::default(),
+            });
+        }
+        jobs
+    }
+
+    /// Returns true for a guessed environment of the user's own chart.
+    pub(crate) fn is_guess(&self) -> bool {
+        self.environment.as_ref().is_some_and(|guess| guess.kind == ChartKind::Own && !guess.files.is_empty())
+    }
+
+    /// Returns the job of the same chart without values.
+    pub(crate) fn with_defaults(&self) -> Option<Self> {
+        let HelmInvocation { chart, release, namespace, .. } = self.release.invocation.as_ref().ok()?;
+        let job = Self::of_chart(chart.local()?, HelmInvocation::new(chart.clone(), release, namespace));
+        Some(Self { trail: self.trail.clone(), ..job })
+    }
+
+    /// Lists the canonical files by which the settings may name a chart that no release installs.
+    pub(crate) fn list_other_names(&self) -> Vec<PathBuf> {
+        let (Ok(invocation), None) = (&self.release.invocation, &self.release.installer) else { return Vec::new() };
+        let chart = invocation.local_chart().map(Chart::file);
+        chart.iter().chain(invocation.list_files().last()).map(|file| file.real.clone()).collect()
+    }
+
+    /// Says that a chart of Applications has made nothing.
+    pub(crate) fn note_empty(&self) -> Option<Diagnostic> {
+        if self.title != CHART_TITLE || self.environment.as_ref()?.kind != ChartKind::Installer {
+            return None;
+        }
+        let note = Diagnostic::of_file(&self.location.file, "the chart makes no release with these values".to_owned());
+        Some(note.with_help(self.environment.as_ref()?.advise()))
+    }
+
+    /// Returns true if it follows from a chart's defaults, and `other` is the same release in an environment.
+    pub(crate) fn is_replaced_by(&self, other: &Self) -> bool {
+        let (Some(own), Some(others)) = (&self.environment, &other.environment) else { return false };
+        if !own.files.is_empty() || others.files.is_empty() {
+            return false;
+        }
+        let is_same =
+            self.title == other.title || folder_of_job(self).is_some_and(|folder| folder_of_job(other) == Some(folder));
+        is_same && own.chart.real == others.chart.real
+    }
+}
+
+/// Keeps one of the releases that are the same in several environments.
+pub(crate) fn drop_repeats(jobs: &mut Vec<Job>) {
+    let mut indices = BTreeMap::new();
+    for job in std::mem::take(jobs) {
+        let index = match (&job.environment, &job.release.invocation) {
+            (Some(_), Ok(invocation)) => {
+                *indices.entry((job.title.clone(), invocation.identify())).or_insert(jobs.len())
+            }
+            _ => jobs.len(),
+        };
+        match jobs.get_mut(index) {
+            // The first may follow from the defaults, but an environment deploys it too.
+            Some(first) => {
+                first.environment = job.environment;
+                first.trail.is_changed |= job.trail.is_changed;
+            }
+            None => jobs.push(job),
+        }
+    }
+}
+
+pub(crate) fn mark_replaced(jobs: &mut [Job]) {
+    let is_replaced = |job: &Job| jobs.iter().any(|other| job.is_replaced_by(other) && !other.is_guess());
+    let marks: Vec<bool> = jobs.iter().map(is_replaced).collect();
+    for (job, is_replaced) in jobs.iter_mut().zip(marks) {
+        job.is_replaced = is_replaced;
+    }
+}
+
+pub(crate) fn list_remote_charts(job: &Job) -> Vec<RemoteChart> {
+    job.release.chart.as_ref().map(ChartSource::list_remote).unwrap_or_default()
+}
+
+/// Adds to an error of Helm the option that mends it.
+pub(crate) fn advise(obstacle: Obstacle, job: &Job) -> Obstacle {
+    let Obstacle::Failed(error) = &obstacle else { return obstacle };
+    let advice = if error.contains("requires kubeVersion") {
+        "name your cluster's version with --kube-version"
+    } else if job
+        .environment
+        .as_ref()
+        .is_some_and(|guess| guess.kind == ChartKind::Installer || !guess.files.is_empty())
+        || (!error.contains(CHART_REFUSES) && !error.contains("nil pointer evaluating"))
+    {
+        return obstacle;
+    } else if job.title == CHART_TITLE {
+        "give it values with --set KEY=VALUE, --values FILE or [[chart]] in plimsoll.toml, and APIs with --api-versions"
+    } else {
+        "give it values in the release, or check the chart's folder with --set KEY=VALUE; give it APIs with --api-versions"
+    };
+    Obstacle::Failed(format!("{}; {advice}", error.trim_end_matches('.')))
+}
+
+pub(crate) fn may_install(job: &Job) -> bool {
+    job.release.chart.as_ref().and_then(ChartSource::local).is_some_and(Chart::may_install)
+}
+
+pub(crate) fn folder_of_job(job: &Job) -> Option<&PathBuf> {
+    Some(&job.release.chart.as_ref()?.local()?.folder.real)
+}
+
+pub(crate) fn is_external(job: &Job) -> bool {
+    job.release.invocation.as_ref().ok().and_then(HelmInvocation::local_chart).is_none()
+}
+
+/// Reads the charts that an object installs; none if it is of another API group.
+pub(crate) fn read_releases(
+    document: &Document,
+    set: &ManifestSet,
+    sets: &[&ManifestSet],
+    boundary: &Boundary,
+    unbuilt: &[Named],
+) -> Vec<Job> {
+    let object = layer_of(document, set.origin());
+    let start = Position { line: document.line, ..Position::START };
+    let traced = set.origin().and_then(|_| object.locate(&["kind".to_owned()], None));
+    let location = traced.unwrap_or_else(|| Location { file: document.file.clone(), span: Span::at(start) });
+    let installer = Installer { name: &document.name, object, location, sets, boundary, unbuilt };
+    let releases = match (document.name.group(), document.name.kind.as_str()) {
+        ("helm.toolkit.fluxcd.io" | "helm.fluxcd.io", "HelmRelease") => vec![flux::read_helm_release(&installer)],
+        ("helm.cattle.io", "HelmChart") => vec![flux::read_k3s_chart(&installer)],
+        ("argoproj.io", "Application") => argo::read_application(&installer, &installer.object),
+        ("argoproj.io", "ApplicationSet") => application_set::read_application_set(&installer),
+        _ => Vec::new(),
+    };
+    let mut jobs = Vec::with_capacity(releases.len());
+    let is_templated = set.origin().is_some_and(|origin| origin.chart.is_some());
+    for mut release in releases {
+        release.installer = Some(installer.object.clone());
+        release.has_hidden_variables = set.facts.has_hidden_variables;
+        release.since = release.since.max(set.since);
+        for variable in set.facts.undefined_variables.iter().filter(|variable| variable.is_in(&document.name)) {
+            release.undefined_variables.push(UndefinedVariable { name: variable.name.clone(), object: None });
+        }
+        // One template makes the releases of many charts, and would be the place of all their findings.
+        if is_templated && let Ok(invocation) = &mut release.invocation {
+            invocation.anchor = invocation.local_chart().map(|chart| chart.file().start());
+        }
+        let environment = set.origin().and_then(|origin| origin.environment.clone());
+        jobs.push(Job {
+            title: document.name.to_string(),
+            location: installer.location.clone(),
+            release,
+            environment,
+            is_replaced: false,
+            trail: Trail::default(),
+        });
+    }
+    jobs
+}

@@ -1,0 +1,294 @@
+//! Renders jobs with Helm, and collects their sets, their releases and the reasons for those that fail.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+
+use super::chart::Chart;
+use super::environment::Environment;
+use super::helm_invocation::HelmInvocation;
+use super::job::{INSTALLERS, Job, advise, folder_of_job, is_external, list_remote_charts, may_install};
+use super::left_out::LeftOut;
+use super::random_keys::{list_random_keys, may_have_random_password};
+use super::rendered_again::HelmRelease;
+use super::unrelated::{Unrelated, UnrelatedCharts, may_have_unmarked_client};
+use crate::manifests::parallel::map_in_batches;
+use crate::manifests::render::chart_store::remote_chart::RemoteChart;
+use crate::manifests::render::gitops::unapplied::name_release;
+use crate::manifests::render::obstacle::Obstacle;
+use crate::manifests::render::options::RenderOptions;
+use crate::manifests::render::reach::trail::Trail;
+use crate::manifests::render::sources::bundled::{is_public_name, turns_off};
+use crate::manifests::render::sources::signs::{Sign, is_turned_off};
+use crate::manifests::render::tools::command::Tools;
+use crate::manifests::render::unrendered::Unrendered;
+use crate::manifests::set::ManifestSet;
+use crate::yaml::Diagnostic;
+
+pub(crate) struct Renderer<'a> {
+    options: &'a RenderOptions,
+    pub(crate) tools: Tools,
+    pub(crate) renderings: Vec<(ManifestSet, Trail)>,
+    pub(crate) unrendered: Vec<Unrendered>,
+    /// The releases that are rendered without some of their fields.
+    pub(crate) unapplied: Vec<(Diagnostic, Trail)>,
+    pub(crate) releases: Vec<HelmRelease>,
+    /// The folders of the charts with a release that can't be rendered.
+    pub(crate) failed: BTreeSet<PathBuf>,
+    /// The jobs that could add nothing but a client. They wait until all servers are known.
+    spared: Vec<(Job, Unrelated)>,
+    /// The output of Helm for each invocation so far.
+    texts: BTreeMap<String, Result<String, Obstacle>>,
+}
+
+impl<'a> Renderer<'a> {
+    pub(crate) fn new(options: &'a RenderOptions, tools: Tools) -> Self {
+        Self {
+            options,
+            tools,
+            renderings: Vec::new(),
+            unrendered: Vec::new(),
+            unapplied: Vec::new(),
+            releases: Vec::new(),
+            failed: BTreeSet::new(),
+            spared: Vec::new(),
+            texts: BTreeMap::new(),
+        }
+    }
+
+    pub(crate) fn render(&mut self, mut jobs: Vec<Job>) {
+        let mut facts = BTreeMap::new();
+        for job in &mut jobs {
+            let invoked = job.release.invocation.iter_mut().map(|invocation| &mut invocation.chart);
+            for chart in invoked.chain(&mut job.release.chart) {
+                chart.share_facts(&mut facts);
+            }
+            job.release.weigh();
+        }
+        self.tools.prefetch(jobs.iter().filter(|job| job.release.invocation.is_ok()).flat_map(list_remote_charts));
+        self.add_signs_of_remote_charts(&mut jobs);
+        drop_faint_guesses(&mut jobs);
+        let jobs = self.spare_unrelated(jobs);
+        self.render_weighed(jobs);
+    }
+
+    /// Renders the spared jobs if they may hold a client of a server, and else settles them without Helm.
+    pub(crate) fn finish_spared(&mut self, plain: &ManifestSet) {
+        let sets = self.renderings.iter().map(|(set, _)| set);
+        let may_be_clients = !self.spared.is_empty() && sets.chain([plain]).any(may_have_unmarked_client);
+        let mut jobs = Vec::new();
+        for (mut job, unrelated) in std::mem::take(&mut self.spared) {
+            if !may_be_clients {
+                self.settle(&mut job, unrelated);
+            }
+            jobs.push(job);
+        }
+        self.render_weighed(jobs);
+    }
+
+    fn render_weighed(&mut self, mut jobs: Vec<Job>) {
+        for job in jobs.extract_if(.., |job| job.release.sign == Sign::Absent) {
+            self.releases.extend(HelmRelease::new(&job.title, &job.location, &job.release, None));
+        }
+        self.run_helm(&jobs);
+        let rendered = map_in_batches(&jobs, 1, |job| self.read_rendering(job));
+        for (job, result) in jobs.iter().zip(rendered) {
+            let is_replaced =
+                job.is_replaced || jobs.iter().any(|other| job.is_replaced_by(other) && self.text_of(other).is_ok());
+            self.add_result(job, result, is_replaced);
+        }
+        self.render_defaults_of_failed(&jobs);
+    }
+
+    /// Keeps Helm from the jobs that are suspect only because their charts have dependencies.
+    fn spare_unrelated(&mut self, jobs: Vec<Job>) -> Vec<Job> {
+        let (mut charts, mut kept) = (UnrelatedCharts::default(), Vec::new());
+        for mut job in jobs {
+            let unrelated = match &job.release.invocation {
+                Ok(invocation) if job.release.sign == Sign::Faint && !self.options.is_off => {
+                    charts.find(invocation, &self.tools)
+                }
+                _ => None,
+            };
+            match unrelated {
+                Some(unrelated) if unrelated.is_always_incomplete => {
+                    self.settle(&mut job, unrelated);
+                    kept.push(job);
+                }
+                // With changed files, the servers that they don't reach stay unknown.
+                Some(unrelated) if self.options.changed.is_none() => self.spared.push((job, unrelated)),
+                _ => kept.push(job),
+            }
+        }
+        kept
+    }
+
+    /// Gives a job the result that its rendering would have.
+    fn settle(&mut self, job: &mut Job, unrelated: Unrelated) {
+        if let (Ok(invocation), Some(missing)) = (&job.release.invocation, unrelated.missing) {
+            self.texts.insert(invocation.identify(), Err(missing));
+        } else {
+            job.release.sign = Sign::Absent;
+        }
+    }
+
+    /// `is_replaced` says that the job follows from a chart's defaults, and an environment has the same release.
+    fn add_result(&mut self, job: &Job, result: Result<ManifestSet, Obstacle>, is_replaced: bool) {
+        // Defaults that can't be rendered are not deployed.
+        if is_replaced && matches!(result, Err(Obstacle::Failed(_) | Obstacle::Unsupported(_))) {
+            return;
+        }
+        self.releases.extend(HelmRelease::new(&job.title, &job.location, &job.release, result.as_ref().ok()));
+        let mut set = match result {
+            Ok(set) => set,
+            Err(obstacle) => return self.add_unrendered(job, job.release.sign, advise(obstacle, job)),
+        };
+        if set.objects == 0 && !is_replaced {
+            set.notes.extend(job.note_empty());
+        }
+        self.unapplied.extend(name_release(job, &set).map(|note| (note, job.trail.clone())));
+        set.mark_reached(|_| job.trail.is_changed);
+        self.renderings.push((set, job.trail.clone()));
+        // The rest is judged, but a dependency that was left out may be a Redis too.
+        let left_out = self.text_of(job).map(|text| LeftOut::list(text)).unwrap_or_default();
+        if let Some(first) = left_out.first().filter(|first| first.sign == Sign::Server) {
+            self.add_unrendered(job, first.sign, Obstacle::Download(format!("chart {}", first.title)));
+        }
+    }
+
+    fn add_unrendered(&mut self, job: &Job, sign: Sign, obstacle: Obstacle) {
+        if job.release.installer.is_some() {
+            self.failed.extend(folder_of_job(job).cloned());
+        }
+        self.unrendered.push(Unrendered {
+            since: job.release.since,
+            trail: job.trail.clone(),
+            title: job.title.clone(),
+            location: job.location.clone(),
+            sign,
+            advice: job.environment.as_ref().map(Environment::advise),
+            obstacle,
+            is_external: self.options.is_off || is_external(job),
+            is_client: sign == Sign::Mention && job.release.is_client(),
+        });
+    }
+
+    /// Names a job that is not rendered, if its chart depends on one with a server that is not at hand.
+    pub(crate) fn name_missing_dependency(&mut self, job: &Job) {
+        let (Ok(invocation), false) = (&job.release.invocation, self.tools.allows_download) else { return };
+        for remote in list_remote_charts(job).iter().filter(|remote| is_public_name(&remote.name)) {
+            let Err(obstacle) = self.tools.pull(remote) else { continue };
+            let values = invocation.origin(job.location.clone()).merge_values().unwrap_or_default();
+            if !is_turned_off(&values[&remote.name]) && !turns_off(&values[&remote.name]) {
+                return self.add_unrendered(job, Sign::Implied, obstacle);
+            }
+        }
+    }
+
+    /// Judges the defaults of the user's charts that Helm refuses in each guessed environment.
+    fn render_defaults_of_failed(&mut self, jobs: &[Job]) {
+        for of_chart in jobs.chunk_by(|one, other| folder_of_job(one) == folder_of_job(other)) {
+            if of_chart.iter().all(|job| job.is_guess() && matches!(self.text_of(job), Err(Obstacle::Failed(_))))
+                && let Some(mut defaults) = of_chart.first().and_then(Job::with_defaults)
+            {
+                defaults.release.weigh();
+                self.run_helm(std::slice::from_ref(&defaults));
+                self.add_result(&defaults, self.read_rendering(&defaults), true);
+            }
+        }
+    }
+
+    /// Raises the signs of the jobs whose chart, or one of its dependencies, is at hand and bundles a Redis, and of
+    /// those whose chart makes releases.
+    fn add_signs_of_remote_charts(&self, jobs: &mut [Job]) {
+        let is_open = |job: &&mut Job| job.release.sign < Sign::Mention && !self.options.is_off;
+        let mut open: Vec<&mut Job> = jobs.iter_mut().filter(is_open).collect();
+        let charts: BTreeSet<RemoteChart> = open.iter().flat_map(|job| list_remote_charts(job)).collect();
+        let charts: Vec<RemoteChart> = charts.into_iter().collect();
+        let signs = map_in_batches(&charts, 1, |chart| match self.tools.pull(chart) {
+            Ok(pulled) if Chart::read(pulled.folder.clone()).sign() == Sign::Server => Sign::Mention,
+            // Only a rendering shows that it has no Redis, or reports the failed download.
+            Ok(_) | Err(Obstacle::Failed(_)) if self.options.allows_download => Sign::Faint,
+            _ => Sign::Absent,
+        });
+        let signs: BTreeMap<&RemoteChart, Sign> = charts.iter().zip(signs).collect();
+        for job in &mut open {
+            let own = list_remote_charts(job).iter().filter_map(|chart| signs.get(chart).copied()).max();
+            job.release.sign = job.release.sign.max(own.unwrap_or_default());
+            if job.release.sign == Sign::Absent && may_install(job) {
+                job.release.sign = Sign::Faint;
+            }
+        }
+    }
+
+    /// Renders the invocations that no earlier job had, side by side.
+    pub(crate) fn run_helm(&mut self, jobs: &[Job]) {
+        let invocations =
+            jobs.iter().filter_map(|job| job.release.invocation.as_ref().ok()).filter(|_| !self.options.is_off);
+        let mut invocations: BTreeMap<String, &HelmInvocation> =
+            invocations.map(|invocation| (invocation.identify(), invocation)).collect();
+        invocations.retain(|key, _| !self.texts.contains_key(key));
+        let invocations: Vec<(String, &HelmInvocation)> = invocations.into_iter().collect();
+        let texts = map_in_batches(&invocations, 1, |(key, invocation)| (key.clone(), self.run_once(invocation, 1)));
+        self.texts.extend(texts);
+    }
+
+    fn run_once(&self, invocation: &HelmInvocation, round: u8) -> Result<String, Obstacle> {
+        match &self.options.changed {
+            Some(changed) => changed.run_helm(invocation, &self.tools, round),
+            None => invocation.render(&self.tools),
+        }
+    }
+
+    fn text_of(&self, job: &Job) -> Result<&String, Obstacle> {
+        let invocation = job.release.invocation.as_ref().map_err(Obstacle::clone)?;
+        let text = self.texts.get(&invocation.identify());
+        text.ok_or_else(|| Obstacle::Unsupported("rendering is turned off".to_owned()))?
+            .as_ref()
+            .map_err(Obstacle::clone)
+    }
+
+    pub(crate) fn read_rendering(&self, job: &Job) -> Result<ManifestSet, Obstacle> {
+        let (text, invocation) = (self.text_of(job)?, job.release.invocation.as_ref().map_err(Obstacle::clone)?);
+        let mut origin = invocation.origin(job.location.clone());
+        origin.ignored = job.release.list_ignored();
+        origin.purpose = job.release.purpose();
+        origin.other_names = job.list_other_names();
+        origin.environment.clone_from(&job.environment);
+        let mut set = invocation.read(text, origin);
+        set.since = job.release.since;
+        let mut caveats = invocation.list_caveats(&self.tools, text);
+        let left_out = LeftOut::list(text);
+        if let Some(first) = left_out.first() {
+            let has_releases = INSTALLERS.iter().any(|kind| set.documents_of_kind(kind).next().is_some());
+            if !has_releases && set.workloads().is_empty() {
+                return Err(Obstacle::Download(format!("chart {}", first.title)));
+            }
+            let titles: Vec<&str> = left_out.iter().map(|one| one.title.as_str()).collect();
+            caveats
+                .notes
+                .push(format!("it is judged without {}; pass --charts or --allow-download", titles.join(", ")));
+        }
+        if let Some(assumption) = invocation.chart.list_assumptions(&self.tools).first()
+            && job.release.sign == Sign::Server
+            && set.workloads().is_empty()
+        {
+            return Err(Obstacle::Download(format!("assuming {assumption} gives no Redis, so that chart")));
+        }
+        caveats.add_to(&mut set, &job.title, &job.location);
+        set.facts.undefined_variables.clone_from(&job.release.undefined_variables);
+        set.facts.has_hidden_variables = job.release.has_hidden_variables;
+        if let Some(installer) = &job.release.installer
+            && may_have_random_password(&installer.value, &set)
+            && let Ok(second) = self.run_once(invocation, 2)
+        {
+            set.facts.random_keys = list_random_keys(&installer.value, text, &second);
+        }
+        Ok(set)
+    }
+}
+
+/// Keeps one guessed environment of each chart that barely suggests Redis.
+fn drop_faint_guesses(jobs: &mut Vec<Job>) {
+    let mut charts = BTreeSet::new();
+    jobs.retain(|job| job.release.sign != Sign::Faint || !job.is_guess() || charts.insert(folder_of_job(job).cloned()));
+}

@@ -1,0 +1,119 @@
+//! The template in the user's repository that a rendered object came from.
+
+use super::actions::{MASK, mask_actions, may_print};
+use crate::manifests::document::Document;
+use crate::manifests::render::sources::paths::Named;
+use crate::manifests::render::trace::layer::Layer;
+use crate::manifests::render::trace::matching::Sought;
+use crate::yaml::{Location, Span};
+
+/// Words of actions that may print other values than those which they name.
+const INDIRECTIONS: [&str; 5] = ["include ", "template ", "tpl ", "index ", "$"];
+
+pub(crate) struct Template {
+    file: Named,
+    text: String,
+    /// The document of the object, with its actions masked; `None` if it does not parse even so.
+    pub(crate) object: Option<Layer>,
+    /// True for a dependency's template, whose `.Values` are not those of the release.
+    pub(crate) is_dependency: bool,
+}
+
+impl Template {
+    pub(crate) fn read(file: Named, document: &Document, is_dependency: bool) -> Option<Self> {
+        let rendered = &document.name;
+        let text = file.read()?;
+        let mut objects = Layer::of_text(&mask_actions(&text), file.label());
+        objects.retain(|object| {
+            let name = object.text("metadata/name");
+            may_print(&object.text("kind"), &rendered.kind) && (name.is_empty() || may_print(&name, &rendered.name))
+        });
+        let written = |object: &Layer| object.text("metadata/name").replace('_', "").len();
+        // Two workloads whose names come from values may still differ in their containers.
+        let container = "/spec/template/spec/containers/0/name";
+        let is_alike = |object: &Layer| object.value.pointer(container) == document.value().pointer(container);
+        let object = objects
+            .into_iter()
+            .rev()
+            .max_by_key(|object| (!object.text("kind").contains(MASK), written(object), is_alike(object)));
+        Some(Self { file, text, object, is_dependency })
+    }
+
+    /// Lists the keys of the values that the line of a location prints; empty if it may print others too.
+    pub(crate) fn list_printed_values(&self, location: &Location) -> Vec<Vec<String>> {
+        let line = self.text.get(location.span.start.byte..).and_then(|rest| rest.lines().next());
+        let line = line.unwrap_or_default().replace("$.Values", ".Values");
+        if self.is_dependency || INDIRECTIONS.iter().any(|word| line.contains(word)) {
+            return Vec::new();
+        }
+        list_value_keys(&line)
+    }
+
+    /// Locates the first line that names a kind, or else the start of the file.
+    pub(crate) fn locate_kind(&self, kind: &str) -> Location {
+        let index = self.text.lines().position(|line| line.starts_with("kind:") && line.contains(kind));
+        match index {
+            Some(index) => Location { file: self.file.label(), span: Span::of_line(&self.text, index + 1, 1) },
+            None => self.file.start(),
+        }
+    }
+
+    /// Locates a value that is spelled out once, under the same keys.
+    pub(crate) fn locate_word(&self, sought: &Sought) -> Option<Location> {
+        if sought.text.is_empty() {
+            return None;
+        }
+        let lines: Vec<&str> = self.text.lines().collect();
+        let mut found = Vec::new();
+        for (index, line) in lines.iter().enumerate() {
+            let Some(at) = find_word(line, &sought.text).filter(|_| !line.trim_start().starts_with('#')) else {
+                continue;
+            };
+            let before = line.get(..at)?;
+            let context = format!("{} {before}", list_parents(lines.get(..=index)?).join(" "));
+            let is_own_line = line.trim() == sought.text;
+            if is_own_line || sought.fields.iter().rev().take(2).all(|field| context.contains(field.as_str())) {
+                found.push((index + 1, before.chars().count() + 1));
+            }
+        }
+        let [(line, column)] = found.as_slice() else { return None };
+        let start = Span::of_line(&self.text, *line, *column).start;
+        Some(Location { file: self.file.label(), span: Span { start, end: start.after(&sought.text) } })
+    }
+}
+
+/// Lists the keys of each `.Values.a.b` in a text.
+pub(crate) fn list_value_keys(text: &str) -> Vec<Vec<String>> {
+    let mut all = Vec::new();
+    for rest in text.split(".Values.").skip(1) {
+        let path = rest.split(|letter: char| !letter.is_alphanumeric() && !"._".contains(letter)).next();
+        all.push(path.unwrap_or_default().split('.').map(str::to_owned).collect());
+    }
+    all
+}
+
+/// Returns the byte at which `word` stands in a line, apart from other letters and digits.
+fn find_word(line: &str, word: &str) -> Option<usize> {
+    let mut starts = line.match_indices(word).map(|(at, _)| at);
+    starts.find(|at| {
+        let (before, after) = (line.get(..*at).unwrap_or_default(), line.get(at + word.len()..).unwrap_or_default());
+        !before.ends_with(char::is_alphanumeric) && !after.starts_with(char::is_alphanumeric)
+    })
+}
+
+/// Returns the lines that the last line is nested in, by indentation.
+fn list_parents<'a>(lines: &[&'a str]) -> Vec<&'a str> {
+    let mut parents = Vec::new();
+    let mut depth = usize::MAX;
+    for line in lines.iter().rev() {
+        let content = line.trim_start_matches([' ', '-']);
+        let indent = line.len() - content.len();
+        if depth == usize::MAX {
+            depth = indent;
+        } else if indent < depth && !content.is_empty() && !content.starts_with("{{") {
+            depth = indent;
+            parents.push(content);
+        }
+    }
+    parents
+}

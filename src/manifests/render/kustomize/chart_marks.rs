@@ -1,0 +1,60 @@
+//! Carries the chart and the template of each object through Kustomize, which drops Helm's comments. They travel as two
+//! top fields, which no patch of the user's touches, and become comments again afterwards.
+
+use crate::manifests::document::CHART_NUMBER;
+
+/// Begins the name of a chart's folder in the copy. Its number follows.
+pub(crate) const CHART_PREFIX: &str = "chart-";
+const NUMBER_FIELD: &str = "plimsollChart: ";
+const SOURCE_FIELD: &str = "plimsollSource: ";
+const SOURCE: &str = "# Source: ";
+
+/// Adds the fields to the output of Helm.
+pub(crate) fn mark(rendering: &str, number: usize) -> String {
+    let mut pieces = Vec::new();
+    let (mut source, mut is_at_start) = ("", false);
+    for line in rendering.split_inclusive('\n') {
+        let content = line.trim_start();
+        let mut piece = line.to_owned();
+        if line.starts_with("---") {
+            is_at_start = true;
+        } else if let Some(path) = line.strip_prefix(SOURCE) {
+            source = path.trim();
+        } else if !content.is_empty() && !content.starts_with('#') && std::mem::take(&mut is_at_start) {
+            let path = source.replace(|letter: char| !letter.is_ascii_alphanumeric() && !"/._-".contains(letter), "_");
+            let indent = line.strip_suffix(content).unwrap_or_default();
+            if let Some(rest) = content.strip_prefix('{').filter(|rest| rest.trim() != "}") {
+                piece = format!("{{{NUMBER_FIELD}{number}, {SOURCE_FIELD}{path}, {rest}");
+            } else if content.contains(':') && !content.starts_with(['-', '[', '&', '!']) {
+                piece = format!("{indent}{NUMBER_FIELD}{number}\n{indent}{SOURCE_FIELD}{path}\n{line}");
+            }
+        }
+        pieces.push(piece);
+    }
+    pieces.concat()
+}
+
+/// Turns the fields in the output of Kustomize into comments.
+pub(crate) fn unmark(build: &str) -> String {
+    build
+        .replace(&format!("\n{NUMBER_FIELD}"), &format!("\n{CHART_NUMBER}"))
+        .replace(&format!("\n{SOURCE_FIELD}"), &format!("\n{SOURCE}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::yaml::read_documents;
+
+    #[test]
+    fn objects_of_each_style_are_marked_and_empty_documents_stay_empty() {
+        let bodies = ["kind: A", "# Nothing.", "\n  kind: B\n  data: {}", "{\"kind\": \"C\"}"];
+        let rendering = bodies.map(|body| format!("---\n# Source: kv/templates/a b.yaml\n{body}\n")).concat();
+        let read = read_documents("", &mark(&rendering, 3));
+        assert!(read.errors.is_empty() && read.objects.len() == 3);
+        for object in read.objects {
+            assert_eq!(object.value["plimsollChart"], 3);
+            assert_eq!(object.value["plimsollSource"], "kv/templates/a_b.yaml");
+        }
+    }
+}

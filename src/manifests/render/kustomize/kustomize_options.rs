@@ -1,0 +1,168 @@
+//! Translates the options of a Flux Kustomization or an Argo CD source into the fields of a kustomization.
+
+use serde_json::{Map, Value, json};
+
+use crate::manifests::render::trace::layer::scalar;
+
+/// Stands for the part of an image that the kustomization sets itself, as in `kustomize edit set image`.
+const KEPT: &str = "*";
+
+/// The options of Flux that change the objects.
+pub(crate) const FLUX_OPTIONS: [&str; 10] = [
+    "patches",
+    "patchesStrategicMerge",
+    "patchesJson6902",
+    "components",
+    "images",
+    "postBuild",
+    "targetNamespace",
+    "namePrefix",
+    "nameSuffix",
+    "commonMetadata",
+];
+/// The same for Argo CD.
+pub(crate) const ARGO_OPTIONS: [&str; 9] = [
+    "patches",
+    "components",
+    "images",
+    "replicas",
+    "namespace",
+    "namePrefix",
+    "nameSuffix",
+    "commonLabels",
+    "commonAnnotations",
+];
+/// Lists the options that are set, and are not empty.
+pub(crate) fn list_set(options: &Value) -> impl Iterator<Item = &str> {
+    let members = options.as_object().into_iter().flatten();
+    members.filter(|(_, value)| is_set(value)).map(|(key, _)| key.as_str())
+}
+
+pub(crate) fn translate_flux(spec: &Value) -> Map<String, Value> {
+    let mut fields = copy(spec, &["components", "namePrefix", "nameSuffix"]);
+    fields.insert("images".to_owned(), items(spec, "images").iter().map(translate_flux_image).collect());
+    fields.insert("namespace".to_owned(), spec["targetNamespace"].clone());
+    let mut patches: Vec<Value> =
+        items(spec, "patchesStrategicMerge").iter().map(|patch| json!({"patch": patch.to_string()})).collect();
+    patches.extend(items(spec, "patches").iter().cloned());
+    for patch in items(spec, "patchesJson6902") {
+        patches.push(json!({"target": patch["target"], "patch": patch["patch"].to_string()}));
+    }
+    // Unlike Kustomize's common labels, Flux's stay out of templates and selectors.
+    let mut metadata = copy(&spec["commonMetadata"], &["labels", "annotations"]);
+    if !metadata.is_empty() {
+        metadata.insert("name".to_owned(), "all".into());
+        let patch = json!({"apiVersion": "v1", "kind": "All", "metadata": metadata});
+        patches.push(json!({"target": {"name": ".*"}, "patch": patch.to_string()}));
+    }
+    fields.insert("patches".to_owned(), patches.into());
+    fields.retain(|_, value| is_set(value));
+    fields
+}
+
+/// Flux replaces the name and the version of a kustomization's image separately.
+fn translate_flux_image(image: &Value) -> Value {
+    let mut entry = copy(image, &["name", "newName", "newTag", "digest"]);
+    entry.entry("newName").or_insert(KEPT.into());
+    if !entry.contains_key("newTag") && !entry.contains_key("digest") {
+        entry.extend(["newTag", "digest"].map(|key| (key.to_owned(), KEPT.into())));
+    }
+    entry.into()
+}
+
+pub(crate) fn translate_argo(options: &Value) -> Map<String, Value> {
+    let mut fields =
+        copy(options, &["patches", "components", "namespace", "namePrefix", "nameSuffix", "commonAnnotations"]);
+    let images = items(options, "images").iter().filter_map(Value::as_str).map(read_image);
+    fields.insert("images".to_owned(), images.collect());
+    let mut replicas = Vec::new();
+    for entry in items(options, "replicas") {
+        let count = scalar(&entry["count"]).and_then(|count| count.parse::<u64>().ok());
+        replicas
+            .push(json!({"name": entry["name"], "count": count.map_or_else(|| entry["count"].clone(), Value::from)}));
+    }
+    fields.insert("replicas".to_owned(), replicas.into());
+    if is_set(&options["commonLabels"]) {
+        let labels = json!([{
+            "pairs": options["commonLabels"],
+            "includeSelectors": options["labelWithoutSelector"] != true,
+            "includeTemplates": options["labelIncludeTemplates"] == true,
+        }]);
+        fields.insert("labels".to_owned(), labels);
+    }
+    fields.retain(|_, value| is_set(value));
+    fields
+}
+
+/// Reads an argument of `kustomize edit set image`, such as `redis:8` or `redis=mirror/redis@sha256:…`.
+fn read_image(text: &str) -> Value {
+    let (name, image) = text.split_once('=').map_or((None, text), |(name, image)| (Some(name), image));
+    let (image, digest) = image.split_once('@').unwrap_or((image, ""));
+    let (image, tag) = image.rsplit_once(':').filter(|(_, tag)| !tag.contains('/')).unwrap_or((image, ""));
+    let entry = json!({"name": name.unwrap_or(image), "newName": image, "newTag": tag, "digest": digest});
+    copy(&entry, &["name", "newName", "newTag", "digest"]).into()
+}
+
+fn copy(options: &Value, keys: &[&str]) -> Map<String, Value> {
+    let set = keys.iter().filter_map(|key| Some((*key, options.get(key).filter(|value| is_set(value))?)));
+    set.map(|(key, value)| (key.to_owned(), value.clone())).collect()
+}
+
+fn items<'a>(options: &'a Value, key: &str) -> &'a [Value] {
+    options.get(key).and_then(Value::as_array).map_or(&[], Vec::as_slice)
+}
+
+fn is_set(value: &Value) -> bool {
+    match value {
+        Value::Null => false,
+        Value::Bool(is_on) => *is_on,
+        Value::Number(_) => true,
+        Value::String(text) => !text.is_empty(),
+        Value::Array(items) => !items.is_empty(),
+        Value::Object(members) => !members.is_empty(),
+    }
+}
+
+/// Adds translated options to a kustomization. Images and replicas replace those of the same name.
+pub(crate) fn merge(mut fields: Map<String, Value>, added: Map<String, Value>) -> Map<String, Value> {
+    for (key, mut new) in added {
+        let old = take(&mut fields, &key);
+        if key == "images" {
+            keep_image_parts(&mut new, old.as_ref());
+        }
+        let merged = match (old, new) {
+            (Some(Value::Array(mut old)), Value::Array(new)) => {
+                old.retain(|old| old.get("name").is_none_or(|name| new.iter().all(|new| new["name"] != *name)));
+                old.into_iter().chain(new).collect()
+            }
+            (Some(Value::Object(old)), Value::Object(new)) => old.into_iter().chain(new).collect(),
+            (_, new) => new,
+        };
+        fields.insert(key, merged);
+    }
+    fields
+}
+
+fn keep_image_parts(images: &mut Value, written: Option<&Value>) {
+    for image in images.as_array_mut().into_iter().flatten().filter_map(Value::as_object_mut) {
+        let old =
+            written.and_then(Value::as_array).into_iter().flatten().find(|old| old.get("name") == image.get("name"));
+        for (key, value) in image.iter_mut().filter(|(_, value)| **value == KEPT) {
+            *value = old.map(|old| old[key].clone()).unwrap_or_default();
+        }
+        image.retain(|_, value| !value.is_null());
+    }
+}
+
+/// Removes a field in every spelling of its name, and returns its last value.
+pub(crate) fn take(fields: &mut Map<String, Value>, name: &str) -> Option<Value> {
+    let mut taken = None;
+    fields.retain(|key, value| {
+        let is_match = key.eq_ignore_ascii_case(name);
+        if is_match {
+            taken = Some(value.take());
+        }
+        !is_match
+    });
+    taken
+}

@@ -1,0 +1,94 @@
+//! The fields of a kustomization that may be meant for the objects of a missing part. Kustomize refuses most of them if
+//! their object is absent.
+
+use std::path::Path;
+
+use serde_json::{Value, json};
+
+use super::kustomization::{Role, Scan};
+use crate::kubernetes::{list, text};
+use crate::manifests::render::sources::paths::{Named, normalize};
+use crate::manifests::render::sources::signs::is_server;
+use crate::manifests::render::trace::layer::Layer;
+use crate::manifests::set::ManifestSet;
+
+/// Makes the fields do nothing where their object is absent. `has_chart` says that they also apply to a chart at hand,
+/// whose objects are not known yet.
+pub(crate) fn loosen(fields: &mut Value, folder: &Path, scan: &Scan, has_chart: bool) {
+    let patches = list_targeted(fields, folder, scan);
+    json_patch::merge(fields, &json!({"patchesStrategicMerge": null, "patches": patches}));
+    for field in ["configMapGenerator", "secretGenerator", "replicas"] {
+        if let Some(entries) = fields.get_mut(field).and_then(Value::as_array_mut).filter(|_| !has_chart) {
+            entries.retain(|entry| (field != "replicas" && creates(entry)) || may_define(scan, text(entry, "/name")));
+        }
+    }
+}
+
+/// Returns true if the kustomizations around a missing part change a server that the build lacks.
+pub(crate) fn changes_absent_server(scan: &Scan, owner: &Path, build: &ManifestSet) -> bool {
+    let changers = scan.list_changers(owner);
+    let is_absent = |name: &str| is_server(name) && build.candidates().all(|own| !own.name.name.contains(name));
+    for (folder, fields) in scan.read_kustomizations().iter().filter(|(folder, _)| changers.contains(*folder)) {
+        for patch in list_targeted(fields, folder, scan).iter().chain(list(fields, "/patchesJson6902")) {
+            let is_workload = matches!(text(patch, "/target/kind"), "Deployment" | "StatefulSet");
+            if is_workload && is_absent(text(patch, "/target/name")) && !text(patch, "/patch").contains("\"delete\"") {
+                return true;
+            }
+        }
+        let mut named = list(fields, "/images").iter().chain(list(fields, "/replicas"));
+        if named.any(|entry| is_server(text(entry, "/name"))) && build.workloads().is_empty() {
+            return true;
+        }
+    }
+    false
+}
+
+/// Lists the patches in their order, each with a target.
+fn list_targeted(fields: &Value, folder: &Path, scan: &Scan) -> Vec<Value> {
+    let mut entries = Vec::new();
+    for written in list(fields, "/patchesStrategicMerge").iter().filter_map(Value::as_str) {
+        entries.push(if written.contains(':') { json!({"patch": written}) } else { json!({"path": written}) });
+    }
+    entries.extend_from_slice(list(fields, "/patches"));
+    let mut patches = Vec::new();
+    for entry in entries {
+        let file = scan.copy.files.get(&normalize(&folder.join(text(&entry, "/path"))));
+        let written = file.and_then(|file| read(scan, file));
+        let documents = Layer::of_text(written.as_deref().unwrap_or(text(&entry, "/patch")), "".into());
+        let is_named = !documents.is_empty() && documents.iter().all(|it| !it.text("metadata/name").is_empty());
+        if entry.get("target").is_some() || !is_named {
+            patches.push(entry);
+            continue;
+        }
+        for document in documents {
+            let [kind, name, namespace] = ["kind", "metadata/name", "metadata/namespace"].map(|key| document.text(key));
+            // The names in a target are patterns.
+            let [name, namespace] = [name, namespace].map(|name| regex::escape(&name).replace("\\-", "-"));
+            let target = json!({"kind": kind, "name": name, "namespace": namespace});
+            patches.push(json!({"target": target, "patch": document.value.to_string(), "options": entry["options"]}));
+        }
+    }
+    patches
+}
+
+fn read(scan: &Scan, file: &Named) -> Option<String> {
+    scan.drafts.get(&file.real).cloned().or_else(|| file.read())
+}
+
+fn creates(generator: &Value) -> bool {
+    !matches!(text(generator, "/behavior"), "merge" | "replace")
+}
+
+/// Returns true if a resource or a generator at hand may make an object of this name.
+fn may_define(scan: &Scan, name: &str) -> bool {
+    let resources = scan.inputs.iter().filter(|input| input.role == Role::Resource);
+    let mut names: Vec<String> =
+        resources.flat_map(|input| Layer::of_file(&input.file)).map(|object| object.text("metadata/name")).collect();
+    let mut has_affix = false;
+    for fields in scan.read_kustomizations().values() {
+        has_affix |= fields.get("namePrefix").or(fields.get("nameSuffix")).is_some();
+        let generators = list(fields, "/configMapGenerator").iter().chain(list(fields, "/secretGenerator"));
+        names.extend(generators.filter(|entry| creates(entry)).map(|entry| text(entry, "/name").to_owned()));
+    }
+    names.iter().any(|own| own == name || (has_affix && name.contains(own)))
+}

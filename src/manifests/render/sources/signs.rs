@@ -1,0 +1,205 @@
+//! Guesses from unrendered text whether a rendering holds Redis. The guess decides what is worth rendering and how much a
+//! failure matters; it never decides a finding.
+
+use serde_json::Value;
+
+use super::namesakes::{Nesting, only_watches};
+use crate::kubernetes::{ObjectRef, may_concern_redis};
+
+const SERVERS: [&str; 4] = ["redis", "valkey", "keydb", "dragonfly"];
+/// Parts of the names of programs that only work with a server.
+const COMPANIONS: [&str; 5] = ["operator", "exporter", "insight", "commander", "proxy"];
+const SERVER_WORDS: [&str; 6] =
+    ["redis-server", "redis-sentinel", "valkey-server", "keydb-server", "maxmemory", "containerport: 6379"];
+/// Keys whose value names a program.
+const NAMING_KEYS: [&str; 7] = ["image", "repository", "name", "newname", "chart", "kind", "imagename"];
+/// Keys of chart values that configure a server, not a client.
+const SERVER_KEYS: [&str; 7] = ["architecture", "image", "master", "persistence", "primary", "replica", "resources"];
+/// Keys that a bundled chart is likelier to have than a client.
+const BUNDLE_KEYS: [&str; 8] =
+    ["auth", "commonConfiguration", "metrics", "nodeSelector", "replicaCount", "statefulSet", "storage", "tolerations"];
+/// Keys besides `enabled` that say whether a chart runs its own server.
+const SWITCHES: [&str; 3] = ["create", "deploy", "install"];
+/// Keys that tell a client where its server is.
+const ADDRESS_KEYS: [&str; 8] = ["addr", "address", "endpoint", "host", "hostname", "hosts", "uri", "url"];
+
+/// The strength of the evidence for Redis, weakest first.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Sign {
+    #[default]
+    Absent,
+    /// A comment or a number suggests it: worth rendering, but a failure does not count.
+    Faint,
+    /// The chart or its values imply a server: a failure counts under ruleset 0.3.
+    Implied,
+    /// Redis is mentioned, as a client would: a failure counts under `--strict`.
+    Mention,
+    /// Both of these.
+    ImpliedMention,
+    /// A server is likely: a failure fails the run.
+    Server,
+}
+
+impl Sign {
+    pub(crate) fn of_text(text: &str) -> Self {
+        let text = text.to_ascii_lowercase();
+        if !may_concern_redis(text.as_bytes()) && !names_server(&text) {
+            return Self::Absent;
+        }
+        let documents = text.split("\n---").filter(|document| !only_watches(document));
+        documents.map(Self::of_document).fold(Self::Faint, Self::max)
+    }
+
+    fn of_document(document: &str) -> Self {
+        let mut sign = Self::Faint;
+        let mut nesting = Nesting::new(document);
+        for indented in document.lines() {
+            let line = indented.split(" #").next().unwrap_or_default().trim();
+            if line.is_empty() || line.starts_with('#') {
+                continue;
+            }
+            nesting.enter(indented);
+            if SERVER_WORDS.iter().any(|word| line.contains(word)) || names_program(line, &nesting) {
+                return Self::Server;
+            }
+            if names_server(line) {
+                sign = Self::Mention;
+            }
+        }
+        sign
+    }
+
+    /// Judges the name or address of a chart or remote base.
+    pub(crate) fn of_name(name: &str) -> Self {
+        if is_server(&name.to_ascii_lowercase()) { Self::Server } else { Self::Absent }
+    }
+
+    /// Judges chart values: they may turn on a bundled Redis, or give a generic chart its image.
+    pub(crate) fn of_values(values: &Value) -> Self {
+        Self::of_level(values, true)
+    }
+
+    fn of_level(values: &Value, is_top: bool) -> Self {
+        let mut sign = Self::Absent;
+        for (key, value) in values.as_object().into_iter().flatten() {
+            let key = key.to_ascii_lowercase();
+            let is_image = |image: &Value| image.as_str().is_some_and(|image| is_server(&image.to_ascii_lowercase()));
+            if matches!(key.as_str(), "image" | "repository") && is_image(value) {
+                return Self::Server;
+            }
+            if key == "image" && is_image(&value["name"]) {
+                sign = sign.max(Self::Implied);
+            }
+            let is_section = is_server(&key) && !key.contains("external");
+            if value["enabled"] == false || (is_section && is_turned_off(value)) {
+                continue;
+            }
+            if is_section {
+                sign = sign.max(Self::of_section(value, is_top));
+            }
+            sign = sign.max(Self::of_level(value, false));
+        }
+        values.as_array().into_iter().flatten().map(|item| Self::of_level(item, false)).fold(sign, Self::max)
+    }
+
+    /// Judges the values under a key such as `redis`, which may be a server's or a client's.
+    fn of_section(section: &Value, is_top: bool) -> Self {
+        // A client's `master` is a name or an address.
+        let has_server_key = SERVER_KEYS.iter().any(|key| match section.get(key) {
+            Some(value) if value.is_object() => !has_address(value),
+            Some(_) => !["master", "primary", "replica"].contains(key),
+            None => false,
+        });
+        let is_enabled = section["enabled"] == true;
+        let is_internal = SWITCHES.iter().any(|key| section[key] == true)
+            || section["type"] == "internal"
+            || section["internal"]["enabled"] == true;
+        let is_client = has_address(section) && !is_internal;
+        if has_server_key || (is_enabled && !is_client) {
+            Self::Server
+        } else if is_enabled && is_top {
+            Self::Mention
+        } else if is_internal || (is_top && !is_client && BUNDLE_KEYS.iter().any(|key| section.get(key).is_some())) {
+            Self::Implied
+        } else {
+            Self::Absent
+        }
+    }
+
+    /// Adds that the chart bundles a server.
+    pub(crate) fn with_bundle(self) -> Self {
+        self.max(if self >= Self::Mention { Self::ImpliedMention } else { Self::Implied })
+    }
+
+    /// Returns true if there is probably a server.
+    pub(crate) fn is_likely(self) -> bool {
+        matches!(self, Self::Implied | Self::ImpliedMention | Self::Server)
+    }
+}
+
+/// Returns true if the values under a key such as `redis` turn the chart's own server off.
+pub(crate) fn is_turned_off(section: &Value) -> bool {
+    SWITCHES.iter().chain(&["enabled"]).any(|key| section[key] == false)
+        || section["type"] == "external"
+        || section["external"] == true
+        || section["external"]["enabled"] == true
+}
+
+pub(crate) fn has_address(section: &Value) -> bool {
+    ADDRESS_KEYS.iter().filter_map(|key| section.get(key)).any(|address| !address.is_null() && address != "")
+}
+
+fn names_server(text: &str) -> bool {
+    SERVERS.iter().any(|server| text.contains(server))
+}
+
+pub(crate) fn is_server(name: &str) -> bool {
+    names_server(name) && !COMPANIONS.iter().any(|companion| name.contains(companion))
+}
+
+/// Returns true if a line such as `image: redis:7` names a server. Flow style puts several keys on one line.
+fn names_program(line: &str, nesting: &Nesting) -> bool {
+    for entry in line.split([',', '{', '[']) {
+        let Some((key, value)) = entry.split_once(':') else { continue };
+        let key = key.trim_matches([' ', '-', '"']);
+        let value = value.trim_matches([' ', '"', '\'', '}', ']']);
+        // Clients have names such as `redis-password` and `REDIS_URL`.
+        let is_match = if key == "name" { SERVERS.contains(&value) && !nesting.names_data() } else { is_server(value) };
+        if is_match && NAMING_KEYS.contains(&key) {
+            return true;
+        }
+    }
+    // `image: {{ .Values.image | default "redis:7" }}`
+    line.split_once("image:").is_some_and(|(_, image)| image.trim_start().starts_with(['{', '"']) && is_server(image))
+}
+
+/// Returns true for the kinds that install a chart, say where one is, or patch a folder.
+pub(crate) fn describes_release(name: &ObjectRef) -> bool {
+    match name.group() {
+        "helm.toolkit.fluxcd.io" | "source.toolkit.fluxcd.io" | "helm.fluxcd.io" | "helm.cattle.io" => true,
+        "kustomize.toolkit.fluxcd.io" => name.kind == "Kustomization",
+        "argoproj.io" => matches!(name.kind.as_str(), "Application" | "ApplicationSet"),
+        _ => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Sign;
+
+    #[test]
+    fn data_that_is_named_after_redis_is_no_server() {
+        for (text, is_server) in [
+            ("configMapGenerator:\n- files: [a.json]\n  name: redis", false),
+            ("valueFrom:\n  secretKeyRef: {name: redis}", false),
+            ("kind: Secret\nmetadata:\n  name: redis", false),
+            ("kind: PrometheusRule\nspec: {expr: redis_config_maxmemory}", false),
+            (r#"{"panels": [{"name": "redis", "expr": "redis_config_maxmemory"}]}"#, false),
+            ("configMapGenerator:\n- name: a\nhelmCharts:\n- name: redis", true),
+            ("kind: ServiceMonitor\n---\nkind: Deployment\nmetadata:\n  name: redis", true),
+            ("kind: ConfigMap\ndata:\n  redis.conf: maxmemory 1gb", true),
+        ] {
+            assert_eq!(Sign::of_text(text).is_likely(), is_server, "{text}");
+        }
+    }
+}

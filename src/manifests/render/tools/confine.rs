@@ -1,0 +1,94 @@
+//! Starts a rendering tool without the user's environment and without a network.
+
+use std::env;
+use std::ffi::{OsStr, OsString};
+use std::fs;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command};
+use std::thread;
+
+/// No connection to port 0 succeeds. Go asks no proxy for loopback, so the socket filter is the better barrier.
+const DEAD_PROXY: &str = "http://0.0.0.0:0";
+/// Helm and Kustomize end soon, and by default spend a sixth of their time collecting garbage.
+const GARBAGE_PERCENT: &str = "400";
+/// The variables by which a version manager's shim or a snap finds the real program.
+const LAUNCHER_VARIABLES: [&str; 3] = ["HOME", "ASDF_DATA_DIR", "MISE_DATA_DIR"];
+
+/// Finds a program on `PATH`.
+pub(crate) fn find_program(name: &str) -> Option<PathBuf> {
+    let name = format!("{name}{}", env::consts::EXE_SUFFIX);
+    list_search_path().into_iter().map(|folder| folder.join(&name)).find(|file| is_program(file))
+}
+
+/// Starts a command in `scratch`, which is its home too. `others` are the programs that it will start itself.
+pub(crate) fn spawn_offline(command: &mut Command, scratch: &Path, others: &[PathBuf]) -> io::Result<Child> {
+    let own: Vec<(OsString, OsString)> =
+        command.get_envs().filter_map(|(name, value)| Some((name.to_owned(), value?.to_owned()))).collect();
+    command.env_clear().envs(own).current_dir(scratch);
+    command.env("PATH", env::join_paths(list_search_path()).unwrap_or_default());
+    command.env("HOME", scratch).env("TMPDIR", scratch).env("GIT_ALLOW_PROTOCOL", "none");
+    command.env("HTTP_PROXY", DEAD_PROXY).env("HTTPS_PROXY", DEAD_PROXY);
+    command.env("GOGC", GARBAGE_PERCENT);
+    let programs = [others, &[PathBuf::from(command.get_program())]].concat();
+    let has_snap = programs.iter().any(|program| is_snap(program));
+    if has_snap || programs.iter().any(|program| is_shim(program)) {
+        for name in LAUNCHER_VARIABLES {
+            command.envs(env::var_os(name).map(|value| (name, value)));
+        }
+    }
+    // A snap starts through a privileged program, which can't run under a filter.
+    if has_snap {
+        return command.spawn();
+    }
+    // A filter stays with its thread and that thread's children.
+    thread::scope(|scope| {
+        let starter = thread::Builder::new().spawn_scoped(scope, || {
+            let _ = forbid_internet_sockets(); // Without seccomp, the other barriers remain.
+            command.spawn()
+        })?;
+        starter.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+    })
+}
+
+/// Lists the folders of `PATH`. A relative one would find a program of the checked repository.
+fn list_search_path() -> Vec<PathBuf> {
+    env::split_paths(&env::var_os("PATH").unwrap_or_default()).filter(|folder| folder.is_absolute()).collect()
+}
+
+fn is_program(file: &Path) -> bool {
+    let Ok(metadata) = fs::metadata(file) else { return false };
+    #[cfg(unix)]
+    if std::os::unix::fs::MetadataExt::mode(&metadata) & 0o111 == 0 {
+        return false;
+    }
+    metadata.is_file()
+}
+
+fn is_snap(program: &Path) -> bool {
+    fs::canonicalize(program).is_ok_and(|real| real.file_name() == Some(OsStr::new("snap")))
+}
+
+fn is_shim(program: &Path) -> bool {
+    program.parent().is_some_and(|folder| folder.ends_with("shims"))
+}
+
+#[cfg(target_os = "linux")]
+fn forbid_internet_sockets() -> Result<(), seccompiler::Error> {
+    use seccompiler::{
+        BpfProgram, SeccompAction, SeccompCmpArgLen, SeccompCmpOp, SeccompCondition, SeccompFilter, SeccompRule,
+    };
+
+    let local = u64::from(libc::AF_UNIX.unsigned_abs());
+    let is_not_local = SeccompCondition::new(0, SeccompCmpArgLen::Dword, SeccompCmpOp::Ne, local)?;
+    #[allow(clippy::useless_conversion, reason = "the number has 32 bits on some targets")]
+    let rules = [(i64::from(libc::SYS_socket), vec![SeccompRule::new(vec![is_not_local])?])];
+    let refusal = SeccompAction::Errno(libc::EACCES.unsigned_abs());
+    let filter = SeccompFilter::new(rules.into(), SeccompAction::Allow, refusal, env::consts::ARCH.try_into()?)?;
+    seccompiler::apply_filter(&BpfProgram::try_from(filter)?)
+}
+
+#[cfg(not(target_os = "linux"))]
+fn forbid_internet_sockets() -> io::Result<()> {
+    Err(io::ErrorKind::Unsupported.into())
+}

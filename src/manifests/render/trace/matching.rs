@@ -1,0 +1,220 @@
+//! Finds the chart value or JSON patch that a rendered value came from. Templates may rename and move values, so the search
+//! goes by the value, and the keys around it decide between candidates. A tie finds nothing.
+
+use std::cmp::Reverse;
+
+use serde_json::Value;
+
+use super::layer::{Layer, Line, child, find, scalar};
+use crate::yaml::Location;
+
+/// Shorter keys are part of too many words.
+const MIN_WORD: usize = 3;
+/// Keys that are around every field.
+const COMMON_KEYS: [&str; 4] = ["spec", "template", "containers", "data"];
+
+/// A rendered value and its surroundings.
+pub(crate) struct Sought<'a> {
+    pub(crate) value: &'a Value,
+    /// The scalar, or the wanted line of it, trimmed; empty for a list or map.
+    pub(crate) text: String,
+    /// The last keys above it, without indices.
+    pub(crate) fields: Vec<String>,
+    /// The directive, flag or variable that it is the value of.
+    directive: String,
+    container: String,
+    /// The name of the object and, in a ConfigMap, the key.
+    owner: String,
+}
+
+impl<'a> Sought<'a> {
+    /// Returns `None` if the object has no value at `keys`.
+    pub(crate) fn new(object: &'a Value, keys: &[String], line: Option<Line>) -> Option<Self> {
+        let value = find(object, keys)?;
+        let (last, above) = keys.split_last()?;
+        let parent = find(object, above)?;
+        let whole = scalar(value).unwrap_or_default();
+        let text = match line {
+            Some((line, _)) => whole.lines().nth(line.saturating_sub(1)),
+            // A flag in a start script has no line. Of those that charts pass on, findings are about this one.
+            None => whole.lines().rfind(|line| line.contains("--maxmemory") && !line.contains("--maxmemory-")),
+        };
+        let text = text.unwrap_or(&whole).trim();
+        let previous = last.parse::<usize>().ok().and_then(|index| parent.get(index.checked_sub(1)?)?.as_str());
+        let directive = match (text.split_once([' ', '=']), previous) {
+            (Some((first, _)), _) => first,
+            (None, Some(flag)) if flag.starts_with("--") => flag,
+            (None, _) if last == "value" => parent.get("name").and_then(Value::as_str).unwrap_or_default(),
+            (None, _) => "",
+        };
+        let named = keys.iter().filter(|key| !is_index(key) && !COMMON_KEYS.contains(&key.as_str()));
+        let container = keys.iter().position(|key| key == "containers").and_then(|at| keys.get(..at + 2));
+        let container = container.and_then(|keys| find(object, keys)?.get("name")?.as_str());
+        let name = object.pointer("/metadata/name").and_then(Value::as_str).unwrap_or_default();
+        Some(Self {
+            value,
+            text: text.to_owned(),
+            fields: named.cloned().collect(),
+            directive: simplify(directive),
+            container: simplify(container.unwrap_or_default()),
+            owner: simplify(&format!("{name}{}", if above == ["data"] { last.as_str() } else { "" })),
+        })
+    }
+
+    /// Returns the line of `candidate` that holds the value: 0 if it is the whole candidate.
+    fn find_in(&self, candidate: &Value) -> Option<usize> {
+        let Some(written) = scalar(candidate) else {
+            return (candidate == self.value && child_count(candidate) > 0).then_some(0);
+        };
+        let written = written.trim();
+        if written.is_empty() || self.text.is_empty() {
+            return None;
+        }
+        if written == self.text || written.split_once('=').is_some_and(|(_, value)| value == self.text) {
+            return Some(0);
+        }
+        if written.contains('\n') {
+            let lines = candidate.as_str()?.lines().enumerate();
+            return lines.filter(|(_, line)| line.trim() == self.text).last().map(|(index, _)| index + 1);
+        }
+        if self.text.contains('\n') {
+            return None;
+        }
+        let is_word = self.text.split([' ', '=', ':', '"', '\'', '(', ')']).skip(1).any(|word| word == written);
+        let is_phrase = written.contains(' ') && self.text.contains(written);
+        (is_word || is_phrase).then_some(0)
+    }
+
+    /// Rates the keys of a candidate; `None` if they make a coincidence likely.
+    fn rate(&self, keys: &[String], candidate: &Value) -> Option<(usize, usize)> {
+        let keys: Vec<String> = keys.iter().filter(|key| !is_index(key)).map(|key| simplify(key)).collect();
+        let fields: Vec<String> = self.fields.iter().map(|field| simplify(field)).collect();
+        let last = keys.last()?;
+        let shared = fields.iter().filter(|field| keys.iter().any(|key| are_related(key, field))).count();
+        let names_directive = are_related(last, &self.directive);
+        let names_field = fields.iter().any(|field| are_related(last, field));
+        let written = scalar(candidate).unwrap_or_default();
+        let is_plausible = match Rarity::of(written.trim()) {
+            Rarity::Unique => true,
+            Rarity::Rare => names_directive || shared > 0,
+            Rarity::Common => names_directive || (names_field && shared >= fields.len().min(keys.len()).min(2)),
+        };
+        let in_container = keys.contains(&self.container);
+        let in_owner = keys.iter().filter(|key| key.len() >= MIN_WORD && self.owner.contains(key.as_str())).count();
+        let field_score = shared + 2 * usize::from(names_directive) + usize::from(*last == self.directive);
+        is_plausible.then_some((field_score, in_owner + 2 * usize::from(in_container)))
+    }
+}
+
+/// The chance that equal text is a coincidence.
+enum Rarity {
+    /// A directive, a flag or a size in Redis' units.
+    Unique,
+    /// A quantity, tag or name.
+    Rare,
+    /// A number, a boolean, a list or a map.
+    Common,
+}
+
+impl Rarity {
+    fn of(text: &str) -> Self {
+        let is_size = text.starts_with(|first: char| first.is_ascii_digit()) && text.ends_with(['b', 'B']);
+        if text.contains([' ', '\n', '=']) || text.starts_with("--") || is_size {
+            Self::Unique
+        } else if text.len() < MIN_WORD || is_index(text) || matches!(text, "true" | "false" | "yes") {
+            Self::Common
+        } else {
+            Self::Rare
+        }
+    }
+}
+
+struct Candidate<'a> {
+    score: (usize, usize, Reverse<usize>),
+    layer: &'a Layer,
+    keys: Vec<String>,
+    line: usize,
+}
+
+/// Returns the location of the best candidate. The first layer has the highest precedence.
+pub(crate) fn find_value(layers: &[Layer], sought: &Sought) -> Option<Location> {
+    let mut candidates = Vec::new();
+    for (rank, layer) in layers.iter().enumerate() {
+        let mut found = Vec::new();
+        collect(&layer.value, &mut Vec::new(), sought, &mut found);
+        for (keys, line) in found {
+            let path = [layer.target.as_slice(), &keys].concat();
+            let Some((field, owner)) = find(&layer.value, &keys).and_then(|value| sought.rate(&path, value)) else {
+                continue;
+            };
+            if !layers.iter().take(rank).any(|higher| overrides(higher, &path)) {
+                candidates.push(Candidate { score: (field, owner, Reverse(rank)), layer, keys, line });
+            }
+        }
+    }
+    candidates.sort_by_key(|candidate| candidate.score);
+    let best = candidates.pop()?;
+    if candidates.last().is_some_and(|second| second.score == best.score) {
+        return None;
+    }
+    best.layer.locate(&best.keys, (best.line > 0).then_some((best.line, None)))
+}
+
+/// Returns the location of the value under `path`, if it holds the sought one.
+pub(crate) fn find_value_at(layers: &[Layer], path: &[String], sought: &Sought) -> Option<Location> {
+    for layer in layers {
+        let Some(keys) = path.strip_prefix(layer.target.as_slice()) else { continue };
+        if let Some(value) = find(&layer.value, keys) {
+            let line = sought.find_in(value)?;
+            return layer.locate(keys, (line > 0).then_some((line, None)));
+        }
+    }
+    None
+}
+
+fn collect(value: &Value, keys: &mut Vec<String>, sought: &Sought, found: &mut Vec<(Vec<String>, usize)>) {
+    if let Some(line) = sought.find_in(value) {
+        found.push((keys.clone(), line));
+        return;
+    }
+    let names: Vec<String> = match value {
+        Value::Object(map) => map.keys().cloned().collect(),
+        _ => (0..child_count(value)).map(|index| index.to_string()).collect(),
+    };
+    for name in names {
+        let Some(below) = child(value, &name) else { continue };
+        keys.push(name);
+        collect(below, keys, sought, found);
+        keys.pop();
+    }
+}
+
+/// Returns true if a layer sets the value at `path`. Helm replaces a list as a whole.
+fn overrides(layer: &Layer, path: &[String]) -> bool {
+    let Some(rest) = path.strip_prefix(layer.target.as_slice()) else { return false };
+    let keys: Vec<String> = rest.iter().take_while(|key| !is_index(key)).cloned().collect();
+    let is_appended = path.iter().any(|key| key == "-");
+    !is_appended && find(&layer.value, &keys).is_some_and(|value| !value.is_object())
+}
+
+fn child_count(value: &Value) -> usize {
+    match value {
+        Value::Array(items) => items.len(),
+        Value::Object(map) => map.len(),
+        _ => 0,
+    }
+}
+
+fn is_index(key: &str) -> bool {
+    key == "-" || key.parse::<u64>().is_ok()
+}
+
+/// Reduces a key to what its spellings share: `memoryLimits` and `memory-limit` become `memorylimit`.
+fn simplify(key: &str) -> String {
+    let letters: String = key.chars().filter(char::is_ascii_alphanumeric).collect();
+    letters.to_ascii_lowercase().trim_end_matches('s').to_owned()
+}
+
+fn are_related(one: &str, other: &str) -> bool {
+    one.len().min(other.len()) >= MIN_WORD && (one.contains(other) || other.contains(one))
+}
