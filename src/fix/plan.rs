@@ -83,7 +83,7 @@ pub(super) struct PlannedFixes {
 }
 
 /// The end of a round.
-pub(super) enum Step {
+pub(super) enum RoundEnd {
     Changed(BTreeMap<DocumentId, Arc<Value>>),
     /// An earlier fix turned out to be useless, and has to be taken back.
     StartOver,
@@ -98,8 +98,8 @@ impl PlannedFixes {
             self.take_back(set);
             settle_with(if selection.suggestions.is_some() { SUGGESTION_ROUNDS } else { 0 }, |is_last| {
                 let step = self.step(set, policies, selection, is_last);
-                starts_over = matches!(step, Step::StartOver);
-                let Step::Changed(drafts) = step else { return false };
+                starts_over = matches!(step, RoundEnd::StartOver);
+                let RoundEnd::Changed(drafts) = step else { return false };
                 for (document, object) in drafts {
                     if let Some(original) = set.replace(document, object) {
                         self.originals.entry(document).or_insert(original);
@@ -141,7 +141,7 @@ impl PlannedFixes {
         self.changes.clear();
     }
 
-    fn step(&mut self, set: &ManifestSet, policies: &Policies, selection: &Selection, is_last: bool) -> Step {
+    fn step(&mut self, set: &ManifestSet, policies: &Policies, selection: &Selection, is_last: bool) -> RoundEnd {
         let workloads = set.workloads_under(Some(policies));
         let requested = sum_requests(&workloads);
         if self.originals.is_empty() {
@@ -159,14 +159,14 @@ impl PlannedFixes {
             }
         }
         if self.useless.len() > useless {
-            return Step::StartOver;
+            return RoundEnd::StartOver;
         }
         let Some(mut due) = by_stage(due, |one| Some(shared_stage(one))).next() else {
             let drafts = self.fix_services(set, policies, &workloads, selection);
             return match selection.suggestions {
-                _ if !drafts.is_empty() => Step::Changed(drafts),
+                _ if !drafts.is_empty() => RoundEnd::Changed(drafts),
                 Some(suggestions) => self.suggest(set, policies, &workloads, selection, suggestions),
-                None => Step::Done,
+                None => RoundEnd::Done,
             };
         };
         // Of two fixes for one directive, the second is derived again from the result of the first.
@@ -182,7 +182,7 @@ impl PlannedFixes {
                 None => drop(self.useless.insert(key_of(one.owner, &one.fixable), one.fixable.clone())),
             }
         }
-        Step::Changed(round.drafts)
+        RoundEnd::Changed(round.drafts)
     }
 
     fn find_due<'a>(

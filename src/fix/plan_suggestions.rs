@@ -1,7 +1,7 @@
 //! The rounds of a plan that apply suggestions. They come once no fix is due.
 
 use super::left::Left;
-use super::plan::{PlannedFixes, Step, key_of};
+use super::plan::{PlannedFixes, RoundEnd, key_of};
 use super::round::{Due, Round};
 use super::selection::Selection;
 use super::suggested::{Suggestions, apply_suggestion, list_new_objects, to_fixable};
@@ -19,7 +19,7 @@ impl PlannedFixes {
         workloads: &[ManifestWorkload],
         selection: &Selection,
         suggestions: Suggestions,
-    ) -> Step {
+    ) -> RoundEnd {
         let mut due: Vec<Due> = Vec::new();
         self.left.clear();
         for (workload, advice) in workloads.iter().zip(map_in_parallel(workloads, |one| one.find_advice(policies))) {
@@ -38,7 +38,7 @@ impl PlannedFixes {
                     (Some(_), Some(applied)) if !list_new_objects(applied.edits()).is_empty() => {}
                     (Some(fixable), Some(applied)) if applied.fixable.finding.fix == fixable.finding.fix => {
                         self.blocked.insert(key);
-                        return Step::StartOver;
+                        return RoundEnd::StartOver;
                     }
                     (Some(_), _) if due.last().is_some_and(|last| last.owner == owner) => {}
                     (Some(fixable), _) => due.push(Due { workload, owner, fixable }),
@@ -56,7 +56,7 @@ impl PlannedFixes {
                 self.record(set, &mut round.drafts, (one.owner, &one.fixable), edited);
             }
         }
-        if due.is_empty() { Step::Done } else { Step::Changed(round.drafts) }
+        if due.is_empty() { RoundEnd::Done } else { RoundEnd::Changed(round.drafts) }
     }
 }
 

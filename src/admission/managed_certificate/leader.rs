@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::issue::{add_authority, issue_certificate, trust_only};
 use super::objects::{CertificateWatch, RequestError};
-use super::plan::{PROPAGATION, Situation, Step, next_step};
+use super::plan::{LeaderTask, PROPAGATION, Situation, next_step};
 use super::state::Webhook;
 use crate::cluster::{ApiError, Lease, replica_identity};
 
@@ -138,22 +138,22 @@ impl Term {
         let (dns_name, now) = (objects.names.dns_name(), Timestamp::now().as_second());
         let situation = Situation { secret: &secret, webhooks: &webhooks, unchanged_for, dns_name: &dns_name, now };
         match next_step(&situation) {
-            Step::Rest => return Ok(Progress::Idle(CHECK_INTERVAL)),
-            Step::Wait => return Ok(Progress::Idle(PROPAGATION.saturating_sub(unchanged_for))),
-            Step::AddAuthority { kept, reason } => {
+            LeaderTask::Rest => return Ok(Progress::Idle(CHECK_INTERVAL)),
+            LeaderTask::Wait => return Ok(Progress::Idle(PROPAGATION.saturating_sub(unchanged_for))),
+            LeaderTask::AddAuthority { kept, reason } => {
                 objects.change_secret(&secret, add_authority(&secret, &kept, now)?).await?;
                 tracing::info!(reason, "added a new certificate authority");
             }
-            Step::Publish(bundle) => {
+            LeaderTask::Publish(bundle) => {
                 objects.publish(&configurations, &bundle.to_pem()).await?;
                 self.webhooks = None;
                 tracing::info!(authorities = bundle.0.len(), "updated caBundle");
             }
-            Step::Issue(signer) => {
+            LeaderTask::Issue(signer) => {
                 objects.change_secret(&secret, issue_certificate(&secret, *signer, &dns_name, now)?).await?;
                 tracing::info!(name = dns_name, "issued a new certificate");
             }
-            Step::DropOld(bundle) => {
+            LeaderTask::DropOld(bundle) => {
                 objects.change_secret(&secret, trust_only(&bundle)).await?;
                 tracing::info!("dropped the replaced certificate authorities");
             }

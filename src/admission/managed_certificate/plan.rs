@@ -32,7 +32,7 @@ pub(super) struct Situation<'a> {
 }
 
 /// The next thing to do.
-pub(super) enum Step {
+pub(super) enum LeaderTask {
     /// Store a new authority and its key, beside the authorities in `kept`.
     AddAuthority { kept: Bundle, reason: &'static str },
     /// Write this into every `caBundle`.
@@ -47,7 +47,7 @@ pub(super) enum Step {
     Rest,
 }
 
-pub(super) fn next_step(situation: &Situation<'_>) -> Step {
+pub(super) fn next_step(situation: &Situation<'_>) -> LeaderTask {
     let Situation { secret, webhooks, unchanged_for, dns_name, now } = *situation;
     let mut bundle = secret.bundle(now);
     let Some(signer) = secret.signer(now) else {
@@ -55,29 +55,29 @@ pub(super) fn next_step(situation: &Situation<'_>) -> Step {
         for webhook in webhooks {
             bundle.add(&webhook.ca_bundle, now);
         }
-        return Step::AddAuthority { kept: bundle, reason: "the Secret holds no usable authority" };
+        return LeaderTask::AddAuthority { kept: bundle, reason: "the Secret holds no usable authority" };
     };
     let pem = bundle.to_pem();
     if webhooks.iter().any(|webhook| webhook.ca_bundle != pem.as_bytes()) {
-        return Step::Publish(bundle);
+        return LeaderTask::Publish(bundle);
     }
     let pair = secret.pair(dns_name, now).filter(|pair| is_trusted(pair, slice::from_ref(&signer.authority), now));
     let Some(pair) = pair else {
         // With a single authority no other certificate works, so waiting would protect no request.
         let is_early = bundle.0.len() > 1 && !webhooks.is_empty() && unchanged_for < PROPAGATION;
-        return if is_early { Step::Wait } else { Step::Issue(Box::new(signer)) };
+        return if is_early { LeaderTask::Wait } else { LeaderTask::Issue(Box::new(signer)) };
     };
     let validity = Validity::of(&pair);
     if secret.is_renewal_requested() {
-        return Step::AddAuthority { kept: bundle, reason: "a renewal was requested" };
+        return LeaderTask::AddAuthority { kept: bundle, reason: "a renewal was requested" };
     }
     if validity.is_due(now) || signer.authority.validity.is_due(now) {
-        return Step::AddAuthority { kept: bundle, reason: "two thirds of the lifetime are over" };
+        return LeaderTask::AddAuthority { kept: bundle, reason: "two thirds of the lifetime are over" };
     }
     // Authorities that were there before Plimsoll took over stay until a renewal: their replicas may run for long.
     let has_predecessor = bundle.0.iter().any(|authority| authority.is_ours && *authority != signer.authority);
     if has_predecessor && now >= validity.not_before.saturating_add(BACKDATING + OVERLAP) {
-        return Step::DropOld(Bundle(vec![signer.authority]));
+        return LeaderTask::DropOld(Bundle(vec![signer.authority]));
     }
-    Step::Rest
+    LeaderTask::Rest
 }

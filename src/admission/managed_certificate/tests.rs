@@ -6,7 +6,7 @@ use rustls::sign::CertifiedKey;
 
 use super::follower::Serving;
 use super::issue::{LIFETIME, SecretChange, add_authority, issue_certificate, trust_only};
-use super::plan::{OVERLAP, PROPAGATION, Situation, Step, next_step};
+use super::plan::{LeaderTask, OVERLAP, PROPAGATION, Situation, next_step};
 use super::state::{CA_CRT, CA_KEY, RENEW, RENEWED, StoredSecret, TLS_CRT, TLS_KEY, Trust, Webhook};
 use super::x509::Bundle;
 
@@ -69,15 +69,15 @@ impl Cluster {
         let (secret, unchanged_for, now) = (self.secret.clone(), self.unchanged_for, self.now);
         let situation = Situation { secret: &secret, webhooks: &self.webhooks, unchanged_for, dns_name: NAME, now };
         let name = match next_step(&situation) {
-            Step::Rest => return None,
-            Step::AddAuthority { kept, .. } => self.change("add", add_authority(&secret, &kept, now).unwrap()),
-            Step::Issue(signer) => self.change("issue", issue_certificate(&secret, *signer, NAME, now).unwrap()),
-            Step::DropOld(bundle) => self.change("drop", trust_only(&bundle)),
-            Step::Publish(bundle) => {
+            LeaderTask::Rest => return None,
+            LeaderTask::AddAuthority { kept, .. } => self.change("add", add_authority(&secret, &kept, now).unwrap()),
+            LeaderTask::Issue(signer) => self.change("issue", issue_certificate(&secret, *signer, NAME, now).unwrap()),
+            LeaderTask::DropOld(bundle) => self.change("drop", trust_only(&bundle)),
+            LeaderTask::Publish(bundle) => {
                 self.set_bundles(&bundle.to_pem());
                 "publish"
             }
-            Step::Wait => {
+            LeaderTask::Wait => {
                 self.pass(PROPAGATION.as_secs().try_into().unwrap());
                 "wait"
             }
@@ -272,5 +272,5 @@ fn without_webhook_configurations_a_replica_is_ready() {
 fn another_service_name_gets_another_certificate() {
     let Cluster { secret, webhooks, unchanged_for, now, .. } = Cluster::running();
     let situation = Situation { secret: &secret, webhooks: &webhooks, unchanged_for, dns_name: "b.system.svc", now };
-    assert!(matches!(next_step(&situation), Step::Issue(_)));
+    assert!(matches!(next_step(&situation), LeaderTask::Issue(_)));
 }

@@ -1,7 +1,7 @@
 //! The harm that an edit of a chart may do to releases with other values, which no rendering here shows.
 
 use super::amount::Amount;
-use super::state::Step;
+use super::state::RenderedFix;
 use super::tree::Change;
 use crate::kubernetes::Pointer;
 use crate::rules::{Derived, Edit, Stage};
@@ -20,7 +20,7 @@ pub(super) enum Hazard<'a> {
 
 impl<'a> Hazard<'a> {
     /// Returns the hazard of one change of a fix, given the source of the server's limit.
-    pub(super) fn of(step: &'a Step, change: &Change, limit: &Amount) -> Option<Self> {
+    pub(super) fn of(step: &'a RenderedFix, change: &Change, limit: &Amount) -> Option<Self> {
         if matches!(change.at.as_str(), "/spec/clusterIP" | "/spec/serviceName") {
             return Some(Self::Immutable);
         }

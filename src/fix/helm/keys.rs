@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 
 use serde_json::Value;
 
-use super::state::Step;
+use super::state::RenderedFix;
 use super::tree::{Assignment, Change, Words, below, find, list_nodes};
 use super::value_edits::assign_directive;
 use super::values::name_key;
@@ -21,7 +21,7 @@ const SERVER_NAMES: [&str; 4] = ["redis", "valkey", "keydb", "cache"];
 
 /// One fix of a rendered object, and the values that the object was rendered with.
 pub(super) struct Keys<'a> {
-    pub(super) step: &'a Step,
+    pub(super) step: &'a RenderedFix,
     pub(super) merged: &'a Value,
 }
 

@@ -5,13 +5,13 @@ use super::drafts::Drafts;
 use super::keys::Keys;
 use super::own_chart::ChartEdit;
 use super::purpose::annotated_purpose;
-use super::state::Step;
+use super::state::RenderedFix;
 use super::template::{Trace, trace};
 use super::tree::Change;
 
 impl Sources<'_> {
     /// Returns the attempt with this number; `None` after the last.
-    pub(super) fn attempt(&self, step: &Step, drafts: &Drafts, number: usize) -> Option<Attempt> {
+    pub(super) fn attempt(&self, step: &RenderedFix, drafts: &Drafts, number: usize) -> Option<Attempt> {
         if self.owns_chart && self.is_for_this_release_only(step, drafts) {
             return Sources { owns_chart: false, chart: self.chart.clone(), ..*self }.attempt(step, drafts, number);
         }
@@ -55,7 +55,7 @@ impl Sources<'_> {
     }
 
     /// Lists the ways to add one change to an attempt.
-    fn list_options(&self, step: &Step, so_far: &Attempt, change: &Change) -> Vec<Attempt> {
+    fn list_options(&self, step: &RenderedFix, so_far: &Attempt, change: &Change) -> Vec<Attempt> {
         let merged = self.values.merged(&so_far.drafts);
         let keys = Keys { step, merged: &merged };
         let edit = ChartEdit::new(self, &keys, so_far, change);

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::rc::Rc;
 
 use super::drafts::{Drafts, SourceFiles};
-use super::state::{State, Step};
+use super::state::{RenderedFix, State};
 use super::values::ReleaseValues;
 use crate::fix::proof::{Disproof, FindingId, Rendering, Tolerance};
 use crate::fix::selection::Selection;
@@ -74,7 +74,7 @@ impl<'a> Prover<'a> {
         drafts: &Drafts,
         (own, findings): (usize, &[FindingId]),
         tolerance: Option<&Tolerance>,
-    ) -> Result<Vec<(usize, Rc<Step>)>, Rejection> {
+    ) -> Result<Vec<(usize, Rc<RenderedFix>)>, Rejection> {
         let mut rendered =
             self.render_and_check(progress, drafts, &[own], tolerance).map_err(|(_, why)| Rejection::Own(why))?;
         let mut stay = findings.to_vec();

@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::attempt::{Attempt, Sources};
 use super::drafts::Drafts;
-use super::state::Step;
+use super::state::RenderedFix;
 use super::tree::{below, find, list_nodes};
 use crate::kubernetes::{Pointer, field};
 use crate::purpose::{PURPOSE, PurposeSource};
@@ -16,7 +16,7 @@ const RESTARTS_PODS: &str = "the chart takes the annotation only for its Pods, w
 
 impl Sources<'_> {
     /// Returns true if a fix follows a purpose that other releases of the chart need not have.
-    pub(super) fn is_for_this_release_only(&self, step: &Step, drafts: &Drafts) -> bool {
+    pub(super) fn is_for_this_release_only(&self, step: &RenderedFix, drafts: &Drafts) -> bool {
         let has_own_values = || self.values.given(drafts).as_object().is_some_and(|given| !given.is_empty());
         match step.applied.fixable.purpose_source {
             Some(PurposeSource::Release) => true,
@@ -31,7 +31,13 @@ impl Sources<'_> {
     }
 
     /// Lists the values that may annotate the workload, and then those that annotate its Pods.
-    pub(super) fn list_annotations(&self, step: &Step, start: &Attempt, merged: &Value, purpose: &str) -> Vec<Attempt> {
+    pub(super) fn list_annotations(
+        &self,
+        step: &RenderedFix,
+        start: &Attempt,
+        merged: &Value,
+        purpose: &str,
+    ) -> Vec<Attempt> {
         let mut on_workload = Vec::new();
         let mut on_pods = Vec::new();
         let controller = field(&step.old, "/metadata/labels", "app.kubernetes.io/controller")
@@ -71,13 +77,13 @@ impl Sources<'_> {
 }
 
 /// Returns the purpose that a fix writes as the annotation.
-pub(super) fn annotated_purpose(step: &Step) -> Option<&str> {
+pub(super) fn annotated_purpose(step: &RenderedFix) -> Option<&str> {
     let before = field(&step.old, "/metadata/annotations", PURPOSE);
     field(&step.new, "/metadata/annotations", PURPOSE).filter(|purpose| before != Some(purpose))
 }
 
 /// Lists the parts of the values that may describe the server.
-fn list_sections(step: &Step) -> Vec<Pointer> {
+fn list_sections(step: &RenderedFix) -> Vec<Pointer> {
     let container = step.container.as_ref();
     match container.and_then(|container| container.release.zip(container.section)) {
         Some((release, section)) => {

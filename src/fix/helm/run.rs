@@ -12,7 +12,7 @@ use super::drafts::SourceFiles;
 use super::keys::Keys;
 use super::prover::{Progress, Prover};
 use super::search::{Made, Search, list_open};
-use super::state::{State, Step};
+use super::state::{RenderedFix, State};
 use super::tree::{find, set};
 use super::value_edits::assign_directive;
 use super::values::name_key;
@@ -198,7 +198,7 @@ fn join_additions(earlier: Option<&Value>, later: &Value) -> Value {
 }
 
 /// Adds a directive that is only due once the other values to paste are set.
-fn add_later_directive(values: &mut Value, step: &Step) -> Option<()> {
+fn add_later_directive(values: &mut Value, step: &RenderedFix) -> Option<()> {
     let [Edit::Directive { name, value, .. }] = step.edits() else { return None };
     let keys = step.container.as_ref()?.section?.directives?;
     let prefix = step.prefix.segments().map(|key| key + ".").collect();

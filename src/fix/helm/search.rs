@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use super::attempt::{Attempt, Sources};
 use super::prover::{Progress, Prover, Rejection};
-use super::state::Step;
+use super::state::RenderedFix;
 use super::suggested::Followed;
 use super::tree::Assignment;
 use crate::fix::proof::FindingId;
@@ -17,7 +17,7 @@ const MAX_ATTEMPTS: usize = 6;
 /// A fix that was made, in this release or in another that reads the same file.
 pub(super) struct Made {
     pub(super) release: usize,
-    pub(super) step: Rc<Step>,
+    pub(super) step: Rc<RenderedFix>,
     pub(super) attempt: Attempt,
 }
 
@@ -165,12 +165,12 @@ impl Search {
     }
 }
 
-fn is_maxmemory_of(step: &Step, limit: &Step) -> bool {
+fn is_maxmemory_of(step: &RenderedFix, limit: &RenderedFix) -> bool {
     step.sets_maxmemory() && step.id.workload == limit.id.workload && step.id.subject == limit.id.subject
 }
 
 /// Lists the fixes of the findings that a release has now. Others arise only from these.
-pub(super) fn list_open(progress: &Progress, release: usize) -> Vec<Rc<Step>> {
+pub(super) fn list_open(progress: &Progress, release: usize) -> Vec<Rc<RenderedFix>> {
     let Some(Some(state)) = progress.states.get(&release) else { return Vec::new() };
     state.steps.iter().filter(|step| state.proof.before.has(&step.id)).cloned().collect()
 }

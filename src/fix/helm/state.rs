@@ -42,7 +42,7 @@ pub(super) struct Resources {
 }
 
 /// One fix, as a change of a rendered object.
-pub(super) struct Step {
+pub(super) struct RenderedFix {
     pub(super) id: FindingId,
     pub(super) applied: Applied,
     pub(super) old: Arc<Value>,
@@ -60,7 +60,7 @@ pub(super) struct Step {
     pub(super) unread_keys: Vec<&'static str>,
 }
 
-impl Step {
+impl RenderedFix {
     pub(super) fn sets_maxmemory(&self) -> bool {
         matches!(self.edits(), [Edit::Directive { name, .. }] if name == MAXMEMORY)
     }
@@ -85,7 +85,7 @@ pub(super) struct SuggestedValues {
 pub(super) struct State {
     pub(super) proof: Proof,
     /// The fixes in the order in which they build on one another.
-    pub(super) steps: Vec<Rc<Step>>,
+    pub(super) steps: Vec<Rc<RenderedFix>>,
     /// The values of a known chart that `--suggested` would set.
     pub(super) suggested: Vec<Rc<SuggestedValues>>,
     /// True if the release's chart is a public one of the table. In a repository that is a vendored copy.
@@ -124,7 +124,7 @@ impl State {
             let subcharts = list_subcharts(&source);
             let name = applied.fixable.container.clone().unwrap_or_default();
             let container = containers.get(&(applied.owner, name)).cloned();
-            steps.push(Rc::new(Step {
+            steps.push(Rc::new(RenderedFix {
                 id: FindingId::of(&applied.fixable.finding),
                 applied: applied.clone(),
                 old: Arc::clone(&change.old),

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::diagnosis::Verdict;
 use crate::kubernetes::ObjectRef;
 use crate::report::RunReport;
-use crate::report::triage::{Growth, Incident, Risk, Step, limit_of, list_asked};
+use crate::report::triage::{Growth, Incident, NextStep, Risk, limit_of, list_asked};
 
 /// The value of `audit` in the JSON.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -25,7 +25,7 @@ pub(crate) struct SavedAudit {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(in crate::report) verdicts: Vec<Verdict>,
     pub(in crate::report) running_servers: Vec<RunningServer>,
-    pub(in crate::report) next_steps: Vec<Step>,
+    pub(in crate::report) next_steps: Vec<NextStep>,
 }
 
 /// The risk of a workload.

@@ -12,7 +12,7 @@ use crate::report::page::{BOLD, DIM, Page, counted};
 use crate::report::saved::{BySeverity, describe_unread_redis, format_time};
 use crate::report::summary::{Standing, choose_tasks, count_totals, list_standings};
 use crate::report::trend::TrendPoint;
-use crate::report::triage::Step;
+use crate::report::triage::NextStep;
 use crate::rules::Severity;
 
 impl ToText for Overview<'_> {
@@ -67,7 +67,7 @@ impl Overview<'_> {
 }
 
 /// Writes each workload with its incidents, its high, medium and denied findings, and then the first tasks.
-fn write_work_list(page: &mut Page<'_>, standings: &[Standing], steps: &[Step]) -> io::Result<()> {
+fn write_work_list(page: &mut Page<'_>, standings: &[Standing], steps: &[NextStep]) -> io::Result<()> {
     for standing in standings {
         let title = printable(&standing.workload.title());
         writeln!(page.out, "\n{BOLD}{title}{BOLD:#} (risk: {})", standing.risk().words())?;
@@ -99,7 +99,7 @@ fn write_work_list(page: &mut Page<'_>, standings: &[Standing], steps: &[Step]) 
 }
 
 /// Writes the current incidents of a workload, and then its own steps.
-fn write_incidents(page: &mut Page<'_>, standing: &Standing, steps: &[Step]) -> io::Result<()> {
+fn write_incidents(page: &mut Page<'_>, standing: &Standing, steps: &[NextStep]) -> io::Result<()> {
     let incidents = standing.audited.iter().flat_map(|audited| &audited.incidents);
     let mut current = incidents.filter(|incident| incident.is_current).peekable();
     if current.peek().is_none() {

@@ -17,7 +17,7 @@ pub(crate) use self::commands::{Commands, OwnPassword};
 pub(super) use self::growth::{limit_of, list_asked};
 pub(super) use self::incident::is_outage;
 pub(crate) use self::incident::{Adoption, History, Incident, IncidentKind, Obstacle};
-pub(super) use self::ranking::{Assessed, Growth, Risk, Step, Triage};
+pub(super) use self::ranking::{Assessed, Growth, NextStep, Risk, Triage};
 
 use self::causes::{list_known, set_aside};
 use self::steps::{Subject, choose_steps};

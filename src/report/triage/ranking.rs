@@ -11,7 +11,7 @@ use crate::kubernetes::ObjectRef;
 pub(crate) struct Triage {
     /// One for each workload of the report, in its order.
     pub(super) assessed: Vec<Assessed>,
-    pub(crate) steps: Vec<Step>,
+    pub(crate) steps: Vec<NextStep>,
     /// The rules whose findings were asked for; empty for all.
     pub(crate) rules: Vec<String>,
 }
@@ -92,7 +92,7 @@ pub(crate) enum Growth {
 
 /// One thing to do.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct Step {
+pub(crate) struct NextStep {
     pub(crate) risk: Risk,
     pub(crate) message: String,
     /// A line for a shell.

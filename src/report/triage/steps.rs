@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::causes::{find_high, harm_of, list_known};
 use super::commands::Commands;
 use super::incident::{Incident, IncidentKind, Obstacle};
-use super::ranking::{Assessed, Growth, Risk, Step};
+use super::ranking::{Assessed, Growth, NextStep, Risk};
 use crate::kubernetes::ObjectRef;
 use crate::report::CheckedWorkload;
 use crate::report::page::counted;
@@ -25,13 +25,13 @@ pub(super) struct Subject<'a> {
 }
 
 /// Chooses the steps for these workloads, which come worst first.
-pub(super) fn choose_steps(subjects: &[Subject], commands: &Commands) -> Vec<Step> {
-    let mut dying: Vec<Step> = subjects.iter().flat_map(|subject| subject.stop_dying(commands)).collect();
+pub(super) fn choose_steps(subjects: &[Subject], commands: &Commands) -> Vec<NextStep> {
+    let mut dying: Vec<NextStep> = subjects.iter().flat_map(|subject| subject.stop_dying(commands)).collect();
     dying.extend(subjects.iter().filter_map(|subject| subject.check_silence(commands)));
     let named: Vec<Subject> = subjects.iter().copied().filter(Subject::has_workload).collect();
     let subjects = named.as_slice();
-    let open: Vec<Step> = subjects.iter().filter_map(|subject| subject.close(commands)).collect();
-    let fatal: Vec<Step> = subjects.iter().filter_map(|subject| subject.fix_fatal(commands)).collect();
+    let open: Vec<NextStep> = subjects.iter().filter_map(|subject| subject.close(commands)).collect();
+    let fatal: Vec<NextStep> = subjects.iter().filter_map(|subject| subject.fix_fatal(commands)).collect();
     let tiers = [dying, fatal, open, bound_memory(subjects, commands)];
     let mut waiting = tiers.iter().filter(|tier| !tier.is_empty()).count();
     let mut steps = Vec::new();
@@ -57,9 +57,9 @@ impl Subject<'_> {
         &self.reported.workload.object
     }
 
-    fn step(&self, risk: Risk, what: &str, command: String) -> Step {
+    fn step(&self, risk: Risk, what: &str, command: String) -> NextStep {
         let message = format!("{}: {what}", self.reported.title());
-        Step { risk, message, command, workloads: vec![self.object().clone()] }
+        NextStep { risk, message, command, workloads: vec![self.object().clone()] }
     }
 
     /// Only redis-cli can name a server without a workload.
@@ -67,7 +67,7 @@ impl Subject<'_> {
         self.object().kind != LONE_SERVER
     }
 
-    fn stop_dying(&self, commands: &Commands) -> Vec<Step> {
+    fn stop_dying(&self, commands: &Commands) -> Vec<NextStep> {
         let mut current: Vec<&Incident> =
             self.assessed.incidents.iter().filter(|incident| incident.is_current).collect();
         current.retain(|incident| self.has_workload() || incident.cure.is_some());
@@ -87,7 +87,7 @@ impl Subject<'_> {
     }
 
     /// Returns the step for a server that does not answer, unless an incident tells why.
-    fn check_silence(&self, commands: &Commands) -> Option<Step> {
+    fn check_silence(&self, commands: &Commands) -> Option<NextStep> {
         let diagnosis = &self.assessed.verdict.as_ref()?.diagnosis;
         if !diagnosis.may_be_down || self.assessed.incidents.iter().any(|incident| incident.is_current) {
             return None;
@@ -96,7 +96,7 @@ impl Subject<'_> {
         Some(self.step(Risk::Unknown, &cure.advice, commands.cure(cure)))
     }
 
-    fn end_incident(&self, incident: &Incident, commands: &Commands) -> Step {
+    fn end_incident(&self, incident: &Incident, commands: &Commands) -> NextStep {
         let (advice, command) = match &incident.cure {
             Some(cure) => match &cure.loss {
                 Some(loss) => (format!("this step can lose data ({loss}): {}", cure.advice), commands.cure(cure)),
@@ -169,17 +169,17 @@ impl Subject<'_> {
         self.reported.find_fatal()
     }
 
-    fn fix_fatal(&self, commands: &Commands) -> Option<Step> {
+    fn fix_fatal(&self, commands: &Commands) -> Option<NextStep> {
         let finding = self.find_fatal()?;
         Some(self.step(Risk::Endangered, &with_fix(finding), commands.audit_rule(&[self.object()], &finding.rule)))
     }
 
-    fn close(&self, commands: &Commands) -> Option<Step> {
+    fn close(&self, commands: &Commands) -> Option<NextStep> {
         let finding = find_high(self.reported, Harm::Intrusion).filter(|_| self.assessed.risk != Risk::Idle)?;
         Some(self.step(Risk::Open, &with_fix(finding), commands.kubectl("edit", &finding.at.object)))
     }
 
-    fn spread(&self, commands: &Commands) -> Option<Step> {
+    fn spread(&self, commands: &Commands) -> Option<NextStep> {
         let mut incidents = self.assessed.incidents.iter();
         let incident = incidents.find(|incident| incident.kind == IncidentKind::SentinelsOnOneNode)?;
         let what = format!("{}; require their Pods to run on different nodes", incident.label());
@@ -208,7 +208,7 @@ fn with_fix(finding: &Finding) -> String {
 }
 
 /// Returns the steps for servers that will be killed: the fullest one, all without maxmemory, and each of the others.
-fn bound_memory(subjects: &[Subject], commands: &Commands) -> Vec<Step> {
+fn bound_memory(subjects: &[Subject], commands: &Commands) -> Vec<NextStep> {
     let (mut steps, mut others) = (Vec::new(), Vec::new());
     let mut unbounded = Vec::new();
     for subject in subjects.iter().filter(|subject| subject.assessed.risk != Risk::Dying) {
@@ -247,12 +247,12 @@ fn bound_memory(subjects: &[Subject], commands: &Commands) -> Vec<Step> {
     step.into_iter().chain(steps).chain(others).collect()
 }
 
-fn step_for_all(risk: Risk, message: String, command: String, objects: &[&ObjectRef]) -> Step {
+fn step_for_all(risk: Risk, message: String, command: String, objects: &[&ObjectRef]) -> NextStep {
     let distinct: BTreeSet<&ObjectRef> = objects.iter().copied().collect();
-    Step { risk, message, command, workloads: distinct.into_iter().cloned().collect() }
+    NextStep { risk, message, command, workloads: distinct.into_iter().cloned().collect() }
 }
 
-fn keep_bounds(subjects: &[Subject], commands: &Commands) -> Option<Step> {
+fn keep_bounds(subjects: &[Subject], commands: &Commands) -> Option<NextStep> {
     let bounded = subjects.iter().filter(|subject| matches!(subject.assessed.growth, Growth::StopsUntilRestart(_)));
     let objects: Vec<&ObjectRef> = bounded.map(Subject::object).collect();
     let message = format!(
@@ -263,7 +263,7 @@ fn keep_bounds(subjects: &[Subject], commands: &Commands) -> Option<Step> {
 }
 
 /// Returns a step for each rule with high findings that no other step covers, the most common first.
-fn fix_common_findings(subjects: &[Subject], commands: &Commands) -> Vec<Step> {
+fn fix_common_findings(subjects: &[Subject], commands: &Commands) -> Vec<NextStep> {
     let mut by_rule: BTreeMap<&str, Vec<&ObjectRef>> = BTreeMap::new();
     for subject in subjects.iter().filter(|subject| subject.assessed.risk != Risk::Idle) {
         let Assessed { growth, incidents, .. } = subject.assessed;
