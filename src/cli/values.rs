@@ -12,8 +12,8 @@ use crate::fix::{OwnedValues, find_owned_values};
 use crate::kubernetes::Kind;
 use crate::patch::Mark;
 use crate::patch::ownership::{extract_owned_lines, still_owned};
-use crate::patch::resource_lines::{describe_shared_lists, extract_resource_lines, find_option};
-use crate::redis::Redacted;
+use crate::patch::resource_lines::{LeftOut, extract_resource_lines, find_option, list_left_out};
+use crate::redis::holds_no_secret;
 
 /// The exit code where there is nothing to take over.
 const NOTHING: u8 = 3;
@@ -50,12 +50,15 @@ impl Values {
             };
             is_empty = false;
             match self.output {
-                Format::Patch => print_patch(&given, lines)?,
+                Format::Patch => missing.extend(print_patch(&given, lines)?),
                 Format::Chart => missing.extend(print_values(&given)?),
             }
         }
         if !missing.is_empty() {
-            let advice = "the chart has no key for that, so apply what `-o patch` prints with a post-renderer";
+            let advice = match self.output {
+                Format::Patch => "a password may stand beside that, so add it by hand as the last comments say",
+                Format::Chart => "the chart has no key for that, so apply what `-o patch` prints with a post-renderer",
+            };
             return Err(Failure::Run(format!("these values do NOT include {}: {advice}", missing.join(", "))));
         }
         Ok(if is_empty { ExitCode::from(NOTHING) } else { ExitCode::SUCCESS })
@@ -66,10 +69,11 @@ fn print_comment(text: &str) -> Result<(), Failure> {
     print_bytes(format!("# {text}\n").as_bytes())
 }
 
-fn print_patch(given: &GivenWorkload, mut lines: Value) -> Result<(), Failure> {
+/// Returns the owned values that it leaves out.
+fn print_patch(given: &GivenWorkload, mut lines: Value) -> Result<Vec<String>, Failure> {
     let name = &given.workload.object;
     let mut by_hand = take_out_secrets(&mut lines, &still_owned(&given.object));
-    by_hand.extend(describe_shared_lists(&given.object));
+    by_hand.extend(list_left_out(&given.object));
     // Kustomize replaces the lists of a custom resource whole, so there these lines are no patch.
     if Kind::of(name).is_some_and(Kind::is_optional) {
         print_comment(&format!("{name}: lines for its manifest"))?;
@@ -78,7 +82,8 @@ fn print_patch(given: &GivenWorkload, mut lines: Value) -> Result<(), Failure> {
         print_comment(&format!("{name}: lines for its manifest; in Kustomize a patch of target {target}"))?;
     }
     print_document(&lines)?;
-    by_hand.iter().try_for_each(|line| print_comment(line))
+    by_hand.iter().try_for_each(|value| print_comment(&value.advice))?;
+    Ok(by_hand.iter().map(|value| format!("{} of {name}", value.name)).collect())
 }
 
 /// Returns the owned values that the chart has no key for.
@@ -98,15 +103,14 @@ fn print_values(given: &GivenWorkload) -> Result<Vec<String>, Failure> {
 
 /// Takes out the words of containers among which there may be a password: written without it they would do harm. Says what
 /// is to be written there by hand.
-fn take_out_secrets(lines: &mut Value, owned: &Mark) -> Vec<String> {
+fn take_out_secrets(lines: &mut Value, owned: &Mark) -> Vec<LeftOut> {
     let mut by_hand = Vec::new();
     let template = if lines["kind"] == "Pod" { "/spec" } else { "/spec/template/spec" };
     for list in ["containers", "initContainers"] {
         let containers = lines.pointer_mut(&format!("{template}/{list}")).and_then(Value::as_array_mut);
         for container in containers.into_iter().flatten().filter_map(Value::as_object_mut) {
             for (field, vias) in [("command", &["script"][..]), ("args", &["args", "script"]), ("env", &["env:"])] {
-                let is_open = container.get(field).is_none_or(|words| Redacted::object(words).value() == words);
-                if !is_open {
+                if !container.get(field).is_none_or(holds_no_secret) {
                     let words = container.shift_remove(field).unwrap_or_default();
                     by_hand.extend(describe_words(container, vias, owned, &words));
                 }
@@ -117,7 +121,7 @@ fn take_out_secrets(lines: &mut Value, owned: &Mark) -> Vec<String> {
 }
 
 /// What is to be written at the end of a container's words.
-fn describe_words(container: &Map<String, Value>, vias: &[&str], owned: &Mark, words: &Value) -> Vec<String> {
+fn describe_words(container: &Map<String, Value>, vias: &[&str], owned: &Mark, words: &Value) -> Vec<LeftOut> {
     let name = container.get("name").and_then(Value::as_str).unwrap_or_default();
     let mut described = Vec::new();
     let mut entries: Vec<_> = owned.entries.iter().filter(|(key, _)| key.container == name).collect();
@@ -130,7 +134,8 @@ fn describe_words(container: &Map<String, Value>, vias: &[&str], owned: &Mark, w
             if path == "script" { "script's server command" } else { path.strip_prefix("env:").unwrap_or("args") };
         let set = entry.set.as_str().unwrap_or_default();
         let words = format!("container {name}: append `--{} {set}` to its {place} by hand", key.path);
-        described.push(format!("{words}: the value may also contain a password, so it is not shown"));
+        let advice = format!("{words}: the value may also contain a password, so it is not shown");
+        described.push(LeftOut { name: key.path.clone(), advice });
     }
     described
 }
@@ -155,9 +160,6 @@ mod tests {
         let by_hand = take_out_secrets(&mut lines, &still_owned(&object));
         assert!(!lines.to_string().contains("hunter2"), "{lines}");
         assert!(lines["spec"]["template"]["spec"]["containers"][0]["args"].is_null(), "{lines}");
-        assert!(
-            by_hand[0].starts_with("container redis: append `--maxmemory 768mb` to its args by hand"),
-            "{by_hand:?}"
-        );
+        assert!(by_hand[0].advice.starts_with("container redis: append `--maxmemory 768mb` to its args by hand"));
     }
 }

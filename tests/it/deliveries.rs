@@ -124,8 +124,9 @@ fn an_option_in_a_script_is_ours_until_the_user_sets_one() {
     let values = plimsoll(&["generate", "values", "deployment/store", "-f", &file]);
     assert!(values.out.contains("$REDIS_PASSWORD --maxmemory 384mb"), "{}{}", values.out, values.err);
     let literal = policy_file("inline-script-literal", &created.to_string().replace("$REDIS_PASSWORD", "hunter2"));
-    let values = plimsoll(&["generate", "values", "deployment/store", "-f", &literal]).out;
-    assert!(!values.contains("hunter2") && values.contains("append `--maxmemory 384mb`"), "{values}");
+    let values = plimsoll(&["generate", "values", "deployment/store", "-f", &literal]);
+    assert!(!values.out.contains("hunter2") && values.out.contains("append `--maxmemory 384mb`"), "{}", values.out);
+    assert!(values.code == 1 && values.err.contains("do NOT include maxmemory"), "{}", values.err);
 }
 
 #[test]

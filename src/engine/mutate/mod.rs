@@ -3,6 +3,7 @@
 pub(super) mod bounds;
 pub(super) mod config_map;
 mod kept;
+mod order;
 mod overridden;
 mod owned;
 pub(super) mod patched;

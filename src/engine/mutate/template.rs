@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use super::bounds::Bounds;
 use super::kept::keep_owned;
+use super::order::{await_new_buffers, warn_of_order};
 use super::owned::{restore_unseen, restores_previous};
 use super::patched::Mutation;
 use super::record::record_rollout;
@@ -36,11 +37,22 @@ pub(super) fn patch_template<'p>(policies: &'p Policies, mut review: Review) -> 
         return Some(Mutation::default());
     }
     let rollout = match review.update.take() {
-        Some(Update::Unchanged(kept)) => return Some(Mutation::storing(kept)),
+        Some(Update::Unchanged(kept)) => {
+            let is_silent = policies.mode(policy) == Mode::Observe;
+            let warnings = if is_silent { Vec::new() } else { warn_of_order(received, &kept) };
+            return Some(Mutation { warnings, ..Mutation::storing(kept) });
+        }
         Some(Update::Rollout(rollout)) => rollout,
         None => begin_rollout(received, review.past.lifecycle),
     };
-    let mutation = patch_rollout(policies, policy, &review, part.model, rollout)?;
+    let may_get_buffers = review.past.lifecycle != Lifecycle::Creating && policy.derivation.is_resilient();
+    let again = may_get_buffers.then(|| (Arc::clone(&part.model), rollout.clone()));
+    let mut mutation = patch_rollout(policies, policy, &review, part.model, rollout)?;
+    if let Some((model, mut rollout)) = again
+        && mutation.object.as_ref().is_some_and(|patched| await_new_buffers(&mut rollout, patched))
+    {
+        mutation = patch_rollout(policies, policy, &review, model, rollout)?;
+    }
     Some(find_needless_rollout(&review, &mutation).map_or(mutation, Mutation::storing))
 }
 

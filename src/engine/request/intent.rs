@@ -126,7 +126,12 @@ impl Intent {
         if self.may_roll_out() {
             return Update::Rollout(ownership::begin_update(self.before(stored), received));
         }
-        ownership::update(self.before(stored), received)
+        match ownership::update(self.before(stored), received) {
+            // Values that move from a plan into the Pod template restart the Pods in any order.
+            Update::Rollout(rollout) if !self.is_planned => ownership::order::keep_order(self.before(stored), received)
+                .map_or(Update::Rollout(rollout), Update::Unchanged),
+            update => update,
+        }
     }
 }
 

@@ -12,6 +12,6 @@ pub(crate) mod overlay;
 pub(crate) mod path;
 pub(crate) mod put;
 mod script;
-mod tail;
+pub(crate) mod tail;
 #[cfg(test)]
 mod tests;

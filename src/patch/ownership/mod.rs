@@ -5,6 +5,7 @@ pub(super) mod digests;
 mod follow;
 mod kept;
 pub(crate) mod mark;
+pub(crate) mod order;
 pub(crate) mod owned;
 mod past_revision;
 pub(crate) mod receipt;

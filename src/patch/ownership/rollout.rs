@@ -19,7 +19,7 @@ pub(crate) const REQUEST: &str = "resources.requests.memory";
 pub(crate) const LIMIT: &str = "resources.limits.memory";
 
 /// A rollout: the new object without owned values, to be evaluated afresh.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Rollout {
     /// The new object with the values we added taken out; replaced ones stay.
     pub object: Value,

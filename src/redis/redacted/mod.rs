@@ -1,6 +1,7 @@
 //! What may be shown: [`Redacted`] holds JSON in which nothing looks like a password. It hides too much rather than too
 //! little. All words that tell of a password stand in `words.rs`.
 
+mod lists;
 mod object;
 mod probe;
 mod references;
@@ -11,6 +12,7 @@ mod words;
 use serde::Serialize;
 use serde_json::Value;
 
+pub(crate) use self::lists::holds_no_secret;
 pub(crate) use self::source_line::{ELLIPSIS, find_harmless, find_last_key};
 pub use self::words::may_hold_secret;
 pub(crate) use self::words::{HIDDEN, is_secret_directive};

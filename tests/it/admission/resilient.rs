@@ -318,6 +318,59 @@ fn generated_values_keep_the_order_of_the_arguments() {
     let answer = piped(&["generate", "values", "-"], stored.to_string());
     let appended: Vec<&str> = answer.out.split('`').skip(1).step_by(2).collect();
     assert_eq!(appended.join(" ").replace("\"\"", ""), args(&stored)[2..].join(" "), "{}", answer.err);
+    assert!(answer.code == 1 && answer.err.contains("maxmemory of StatefulSet shop/cache"), "{}", answer.err);
+    assert!(!answer.out.contains("hunter2") && !answer.err.contains("hunter2"));
+}
+
+#[test]
+fn generated_values_hold_arguments_that_only_refer_to_a_password() {
+    let manifest = set("128Mi").args(&["--requirepass", "$(REDISCLI_AUTH)"]).build();
+    let (stored, _) = namespace("cache", EVERYTHING).apply(&manifest, None);
+    let answer = piped(&["generate", "values", "-"], stored.to_string());
+    assert_eq!((answer.code, args(&documents(&answer.out)[0])), (0, args(&stored)), "{}", answer.err);
+}
+
+/// Returns the object that `kubectl apply` sends.
+fn applied(manifest: &Value) -> Value {
+    let mut object = manifest.clone();
+    object["metadata"]["annotations"]["kubectl.kubernetes.io/last-applied-configuration"] = manifest.to_string().into();
+    object
+}
+
+#[test]
+fn an_adopted_server_gets_the_order_that_fix_writes() {
+    let adopted = "{metadata: {annotations: {plimsoll.dev/adopt: 'true'}}}";
+    for manifest in [set("256Mi"), set("128Mi").command(&["sh", "-c", "exec redis-server --hz 10"])] {
+        let running = Arc::new(edited(&with_claim(manifest).build(), adopted));
+        let (stored, _) = namespace("resilient", "").apply(&restarted(&running), Some(&running));
+        let fixed = fix(&running.to_string(), &["--profile", "resilient"]).remove(0);
+        assert!(fixed.to_string().contains("pubsub") && fixed.to_string().contains("replica"));
+        for field in ["command", "args"] {
+            assert_eq!(stored.pointer(CONTAINER).unwrap()[field], fixed.pointer(CONTAINER).unwrap()[field]);
+        }
+    }
+}
+
+#[test]
+fn values_that_are_taken_over_in_another_order_restart_nothing() {
+    let mut namespace = namespace("resilient", "");
+    let (created, _) = namespace.apply(&with_claim(set("256Mi")).build(), None);
+    let written = args(&created);
+    let manifest = with_claim(set("256Mi")).args(&written).build();
+    // Release 0.5.0 gave an adopted server the two buffer limits in this order.
+    let mut older = Value::clone(&created);
+    older.pointer_mut(CONTAINER).unwrap()["args"] = json!([&written[..2], &written[7..], &written[2..7]].concat());
+    let older = Arc::new(older);
+
+    let (first, _) = namespace.apply(&applied(&manifest), Some(&older));
+    assert_eq!(first["spec"], older["spec"]);
+    let (second, _) = namespace.apply(&applied(&manifest), Some(&first));
+    assert_eq!(second, first);
+    let told =
+        namespace.decide(Hook::Mutate, &Namespace::request(&Arc::new(applied(&manifest)), Some(&first))).warnings;
+    assert!(told[0].ends_with("replica, --client-output-buffer-limit pubsub"), "{told:?}");
+    let (rolled, _) = namespace.apply(&applied(&restarted(&manifest)), Some(&second));
+    assert_eq!(args(&rolled), written);
 }
 
 #[test]

@@ -44,11 +44,17 @@ fn a_manifest_with_the_generated_values_needs_no_fix() {
 }
 
 #[test]
-fn generated_values_show_no_list_with_the_users_words() {
+fn generated_values_show_a_list_of_the_user_unless_it_holds_a_password() {
+    let harmless = admitted(&edited(&resource("single"), "{spec: {redisConfig: {dynamicConfig: [hz 20]}}}"));
+    let answer = piped(&["generate", "values", "-"], harmless.to_string());
+    assert_eq!(answer.code, 0, "{}", answer.err);
+    assert_eq!(documents(&answer.out)[0]["spec"]["redisConfig"]["dynamicConfig"], json!(["hz 20", "maxmemory 768mb"]));
+
     let written = edited(&resource("single"), "{spec: {redisConfig: {dynamicConfig: [masterauth hunter2]}}}");
     let answer = piped(&["generate", "values", "-"], admitted(&written).to_string());
     assert!(answer.out.contains("# append `maxmemory 768mb` to spec.redisConfig.dynamicConfig"), "{}", answer.out);
     assert!(!answer.out.contains("hunter2"), "{}", answer.out);
+    assert!(answer.code == 1 && answer.err.contains("do NOT include maxmemory"), "{}", answer.err);
 }
 
 #[test]

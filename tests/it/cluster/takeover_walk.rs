@@ -169,10 +169,6 @@ fn copy_all_values(cluster: &ControlPlane, tool: Tool, namespace: &str, mut mani
     let lines = plimsoll(cluster, &["generate", "values", "sts/cart", "-n", namespace]);
     assert_eq!(lines.code, 0, "{}", lines.err);
     manifests[0] = documents(&with_lines(cluster, namespace, &manifests[..1], &lines.out, "cart")).remove(0);
-    let args = manifests[0]["spec"]["template"]["spec"]["containers"][0]["args"].as_array_mut().unwrap();
-    for by_hand in lines.out.split("append `").skip(1) {
-        args.extend(by_hand.split_once('`').unwrap().0.split(' ').map(Value::from));
-    }
     let stored = deploy(cluster, tool, namespace, &manifests).remove(0);
     assert!(plan_of(before).is_some() || pod_inputs(&stored) == pod_inputs(before), "{}", lines.out);
     // No webhook covers this namespace.

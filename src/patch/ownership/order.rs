@@ -1,0 +1,151 @@
+//! The order of the options that Plimsoll wrote. A manifest may take them over in another order than the stored one, as `fix`
+//! does for a server that an earlier release adopted. That alone must not restart it.
+
+use serde_json::Value;
+
+use super::mark::Mark;
+use super::template::same_template;
+use super::update::with_owned;
+use crate::kubernetes::{Pointer, list};
+use crate::patch::container_path;
+use crate::patch::delivery::directive::Directive;
+use crate::patch::delivery::tail::{Form, Tail};
+use crate::redis::split_directive;
+use crate::workload::InlineScript;
+
+/// A container whose options differ from the stored ones only in their order.
+pub(crate) struct Reordered {
+    pub(crate) container: String,
+    /// The names of those options, in the stored order.
+    pub(crate) names: Vec<String>,
+    at: Pointer,
+}
+
+/// Returns the new object with the stored order of options, if its Pod template then is the stored one.
+pub(crate) fn keep_order(stored: &Value, new: &Value) -> Option<Value> {
+    let mut copy = with_owned(stored, new);
+    for Reordered { at, .. } in find_reordered(stored, &copy) {
+        for field in ["command", "args"].map(|field| at.key(field)) {
+            if let Some(words) = copy.pointer_mut(field.as_str()) {
+                words.clone_from(field.find(stored)?);
+            }
+        }
+    }
+    same_template(&copy, stored).then_some(copy)
+}
+
+/// Compares the options that the stored mark names, whether they are owned or were taken over.
+pub(crate) fn find_reordered(stored: &Value, new: &Value) -> Vec<Reordered> {
+    let mark = Mark::of(stored);
+    let keys: Vec<_> = mark.entries.iter().filter(|(_, entry)| entry.is_directive()).map(|(key, _)| key).collect();
+    let mut reordered = Vec::new();
+    for keys in keys.chunk_by(|one, other| one.container == other.container) {
+        let [first, _, ..] = keys else { continue };
+        let Some(at) = container_path::container(stored, &first.container) else { continue };
+        let (Some(before), Some(after)) = (at.find(stored), at.find(new)) else { continue };
+        if ["command", "args"].iter().all(|field| before.get(field) == after.get(field)) {
+            continue;
+        }
+        let marked: Vec<Directive> = keys.iter().map(|key| Directive { name: &key.path, value: "" }).collect();
+        let (before, after) = (Sorted::read(before, &marked), Sorted::read(after, &marked));
+        if before.words == after.words && before.names != after.names {
+            reordered.push(Reordered { container: first.container.clone(), names: before.names, at });
+        }
+    }
+    reordered
+}
+
+/// The `command` and `args` of a container, with the marked options at the end of the server's command sorted.
+struct Sorted {
+    words: [Vec<Value>; 2],
+    /// The names of those options, in their written order.
+    names: Vec<String>,
+}
+
+impl Sorted {
+    fn read(container: &Value, marked: &[Directive]) -> Self {
+        let (mut command, mut args) = (list(container, "/command").to_vec(), list(container, "/args").to_vec());
+        let names = match InlineScript::of(container) {
+            Some(script) => {
+                let words = if script.field == "command" { &mut command } else { &mut args };
+                words.get_mut(script.index).map(|word| sort_script(word, &script, marked)).unwrap_or_default()
+            }
+            None => sort_args(&mut args, marked),
+        };
+        Self { words: [command, args], names }
+    }
+}
+
+fn sort_script(word: &mut Value, script: &InlineScript, marked: &[Directive]) -> Vec<String> {
+    let (mut text, mut names) = (script.text.to_owned(), Vec::new());
+    for range in script.commands.iter().rev() {
+        let mut tail = Tail::read(Form::Words, script.text.get(range.clone()).unwrap_or_default(), marked);
+        names = tail.directives.iter().map(|directive| directive.name.to_owned()).collect();
+        tail.directives.sort_by_key(|directive| directive.name);
+        text.replace_range(range.clone(), &tail.text());
+    }
+    *word = text.into();
+    names
+}
+
+fn sort_args(args: &mut Vec<Value>, marked: &[Directive]) -> Vec<String> {
+    let mut options: Vec<(String, Vec<Value>)> = Vec::new();
+    while let Some(start) = args.iter().rposition(|word| word.as_str().is_some_and(|word| word.starts_with("--"))) {
+        let line = args.iter().skip(start).filter_map(Value::as_str).collect::<Vec<_>>().join(" ");
+        let Some((name, _)) = line.strip_prefix("--").and_then(split_directive) else { break };
+        // Of two options with one name the last counts, so their order matters.
+        if marked.iter().all(|one| one.name != name) || options.iter().any(|(other, _)| other == name) {
+            break;
+        }
+        options.insert(0, (name.to_owned(), args.split_off(start)));
+    }
+    let names = options.iter().map(|(name, _)| name.clone()).collect();
+    options.sort_by(|(one, _), (other, _)| one.cmp(other));
+    args.extend(options.into_iter().flat_map(|(_, words)| words));
+    names
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    const SIZE: &str = "--maxmemory 116mb";
+    const REPLICA: &str = "--client-output-buffer-limit replica 64mb 0 0";
+    const PUBSUB: &str = "--client-output-buffer-limit pubsub 25mb 6400kb 60";
+
+    /// Returns a workload whose three directives were taken over.
+    fn workload(options: &[&str], is_script: bool) -> Value {
+        let mark = json!({"v": 1, "redis/maxmemory": {"set": null},
+            "redis/client-output-buffer-limit replica": {"set": null},
+            "redis/client-output-buffer-limit pubsub": {"set": null}});
+        let line = options.join(" ");
+        let container = if is_script {
+            json!({"name": "redis", "command": ["sh", "-c", format!("exec redis-server {line}\n")]})
+        } else {
+            json!({"name": "redis", "args": line.split(' ').collect::<Vec<_>>()})
+        };
+        json!({"kind": "Deployment", "metadata": {"annotations": {"plimsoll.dev/applied": mark.to_string()}},
+            "spec": {"template": {"spec": {"containers": [container]}}}})
+    }
+
+    #[test]
+    fn only_the_order_of_marked_options_is_kept() {
+        for is_script in [false, true] {
+            let stored = workload(&["--hz 10", SIZE, REPLICA, PUBSUB], is_script);
+            let kept = |options: &[&str]| keep_order(&stored, &workload(options, is_script));
+            assert_eq!(kept(&["--hz 10", PUBSUB, SIZE, REPLICA]).as_ref(), Some(&stored));
+            for changed in [
+                &["--hz 20", SIZE, PUBSUB, REPLICA][..],
+                &["--hz 10", "--maxmemory 100mb", PUBSUB, REPLICA],
+                &["--hz 10", PUBSUB, REPLICA],
+                &[SIZE, "--hz 10", PUBSUB, REPLICA],
+            ] {
+                assert_eq!(kept(changed), None, "{changed:?}");
+            }
+            let twice = workload(&[SIZE, "--maxmemory 100mb"], is_script);
+            assert_eq!(keep_order(&twice, &workload(&["--maxmemory 100mb", SIZE], is_script)), None);
+        }
+    }
+}

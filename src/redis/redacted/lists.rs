@@ -1,0 +1,98 @@
+//! Lists that can be shown whole, because their passwords come from variables or files.
+
+use serde_json::Value;
+
+use super::object::redact_value;
+use super::words::names_secret;
+
+/// Returns true if a list of arguments, directives or variables holds no password, though it may name one.
+pub(crate) fn holds_no_secret(list: &Value) -> bool {
+    let Some(list) = list.as_array() else { return redact_value(list) == *list };
+    let mut doubtful = Vec::new();
+    for option in list.chunk_by(|_, next| next.as_str().is_some_and(|word| !word.starts_with("--"))) {
+        if !is_harmless_option(option) {
+            doubtful.extend(option.iter().map(with_plain_variables));
+        }
+    }
+    let doubtful = Value::Array(doubtful);
+    redact_value(&doubtful) == doubtful
+}
+
+/// Returns true for an option that sounds like a password, but only has variables, a user's name or a path as its values.
+fn is_harmless_option(option: &[Value]) -> bool {
+    let words: Vec<&str> = option.iter().filter_map(Value::as_str).flat_map(str::split_whitespace).collect();
+    match words.as_slice() {
+        ["--masteruser" | "--primaryuser", _] => true,
+        ["--user", rules @ ..] => rules.iter().all(|rule| {
+            let password = rule.trim_start_matches(['"', '\'']).strip_prefix(['>', '<', '#', '!']);
+            !rule.starts_with("--") && password.is_none_or(is_variable)
+        }),
+        [name, value] if name.starts_with("--") && is_variable(value) => !name.contains('='),
+        [name, path] if path.starts_with('/') => name.ends_with("file") || matches!(*name, "--include" | "--dir"),
+        _ => false,
+    }
+}
+
+/// Returns true for `$(NAME)` and `${NAME}`, with or without quotes.
+fn is_variable(word: &str) -> bool {
+    let word = word.trim_matches(['"', '\'']);
+    let name = word.strip_prefix("$(").and_then(|rest| rest.strip_suffix(')'));
+    let name = name.or_else(|| word.strip_prefix("${")?.strip_suffix('}')).unwrap_or_default();
+    !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
+}
+
+/// Spells each variable in the form that the check of a line accepts.
+fn with_plain_variables(value: &Value) -> Value {
+    match value {
+        Value::String(text) => {
+            let mut plain = String::new();
+            for piece in text.split_inclusive(char::is_whitespace) {
+                let word = piece.trim_end();
+                let name = if names_secret(word) { "$(PASSWORD)" } else { "$(X)" };
+                plain.push_str(&if is_variable(word) { piece.replacen(word, name, 1) } else { piece.to_owned() });
+            }
+            plain.into()
+        }
+        Value::Object(members) => {
+            members.iter().map(|(key, member)| (key.clone(), with_plain_variables(member))).collect()
+        }
+        other => other.clone(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_list_is_open_only_if_all_its_passwords_come_from_elsewhere() {
+        for list in [
+            json!(["--save", "", "--requirepass", "$(REDISCLI_AUTH)", "--maxmemory", "768mb"]),
+            json!(["redis-server", "--requirepass $(pw_2)", "--masteruser", "copy", "--masterauth", "$(pw_2)"]),
+            json!(["--user", "default", "on", ">$(PASSWORD)", "~*", "+@all"]),
+            json!(["--aclfile", "/run/secrets/users.acl", "--tls-key-file-pass", "$(KEY)"]),
+            json!(["sh", "-c", "exec redis-server --requirepass '$(PW1)' --maxmemory 768mb"]),
+            json!([{"name": "REDIS_PASSWORD"}, {"name": "REDIS_ARGS", "value": "--requirepass $(pw) --maxmemory 1gb"}]),
+        ] {
+            assert!(holds_no_secret(&list), "{list}");
+        }
+        for list in [
+            json!(["--requirepass", "hunter2"]),
+            json!(["--requirepass", "--hunter2"]),
+            json!(["--requirepass", "/hunter2"]),
+            json!(["--requirepass", "hunter2$(A)"]),
+            json!(["--requirepass", "$(A)", "--masterauth", "hunter2"]),
+            json!(["--requirepass $(A) --masterauth hunter2"]),
+            json!(["--user", "$(NAME)", "on", ">hunter2"]),
+            json!(["--user app on >$(A) --requirepass hunter2"]),
+            json!(["--tls-key-file-pass", "/hunter2"]),
+            json!(["sh", "-c", "exec redis-server --requirepass ${A:-hunter2}"]),
+            json!(["maxmemory 1gb", "masterauth hunter2"]),
+            json!([{"name": "REDIS_ARGS", "value": "--requirepass hunter2"}]),
+        ] {
+            assert!(!holds_no_secret(&list), "{list}");
+        }
+    }
+}
