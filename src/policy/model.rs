@@ -109,7 +109,7 @@ impl Policy {
         if self.unnamed_widening(finding).is_some() {
             return (action.min(Action::Warn), otherwise.min(Action::Warn));
         }
-        if finding.purpose_source.is_some_and(PurposeSource::is_inferred) {
+        if finding.is_never_denied || finding.purpose_source.is_some_and(PurposeSource::is_inferred) {
             // An inferred purpose may lead to a patch, but never to a denial.
             return (if action == Action::Deny { Action::Warn } else { action }, otherwise.min(Action::Warn));
         }

@@ -144,6 +144,11 @@ pub(crate) fn judges_by_resilient_line(named: Option<Ruleset>) -> bool {
     named >= Some(Ruleset::V0_4)
 }
 
+/// Returns true if a written maxmemory between that line and the ratio is never denied.
+pub(crate) fn admits_up_to_ratio(named: Option<Ruleset>) -> bool {
+    named >= Some(Ruleset::V0_6)
+}
+
 /// Returns true if subscribers' buffers are limited only where a derivation or a policy's `rules` asks for it.
 pub(crate) fn limits_subscribers_on_request(named: Option<Ruleset>) -> bool {
     named >= Some(Ruleset::V0_4)

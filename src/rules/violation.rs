@@ -37,6 +37,8 @@ pub(crate) struct Violation {
     component: Option<String>,
     /// True if it would be milder without the server's replicas.
     pub(crate) rests_on_replicas: bool,
+    /// True if no policy may deny it.
+    pub(crate) is_never_denied: bool,
     /// The choices that its fix offers; empty if the fix's edits are the only one, or if it is one decision.
     pub(crate) remedies: Vec<Remedy>,
     pub(crate) remarks: Vec<Remark>,
@@ -286,6 +288,7 @@ impl From<Finding> for Violation {
             container: None,
             component: None,
             rests_on_replicas: false,
+            is_never_denied: false,
             remedies: Vec::new(),
             remarks: Vec::new(),
             effect: None,

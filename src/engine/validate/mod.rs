@@ -238,5 +238,8 @@ fn find_before(policies: &Policies, review: &Review, now: &[Assessment]) -> Befo
 }
 
 fn find(assessor: &Assessor, object: &Value, parts: &[Part]) -> Vec<Finding> {
-    assessor.assess(Resource { object, parts }).into_iter().map(Assessment::into_finding).collect()
+    let mut found = assessor.assess(Resource { object, parts });
+    // A case that is always admitted must not excuse one that is denied.
+    found.retain(|one| !one.violation.is_never_denied);
+    found.into_iter().map(Assessment::into_finding).collect()
 }

@@ -14,7 +14,7 @@ use crate::rules::proposal::Proposal;
 use crate::rules::registry::rule;
 use crate::rules::remedy::Remedy;
 use crate::rules::rule::ModelRule;
-use crate::rules::ruleset::judges_by_resilient_line;
+use crate::rules::ruleset::{admits_up_to_ratio, judges_by_resilient_line};
 use crate::rules::scene::Scene;
 use crate::rules::step::Step;
 use crate::rules::violation::{Message, Violation};
@@ -26,7 +26,8 @@ rule! {
     /// ## What it checks
     /// The effective maxmemory of each server is at most the policy's share of its memory limit: that of its container or of
     /// the whole Pod (`spec.resources`), whichever is smaller.
-    /// From ruleset 0.4, the profile `resilient` allows about 45% of the limit; `production` allows 75%.
+    /// From ruleset 0.4, the profile `resilient` reports more than about 45% of the limit. From ruleset 0.6 it only warns of a
+    /// value up to 75%, which `production` allows too.
     ///
     /// ## Why it matters
     /// maxmemory counts the data only. Client and replica buffers, fragmentation and the pages that a snapshot copies come
@@ -77,7 +78,11 @@ impl ModelRule for MaxmemoryAboveRatio {
 
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let is_resilient = scene.context().derivation.is_resilient() && judges_by_resilient_line(scene.ruleset());
-        let line = if is_resilient { Line::Resilient } else { Line::Ratio };
+        let line = match (is_resilient, admits_up_to_ratio(scene.ruleset())) {
+            (false, _) => Line::Ratio,
+            (true, false) => Line::Resilient,
+            (true, true) => Line::ResilientAdvised,
+        };
         Self::find(scene.context(), findings, scene.workload(), line);
     }
 }
@@ -87,6 +92,8 @@ impl ModelRule for MaxmemoryAboveRatio {
 enum Line {
     Ratio,
     Resilient,
+    /// The resilient line, of which only the ratio is enforced.
+    ResilientAdvised,
 }
 
 impl MaxmemoryAboveRatio {
@@ -99,7 +106,7 @@ impl MaxmemoryAboveRatio {
             };
             let by_ratio = context.derivation.ratio.of(limit);
             // Plimsoll never lowers a value of its own under the same limit.
-            let resilient = if line == Line::Resilient && !context.owned.contains(&server.name, size::MAXMEMORY) {
+            let resilient = if line != Line::Ratio && !context.owned.contains(&server.name, size::MAXMEMORY) {
                 context.derivation.maxmemory_for(workload, server, limit)
             } else {
                 None
@@ -113,6 +120,11 @@ impl MaxmemoryAboveRatio {
             let pod = server.memory.pod_limit.as_ref().map(|pod| &pod.amount);
             let whose = if written.is_some() && written == pod { " of the Pod" } else { "" };
             let fault = match resilient {
+                Some(bytes) if line == Line::ResilientAdvised => format!(
+                    "too high for the limit {text}{whose}: resilient advises {}, and allows {}",
+                    size::directive(bytes),
+                    size::directive(by_ratio)
+                ),
                 Some(bytes) => format!(
                     "too high for the limit {text}{whose}: resilient allows {}, production 75%",
                     size::directive(bytes)
@@ -128,6 +140,7 @@ impl MaxmemoryAboveRatio {
                 .gap(share(maxmemory - allowed, allowed))
                 .fix(lower_maxmemory(context, workload, server, maxmemory));
             finding.rests_on_replicas = maxmemory <= by_ratio;
+            finding.is_never_denied = line == Line::ResilientAdvised && maxmemory <= by_ratio;
             if let Some(limit) = written {
                 finding = finding.related(workload.place(limit.at.clone()), "the limit");
             }

@@ -381,3 +381,25 @@ fn size_offers_the_buffers_in_place_of_a_larger_limit() {
     assert!(size("51Mi").contains(offer), "{}", size("51Mi"));
     assert!(!size("4Gi").contains("resilient"));
 }
+
+#[test]
+fn from_ruleset_0_6_an_own_maxmemory_is_denied_only_above_the_ratio() {
+    const RULE: &str = "maxmemory-above-ratio";
+    let under = |ruleset: &str| Namespace {
+        policies: policies_with_only("resilient", &[RULE, "maxmemory-missing"], &format!("ruleset: '{ruleset}'")),
+        ..Namespace::with_all_rules("baseline")
+    };
+    let with = |args: &[&str]| with_claim(set("2Gi")).args(args).build();
+    let guide = with(&["--maxmemory", "1536mb"]);
+    for ruleset in ["0.4", "0.5"] {
+        assert!(under(ruleset).apply(&guide, None).1.denial.is_some(), "{ruleset}");
+    }
+    let (stored, verdict) = under("0.6").apply(&guide, None);
+    assert!(verdict.denial.is_none() && warns_of(&verdict, RULE), "{verdict:?}");
+    assert_eq!(args(&under("0.6").apply(&with(&[]), None).0), ["--maxmemory", "969mb"]);
+    // Without snapshots the excess over the advised value shrinks, which must not excuse it.
+    let above = with(&["--maxmemory", "1537mb", "--save", ""]);
+    for old in [None, Some(&stored)] {
+        assert!(under("0.6").apply(&above, old).1.denial.is_some_and(|denial| denial.contains("allows 1536mb")));
+    }
+}

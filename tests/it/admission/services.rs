@@ -159,3 +159,19 @@ fn a_single_pod_keeps_its_ordinary_service() {
         assert!(told.len() == 1 && told[0].contains("kubectl -n shop delete") == is_told_to_delete, "{told:?}");
     }
 }
+
+#[test]
+fn an_allocated_ip_is_not_called_the_users() {
+    for (replicas, target, advice) in
+        [(1, 6379, "leave it while"), (3, 6379, "create it again with clusterIP: None"), (3, 6380, "port mapping")]
+    {
+        let mut namespace = Namespace::with_only("production", &[RULE]);
+        let set = in_namespace(statefulset("cart").replicas(replicas).build(), "shop");
+        namespace.snapshot.insert_workloads("shop", &plimsoll::kubernetes::Seen::Found(vec![Arc::new(set)]));
+        let mut allocated = service("cart");
+        allocated["spec"]["ports"][0]["targetPort"] = json!(target);
+        let (stored, verdict) = namespace.apply(&allocated, None);
+        let told = verdict.warnings.join("\n");
+        assert!(*stored == allocated && told.contains(advice) && !told.contains("explicitly"), "{told}");
+    }
+}

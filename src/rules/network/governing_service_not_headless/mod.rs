@@ -199,7 +199,9 @@ fn is_single_pod(workload: &Workload, governing: &GoverningService) -> bool {
 
 fn make_headless(context: &Context, workload: &Workload, governing: &GoverningService, service: &Service) -> Proposal {
     let name = &service.object.name;
-    if !context.service_is_new && is_single_pod(workload, governing) {
+    // The API server allocates an IP before it validates, so at admission the IP need not be the user's.
+    let has_ip_of_anybody = context.door == Door::Admission && service.allocated;
+    if (!context.service_is_new || has_ip_of_anybody) && is_single_pod(workload, governing) {
         return Fix::display(
             "leave it while there is one Pod, which clients reach through it; more replicas need a headless Service as serviceName",
         ).into();
@@ -212,16 +214,19 @@ fn make_headless(context: &Context, workload: &Workload, governing: &GoverningSe
             )),
         );
     }
-    if context.service_is_new && service.allocated {
+    let has_plain_ports = service.mapped_ports.is_empty() && service.unresolved_ports.is_empty();
+    if context.service_is_new && service.allocated && (has_plain_ports || !has_ip_of_anybody) {
+        let start = if has_ip_of_anybody { "create it again with" } else { "its clusterIP is set explicitly: write" };
         return use_other_service(
             governing,
-            Remedy::decision(
-                "its clusterIP is set explicitly: write clusterIP: None if no client uses that IP, or else name a second, headless Service in serviceName",
-            ),
+            Remedy::decision(format!(
+                "{start} clusterIP: None if no client uses {}, or else name a second, headless Service in serviceName",
+                if has_ip_of_anybody { "its IP" } else { "that IP" }
+            )),
         );
     }
     let step = Step::field_of(&service.object, Pointer::new("/spec/clusterIP"), "None");
-    if context.service_is_new && service.mapped_ports.is_empty() && service.unresolved_ports.is_empty() {
+    if context.service_is_new && has_plain_ports {
         let edit = Edit::Set {
             object: Some(service.object.clone()),
             at: Pointer::new("/spec/clusterIP"),
