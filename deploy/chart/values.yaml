@@ -14,6 +14,9 @@ ruleset: "0.2"
 # Where the profile writes its fixes: into the workload, or into its pods, which Argo CD does not take for drift (docs/gitops.md).
 # From ruleset 0.4 on, a RedisPolicy inherits the profile, the ruleset and writeTo unless it names its own.
 writeTo: workload
+# Images in your own registry that are copies of public ones. Without an entry, such a server may get no maxmemory.
+#   - {match: registry.example.com/docker/redis, like: redis}
+images: []
 # A MutatingAdmissionPolicy that gives such Pods their maxmemory and request while no webhook answers (docs/reference/plans.md).
 # Needs Kubernetes 1.36, or 1.34 with the feature gate.
 planPolicy:

@@ -4,6 +4,7 @@ use std::borrow::Cow;
 
 use serde_json::{Value, json};
 
+use super::api::images::ImageAlias;
 use super::api::schema::WriteTo;
 use crate::rules::ruleset::{Ruleset, policies_inherit};
 use crate::yaml::{Diagnostic, Path};
@@ -18,11 +19,13 @@ pub(crate) struct Defaults {
     pub(crate) profile: String,
     pub(crate) ruleset: Option<Ruleset>,
     pub(crate) write_to: WriteTo,
+    /// The private images, which count under every policy.
+    pub(crate) images: Vec<ImageAlias>,
 }
 
 impl Default for Defaults {
     fn default() -> Self {
-        Self { profile: BASELINE.to_owned(), ruleset: None, write_to: WriteTo::Workload }
+        Self { profile: BASELINE.to_owned(), ruleset: None, write_to: WriteTo::Workload, images: Vec::new() }
     }
 }
 
@@ -45,6 +48,7 @@ impl Defaults {
         if self.write_to == WriteTo::Pods {
             options.push("--write-to pods".to_owned());
         }
+        options.extend(self.images.iter().map(ImageAlias::to_option));
         options.join(" ")
     }
 

@@ -45,6 +45,9 @@ impl Installed {
         if let Some(write_to) = option(container, "write-to") {
             installed.defaults.write_to = parse_variant(write_to)?;
         }
+        for alias in options(container, "image-like").into_iter().flat_map(|aliases| aliases.split(',')) {
+            installed.defaults.images.push(alias.parse().ok()?);
+        }
         if let Some(mode) = option(container, "mode") {
             installed.mode = parse_variant(mode)?;
         }
@@ -67,20 +70,27 @@ fn words(container: &Value) -> impl Iterator<Item = &str> {
     list(container, "/command").iter().chain(list(container, "/args")).filter_map(Value::as_str)
 }
 
-/// Returns the value of a flag, or else of its variable. A variable that refers to another object is empty.
 fn option<'a>(container: &'a Value, name: &str) -> Option<&'a str> {
+    options(container, name).first().copied()
+}
+
+/// Lists the values of a flag, or else that of its variable. A variable that refers to another object is empty.
+fn options<'a>(container: &'a Value, name: &str) -> Vec<&'a str> {
     let flag = format!("--{name}");
-    let mut words = words(container);
+    let (mut words, mut values) = (words(container), Vec::new());
     while let Some(word) = words.next() {
         match word.split_once('=') {
-            Some((key, value)) if key == flag => return Some(value),
-            None if word == flag => return words.next(),
+            Some((key, value)) if key == flag => values.push(value),
+            None if word == flag => values.extend(words.next()),
             _ => {}
         }
     }
     let variable = format!("PLIMSOLL_{}", name.to_uppercase().replace('-', "_"));
-    let entry = list(container, "/env").iter().rfind(|entry| text(entry, "/name") == variable)?;
-    Some(text(entry, "/value"))
+    let entry = list(container, "/env").iter().rfind(|entry| text(entry, "/name") == variable);
+    if values.is_empty() {
+        values.extend(entry.map(|entry| text(entry, "/value")));
+    }
+    values
 }
 
 fn parse_variant<T: DeserializeOwned>(name: &str) -> Option<T> {

@@ -21,6 +21,7 @@ mod sources;
 
 pub use self::action::{Action, Mode};
 pub use self::api::crd::custom_resource_definitions;
+pub(crate) use self::api::images::ImageAlias;
 pub use self::api::matching::{Labels, Target, labels_of};
 pub(crate) use self::api::schema::WriteTo;
 pub use self::api::schema::{DeliveryMode, EXCEPTION_DAYS, GROUP, MAX_EXCEPTION_DAYS, OnBudget, OnError, Replaces};

@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use super::action::Mode;
+use super::api::images::ImageAlias;
 use super::api::matching::{Labels, Target, labels_of};
 use super::api::schema::{OnBudget, OnError, WriteTo};
 use super::defaults::Defaults;
@@ -51,6 +52,7 @@ impl Policies {
             profile: self.fallback.name.clone(),
             ruleset: self.fallback.ruleset,
             write_to: self.fallback.write_to,
+            images: self.fallback.images.clone(),
         }
     }
 
@@ -123,6 +125,12 @@ impl Policies {
             fallback: Arc::new(self.fallback.with_ruleset(ruleset)),
             ..self.clone()
         }
+    }
+
+    /// Gives them the private images of an installation.
+    pub(super) fn with_images(mut self, images: &[ImageAlias]) -> Self {
+        Arc::make_mut(&mut self.fallback).images = images.to_vec();
+        self
     }
 
     /// Chooses where the profile writes its fixes.
@@ -209,9 +217,10 @@ impl Policies {
         matching.unwrap_or(&self.fallback)
     }
 
-    /// The source of image aliases; `None` if no policy has `images`.
+    /// The source of image aliases; `None` if neither a policy nor the installation has `images`.
     pub(crate) fn image_aliases(&self) -> Option<&dyn ImageAliases> {
-        if self.ranked.iter().all(|policy| policy.images.is_empty()) { None } else { Some(self) }
+        let mut policies = self.ranked.iter().chain([&*self.fallback]);
+        if policies.all(|policy| policy.images.is_empty()) { None } else { Some(self) }
     }
 
     /// Reads a workload as [`Workload::read`] does, with the `images` of these policies.
@@ -341,10 +350,13 @@ impl ImageAliases for Policies {
                 continue;
             }
             let alias = policy.images.iter().find_map(|alias| alias.resolve(image));
-            if alias.is_some() || !policy.matches.needs_model() {
+            if alias.is_some() {
                 return alias;
             }
+            if !policy.matches.needs_model() {
+                break;
+            }
         }
-        None
+        self.fallback.images.iter().find_map(|alias| alias.resolve(image))
     }
 }

@@ -66,7 +66,9 @@ impl Policies {
 
     /// Loads the profile of an installation.
     pub(crate) fn of_defaults(defaults: &Defaults) -> Result<Self, Diagnostics> {
-        Ok(Self::pinned_profile(&defaults.profile, defaults.ruleset)?.writing_to(defaults.write_to))
+        Ok(Self::pinned_profile(&defaults.profile, defaults.ruleset)?
+            .writing_to(defaults.write_to)
+            .with_images(&defaults.images))
     }
 
     /// These policies' fallback and caps with other policies and exceptions: objects of a cluster. What can't be used

@@ -247,7 +247,7 @@ fn declares_port(container: &Value) -> bool {
 }
 
 /// Whether a name is that of a server and says nothing else: `redis-7`, `mirrored-library-redis`, `valkey-bundle`.
-fn is_server_name(name: &str) -> bool {
+pub(super) fn is_server_name(name: &str) -> bool {
     let mut is_server = false;
     for word in name.split(['-', '_', '.']) {
         match word.trim_end_matches(|letter: char| letter.is_ascii_digit()) {

@@ -70,7 +70,7 @@ pub use self::fields::WorkloadView;
 pub use self::flavours::Flavour;
 pub(crate) use self::flavours::{changes_user_blindly, is_known_image, keeps_capability, starts_as_root};
 pub(crate) use self::image::{split_image, tag_numbers};
-pub(crate) use self::image_alias::ImageAliases;
+pub(crate) use self::image_alias::{ImageAliases, guess_original};
 pub(crate) use self::inline_script::InlineScript;
 pub use self::live::{Answers, Fields, LiveServer, SLOTS};
 pub(crate) use self::live_workload::LONE_SERVER;

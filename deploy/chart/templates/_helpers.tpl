@@ -108,6 +108,9 @@ securityContext:
 {{- if eq (.Values.writeTo | default "workload") "pods" }}
 - --write-to=pods
 {{- end }}
+{{- range .Values.images }}
+- {{ printf "--image-like=%s=%s" .match .like | quote }}
+{{- end }}
 {{- end -}}
 
 {{/* Not empty if any namespace can be enforced. */}}

@@ -36,6 +36,9 @@ impl ClusterSettingsArgs {
         if let Some(Settings { file, path: Some(path), .. }) = self.read_shared() {
             defaults.profile = file.profile.unwrap_or(defaults.profile);
             defaults.ruleset = file.ruleset;
+            if !file.images.is_empty() {
+                defaults.images = file.images;
+            }
             source = path.strip_prefix(".").unwrap_or(&path).display().to_string();
         }
         let used = flags.over(defaults.clone());

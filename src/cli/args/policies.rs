@@ -12,7 +12,7 @@ use super::settings::{Given, Settings};
 use super::text_file::{self, POLICIES};
 use crate::cli::failure::Failure;
 use crate::kubernetes::shell_word;
-use crate::policy::{self, Defaults, EnforceLabel, Policies};
+use crate::policy::{self, Defaults, EnforceLabel, ImageAlias, Policies};
 use crate::rules::Ruleset;
 use crate::rules::ruleset::policies_inherit;
 
@@ -43,6 +43,10 @@ pub(crate) struct PolicyArgs {
     #[arg(long, env = "PLIMSOLL_WRITE_TO", value_name = "PLACE", value_enum)]
     #[serde(skip_serializing_if = "Option::is_none")]
     write_to: Option<WriteTo>,
+    /// A private image and the public one that it is a copy of, as in registry.example.com/redis=redis; may be repeated.
+    #[arg(long, env = "PLIMSOLL_IMAGE_LIKE", value_name = "IMAGE=PUBLIC", value_delimiter = ',')]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    image_like: Vec<ImageAlias>,
     /// The upper limit on what any policy may do.
     #[arg(long, env = "PLIMSOLL_MODE", value_name = "MODE", value_enum, default_value_t = Mode::Enforce)]
     mode: Mode,
@@ -114,6 +118,7 @@ impl PolicyArgs {
             options.push(" --write-to pods".to_owned());
         }
         options.extend(self.policy.iter().map(|file| format!(" --policy {}", shell_word(&file.display().to_string()))));
+        options.extend(self.image_like.iter().map(|alias| format!(" {}", alias.to_option())));
         options.concat()
     }
 
@@ -143,6 +148,7 @@ impl PolicyArgs {
             }
             merged.ruleset = self.ruleset.or(settings.file.ruleset);
         }
+        merged.image_like = self.add_images(&settings.file.images);
         merged.policy = merged.policy.iter().map(|file| settings.source_of(file)).collect();
         refuse_links_out(&merged.policy)?;
         Ok(merged)
@@ -177,11 +183,17 @@ impl PolicyArgs {
         Ok(policies.capped(self.mode.into()).at(Timestamp::now()))
     }
 
-    /// Replaces the ruleset and `writeTo` of these settings where a flag gives them.
+    /// Lists the images of the flags before others, since the first match counts.
+    fn add_images(&self, others: &[ImageAlias]) -> Vec<ImageAlias> {
+        self.image_like.iter().chain(others.iter().filter(|other| !self.image_like.contains(other))).cloned().collect()
+    }
+
+    /// Replaces the ruleset and `writeTo` of these settings where a flag gives them, and adds the flags' images.
     pub(crate) fn over(&self, defaults: Defaults) -> Defaults {
         Defaults {
             ruleset: self.ruleset.or(defaults.ruleset),
             write_to: self.write_to.map_or(defaults.write_to, Into::into),
+            images: self.add_images(&defaults.images),
             profile: defaults.profile,
         }
     }

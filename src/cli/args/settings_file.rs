@@ -14,7 +14,7 @@ use super::text_file;
 use crate::cli::failure::Failure;
 use crate::engine;
 use crate::manifests::{BaseCheckout, Boundary, Capabilities, ChartValues, Excludes, normalize};
-use crate::policy::{Declaration, Defaults, Ignored, Policies};
+use crate::policy::{Declaration, Defaults, Ignored, ImageAlias, Policies};
 use crate::purpose::{KnownPurpose, Purpose, PurposeSource};
 use crate::rules;
 use crate::rules::Ruleset;
@@ -42,6 +42,7 @@ pub(crate) struct SettingsFile {
     pub(crate) charts: Vec<(PathBuf, ChartValues)>,
     pub(crate) ignored: Vec<Ignored>,
     pub(crate) purposes: Vec<Declaration>,
+    pub(crate) images: Vec<ImageAlias>,
 }
 
 #[derive(Debug, Clone, Copy, ValueEnum, Deserialize)]
@@ -86,12 +87,15 @@ struct Written {
     chart: Vec<WrittenChart>,
     ignore: Vec<WrittenIgnore>,
     purpose: Vec<WrittenPurpose>,
+    image: Vec<Spanned<ImageAlias>>,
 }
 
 #[derive(Deserialize)]
 struct WrittenRules {
     profile: Option<String>,
     ruleset: Option<Spanned<toml::Value>>,
+    #[serde(default)]
+    image: Vec<Spanned<ImageAlias>>,
 }
 
 #[derive(Deserialize)]
@@ -153,19 +157,21 @@ impl SettingsFile {
         checked.map_err(|mistake| locate(&name, &text, mistake))
     }
 
-    /// Reads the profile and the ruleset alone, so that an outdated path in the file stops no audit.
+    /// Reads the profile, the ruleset and the images alone, so that an outdated path in the file stops no audit.
     pub(super) fn read_rules(path: &Path) -> Result<Self, Failure> {
         let (name, text) = text_file::read(path, "a TOML file with settings")?;
         let located = |mistake| locate(&name, &text, mistake);
         let written: WrittenRules = parse(&text).map_err(located)?;
         let ruleset = written.ruleset.map(|ruleset| parse_ruleset(&ruleset, &text)).transpose().map_err(located)?;
-        Ok(Self { profile: written.profile, ruleset, ..Self::default() })
+        let images = check_images(written.image).map_err(located)?;
+        Ok(Self { profile: written.profile, ruleset, images, ..Self::default() })
     }
 
     /// Returns the settings of a webhook that agrees with this file.
     pub(crate) fn defaults(&self) -> Defaults {
         let unset = Defaults::default();
-        Defaults { profile: self.profile.clone().unwrap_or(unset.profile), ruleset: self.ruleset, ..unset }
+        let profile = self.profile.clone().unwrap_or(unset.profile);
+        Defaults { profile, ruleset: self.ruleset, images: self.images.clone(), ..unset }
     }
 
     fn check(written: Written, text: &str, reach: &Reach, excludes: &mut Excludes) -> Result<Self, Mistake> {
@@ -217,6 +223,7 @@ impl SettingsFile {
             chart_folders: reach.resolve_all(&written.charts.map(list_folders).unwrap_or_default(), None)?,
             capabilities: check_capabilities(written.kube_version.as_ref(), written.api_versions)?,
             charts,
+            images: check_images(written.image)?,
             purposes: written.purpose.iter().map(|purpose| check_purpose(purpose, reach)).collect::<Result<_, _>>()?,
             ignored: written.ignore.iter().map(|ignore| check_ignore(ignore, reach)).collect::<Result<_, _>>()?,
         })
@@ -289,6 +296,15 @@ fn check_purpose(written: &WrittenPurpose, reach: &Reach) -> Result<Declaration,
         declaration.workloads.clone_from(workloads.get_ref());
     }
     Ok(declaration)
+}
+
+fn check_images(written: Vec<Spanned<ImageAlias>>) -> Result<Vec<ImageAlias>, Mistake> {
+    let mut images = Vec::new();
+    for alias in written {
+        let span = alias.span();
+        images.push(alias.into_inner().checked().map_err(|error| (span, error))?);
+    }
+    Ok(images)
 }
 
 fn canonicalize_listed(listed: &[Spanned<String>], reach: &Reach) -> Result<Vec<PathBuf>, Mistake> {

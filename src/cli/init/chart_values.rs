@@ -4,12 +4,13 @@ use std::path::{Path, PathBuf};
 
 use regex::Regex;
 
-use super::new_file::NewFile;
+use super::new_file::{NewFile, quote};
 use super::questions::say_below;
 use crate::cli::args::ruleset_notes::warn_of_unknown;
 use crate::cli::args::settings::Settings;
 use crate::cli::failure::Failure;
 use crate::manifests::{Boundary, list_sources, read_file};
+use crate::report::counted;
 
 pub(super) const VALUES: &str = "plimsoll-values.yaml";
 
@@ -23,6 +24,13 @@ pub(super) fn write(file: &NewFile, settings: &Settings, top: &Path) -> Result<(
     let ruleset = settings.file.ruleset.map(|ruleset| ruleset.nearest_known().to_string());
     let application = find_argo_application(settings, top);
     let write_to = if application.is_some() { "pods" } else { "workload" };
+    let mut images = Vec::new();
+    for alias in &settings.file.images {
+        images.push(format!("  - {{match: {}, like: {}}}\n", quote(&alias.pattern), quote(&alias.like)));
+    }
+    if !images.is_empty() {
+        images.insert(0, "\n# The copies of public images, as in plimsoll.toml.\nimages:\n".to_owned());
+    }
     let text = format!(
         "\
 # Values for Plimsoll's Helm chart.
@@ -36,14 +44,19 @@ profile: {profile}
 
 # workload or pods. Argo CD takes a patched workload for drift, so it needs pods.
 writeTo: {write_to}
-
+{}
 # The webhook does not read plimsoll.toml. Purposes reach it as the annotation plimsoll.dev/purpose,
 # which `plimsoll fix` writes into your manifests (with --unsafe where that restarts Pods).
 ",
-        ruleset.as_deref().unwrap_or_default()
+        ruleset.as_deref().unwrap_or_default(),
+        images.concat()
     );
     let ruleset = ruleset.map_or("no ruleset".to_owned(), |ruleset| format!("ruleset {ruleset}"));
-    if !file.write(&text, &format!("mode observe, {ruleset}, profile {profile}, writeTo {write_to}"))? {
+    let mut summary = format!("mode observe, {ruleset}, profile {profile}, writeTo {write_to}");
+    if !settings.file.images.is_empty() {
+        summary = format!("{summary}, {}", counted(settings.file.images.len(), "image"));
+    }
+    if !file.write(&text, &summary)? {
         return Ok(());
     }
     if let Some(application) = application {

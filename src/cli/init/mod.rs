@@ -3,8 +3,10 @@
 mod chart_values;
 mod charts;
 mod gitlab;
+mod images;
 mod new_file;
 mod questions;
+mod refusals;
 mod servers;
 mod settings_text;
 mod workflow;
@@ -17,6 +19,7 @@ use clap::Args;
 
 use self::chart_values::VALUES;
 use self::charts::Pairing;
+use self::images::Images;
 use self::new_file::NewFile;
 use self::questions::{Questions, say, say_below};
 use self::servers::{PurposeFlag, describe_cost, read_servers};
@@ -28,7 +31,7 @@ use super::output::print;
 use super::purposes::note_older_ruleset;
 use crate::kubernetes::shell_word;
 use crate::manifests::{find_repository, folder_of};
-use crate::policy::{ALL_PROFILE_NAMES, Defaults};
+use crate::policy::{ALL_PROFILE_NAMES, Defaults, ImageAlias};
 use crate::rules::ruleset::{BadRuleset, Ruleset, follows_purposes, shares_settings};
 
 const DEFAULT_PROFILE: &str = "resilient";
@@ -54,6 +57,9 @@ pub(crate) struct Init {
     /// It may be repeated. A purpose alone is for each server whose purpose is neither declared nor inferred.
     #[arg(long, value_name = "NAME=PURPOSE")]
     purpose: Vec<PurposeFlag>,
+    /// Declare a copy of a public image, as in registry.example.com/redis=redis; may be repeated.
+    #[arg(long, value_name = "IMAGE=PUBLIC", value_delimiter = ',')]
+    image_like: Vec<ImageAlias>,
     /// The ruleset to write; by default the newest.
     #[arg(long, value_name = "VERSION", value_parser = parse_known_ruleset)]
     ruleset: Option<Ruleset>,
@@ -130,6 +136,10 @@ impl Init {
     /// Refuses the flags that would need an edit of the existing settings.
     fn refuse_changes(&self, settings: &Settings) -> Result<(), Failure> {
         let written = settings.file.defaults();
+        if self.image_like.iter().any(|alias| !written.images.contains(alias)) {
+            let advice = "add `[[image]]` with `match` and `like` there, and leave out --image-like";
+            return Err(Failure::Usage(format!("{FILE} exists, and is never overwritten; {advice}")));
+        }
         let key = if self.profile.as_ref().is_some_and(|profile| *profile != written.profile) {
             "profile"
         } else if self.ruleset.is_some() && self.ruleset != written.ruleset {
@@ -159,6 +169,7 @@ impl Init {
         }
         survey.declare(&self.purpose)?;
         print(|page| survey.write_list(page))?;
+        let images = Images::ask(&self.image_like, &survey.copies, &mut questions)?;
         if follows_purposes(Some(ruleset)) {
             questions.ask_purposes(&mut survey.servers)?;
         } else if !self.purpose.is_empty() {
@@ -173,7 +184,7 @@ impl Init {
             None => questions.ask_profile(DEFAULT_PROFILE)?,
         };
         say("")?;
-        let text = settings_text::format(ruleset, profile, charts, &pairing, &survey.servers);
+        let text = settings_text::format(ruleset, profile, charts, &pairing, &images, &survey.servers);
         file.write(&text, &format!("ruleset {ruleset}, profile {profile}"))?;
         if guessed > 0 {
             say_below("Its [[chart]] entries pair charts with values files; correct them if you deploy others.")?;
@@ -183,6 +194,14 @@ impl Init {
         }
         if survey.servers.iter().any(servers::Server::is_inferred_queue) {
             say_below("Declare each inferred queue there, or `check` passes although it can lose jobs.")?;
+        }
+        if images.has_open() {
+            say_below(
+                "It has each unconfirmed image as a comment. In a script, confirm one with --image-like IMAGE=PUBLIC.",
+            )?;
+        }
+        if let Some(refused) = refusals::describe(&survey.project, &survey.boundary, &input.load_settings()?)? {
+            say_below(&refused)?;
         }
         Ok(pairing.commands)
     }

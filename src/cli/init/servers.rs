@@ -4,11 +4,12 @@ use std::path::PathBuf;
 use std::str::FromStr;
 use std::{fmt, io};
 
+use super::images::add_guesses;
 use crate::cli::args::project::{FileAccess, LoadedProject, ProjectArgs};
 use crate::cli::failure::Failure;
 use crate::cli::progress::Progress;
-use crate::manifests::{ChartEntry, ChartValues, ManifestSet, ManifestWorkload, Project, UnpairedValues};
-use crate::policy::Policies;
+use crate::manifests::{Boundary, ChartEntry, ChartValues, ManifestSet, ManifestWorkload, Project, UnpairedValues};
+use crate::policy::{ImageAlias, Policies};
 use crate::purpose::{KnownPurpose, Purpose};
 use crate::report::{Page, counted};
 use crate::rules::maxmemory::size;
@@ -23,6 +24,10 @@ pub(super) struct Survey {
     /// The charts whose values were guessed.
     pub(super) guessed: Vec<ChartEntry>,
     pub(super) unpaired: Vec<UnpairedValues>,
+    /// The images that look like copies of public ones.
+    pub(super) copies: Vec<ImageAlias>,
+    pub(super) project: Project,
+    pub(super) boundary: Boundary,
     /// True if something that may hold a Redis could not be read or rendered.
     may_lack_servers: bool,
 }
@@ -71,9 +76,10 @@ pub(super) fn read_servers(
     input.set_ruleset(Some(ruleset));
     let policies =
         Policies::pinned_profile("baseline", Some(ruleset)).map_err(|error| Failure::Run(error.to_string()))?;
-    let LoadedProject { project, policies, .. } = input.load(&settings, policies, FileAccess::Read)?;
-    let mut servers = Vec::new();
+    let LoadedProject { mut project, policies, .. } = input.load(&settings, policies, FileAccess::Read)?;
+    let (mut servers, mut copies) = (Vec::new(), Vec::new());
     for manifest in project.sets().flat_map(ManifestSet::workloads) {
+        add_guesses(&mut copies, &manifest);
         // Sentinels alone have no purpose.
         if manifest.workload.servers().next().is_some() || manifest.workload.is_dragonfly() {
             servers.push(Server::read(&manifest, &policies));
@@ -92,7 +98,10 @@ pub(super) fn read_servers(
         servers,
         may_lack_servers: may_lack_servers(&project),
         guessed: project.list_guessed_entries(),
-        unpaired: project.unpaired,
+        unpaired: std::mem::take(&mut project.unpaired),
+        copies,
+        project,
+        boundary: input.options.boundary.clone(),
     })
 }
 

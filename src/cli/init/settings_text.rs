@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use super::charts::Pairing;
+use super::images::Images;
 use super::new_file::quote;
 use super::servers::Server;
 use crate::kubernetes::printable;
@@ -15,6 +16,7 @@ pub(super) fn format(
     profile: &str,
     charts: &[&Path],
     pairing: &Pairing,
+    images: &Images,
     servers: &[Server],
 ) -> String {
     let mut sections = vec![
@@ -43,6 +45,7 @@ pub(super) fn format(
             "# Once this chart is there, Plimsoll pairs it by its keys. To settle that, write:\n# {lines}"
         ));
     }
+    sections.extend(images.format());
     sections.push(
         "# Purposes: a cache evicts keys when it is full, a store drops nothing, and a queue also keeps\n\
          # its jobs through a restart. `plimsoll fix` writes them as annotations, which the webhook reads."

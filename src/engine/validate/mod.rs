@@ -4,6 +4,7 @@ mod action;
 mod answer;
 mod brief;
 mod caps;
+mod copied_images;
 mod dry_run;
 mod lower_maxmemory;
 mod missed_mutation;
@@ -21,6 +22,7 @@ use serde_json::Value;
 use self::action::{action_at_admission, action_when_new, action_without_fix};
 use self::answer::{build_verdict, warn_of_findings};
 use self::brief::warn_of_worst;
+use self::copied_images::warn_of_copied_images;
 use self::dry_run::defer_denials;
 use self::lower_maxmemory::warn_of_lower_maxmemory;
 use self::missed_mutation::explain_unmutated;
@@ -142,6 +144,7 @@ fn warn_of_side_effects(policies: &Policies, review: &Review, judged: &[Judged])
     }
     let mut warnings = Vec::from_iter(review.assessor(policies).warn_of_early_raise(&review.request.object));
     warnings.extend(warn_of_shortage(policies, review));
+    warnings.extend(warn_of_copied_images(policies, review, judged));
     warnings.extend(review.assessor(policies).warn_of_adoption(&review.request.object));
     warnings
 }

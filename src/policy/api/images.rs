@@ -1,8 +1,12 @@
 //! `spec.images`: private images and mirrors, and the public images that they behave as.
 
-use schemars::JsonSchema;
-use serde::Deserialize;
+use std::fmt;
+use std::str::FromStr;
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::kubernetes::shell_word;
 use crate::workload::{is_known_image, split_image};
 use crate::yaml::{Diagnostic, Path};
 
@@ -13,17 +17,17 @@ pub(super) const MAX_IMAGES: usize = 64;
 const MAX_REFERENCE: usize = 512;
 
 /// A private image or a mirror, and the public image that it behaves as.
-#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ImageAlias {
     /// The image as manifests write it, with or without its tag; `*` matches any text: `registry.example.com/team/redis*`.
     #[serde(rename = "match")]
     #[schemars(length(min = 1, max = MAX_REFERENCE))]
-    pattern: String,
+    pub(crate) pattern: String,
     /// The public image whose entrypoint and configuration it has, such as `redis`, `valkey/valkey` or `bitnami/redis`.
     /// Without a tag, the private image's tag is taken for the version.
     #[schemars(length(min = 1, max = MAX_REFERENCE))]
-    like: String,
+    pub(crate) like: String,
 }
 
 impl ImageAlias {
@@ -41,6 +45,17 @@ impl ImageAlias {
             ((like, None), Some(tag)) => format!("{like}:{tag}"),
             _ => self.like.clone(),
         })
+    }
+
+    /// Returns the entry, or its first mistake.
+    pub(crate) fn checked(self) -> Result<Self, String> {
+        let of_pattern = self.find_pattern_error().map(|error| format!("`{}`: {error}", self.pattern.escape_debug()));
+        of_pattern.or_else(|| self.find_like_error()).map_or(Ok(self), Err)
+    }
+
+    /// Returns the option that gives this entry to a command.
+    pub(crate) fn to_option(&self) -> String {
+        format!("--image-like {}", shell_word(&self.to_string()))
     }
 
     fn find_pattern_error(&self) -> Option<String> {
@@ -66,6 +81,23 @@ impl ImageAlias {
         }
         let like = self.like.escape_debug();
         Some(format!("`{like}` is not a Redis image that Plimsoll knows; write one such as {EXAMPLES}"))
+    }
+}
+
+/// Reads `IMAGE=PUBLIC`, the value of `--image-like`.
+impl FromStr for ImageAlias {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let (pattern, like) =
+            text.split_once('=').ok_or("write IMAGE=PUBLIC, as in registry.example.com/redis=redis")?;
+        Self { pattern: pattern.to_owned(), like: like.to_owned() }.checked()
+    }
+}
+
+impl fmt::Display for ImageAlias {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{}={}", self.pattern, self.like)
     }
 }
 

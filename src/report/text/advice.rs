@@ -81,8 +81,8 @@ fn advise(finding: &Finding, workload: &Workload) -> Option<&'static str> {
         (_, Some(FactName::Memory)) => return None,
         (_, None) => "An image with a full version, and lines without placeholders, show what the server accepts.",
         _ if container.is_some_and(|container| !is_known_image(&container.image)) => {
-            "Say what a private image behaves like: put `images: [{match: IMAGE, like: redis}]` into a RedisPolicy, and pass \
-             it with --policy."
+            "If a private image is a copy of a public one, add `[[image]]` with `match = \"IMAGE\"` and `like = \"redis\"` to \
+             plimsoll.toml, as `plimsoll init` offers, or pass `--image-like IMAGE=redis`."
         }
         _ => "For values that only exist at startup, `plimsoll audit --live` asks the running server.",
     })

@@ -1,8 +1,10 @@
 //! `plimsoll init`. Its files are proved by the programs that read them.
 
+mod images;
 mod other_files;
 mod questions;
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::symlink;
 
@@ -184,5 +186,19 @@ fn folders_of_charts_are_written_or_repeated() {
         let out = init(&repository, &format!("--charts {folder}")).out;
         assert_eq!(settings(&repository).contains_key("charts"), is_written);
         assert_eq!(out.contains("plimsoll check . --charts "), !is_written, "{out}");
+    }
+}
+
+#[test]
+fn the_count_of_refusals_is_that_of_check() {
+    for (profile, refused) in [("baseline", 0), ("resilient", 3)] {
+        let repository = three_servers();
+        repository.write("good.yaml", REDIS);
+        let said = init(&repository, &format!("--profile {profile}")).out;
+        assert!(said.contains(&format!("The profile {profile} would refuse {refused} of 4 workloads")), "{said}");
+        let report = repository.check(". -o json").json();
+        let denials = report["findings"].as_array().unwrap().iter().filter(|finding| finding["action"] == "deny");
+        let names: BTreeSet<_> = denials.map(|finding| finding["workload"]["name"].as_str()).collect();
+        assert_eq!(names.len(), refused);
     }
 }

@@ -14,7 +14,7 @@ use crate::support::repository::{REDIS, Repository, answer};
 
 const APPLICATION: &str = "apiVersion: argoproj.io/v1alpha1\nkind: Application\nmetadata: {name: shop}\n";
 
-fn render(helm: &str, repository: &Repository) -> String {
+pub(super) fn render(helm: &str, repository: &Repository) -> String {
     let arguments = ["template", "plimsoll", CHART, "--kube-version=1.30.0", "-n", "plimsoll-system", "-f", VALUES];
     let rendered = answer(repository.command(tool(helm).unwrap()).args(arguments));
     assert_eq!(rendered.code, 0, "{}", rendered.err);
