@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::{RELEASE_0_2, RELEASE_0_4, RELEASES, file_of, read_json};
+use super::{RELEASE_0_2, RELEASE_0_4, RELEASE_0_5, RELEASES, file_of, read_json};
 use crate::support::command::{piped, plimsoll};
 
 #[test]
@@ -30,6 +30,12 @@ fn a_baseline_opens_whole() {
     }
 }
 
+#[test]
+fn an_audit_with_an_explained_incident_opens_whole() {
+    let file = file_of(RELEASE_0_5, "audit.json");
+    assert_contains(&plimsoll(&["report", &file, "-o", "json"]).json(), &read_json(&file), RELEASE_0_5);
+}
+
 /// Fails where `shown` lacks or changes anything of `saved`. It may have more fields.
 #[track_caller]
 fn assert_contains(shown: &Value, saved: &Value, at: &str) {
@@ -47,7 +53,7 @@ fn assert_contains(shown: &Value, saved: &Value, at: &str) {
 
 #[test]
 fn saved_findings_of_different_releases_are_compared() {
-    let [old, new, v0_2, v0_3, v0_4] = RELEASES.map(|release| file_of(release, "findings.json"));
+    let [old, new, v0_2, v0_3, v0_4, v0_5] = RELEASES.map(|release| file_of(release, "findings.json"));
     let counts = |one: &str, other: &str| {
         let summary = plimsoll(&["report", "diff", one, other, "-o", "json"]).json()["summary"].take();
         ["new", "fixed", "gone", "unchanged"].map(|status| summary[status].as_u64().unwrap())
@@ -60,6 +66,7 @@ fn saved_findings_of_different_releases_are_compared() {
     assert_eq!(counts(&new, &v0_2), [4, 0, 0, 8]);
     assert_eq!(counts(&v0_2, &v0_3), [0, 0, 0, 12]);
     assert_eq!(counts(&v0_3, &v0_4), [0, 0, 0, 12]);
+    assert_eq!(counts(&v0_4, &v0_5), [0, 0, 0, 12]);
     let trend = plimsoll(&["report", &new, &old]).out;
     let rows: Vec<&str> = trend.lines().skip_while(|line| !line.contains("over time")).skip(1).collect();
     assert!(rows[0].contains("undated") && rows[1].contains("2026-12-25"), "{trend}");

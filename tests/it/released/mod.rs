@@ -2,6 +2,7 @@
 //! server are in `chart::released`, `cluster::released` and `cluster::certificates::released`, so the filter `released::`
 //! runs them all. `tests/api/check.py` does the same for the public Rust API.
 
+mod exceptions;
 mod findings;
 mod post_renderer;
 mod rollouts;
@@ -18,7 +19,7 @@ use serde_json::Value;
 use crate::support::command::{plimsoll, root};
 
 /// The released commits, the oldest first.
-const RELEASES: [&str; 5] = ["df15a4f", "6d993d8", "544fe8d", "8f4318ca", "a863d077"];
+const RELEASES: [&str; 6] = ["df15a4f", "6d993d8", "544fe8d", "8f4318ca", "a863d077", "e6522db8"];
 
 /// The release 0.2.0: the first with a chart, a managed certificate, `plimsoll.toml` and baselines.
 pub(crate) const RELEASE_0_2: &str = RELEASES[2];
@@ -28,6 +29,9 @@ pub(crate) const RELEASE_0_3: &str = RELEASES[3];
 
 /// The release 0.4.0: the first with purposes.
 pub(crate) const RELEASE_0_4: &str = RELEASES[4];
+
+/// The release 0.5.0: the first with receipts, and with exceptions that last hours.
+const RELEASE_0_5: &str = RELEASES[5];
 
 /// Returns the path of a release's file, from the folder of the project.
 pub(crate) fn file_of(release: &str, name: &str) -> String {

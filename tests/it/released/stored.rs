@@ -10,7 +10,7 @@ use plimsoll::patch::{MARK_ANNOTATION, Mark};
 use plimsoll::policy::{PROFILE_NAMES, Policies};
 use serde_json::{Value, json};
 
-use super::{RELEASE_0_3, RELEASES, file_of, files_in, read, read_json};
+use super::{RELEASE_0_3, RELEASE_0_5, RELEASES, file_of, files_in, read, read_json};
 use crate::support::command::{piped, root};
 use crate::support::left_out::left_out;
 use crate::support::namespace::Namespace;
@@ -81,7 +81,7 @@ pub(crate) fn own_objects() -> Vec<Stored> {
             all.push(Stored::read(release, &path));
         }
     }
-    assert_eq!(all.len(), 122);
+    assert_eq!(all.len(), 126);
     all
 }
 
@@ -166,6 +166,10 @@ pub(crate) fn mark_of(object: &Value) -> Value {
 fn assert_mark_opens_whole(Stored { title, object, .. }: &Stored) {
     let (mark, written) = (Mark::of(object), mark_of(object));
     let mut copy = json!({"metadata": {}});
+    if let Some(receipt) = written.get("receipt") {
+        // Writing a mark keeps the receipt of the object.
+        copy["metadata"]["annotations"][MARK_ANNOTATION] = json!({"v": 1, "receipt": receipt}).to_string().into();
+    }
     mark.write(&mut copy);
     if let Some(record) = Record::of(object) {
         record.write(&mut copy);
@@ -227,6 +231,16 @@ fn an_adopted_workload_applied_again_restarts_nothing() {
         manifests: find_manifests(RELEASE_0_3, "running"),
         object: Arc::new(read_json(file_of(RELEASE_0_3, "adopted.json"))),
     });
+}
+
+#[test]
+fn the_output_of_fix_restarts_no_server_that_0_5_adopted() {
+    let stored = Stored::read(RELEASE_0_5, Path::new(&file_of(RELEASE_0_5, "stored/receipts--rates--adopted.json")));
+    let manifest = stored.read_manifests().workload.to_string();
+    let fix = ["fix", "-", "--no-config", "--profile", "resilient", "--ruleset", NEWEST_RULESET];
+    let fixed = documents(&piped(&fix, manifest).out).remove(0);
+    assert_ne!(fixed["spec"], stored.object["spec"], "the order of the buffer limits differs");
+    assert_restarts_nothing(&stored, &fixed, &[]);
 }
 
 #[test]
