@@ -3,27 +3,14 @@
 use super::new_file::quote;
 use super::questions::{Questions, say, say_below};
 use crate::cli::failure::Failure;
-use crate::manifests::ManifestWorkload;
 use crate::policy::ImageAlias;
-use crate::workload::{guess_original, split_image};
+use crate::workload::split_image;
 
 /// The private images of a repository.
 pub(super) struct Images {
     declared: Vec<ImageAlias>,
     /// The guesses that nobody has confirmed.
     open: Vec<ImageAlias>,
-}
-
-/// Adds a guess for each private image of a workload's servers, one for all tags.
-pub(super) fn add_guesses(guesses: &mut Vec<ImageAlias>, manifest: &ManifestWorkload) {
-    // An operator chooses how its image starts.
-    for container in manifest.workload.containers.iter().filter(|_| manifest.component().is_none()) {
-        let Some(like) = guess_original(container, manifest.object()) else { continue };
-        let pattern = split_image(&container.image).0.to_owned();
-        if guesses.iter().all(|guess| guess.pattern != pattern) {
-            guesses.extend(ImageAlias { pattern, like }.checked().ok());
-        }
-    }
 }
 
 impl Images {

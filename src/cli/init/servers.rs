@@ -4,7 +4,6 @@ use std::path::PathBuf;
 use std::str::FromStr;
 use std::{fmt, io};
 
-use super::images::add_guesses;
 use crate::cli::args::project::{FileAccess, LoadedProject, ProjectArgs};
 use crate::cli::failure::Failure;
 use crate::cli::progress::Progress;
@@ -14,7 +13,7 @@ use crate::purpose::{KnownPurpose, Purpose};
 use crate::report::{Page, counted};
 use crate::rules::maxmemory::size;
 use crate::rules::{Derivation, Ruleset};
-use crate::workload::Workload;
+use crate::workload::{Workload, guess_original, split_image};
 
 const EXAMPLE_LIMIT: u64 = 1 << 30;
 
@@ -103,6 +102,18 @@ pub(super) fn read_servers(
         project,
         boundary: input.options.boundary.clone(),
     })
+}
+
+/// Adds a guess for each private image of a workload's servers, one for all tags.
+fn add_guesses(guesses: &mut Vec<ImageAlias>, manifest: &ManifestWorkload) {
+    // An operator chooses how its image starts.
+    for container in manifest.workload.containers.iter().filter(|_| manifest.component().is_none()) {
+        let Some(like) = guess_original(container, manifest.object()) else { continue };
+        let pattern = split_image(&container.image).0.to_owned();
+        if guesses.iter().all(|guess| guess.pattern != pattern) {
+            guesses.extend(ImageAlias { pattern, like }.checked().ok());
+        }
+    }
 }
 
 fn may_lack_servers(project: &Project) -> bool {
