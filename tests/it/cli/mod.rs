@@ -45,6 +45,7 @@ mod paired_values;
 mod policy;
 mod reading;
 mod receivers;
+mod recorded_values;
 mod release_values;
 mod releases;
 mod render;
