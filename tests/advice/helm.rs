@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use super::control_plane::programs::client;
 use super::control_plane::run;
 use super::inputs::{Setting, parse, root};
+use super::keys::Reason;
 use super::left_out::left_out;
 use super::outcome::{Outcome, State};
 use super::walk::{Walk, shape_of};
@@ -51,6 +52,7 @@ fn follow_release(walk: &mut Walk, helm: &Path, chart: &Path, values: &Value, se
                     }
                     match render(helm, chart, &apply_value_edits(values, &alternative.values).unwrap()) {
                         Ok(objects) => {
+                            walk.keys.add(&name.to_string(), &alternative.values);
                             let after = &State::of(setting.declare(objects), policies);
                             walk.record(&place, &Outcome { before, after, advised, alternative, policies });
                         }
@@ -80,7 +82,13 @@ fn follow_charts(test: &str, key: &str, folder: &Path, settings: &[Setting]) {
             follow_release(&mut walk, &helm, &folder.join(name), &expand(release), settings);
         }
     }
+    // Only the public charts have the keys of the page, and a chart that is absent proves none.
+    let is_whole = key == "releases" && plan[key].as_object().unwrap().keys().all(|name| folder.join(name).is_dir());
+    let reasons: Vec<Reason> = serde_json::from_value(plan["without proof"].clone()).unwrap();
+    let unproved = if is_whole { walk.keys.list_faults(&reasons) } else { Vec::new() };
+    println!("{}", unproved.join("\n"));
     walk.finish(test, 40);
+    assert!(unproved.is_empty(), "add a release to tests/charts/advice.yaml for each key above, or a reason");
 }
 
 #[test]

@@ -8,6 +8,7 @@ mod cluster;
 mod control_plane;
 mod helm;
 mod inputs;
+mod keys;
 mod outcome;
 #[path = "../it/support/plain.rs"]
 mod plain;

@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::cluster::Updates;
 use super::inputs::{Input, Setting, write_stream};
+use super::keys::ProvedKeys;
 use super::outcome::{Outcome, State};
 use super::servers::Configurations;
 use crate::engine::{Advised, Alternative};
@@ -25,6 +26,7 @@ pub(super) struct Walk {
     count: usize,
     /// The rules of which a suggestion was followed.
     pub(super) rules: BTreeSet<String>,
+    pub(super) keys: ProvedKeys,
     /// One example of each kind of fault.
     faults: BTreeMap<String, String>,
     updates: Updates,

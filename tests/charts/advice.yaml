@@ -126,3 +126,6 @@ shapes:
   sentinels:
     - {redis.resources: *small, sentinel.quorum: 1}
     - {redis: {resources: *gib, config.maxmemory: 2gb}, persistentVolume.enabled: false, replicas: 2}
+
+# Keys of docs/reference/helm-values.md that no advice sets. `charts` are the starts of their titles.
+without proof: []
