@@ -113,7 +113,7 @@ impl<'a> ChartFix<'a> {
 
     /// Names the preset of Bitnami's charts that the container's resources come from.
     pub(crate) fn preset(&self) -> Option<&'static str> {
-        if !self.release.chart.is_bitnamis() {
+        if !self.release.chart.has_presets {
             return None;
         }
         let owns_request = self.context.owned.contains(&self.container.name, "resources.requests.memory");

@@ -43,7 +43,7 @@ impl ChartFix<'_> {
             Step::CpuLimit(cores) => self.set(&format!("{}.limits.cpu", keys.resources), *cores),
             Step::Field { object: None, at, value } => self.set(&self.find_key(at)?, value.clone()),
             Step::Quorum { new, .. } => self.set(chart.quorum?, *new),
-            Step::Purpose(purpose) => self.add(&chart.pod_annotations_key(keys), json!({PURPOSE: purpose.name()})),
+            Step::Purpose(purpose) => self.add(&keys.pod_annotations_key(), json!({PURPOSE: purpose.name()})),
             Step::Claim(size) => {
                 keys.persistence?;
                 let switches = keys.persistence_switches().map(|key| self.set(key, true));
@@ -61,16 +61,13 @@ impl ChartFix<'_> {
     /// Returns the key that a field of the workload is made from.
     fn find_key(&self, at: &Pointer) -> Option<String> {
         let chart = self.release.chart;
-        let section = self.keys.resources.strip_suffix("resources")?;
         if let Some(field) = at.as_str().strip_prefix(self.container.at.key("resources").as_str()) {
             return Some(format!("{}{}", self.keys.resources, field.replace('/', ".")));
         }
         match at.as_str() {
             "/spec/replicas" if self.workload.topology == Topology::Sentinel => chart.sentinel_pods.map(str::to_owned),
-            "/spec/replicas" if chart.name.ends_with("-cluster") => Some("cluster.nodes".to_owned()),
-            "/spec/podManagementPolicy" if chart.is_bitnamis() && section != "sentinel." => {
-                Some(format!("{section}podManagementPolicy"))
-            }
+            "/spec/replicas" => chart.cluster_pods.map(str::to_owned),
+            "/spec/podManagementPolicy" => self.keys.pod_management.map(str::to_owned),
             "/spec/template/spec/terminationGracePeriodSeconds" => self.keys.grace_period.map(str::to_owned),
             _ => None,
         }

@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
-use super::complete_values::{complete, set};
-use super::load::{Load, PersistenceKind, TopologyKind, name_of};
+use super::complete_values::{complete, set, set_all};
+use super::load::{PersistenceKind, TopologyKind};
 use super::manifest::Document;
 use super::sizes::{Sizes, quantity, sentinel_resources};
 use crate::purpose::PURPOSE;
@@ -12,23 +12,33 @@ use crate::workload::{Chart, Directives, Section, Topology};
 /// Why a chart can't take the sizes.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ChartError {
-    #[error("there is no chart `{0}`; write one of {names}", names = Chart::short_names().join(", "))]
+    #[error("there is no chart `{0}`; write one of {names}", names = list_ids())]
     Unknown(String),
     #[error("chart {chart} does not make this topology; give --topology {}", .makes.join(" or "))]
-    Topology { chart: String, makes: Vec<String> },
+    Topology { chart: String, makes: Vec<&'static str> },
+}
+
+fn list_ids() -> String {
+    Chart::list().iter().map(|chart| chart.id).collect::<Vec<_>>().join(", ")
 }
 
 pub(crate) fn chart_values(sizes: &Sizes, name: &str, release: &str) -> Result<Document, ChartError> {
-    let chart = Chart::by_short_name(name).ok_or_else(|| ChartError::Unknown(name.to_owned()))?;
+    let chart = Chart::list().into_iter().find(|chart| chart.id == name);
+    let chart = chart.ok_or_else(|| ChartError::Unknown(name.to_owned()))?;
     let load = &sizes.load;
-    let Some(shape) = shape_values(name, load.topology, load) else {
-        let all = <TopologyKind as clap::ValueEnum>::value_variants().iter();
-        let makes = all.filter(|topology| shape_values(name, **topology, load).is_some()).map(name_of).collect();
+    let Some(mode) = chart.modes.iter().find(|mode| mode.topology == topology_of(load.topology)) else {
+        let makes = chart.modes.iter().map(|mode| mode.topology.name()).collect();
         return Err(ChartError::Topology { chart: name.to_owned(), makes });
     };
     let mut values = json!({});
-    for (key, value) in shape {
-        set(&mut values, key, value);
+    set_all(&mut values, mode.values);
+    let append_only = if load.persistence.has_append_only_file() { "yes" } else { "no" };
+    for (key, value) in
+        [(mode.pods, json!(load.pods())), (mode.replicas, json!(load.replicas)), (mode.append_only, json!(append_only))]
+    {
+        if let Some(key) = key {
+            set(&mut values, key, value);
+        }
     }
     let mut remarks = vec![format!("Values of chart {name}.")];
     if load.persistence.has_append_only_file() {
@@ -42,17 +52,17 @@ pub(crate) fn chart_values(sizes: &Sizes, name: &str, release: &str) -> Result<D
         remarks.extend(add_directives(&mut values, section, sizes));
         remarks.extend(add_section(&mut values, section, sizes));
         if let Some(purpose) = load.purpose {
-            set(&mut values, &chart.pod_annotations_key(section), json!({PURPOSE: purpose}));
+            set(&mut values, &section.pod_annotations_key(), json!({PURPOSE: purpose}));
         }
     }
-    if let Some(sentinel) = chart.sentinel_section().filter(|_| load.topology == TopologyKind::Sentinel) {
+    if let Some(sentinel) = chart.sentinel.as_ref().filter(|_| load.topology == TopologyKind::Sentinel) {
         set(&mut values, sentinel.resources, sentinel_resources());
         if let Some((pods, quorum)) = chart.sentinel_pods.zip(chart.quorum) {
             set(&mut values, pods, load.pods().into());
             set(&mut values, quorum, (load.pods() / 2 + 1).into());
         }
     }
-    remarks.extend(complete(&mut values, (name, chart), &sections, sizes, release));
+    remarks.extend(complete(&mut values, (chart, mode), &sections, sizes, release));
     if matches!(load.persistence, PersistenceKind::Rdb | PersistenceKind::Both)
         && sections.iter().any(|section| section.grace_period.is_none())
     {
@@ -60,47 +70,6 @@ pub(crate) fn chart_values(sizes: &Sizes, name: &str, release: &str) -> Result<D
     }
     remarks.dedup();
     Ok(Document::new(sizes, remarks, values))
-}
-
-/// Returns the values that make a chart render a topology; `None` if it has no such mode.
-fn shape_values(chart: &str, topology: TopologyKind, load: &Load) -> Option<Vec<(&'static str, Value)>> {
-    use TopologyKind::{Cluster, Replication, Sentinel, Standalone};
-    let (pods, replicas) = (Value::from(load.pods()), Value::from(load.replicas));
-    let architecture = |name: &str| ("architecture", Value::from(name));
-    Some(match (chart, topology) {
-        ("bitnami-redis-cluster" | "bitnami-valkey-cluster", Cluster) => {
-            // The image writes this value over the line of the configuration.
-            let switch =
-                if chart == "bitnami-redis-cluster" { "redis.useAOFPersistence" } else { "valkey.useAOFPersistence" };
-            let append_only = if load.persistence.has_append_only_file() { "yes" } else { "no" };
-            vec![("cluster.nodes", pods), ("cluster.replicas", replicas), (switch, append_only.into())]
-        }
-        ("redis-ha", Sentinel) => Vec::new(),
-        ("bitnami-redis-cluster" | "bitnami-valkey-cluster" | "redis-ha", _) => return None,
-        (
-            "bitnami-redis" | "bitnami-valkey" | "bitnami-keydb" | "cloudpirates-redis" | "cloudpirates-valkey",
-            Standalone,
-        ) => {
-            vec![architecture("standalone")]
-        }
-        ("bitnami-redis" | "bitnami-valkey" | "bitnami-keydb", Replication) => {
-            vec![architecture("replication"), ("replica.replicaCount", replicas)]
-        }
-        ("bitnami-redis" | "bitnami-valkey" | "cloudpirates-redis" | "cloudpirates-valkey", Sentinel) => {
-            vec![architecture("replication"), ("sentinel.enabled", true.into())]
-        }
-        ("cloudpirates-redis" | "cloudpirates-valkey", Replication) => {
-            vec![architecture("replication"), ("replicaCount", pods)]
-        }
-        ("cloudpirates-redis", Cluster) => {
-            vec![architecture("cluster"), ("replicaCount", pods), ("clusterReplicaCount", replicas)]
-        }
-        ("groundhog2k-redis" | "groundhog2k-valkey", Sentinel) => vec![("haMode.enabled", true.into())],
-        ("valkey-helm", Replication) => vec![("replica.enabled", true.into()), ("replica.replicas", replicas)],
-        ("enapter-keydb", Standalone) => vec![("nodes", pods)],
-        (_, Standalone) => Vec::new(),
-        _ => return None,
-    })
 }
 
 fn topology_of(kind: TopologyKind) -> Topology {

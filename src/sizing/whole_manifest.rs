@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::complete_values::{PASSWORD_KEY, ask_for_secret, list_ingress_rules};
+use super::complete_values::{PASSWORD_KEY, ask_for_secret};
 use super::load::TopologyKind;
 use super::manifest::{Document, manifest_fragment};
 use super::sizes::Sizes;
@@ -35,10 +35,12 @@ pub(crate) fn whole_manifest(sizes: &Sizes, name: &str) -> Option<Vec<Document>>
     remarks.extend(ask_for_secret(&secret));
     let mut documents = vec![Document::new(sizes, remarks, set)];
     let ports = json!([{"name": "redis", "port": 6379}]);
+    // The namespace may reach all ports, and everybody the exporter's.
+    let ingress = json!([{"from": [{"podSelector": {}}]}, {"ports": [{"port": 9121}]}]);
     for (version, kind, spec) in [
         ("v1", "Service", json!({"clusterIP": "None", "selector": labels, "ports": ports})),
         ("policy/v1", "PodDisruptionBudget", json!({"maxUnavailable": 1, "selector": selector})),
-        ("networking.k8s.io/v1", "NetworkPolicy", json!({"podSelector": selector, "ingress": list_ingress_rules()})),
+        ("networking.k8s.io/v1", "NetworkPolicy", json!({"podSelector": selector, "ingress": ingress})),
     ] {
         let body = json!({"apiVersion": version, "kind": kind, "metadata": {"name": name}, "spec": spec});
         documents.push(Document { comments: Vec::new(), body });

@@ -69,7 +69,8 @@ impl Reason {
 
 #[test]
 fn a_key_needs_a_proof_or_a_reason() {
-    let reason = |key: &str| Reason { why: "why".to_owned(), charts: vec!["Harbor".to_owned()], keys: vec![key.into()] };
+    let reason =
+        |key: &str| Reason { why: "why".to_owned(), charts: vec!["Harbor".to_owned()], keys: vec![key.into()] };
     let mut proved = ProvedKeys::default();
     let limit = ValueEdit::Set { key: "redis.internal.resources.limits.memory".to_owned(), value: "1Gi".into() };
     proved.add("harbor-1.4.0-dev", &[limit]);

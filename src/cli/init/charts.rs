@@ -6,7 +6,8 @@ use std::path::{Path, PathBuf};
 use super::questions::{Questions, say};
 use crate::cli::failure::Failure;
 use crate::cli::output::print_bytes;
-use crate::manifests::{ChartEntry, ChartValues, PublicChart, UnpairedValues};
+use crate::manifests::{ChartEntry, ChartValues, UnpairedValues};
+use crate::workload::PublicChart;
 
 #[derive(Default)]
 pub(super) struct Pairing {
@@ -29,7 +30,7 @@ impl Pairing {
             }
             return charts.iter().try_for_each(|chart| print_bytes(format!("  {}\n", chart.pull_command()).as_bytes()));
         };
-        match PublicChart::ALL.iter().find(|chart| chart.id == answer && !is_chart(&answer)) {
+        match PublicChart::list().into_iter().find(|chart| chart.id == answer && !is_chart(&answer)) {
             None => self.entries.push(entry(answer)),
             Some(chart) if is_chart(&chart.folder()) => self.entries.push(entry(chart.folder())),
             Some(chart) => {
@@ -61,7 +62,7 @@ impl Pairing {
 fn ask_for_chart(file: &str, guess: Option<&str>, questions: &mut Questions) -> Result<Option<String>, Failure> {
     let question =
         format!("Which chart is {file} for? [{}]", guess.unwrap_or("a folder, or a name such as bitnami/redis"));
-    let ids: Vec<&str> = PublicChart::ALL.iter().map(|chart| chart.id).collect();
+    let ids: Vec<&str> = PublicChart::list().into_iter().map(|chart| chart.id).collect();
     while let Some(answer) = questions.read_answer(&question)? {
         if is_chart(&answer) || ids.contains(&answer.as_str()) {
             return Ok(Some(answer));

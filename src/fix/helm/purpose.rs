@@ -84,11 +84,8 @@ pub(super) fn annotated_purpose(step: &RenderedFix) -> Option<&str> {
 
 /// Lists the parts of the values that may describe the server.
 fn list_sections(step: &RenderedFix) -> Vec<Pointer> {
-    let container = step.container.as_ref();
-    match container.and_then(|container| container.release.zip(container.section)) {
-        Some((release, section)) => {
-            Vec::from_iter(below(&step.prefix, release.chart.pod_annotations_key(section).split('.')).parent())
-        }
+    match step.container.as_ref().and_then(|container| container.section) {
+        Some(section) => Vec::from_iter(below(&step.prefix, section.pod_annotations_key().split('.')).parent()),
         None => vec![step.prefix.key("redis"), step.prefix.key("valkey"), step.prefix.clone()],
     }
 }

@@ -202,7 +202,7 @@ fn list_containers(set: &ManifestSet, policies: &Policies) -> (BTreeMap<(Documen
         is_public_chart |= release.is_some() && subchart.is_none();
         for container in model.redis_containers() {
             let section = release.and_then(|release| release.section(container.role == Role::Sentinel));
-            let has_presets = release.is_some_and(|release| release.chart.is_bitnamis());
+            let has_presets = release.is_some_and(|release| release.chart.has_presets);
             let (name, at) = (container.name.clone(), container.at.clone());
             let lacks_maxmemory = container.config.as_ref().is_some_and(|config| config.maxmemory.is_unset());
             let has_stand_in = workload.has_stand_in();

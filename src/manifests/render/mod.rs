@@ -33,7 +33,6 @@ pub(crate) use self::gitops::purposes::add_deployed_purposes;
 pub(crate) use self::helm::capabilities::Capabilities;
 pub(crate) use self::helm::guessed::ChartEntry;
 pub(crate) use self::helm::loose_values::UnpairedValues;
-pub(crate) use self::helm::public_charts::PublicChart;
 pub(crate) use self::helm::rendered_again::{
     ChartFolder, HelmRelease, HelmReleases, InstalledRelease, ReleaseEdits, ValuesKind, ValuesSource,
 };

@@ -112,7 +112,7 @@ fn in_values(chart: &ChartFix) -> Option<Advice> {
     let repository = repository.trim_start_matches("docker.io/");
     let is_gone = repository.starts_with("bitnamilegacy/")
         || (repository.starts_with("bitnami/") && tag.is_some_and(|tag| tag != "latest"));
-    if chart.release.chart.is_bitnamis() && is_gone {
+    if !chart.release.chart.images.is_empty() && is_gone {
         steps.push(chart.set("metrics.image.repository", "bitnamilegacy/redis-exporter"));
         steps.push(chart.set("global.security.allowInsecureImages", true));
     }

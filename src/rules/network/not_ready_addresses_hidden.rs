@@ -11,7 +11,7 @@ use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{MountedFile, Scene, is_headless};
 use crate::rules::violation::Violation;
-use crate::workload::Topology;
+use crate::workload::{Chart, Topology};
 
 rule! {
     /// The governing Service hides the peers that a Pod needs to get ready
@@ -189,8 +189,9 @@ fn waits_for_dns(start: &str) -> bool {
 
 /// The chart redis-ha has no value for it.
 fn in_values(chart: &ChartFix) -> Option<Advice> {
-    let note = "chart redis-ha has no value for it: patch the Service, for example with a post-renderer";
-    (chart.release.chart.name == "redis-ha").then(|| Advice::Note(note.to_owned()))
+    let Chart { name, hides_unready_pods, .. } = chart.release.chart;
+    let note = format!("chart {name} has no value for it: patch the Service, for example with a post-renderer");
+    hides_unready_pods.then_some(Advice::Note(note))
 }
 
 #[cfg(test)]

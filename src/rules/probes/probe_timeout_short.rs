@@ -187,7 +187,7 @@ fn in_values(chart: &ChartFix) -> Option<Advice> {
     let liveness = chart.container.probes.liveness.as_ref();
     let is_like_liveness = liveness.is_some_and(|liveness| last_word(liveness) == last_word(probe));
     let may_share = kind == "startupProbe" || (kind == "readinessProbe" && is_like_liveness);
-    let shares_timeout = raises_command && may_share && chart.release.chart.is_bitnamis();
+    let shares_timeout = raises_command && may_share && chart.release.chart.has_probe_scripts;
     let mut keys = vec![format!("{prefix}{kind}.timeoutSeconds")];
     keys.extend(shares_timeout.then(|| format!("{prefix}livenessProbe.timeoutSeconds")));
     chart.advise(chart.set_each(&keys, &seconds.into()))

@@ -84,7 +84,7 @@ impl SceneRule for PasswordRegenerated {
         let is_used = |key: &&SecretKey| containers.iter().any(|container| takes_password(scene, container, key));
         let Some(SecretKey { secret, key }) = facts.random_keys.iter().find(is_used) else { return };
         let value = facts.values.as_ref().and_then(|values| {
-            let key = values.find_chart(scene.object(), &server.name)?.chart.existing_secret_key()?;
+            let key = values.find_chart(scene.object(), &server.name)?.chart.password_keys.secret?;
             Some(format!("{}{key}", values.prefix))
         });
         let message = format!(

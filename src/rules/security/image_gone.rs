@@ -102,7 +102,7 @@ fn find_gone_folder(image: &str) -> Option<&'static GoneFolder> {
 
 /// Names the values of Bitnami's charts, which refuse another repository unless they are told.
 fn in_values(chart: &ChartFix) -> Option<Advice> {
-    if !chart.release.chart.is_bitnamis() {
+    if chart.release.chart.images.is_empty() {
         return None;
     }
     let mut values = Vec::new();

@@ -110,7 +110,7 @@ fn has_only_masters(scene: &Scene) -> bool {
 /// Names the values of a chart that fix it.
 fn in_values(chart: &ChartFix) -> Option<Advice> {
     let is_cluster = chart.workload.topology == Topology::Cluster;
-    if is_cluster != chart.release.chart.name.ends_with("-cluster") {
+    if is_cluster != chart.release.chart.cluster_pods.is_some() {
         return None;
     }
     let remark = if is_cluster {

@@ -162,8 +162,7 @@ fn add_anti_affinity(scene: &Scene, apart_from: &Value) -> Fix {
 
 /// Names the value of a chart that holds the affinity: beside `resources`, except in redis-ha.
 fn in_values(chart: &ChartFix) -> Option<Advice> {
-    let section = chart.keys.resources.strip_suffix("resources").filter(|_| chart.release.chart.name != "redis-ha");
-    let key = format!("{}affinity", section.unwrap_or_default());
+    let key = chart.keys.affinity_key();
     let Some(terms) = chart.edited(PREFERRED) else { return Some(chart.point_to(&key)) };
     let mut step =
         chart.add(&key, json!({"podAntiAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": terms}}));

@@ -126,7 +126,7 @@ impl<'a> Search<'a> {
             ("requestedSize", _) => (Some("className"), Some("persistentVolumeClaimName")),
             _ if own_map == "persistentVolumeClaim" => (None, None),
             (_, Selector::Kind(_)) => (Some("storageClass"), None),
-            _ if own_map == "persistentVolume" || self.chart.chart.name.ends_with("-cluster") => {
+            _ if own_map == "persistentVolume" || self.chart.chart.cluster_pods.is_some() => {
                 (Some("storageClass"), None)
             }
             _ => (Some("storageClass"), Some("existingClaim")),
@@ -191,8 +191,8 @@ impl<'a> Search<'a> {
         let home = self.chart.server.resources;
         let key = format!("{section}resources");
         let whole = format!("{}{key}", self.start);
-        let is_bitnamis = self.chart.chart.is_bitnamis();
-        if is_bitnamis && has_preset(values, &format!("{prefix}{home}")) {
+        let has_presets = self.chart.chart.has_presets;
+        if has_presets && has_preset(values, &format!("{prefix}{home}")) {
             return;
         }
         if let Some(resources) = self.written(&key)
@@ -200,7 +200,7 @@ impl<'a> Search<'a> {
         {
             self.add(&key, Some(home), Intent::Resources(resources.clone()));
         } else if has_preset(values, &whole) && self.own(Some(home)).is_none() {
-            let home = if is_bitnamis { format!("{home}Preset") } else { home.to_owned() };
+            let home = if has_presets { format!("{home}Preset") } else { home.to_owned() };
             self.add(&format!("{key}Preset"), Some(&home), Intent::Preset);
         }
     }

@@ -38,7 +38,7 @@ impl ChartRelease {
             return None;
         }
         let has_default_preset =
-            self.chart.is_bitnamis() && !has_preset(values, &format!("{prefix}{}", self.server.resources));
+            self.chart.has_presets && !has_preset(values, &format!("{prefix}{}", self.server.resources));
         let enabled = unread.iter().filter(|top| values[**top]["enabled"] != false);
         for start in std::iter::once(prefix.to_owned()).chain(enabled.map(|top| format!("{top}."))) {
             for section in SECTIONS {

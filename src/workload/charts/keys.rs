@@ -2,11 +2,18 @@
 
 use serde_json::Value;
 
+use crate::workload::topology::Topology;
+
 /// A Helm chart, in the range of versions that share their keys.
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "the traits are independent")]
 pub(crate) struct Chart {
-    /// Its row in `docs/reference/helm-values.md`, with the versions whose keys were checked.
-    pub(super) documented: (&'static str, &'static str),
+    /// The name that `size --chart` takes. All versions share it.
+    pub(crate) id: &'static str,
+    /// A part of the addresses in its Chart.yaml, by which a copy in a repository is known to be somebody else's.
+    pub(super) publisher: Option<&'static str>,
+    /// Its address and its telling keys, if `init` offers it.
+    pub(super) public: Option<PublicChart>,
     /// The name in the label `helm.sh/chart` or `chart`.
     pub(crate) name: &'static str,
     /// The first version with these keys, as major and minor.
@@ -19,10 +26,22 @@ pub(crate) struct Chart {
     pub(crate) hides_config: bool,
     /// Whether its sections take whole probes, as `customLivenessProbe`.
     pub(super) takes_whole_probes: bool,
+    /// Whether a container gets a `resourcesPreset` until its `resources` hold a value.
+    pub(crate) has_presets: bool,
+    /// Whether its probes run Bitnami's scripts, which share timeouts. That for liveness accepts the reply MASTERDOWN.
+    pub(crate) has_probe_scripts: bool,
+    /// Whether its probes allow more than the 5 s that `size` would give them.
+    pub(crate) has_patient_probes: bool,
+    /// Whether it spreads its Pods over nodes by default.
+    pub(crate) spreads_pods: bool,
+    /// Whether its governing Service hides Pods that are not ready, whatever the values are.
+    pub(crate) hides_unready_pods: bool,
+    /// The topologies that it makes.
+    pub(crate) modes: &'static [Mode],
     /// The keys of its servers; the first that selects a workload holds.
     pub(super) servers: &'static [Section],
     /// The keys of its Sentinel containers.
-    pub(super) sentinel: Option<Section>,
+    pub(crate) sentinel: Option<Section>,
     /// Turns a password on: keys with their values.
     pub(crate) password: Option<&'static [ValueSetting]>,
     pub(crate) password_keys: PasswordKeys,
@@ -30,23 +49,51 @@ pub(crate) struct Chart {
     pub(crate) quorum: Option<&'static str>,
     /// The key of the number of Pods that run a Sentinel.
     pub(crate) sentinel_pods: Option<&'static str>,
+    /// The key of the number of Pods, in a chart that makes only a Cluster.
+    pub(crate) cluster_pods: Option<&'static str>,
     /// Adds Sentinels, or replicas to a Cluster: keys with their values.
     pub(crate) failover: Option<&'static [ValueSetting]>,
     /// The key that turns `redis_exporter` on.
     pub(crate) exporter: Option<&'static str>,
+    /// Creates a NetworkPolicy that admits the release's namespace, and everybody to the exporter: keys with their values.
+    pub(crate) namespace_policy: &'static [ValueSetting],
     /// The keys of Bitnami's images, by the name of their container. The server's is `image`.
     pub(crate) images: &'static [(&'static str, &'static str)],
 }
 
 impl Chart {
-    /// Returns the key that names an existing Secret with the password.
-    pub(crate) fn existing_secret_key(&self) -> Option<&'static str> {
-        self.password_keys.secret
+    pub(super) fn is_bitnamis(&self) -> bool {
+        self.publisher == Some("bitnami")
     }
+}
 
-    pub(crate) fn is_bitnamis(&self) -> bool {
-        self.documented.0.starts_with("Bitnami")
-    }
+/// A chart that `init` offers for a values file.
+#[derive(Debug)]
+pub(crate) struct PublicChart {
+    /// Its repository and its name.
+    pub(crate) id: &'static str,
+    /// The arguments by which Helm finds it.
+    pub(super) address: &'static str,
+    /// The keys that tell its values from those of some other charts.
+    pub(super) telling_keys: &'static [&'static str],
+}
+
+/// The values that make a new release of one topology.
+#[derive(Debug)]
+pub(crate) struct Mode {
+    pub(crate) topology: Topology,
+    /// Selects the topology: keys with their values.
+    pub(crate) values: &'static [ValueSetting],
+    /// The key of the number of all Pods.
+    pub(crate) pods: Option<&'static str>,
+    /// The key of the number of each master's replicas.
+    pub(crate) replicas: Option<&'static str>,
+    /// The key of a `yes` or `no` that the image writes over the line `appendonly`.
+    pub(crate) append_only: Option<&'static str>,
+    /// Replaces the defaults for which `check` fails: keys with their values. Null removes an earlier value.
+    pub(crate) extras: &'static [ValueSetting],
+    /// The id of a chart to take instead, if this one has a finding that none of its values ends.
+    pub(crate) better_chart: Option<&'static str>,
 }
 
 /// The keys that give a server its password. `None` means that the chart has no such key.
@@ -58,6 +105,8 @@ pub(crate) struct PasswordKeys {
     pub(crate) secret: Option<&'static str>,
     /// Names the key in that Secret.
     pub(crate) secret_key: Option<&'static str>,
+    /// The further values that a password from a Secret needs. `$SOURCE` stands for the `valueFrom` of a variable.
+    pub(crate) extras: &'static [ValueSetting],
 }
 
 /// The keys of one container. `None` means that the chart has no such key.
@@ -88,6 +137,12 @@ pub(crate) struct Section {
     pub(crate) disruption_budget: Option<&'static [ValueSetting]>,
     /// Takes the Pod's `terminationGracePeriodSeconds`.
     pub(crate) grace_period: Option<&'static str>,
+    /// Takes a StatefulSet's `podManagementPolicy`.
+    pub(crate) pod_management: Option<&'static str>,
+    /// Takes the Pod's affinity, if that is not beside `resources`.
+    pub(super) affinity: Option<&'static str>,
+    /// Takes the Pod's annotations, if they are not beside `resources`.
+    pub(super) pod_annotations: Option<&'static str>,
     /// Takes a Deployment's strategy type.
     pub(crate) strategy: Option<&'static str>,
     /// The section with `enabled` and `allowExternal` of a NetworkPolicy that admits clients by a label.
@@ -95,6 +150,26 @@ pub(crate) struct Section {
 }
 
 impl Section {
+    pub(crate) fn affinity_key(&self) -> String {
+        self.affinity.map_or_else(|| self.beside_resources("affinity"), str::to_owned)
+    }
+
+    pub(crate) fn pod_annotations_key(&self) -> String {
+        self.pod_annotations.map_or_else(|| self.beside_resources("podAnnotations"), str::to_owned)
+    }
+
+    fn beside_resources(&self, name: &str) -> String {
+        format!("{}{name}", self.resources.strip_suffix("resources").unwrap_or_default())
+    }
+
+    /// Lists the keys that have to be true for a claim.
+    pub(crate) fn persistence_switches(&self) -> impl Iterator<Item = &'static str> {
+        self.persistence.unwrap_or_default().iter().filter_map(|setting| match setting {
+            ValueSetting::To(key, "true") => Some(*key),
+            _ => None,
+        })
+    }
+
     /// Returns the lines that the chart drops once this key has a value.
     pub(crate) fn lines_replaced_by(&self, key: &str) -> &'static [&'static str] {
         if self.shared_lines == Some(key) { self.default_lines } else { &[] }
@@ -115,10 +190,13 @@ pub(crate) enum ValueSetting {
 impl ValueSetting {
     /// Returns the key and its value; `None` if the user has to supply that.
     pub(crate) fn literal(self) -> Option<(&'static str, Value)> {
-        match self {
-            Self::To(key, text) => Some((key, serde_json::from_str(text).unwrap_or_else(|_| text.into()))),
-            Self::Chosen(..) | Self::With(..) => None,
-        }
+        self.fill(&Value::Null)
+    }
+
+    /// Does the same, with this value in the place of `$SOURCE`.
+    pub(crate) fn fill(self, source: &Value) -> Option<(&'static str, Value)> {
+        let Self::To(key, text) = self else { return None };
+        Some((key, serde_json::from_str(&text.replace("$SOURCE", &source.to_string())).unwrap_or_else(|_| text.into())))
     }
 }
 

@@ -13,7 +13,9 @@ use serde_json::Value;
 
 pub(crate) use self::foreign::{ForeignValue, Intent, ReleaseValues};
 use self::keys::Selector;
-pub(crate) use self::keys::{Chart, DirectiveEdit, Directives, ParentChart, Section, ValueEdit, ValueSetting};
+pub(crate) use self::keys::{
+    Chart, DirectiveEdit, Directives, Mode, ParentChart, PublicChart, Section, ValueEdit, ValueSetting,
+};
 pub(crate) use self::presets::find_preset;
 use self::table::CHARTS;
 use crate::kubernetes::{field, json, text};

@@ -3,7 +3,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use super::table::CHARTS;
-use super::{Chart, ChartRelease, Section, ValueSetting};
+use super::{Chart, ChartRelease, Section, ValueSetting, version_of};
 
 const PAGE: &str = include_str!("../../../docs/reference/helm-values.md");
 
@@ -51,19 +51,19 @@ fn cells(row: &str) -> Vec<&str> {
     row.trim_matches('|').split('|').map(str::trim).collect()
 }
 
-/// The cell of a chart's row under this heading.
-fn cell(chart: &Chart, heading: &str) -> &'static str {
-    let title = chart.documented.0;
-    let mut rows = PAGE.lines().skip_while(|line| !(line.starts_with('|') && cells(line).contains(&heading)));
-    let column = cells(rows.next().unwrap()).iter().position(|cell| *cell == heading).unwrap();
-    let row = rows.map(cells).find(|row| row[0] == title);
-    row.unwrap_or_else(|| panic!("docs/reference/helm-values.md has no row for {title}"))[column]
+/// Returns the cell of a chart's row under this heading. The rows have the order of the table.
+fn cell(index: usize, heading: &str) -> &'static str {
+    let mut rows = PAGE.lines().filter(|line| line.starts_with("| ")).map(cells);
+    let column = rows.next().unwrap().iter().position(|cell| *cell == heading).unwrap();
+    rows.nth(index).unwrap_or_else(|| panic!("docs/reference/helm-values.md has no row for {}", CHARTS[index].id))
+        [column]
 }
 
-fn assert_keys(chart: &Chart, heading: &str, key_of: fn(&Section) -> Option<String>) {
-    let shown: BTreeSet<String> = cell(chart, heading).split('`').skip(1).step_by(2).map(str::to_owned).collect();
+fn assert_keys(index: usize, heading: &str, key_of: fn(&Section) -> Option<String>) {
+    let chart = &CHARTS[index];
+    let shown: BTreeSet<String> = cell(index, heading).split('`').skip(1).step_by(2).map(str::to_owned).collect();
     let keys: BTreeSet<String> = chart.servers.iter().chain(&chart.sentinel).filter_map(key_of).collect();
-    assert_eq!(shown, keys, "docs/reference/helm-values.md: {heading} of {}", chart.documented.0);
+    assert_eq!(shown, keys, "docs/reference/helm-values.md: {heading} of {}", chart.id);
 }
 
 /// Lists the keys of a chart that have no column of their own.
@@ -91,13 +91,17 @@ fn list_other_keys(chart: &Chart) -> BTreeSet<String> {
 
 #[test]
 fn the_page_shows_the_table() {
-    for chart in CHARTS {
-        assert_eq!(cell(chart, "versions tried"), chart.documented.1);
-        assert_keys(chart, "value for maxmemory", |section| Some(section.directives?.key("maxmemory")));
-        assert_keys(chart, "value for the limit", |section| Some(section.resources.to_owned()));
+    for (index, chart) in CHARTS.iter().enumerate() {
+        let title = cell(index, "chart").split(',').next().unwrap();
+        assert_eq!(title.to_lowercase().replace(' ', "-"), chart.id, "row {index} of docs/reference/helm-values.md");
+        for version in cell(index, "versions tried").split(", ") {
+            assert!(version_of(&format!("-{version}"), "") >= Some(chart.since), "{title} {version}");
+        }
+        assert_keys(index, "value for maxmemory", |section| Some(section.directives?.key("maxmemory")));
+        assert_keys(index, "value for the limit", |section| Some(section.resources.to_owned()));
         let others: BTreeSet<String> =
-            cell(chart, "other values").split('`').skip(1).step_by(2).map(str::to_owned).collect();
-        assert_eq!(others, list_other_keys(chart), "other values of {}", chart.documented.0);
-        assert_keys(chart, "value for probes", |section| Some(format!("{}livenessProbe", section.probes?)));
+            cell(index, "other values").split('`').skip(1).step_by(2).map(str::to_owned).collect();
+        assert_eq!(others, list_other_keys(chart), "other values of {}", chart.id);
+        assert_keys(index, "value for probes", |section| Some(format!("{}livenessProbe", section.probes?)));
     }
 }

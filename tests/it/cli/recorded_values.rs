@@ -19,8 +19,11 @@ fn condense(text: &str) -> Vec<String> {
 
 #[test]
 fn the_values_of_size() {
-    const LOADS: [&str; 3] =
-        ["--data 1Gi --purpose cache", "--data 1Gi --purpose queue --profile resilient", "--data 8Gi --persistence rdb"];
+    const LOADS: [&str; 3] = [
+        "--data 1Gi --purpose cache",
+        "--data 1Gi --purpose queue --profile resilient",
+        "--data 8Gi --persistence rdb",
+    ];
     let refusal = plimsoll(&["size", "--data", "1Gi", "--chart", "none"]).err;
     let mut record = vec![refusal.clone()];
     for chart in refusal.trim().split_once("one of ").unwrap().1.split(", ") {

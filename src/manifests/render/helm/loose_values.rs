@@ -7,7 +7,6 @@ use serde_json::Value;
 
 use super::chart::{Chart, list_dependencies};
 use super::environment::{is_sample, is_shared, is_shared_by, is_usual_word, names_stage, split_words};
-use super::public_charts::PublicChart;
 use crate::manifests::boundary::Boundary;
 use crate::manifests::files::CHART;
 use crate::manifests::render::sources::bundled::read_defaults;
@@ -15,6 +14,7 @@ use crate::manifests::render::sources::paths::Named;
 use crate::manifests::render::sources::signs::is_server;
 use crate::manifests::render::tools::vetted_copy::ChartFiles;
 use crate::manifests::render::trace::layer::Layer;
+use crate::workload::PublicChart;
 
 /// Top keys of other tools' files: Compose, CI, Spring, helm-unittest, API descriptions, Prometheus, Ansible and Skaffold.
 const FOREIGN_KEYS: [&str; 10] =

@@ -7,11 +7,11 @@ use super::inventory::{Inventory, parse_values};
 use crate::manifests::files::CHART;
 use crate::manifests::render::helm::chart::Chart;
 use crate::manifests::render::helm::loose_values::{UnpairedValues, is_foreign, is_of_server_chart, list_names};
-use crate::manifests::render::helm::public_charts::PublicChart;
 use crate::manifests::render::sources::bundled::{bundles_server, read_defaults};
 use crate::manifests::render::sources::paths::Named;
 use crate::manifests::render::sources::signs::Sign;
 use crate::manifests::render::trace::layer::Layer;
+use crate::workload::PublicChart;
 use crate::yaml::Diagnostic;
 
 /// Keys that the settings of a client don't have.

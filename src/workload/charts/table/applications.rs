@@ -5,7 +5,8 @@ use crate::workload::charts::keys::ValueSetting::{To, With};
 use crate::workload::charts::keys::{Chart, Directives, Section, Selector};
 
 pub(super) const ARGO_CD: Chart = Chart {
-    documented: ("argo-cd", "10.1.1"),
+    id: "argo-cd",
+    publisher: Some("argoproj/argo-helm"),
     name: "argo-cd",
     exporter: Some("redis.exporter.enabled"),
     servers: &[Section {
@@ -21,13 +22,15 @@ pub(super) const ARGO_CD: Chart = Chart {
 };
 
 pub(super) const HARBOR: Chart = Chart {
-    documented: ("Harbor", "1.4.0-dev"),
+    id: "harbor",
+    publisher: Some("goharbor"),
     name: "harbor",
     signs: &["/var/lib/redis"],
     servers: &[Section {
         selector: Selector::Component("redis"),
         resources: "redis.internal.resources",
         probes: Some("redis.internal."),
+        pod_annotations: Some("redis.podAnnotations"),
         persistence: Some(&[To("persistence.enabled", "true")]),
         claim_size: Some("persistence.persistentVolumeClaim.redis.size"),
         ..SECTION
@@ -36,7 +39,7 @@ pub(super) const HARBOR: Chart = Chart {
 };
 
 pub(super) const AIRFLOW: Chart = Chart {
-    documented: ("Apache Airflow", "1.15.1"),
+    id: "apache-airflow",
     name: "airflow",
     signs: &["redis-db"],
     servers: &[Section {
@@ -50,7 +53,7 @@ pub(super) const AIRFLOW: Chart = Chart {
 };
 
 pub(super) const FALCOSIDEKICK: Chart = Chart {
-    documented: ("Falcosidekick", "0.14.0"),
+    id: "falcosidekick",
     name: "falcosidekick",
     password: Some(&[With("", "webui.redis.password"), With(" or ", "webui.redis.existingSecret")]),
     servers: &[Section {
@@ -65,7 +68,7 @@ pub(super) const FALCOSIDEKICK: Chart = Chart {
 };
 
 pub(super) const SOURCEGRAPH: Chart = Chart {
-    documented: ("Sourcegraph", "5.11.0"),
+    id: "sourcegraph",
     name: "sourcegraph",
     servers: &[
         Section {

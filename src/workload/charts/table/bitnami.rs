@@ -1,8 +1,11 @@
 //! Bitnami's charts.
 
-use super::{ADD_SENTINELS, AT_TOP, CHART, SECTION, SENTINEL, UNDER_AUTH};
+use super::{
+    ADD_SENTINELS, AT_TOP, CHART, ONE_SERVER, REPLICATION, SECTION, SENTINEL, SENTINELS, STANDALONE, UNDER_AUTH,
+};
 use crate::workload::charts::keys::ValueSetting::{self, To};
-use crate::workload::charts::keys::{Chart, Directives, Section, Selector};
+use crate::workload::charts::keys::{Chart, Directives, Mode, PublicChart, Section, Selector};
+use crate::workload::topology::Topology::Cluster;
 
 /// A section of Bitnami's `redis`, `valkey` or `keydb`, for the workloads of one component.
 macro_rules! bitnami {
@@ -19,13 +22,43 @@ macro_rules! bitnami {
             claim_size: Some(concat!($section, ".persistence.size")),
             disruption_budget: Some(&[To(concat!($section, ".pdb.create"), "true")]),
             grace_period: Some(concat!($section, ".terminationGracePeriodSeconds")),
+            pod_management: Some(concat!($section, ".podManagementPolicy")),
             network_policy: Some("networkPolicy"),
             ..SECTION
         }
     };
 }
 
-const IMAGES: &[(&str, &str)] = &[("metrics", "metrics.image"), ("volume-permissions", "volumePermissions.image")];
+/// The mode with replicas. Their own livenessProbe fails while the master is away, so they get this script instead.
+macro_rules! replication {
+    ($script:literal) => {
+        Mode {
+            replicas: Some("replica.replicaCount"),
+            extras: &[
+                To("replica.livenessProbe", "null"),
+                To("replica.customLivenessProbe.exec.command", concat!(r#"["sh", "-c", ""#, $script, r#" 5"]"#)),
+                To("replica.customLivenessProbe", PROBE_TIMING),
+            ],
+            ..REPLICATION
+        }
+    };
+}
+
+const PROBE_TIMING: &str = r#"{"initialDelaySeconds": 20, "timeoutSeconds": 6, "failureThreshold": 5}"#;
+
+const BITNAMI: Chart = Chart {
+    publisher: Some("bitnami"),
+    signs: &["bitnami"],
+    takes_whole_probes: true,
+    has_presets: true,
+    has_probe_scripts: true,
+    spreads_pods: true,
+    password: Some(&[To("auth.enabled", "true")]),
+    password_keys: UNDER_AUTH,
+    exporter: Some("metrics.enabled"),
+    images: &[("metrics", "metrics.image"), ("volume-permissions", "volumePermissions.image")],
+    ..CHART
+};
 
 const MASTER: Section = bitnami!("master", "master");
 const PRIMARY: Section = bitnami!("primary", "primary");
@@ -35,26 +68,34 @@ const NODE: Section =
     Section { grace_period: Some("sentinel.terminationGracePeriodSeconds"), ..bitnami!("node", "replica") };
 
 pub(super) const REDIS: Chart = Chart {
-    documented: ("Bitnami redis, from 19.5", "19.6.4, 20.6.3, 23.1.1"),
+    id: "bitnami-redis",
+    public: Some(PublicChart {
+        id: "bitnami/redis",
+        address: "oci://registry-1.docker.io/bitnamicharts/redis",
+        telling_keys: &[
+            "architecture",
+            "master",
+            "commonConfiguration",
+            "replica.replicaCount",
+            "replica.resources",
+            "sentinel.masterSet",
+        ],
+    }),
     name: "redis",
-    password: Some(&[To("auth.enabled", "true")]),
-    password_keys: UNDER_AUTH,
     since: (19, 5),
-    signs: &["bitnami"],
     config_map: Some("-configuration"),
-    takes_whole_probes: true,
+    modes: &[ONE_SERVER, replication!("/health/ping_liveness_local.sh"), SENTINELS],
     servers: &[MASTER, REPLICA, NODE],
     sentinel: Some(SENTINEL),
     quorum: Some("sentinel.quorum"),
     sentinel_pods: Some("replica.replicaCount"),
-    failover: ADD_SENTINELS,
-    exporter: Some("metrics.enabled"),
+    failover: Some(ADD_SENTINELS),
     images: &[
         ("sentinel", "sentinel.image"),
         ("metrics", "metrics.image"),
         ("volume-permissions", "volumePermissions.image"),
     ],
-    ..CHART
+    ..BITNAMI
 };
 
 /// The default of `minAvailable` is 1, which keeps no quorum.
@@ -62,7 +103,6 @@ const PDB_CREATE: Option<&[ValueSetting]> =
     Some(&[To("pdb.create", "true"), To("pdb.minAvailable", "0"), To("pdb.maxUnavailable", "1")]);
 
 pub(super) const REDIS_16: Chart = Chart {
-    documented: ("Bitnami redis, 16.3 to 19.4", "16.13.2, 17.9.4"),
     since: (16, 3),
     servers: &[
         Section { disruption_budget: PDB_CREATE, ..MASTER },
@@ -74,7 +114,6 @@ pub(super) const REDIS_16: Chart = Chart {
 
 /// With Sentinel a server reads `master` or `replica`, by the role that it starts in.
 pub(super) const REDIS_14: Chart = Chart {
-    documented: ("Bitnami redis, 14 to 16.2", "14.0.2"),
     since: (14, 0),
     servers: &[
         Section { disruption_budget: PDB_CREATE, ..MASTER },
@@ -91,14 +130,13 @@ pub(super) const REDIS_14: Chart = Chart {
 
 /// Also published as `stable/redis`. Its workloads have no component label.
 pub(super) const REDIS_10: Chart = Chart {
-    documented: ("Bitnami redis, 10 to 13", "10.5.7, 12.10.1"),
+    id: "bitnami-redis",
     name: "redis",
     password: Some(&[To("usePassword", "true")]),
     password_keys: AT_TOP,
     since: (10, 0),
     signs: &["/opt/bitnami/redis/mounted-etc"],
-    exporter: Some("metrics.enabled"),
-    images: IMAGES,
+    takes_whole_probes: false,
     servers: &[
         Section {
             selector: Selector::NameEnd("-master"),
@@ -117,11 +155,23 @@ pub(super) const REDIS_10: Chart = Chart {
             ..bitnami!("slave", "slave")
         },
     ],
-    ..CHART
+    ..BITNAMI
 };
 
 pub(super) const VALKEY: Chart = Chart {
-    documented: ("Bitnami valkey, from 2.3", "4.0.2"),
+    id: "bitnami-valkey",
+    public: Some(PublicChart {
+        id: "bitnami/valkey",
+        address: "oci://registry-1.docker.io/bitnamicharts/valkey",
+        telling_keys: &[
+            "architecture",
+            "primary",
+            "commonConfiguration",
+            "replica.replicaCount",
+            "replica.resources",
+            "sentinel.primarySet",
+        ],
+    }),
     name: "valkey",
     since: (2, 3),
     servers: &[PRIMARY, REPLICA, NODE],
@@ -130,7 +180,6 @@ pub(super) const VALKEY: Chart = Chart {
 
 /// Versions before 2 call the primary `master`. No key gives the Sentinels a PodDisruptionBudget.
 pub(super) const VALKEY_0: Chart = Chart {
-    documented: ("Bitnami valkey, up to 2.2", "0.3.17"),
     since: (0, 0),
     servers: &[PRIMARY, MASTER, REPLICA, Section { disruption_budget: None, ..NODE }],
     ..VALKEY
@@ -151,17 +200,12 @@ macro_rules! keydb {
 }
 
 pub(super) const KEYDB: Chart = Chart {
-    documented: ("Bitnami keydb", "0.5.23"),
+    id: "bitnami-keydb",
     name: "keydb",
-    password: Some(&[To("auth.enabled", "true")]),
-    password_keys: UNDER_AUTH,
-    signs: &["bitnami"],
     config_map: Some("-config"),
-    takes_whole_probes: true,
+    modes: &[ONE_SERVER, replication!("/opt/bitnami/scripts/health/ping_liveness_local.sh")],
     servers: &[keydb!("master"), keydb!("replica")],
-    exporter: Some("metrics.enabled"),
-    images: IMAGES,
-    ..CHART
+    ..BITNAMI
 };
 
 /// The section of Bitnami's `redis-cluster` or `valkey-cluster`.
@@ -174,29 +218,42 @@ macro_rules! bitnami_cluster {
             persistence: Some(&[To("persistence.enabled", "true")]),
             claim_size: Some("persistence.size"),
             disruption_budget: PDB_CREATE,
+            pod_management: Some(concat!($section, ".podManagementPolicy")),
             network_policy: Some("networkPolicy"),
             ..SECTION
         }
     };
 }
 
+const CLUSTER: Mode =
+    Mode { topology: Cluster, pods: Some("cluster.nodes"), replicas: Some("cluster.replicas"), ..STANDALONE };
+
 pub(super) const REDIS_CLUSTER: Chart = Chart {
-    documented: ("Bitnami redis-cluster", "10.3.0, 13.0.5"),
+    id: "bitnami-redis-cluster",
+    public: Some(PublicChart {
+        id: "bitnami/redis-cluster",
+        address: "oci://registry-1.docker.io/bitnamicharts/redis-cluster",
+        telling_keys: &["cluster.nodes", "usePassword", "password", "persistence", "redis"],
+    }),
     name: "redis-cluster",
     password: Some(&[To("usePassword", "true")]),
     password_keys: AT_TOP,
-    signs: &["bitnami"],
-    takes_whole_probes: true,
+    modes: &[Mode { append_only: Some("redis.useAOFPersistence"), ..CLUSTER }],
+    cluster_pods: CLUSTER.pods,
     servers: &[Section { grace_period: Some("redis.terminationGracePeriodSeconds"), ..bitnami_cluster!("redis") }],
     failover: Some(&[To("cluster.nodes", "6"), To("cluster.replicas", "1")]),
-    exporter: Some("metrics.enabled"),
-    images: IMAGES,
-    ..CHART
+    ..BITNAMI
 };
 
 pub(super) const VALKEY_CLUSTER: Chart = Chart {
-    documented: ("Bitnami valkey-cluster", "3.0.24"),
+    id: "bitnami-valkey-cluster",
+    public: Some(PublicChart {
+        id: "bitnami/valkey-cluster",
+        address: "oci://registry-1.docker.io/bitnamicharts/valkey-cluster",
+        telling_keys: &["cluster.nodes", "usePassword", "password", "persistence", "valkey"],
+    }),
     name: "valkey-cluster",
+    modes: &[Mode { append_only: Some("valkey.useAOFPersistence"), ..CLUSTER }],
     servers: &[bitnami_cluster!("valkey")],
     ..REDIS_CLUSTER
 };

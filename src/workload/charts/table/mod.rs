@@ -1,12 +1,12 @@
-//! The charts whose values findings name. A new chart is an entry here, a row in `docs/reference/helm-values.md`,
-//! and releases in `tests/charts/advice.yaml` whose advice names its keys.
+//! The known charts. "Add a chart" in CONTRIBUTING.md has the recipe for a new one.
 
 mod applications;
 mod bitnami;
 mod servers;
 
-use super::keys::{Chart, PasswordKeys, Section, Selector};
+use super::keys::{Chart, Mode, PasswordKeys, Section, Selector};
 use crate::workload::charts::keys::ValueSetting::{self, To};
+use crate::workload::topology::Topology::{Replication, Sentinel, Standalone};
 
 /// The first entry that matches holds, so newer versions of a chart come first.
 pub(super) const CHARTS: &[Chart] = &[
@@ -34,22 +34,35 @@ pub(super) const CHARTS: &[Chart] = &[
     applications::SOURCEGRAPH,
 ];
 
+/// The publishers whose charts `init` offers first, in this order.
+pub(super) const USUAL_PUBLISHERS: [&str; 4] = ["bitnami", "cloudpirates", "valkey-io", "groundhog2k"];
+
 const CHART: Chart = Chart {
-    documented: ("", ""),
+    id: "",
+    publisher: None,
+    public: None,
     name: "",
     since: (0, 0),
     signs: &[],
     config_map: None,
     hides_config: false,
     takes_whole_probes: false,
+    has_presets: false,
+    has_probe_scripts: false,
+    has_patient_probes: false,
+    spreads_pods: false,
+    hides_unready_pods: false,
+    modes: &[STANDALONE],
     servers: &[],
     sentinel: None,
     password: None,
-    password_keys: PasswordKeys { switch: None, literal: None, secret: None, secret_key: None },
+    password_keys: PasswordKeys { switch: None, literal: None, secret: None, secret_key: None, extras: &[] },
     quorum: None,
     sentinel_pods: None,
+    cluster_pods: None,
     failover: None,
     exporter: None,
+    namespace_policy: &[],
     images: &[],
 };
 
@@ -67,20 +80,38 @@ const SECTION: Section = Section {
     claim_size: None,
     disruption_budget: None,
     grace_period: None,
+    pod_management: None,
+    affinity: None,
+    pod_annotations: None,
     strategy: None,
     network_policy: None,
 };
 
 const SENTINEL: Section = Section { resources: "sentinel.resources", probes: Some("sentinel."), ..SECTION };
 
-const ADD_SENTINELS: Option<&[ValueSetting]> =
-    Some(&[To("architecture", "replication"), To("sentinel.enabled", "true")]);
+const STANDALONE: Mode = Mode {
+    topology: Standalone,
+    values: &[],
+    pods: None,
+    replicas: None,
+    append_only: None,
+    extras: &[],
+    better_chart: None,
+};
+
+// The modes of charts that have the key `architecture`.
+const ONE_SERVER: Mode = Mode { values: &[To("architecture", "standalone")], ..STANDALONE };
+const REPLICATION: Mode = Mode { topology: Replication, values: &[To("architecture", "replication")], ..STANDALONE };
+const SENTINELS: Mode = Mode { topology: Sentinel, values: ADD_SENTINELS, ..STANDALONE };
+
+const ADD_SENTINELS: &[ValueSetting] = &[To("architecture", "replication"), To("sentinel.enabled", "true")];
 
 const UNDER_AUTH: PasswordKeys = PasswordKeys {
     switch: Some("auth.enabled"),
     literal: Some("auth.password"),
     secret: Some("auth.existingSecret"),
     secret_key: Some("auth.existingSecretPasswordKey"),
+    extras: &[],
 };
 
 const AT_TOP: PasswordKeys = PasswordKeys {
@@ -88,4 +119,5 @@ const AT_TOP: PasswordKeys = PasswordKeys {
     literal: Some("password"),
     secret: Some("existingSecret"),
     secret_key: Some("existingSecretPasswordKey"),
+    extras: &[],
 };

@@ -1,11 +1,35 @@
 //! Charts of other publishers that install only a server.
 
-use super::{ADD_SENTINELS, AT_TOP, CHART, SECTION, SENTINEL, UNDER_AUTH};
-use crate::workload::charts::keys::ValueSetting::{Chosen, To, With};
-use crate::workload::charts::keys::{Chart, Directives, PasswordKeys, Section, Selector};
+use super::{
+    ADD_SENTINELS, AT_TOP, CHART, ONE_SERVER, REPLICATION, SECTION, SENTINEL, SENTINELS, STANDALONE, UNDER_AUTH,
+};
+use crate::workload::charts::keys::ValueSetting::{self, Chosen, To, With};
+use crate::workload::charts::keys::{Chart, Directives, Mode, PasswordKeys, PublicChart, Section, Selector};
+use crate::workload::topology::Topology::{Cluster, Replication};
+
+/// Admits the namespace to all ports, and everybody to the exporter's.
+const INGRESS: ValueSetting =
+    To("networkPolicy.ingress", r#"[{"from": [{"podSelector": {}}]}, {"ports": [{"port": 9121}]}]"#);
+
+const REDIS_HA_INGRESS: &str =
+    r#"[{"selectors": [{"podSelector": {}}]}, {"selectors": [{"namespaceSelector": {}}], "ports": [{"port": 9121}]}]"#;
 
 pub(super) const REDIS_HA: Chart = Chart {
-    documented: ("redis-ha, also in Argo CD", "4.39.0"),
+    id: "redis-ha",
+    publisher: Some("dandydeveloper"),
+    public: Some(PublicChart {
+        id: "dandydev/redis-ha",
+        address: "redis-ha --repo https://dandydeveloper.github.io/charts",
+        telling_keys: &[
+            "replicas",
+            "haproxy",
+            "hardAntiAffinity",
+            "persistentVolume",
+            "redis",
+            "redis.config",
+            "redis.masterGroupName",
+        ],
+    }),
     name: "redis-ha",
     password: Some(&[To("auth", "true"), With(", with ", "existingSecret")]),
     password_keys: PasswordKeys {
@@ -13,15 +37,22 @@ pub(super) const REDIS_HA: Chart = Chart {
         literal: Some("redisPassword"),
         secret: Some("existingSecret"),
         secret_key: Some("authKey"),
+        extras: &[],
     },
     since: (4, 0),
     signs: &["/readonly-config"],
+    has_patient_probes: true,
+    spreads_pods: true,
+    hides_unready_pods: true,
+    modes: &[Mode { values: &[], ..SENTINELS }],
+    namespace_policy: &[To("networkPolicy.enabled", "true"), To("networkPolicy.ingressRules", REDIS_HA_INGRESS)],
     servers: &[Section {
         directives: Some(Directives::Map("redis.config")),
         resources: "redis.resources",
         probes: Some("redis."),
         persistence: Some(&[To("persistentVolume.enabled", "true")]),
         claim_size: Some("persistentVolume.size"),
+        affinity: Some("affinity"),
         grace_period: Some("redis.terminationGracePeriodSeconds"),
         disruption_budget: Some(&[To("podDisruptionBudget.maxUnavailable", "1")]),
         ..SECTION
@@ -47,13 +78,42 @@ const CLOUDPIRATES: Section = Section {
     ..SECTION
 };
 
+const CLOUDPIRATES_REPLICATION: Mode = Mode { pods: Some("replicaCount"), ..REPLICATION };
+
+const CLOUDPIRATES_CLUSTER: Mode = Mode {
+    topology: Cluster,
+    values: &[To("architecture", "cluster")],
+    replicas: Some("clusterReplicaCount"),
+    better_chart: Some("bitnami-redis-cluster"),
+    ..CLOUDPIRATES_REPLICATION
+};
+
+/// Sentinels with a finding that none of the chart's values ends.
+const FLAWED_SENTINELS: Mode = Mode { better_chart: Some("cloudpirates-redis"), ..SENTINELS };
+
 pub(super) const CLOUDPIRATES_REDIS: Chart = Chart {
-    documented: ("CloudPirates redis", "0.34.18"),
+    id: "cloudpirates-redis",
+    publisher: Some("cloudpirates"),
+    public: Some(PublicChart {
+        id: "cloudpirates/redis",
+        address: "oci://registry-1.docker.io/cloudpirates/redis",
+        telling_keys: &[
+            "architecture",
+            "replicaCount",
+            "resources",
+            "persistence",
+            "config.content",
+            "extraConfig",
+            "clusterReplicaCount",
+        ],
+    }),
     name: "redis",
     password: Some(&[To("auth.enabled", "true")]),
     password_keys: UNDER_AUTH,
     signs: &["redis-server \"$CONFIG_FILE\""],
     config_map: Some("-config"),
+    modes: &[ONE_SERVER, CLOUDPIRATES_REPLICATION, SENTINELS, CLOUDPIRATES_CLUSTER],
+    namespace_policy: &[To("networkPolicy.enabled", "true"), To("networkPolicy.allowExternal", "false")],
     servers: &[Section {
         directives: Some(Directives::Lines("extraConfig")),
         options: Some("extraFlags"),
@@ -62,16 +122,37 @@ pub(super) const CLOUDPIRATES_REDIS: Chart = Chart {
     sentinel: Some(SENTINEL),
     quorum: Some("sentinel.quorum"),
     sentinel_pods: Some("replicaCount"),
-    failover: ADD_SENTINELS,
+    failover: Some(ADD_SENTINELS),
     exporter: Some("metrics.enabled"),
     ..CHART
 };
 
+/// CloudPirates' valkey has no key for a NetworkPolicy, but renders any object.
+const VALKEY_POLICY: &str = r#"[{"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy",
+    "metadata": {"name": "{{ .Release.Name }}", "namespace": "{{ .Release.Namespace }}"}, "spec": {"podSelector":
+    {"matchLabels": {"app.kubernetes.io/name": "valkey", "app.kubernetes.io/instance": "{{ .Release.Name }}"}},
+    "ingress": [{"from": [{"podSelector": {}}]}, {"ports": [{"port": 9121}]}]}}]"#;
+
 pub(super) const CLOUDPIRATES_VALKEY: Chart = Chart {
-    documented: ("CloudPirates valkey", "0.25.5"),
+    id: "cloudpirates-valkey",
+    public: Some(PublicChart {
+        id: "cloudpirates/valkey",
+        address: "oci://registry-1.docker.io/cloudpirates/valkey",
+        telling_keys: &[
+            "architecture",
+            "replicaCount",
+            "resources",
+            "persistence",
+            "config.maxMemory",
+            "config.maxMemoryPolicy",
+            "config.extraConfig",
+        ],
+    }),
     name: "valkey",
     signs: &["valkey-server \"$CONFIG_FILE\""],
     config_map: Some(""),
+    modes: &[ONE_SERVER, CLOUDPIRATES_REPLICATION, FLAWED_SENTINELS],
+    namespace_policy: &[To("extraObjects", VALKEY_POLICY)],
     servers: &[Section {
         directives: Some(Directives::Named {
             maxmemory: "config.maxMemory",
@@ -93,12 +174,30 @@ const GROUNDHOG2K: Section = Section {
     ..SECTION
 };
 
+/// Hands the password to the server, its probes and its exporter, in a chart that has no key for one.
+const BY_VARIABLE: PasswordKeys = PasswordKeys {
+    extras: &[
+        To("env", r#"[{"name": "REDISCLI_AUTH", "valueFrom": $SOURCE}]"#),
+        To("args", r#"["--requirepass", "$(REDISCLI_AUTH)"]"#),
+        To("metrics.exporter.env", r#"[{"name": "REDIS_PASSWORD", "valueFrom": $SOURCE}]"#),
+    ],
+    ..CHART.password_keys
+};
+
 pub(super) const GROUNDHOG2K_REDIS: Chart = Chart {
-    documented: ("groundhog2k redis", "2.4.4"),
+    id: "groundhog2k-redis",
+    publisher: Some("groundhog2k"),
+    public: Some(PublicChart {
+        id: "groundhog2k/redis",
+        address: "redis --repo https://groundhog2k.github.io/helm-charts",
+        telling_keys: &["haMode", "storage.requestedSize", "redisConfig"],
+    }),
     name: "redis",
     password: Some(&[Chosen("extraSecretRedisConfigs", "a Secret with `requirepass` and `masterauth`")]),
-    password_keys: PasswordKeys { secret: Some("extraSecretRedisConfigs"), ..CHART.password_keys },
+    password_keys: PasswordKeys { secret: Some("extraSecretRedisConfigs"), ..BY_VARIABLE },
     signs: &["redis-init", "/scripts/init.sh"],
+    modes: &[STANDALONE, Mode { values: &[To("haMode.enabled", "true")], ..FLAWED_SENTINELS }],
+    namespace_policy: &[INGRESS, To("networkPolicy.policyTypes", r#"["Ingress"]"#)],
     servers: &[Section {
         selector: Selector::Container("redis-server"),
         directives: Some(Directives::Lines("redisConfig")),
@@ -113,10 +212,15 @@ pub(super) const GROUNDHOG2K_REDIS: Chart = Chart {
 };
 
 pub(super) const GROUNDHOG2K_VALKEY: Chart = Chart {
-    documented: ("groundhog2k valkey", "2.3.3"),
+    id: "groundhog2k-valkey",
+    public: Some(PublicChart {
+        id: "groundhog2k/valkey",
+        address: "valkey --repo https://groundhog2k.github.io/helm-charts",
+        telling_keys: &["haMode", "storage.requestedSize", "valkeyConfig"],
+    }),
     name: "valkey",
     password: Some(&[Chosen("extraSecretValkeyConfigs", "a Secret with `requirepass` and `masterauth`")]),
-    password_keys: PasswordKeys { secret: Some("extraSecretValkeyConfigs"), ..CHART.password_keys },
+    password_keys: PasswordKeys { secret: Some("extraSecretValkeyConfigs"), ..BY_VARIABLE },
     signs: &["valkey-init", "/scripts/init.sh"],
     servers: &[Section {
         selector: Selector::Container("valkey-server"),
@@ -129,8 +233,18 @@ pub(super) const GROUNDHOG2K_VALKEY: Chart = Chart {
 const VALKEY_HELM_SERVER: Section =
     Section { directives: Some(Directives::Lines("valkeyConfig")), probes: Some(""), ..SECTION };
 
+/// The default image has a known flaw.
+const VALKEY_HELM_MODE: Mode =
+    Mode { extras: &[To("startupProbe.timeoutSeconds", "5"), To("image.tag", "9.1.5")], ..STANDALONE };
+
 pub(super) const VALKEY_HELM: Chart = Chart {
-    documented: ("valkey-helm", "0.11.0"),
+    id: "valkey-helm",
+    publisher: Some("valkey-io"),
+    public: Some(PublicChart {
+        id: "valkey/valkey",
+        address: "valkey --repo https://valkey-io.github.io/valkey-helm",
+        telling_keys: &["resources", "dataStorage", "valkeyConfig", "auth.aclUsers", "replica.enabled"],
+    }),
     name: "valkey",
     password: Some(&[
         To("auth.enabled", "true"),
@@ -142,8 +256,19 @@ pub(super) const VALKEY_HELM: Chart = Chart {
         literal: Some("auth.aclUsers.default.password"),
         secret: Some("auth.usersExistingSecret"),
         secret_key: Some("auth.aclUsers.default.passwordKey"),
+        extras: &[To("auth.aclUsers.default.permissions", "~* &* +@all")],
     },
     signs: &["-init-scripts", "/data/conf/valkey.conf"],
+    modes: &[
+        VALKEY_HELM_MODE,
+        Mode {
+            topology: Replication,
+            values: &[To("replica.enabled", "true")],
+            replicas: Some("replica.replicas"),
+            ..VALKEY_HELM_MODE
+        },
+    ],
+    namespace_policy: &[INGRESS],
     exporter: Some("metrics.enabled"),
     servers: &[
         Section {
@@ -164,7 +289,7 @@ pub(super) const VALKEY_HELM: Chart = Chart {
 };
 
 pub(super) const PASCALISKE_REDIS: Chart = Chart {
-    documented: ("pascaliske redis", "2.1.0"),
+    id: "pascaliske-redis",
     name: "redis",
     since: (1, 0),
     signs: &["--save 60 1", "--loglevel warning"],
@@ -179,10 +304,12 @@ pub(super) const PASCALISKE_REDIS: Chart = Chart {
 };
 
 pub(super) const ENAPTER_KEYDB: Chart = Chart {
-    documented: ("Enapter keydb", "0.48.0"),
+    id: "enapter-keydb",
+    publisher: Some("enapter"),
     name: "keydb",
     signs: &["/utils/server.sh"],
     hides_config: true,
+    modes: &[Mode { pods: Some("nodes"), ..STANDALONE }],
     password_keys: PasswordKeys { switch: None, ..AT_TOP },
     exporter: Some("exporter.enabled"),
     servers: &[Section {
