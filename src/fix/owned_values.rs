@@ -6,7 +6,8 @@ use super::helm::apply_value_edits;
 use crate::kubernetes::plain;
 use crate::patch::ownership::{ChartValues, chart_values};
 use crate::patch::{AppliedValue, applied_values};
-use crate::workload::{ChartRelease, DirectiveEdit, Directives, Role, Section, ValueEdit, Workload};
+use crate::rules::{ChartKeys, Step};
+use crate::workload::{ChartRelease, DirectiveForm, Role, ValueEdit, Workload};
 
 pub(crate) struct OwnedValues {
     pub(crate) values: Value,
@@ -27,21 +28,19 @@ pub(crate) fn find_owned_values(workload: &Workload, object: &Value) -> Option<O
         if entry.via.is_none() && whole.as_ref().is_some_and(|whole| is_in_whole_field(applied, whole)) {
             continue;
         }
-        let container = workload.containers.iter().find(|container| container.name == key.container);
-        let section = container.and_then(|container| release.section(container.role == Role::Sentinel));
-        match section.and_then(|section| to_edit(applied, section)) {
-            Some(edit) => edits.push(edit),
+        match to_edits(applied, workload, release) {
+            Some(own) => edits.extend(own),
             // A probe's command may hold a password.
             None if entry.via.is_none() => owned.missing.push(format!("{} of container {}", key.path, key.container)),
             None => owned.missing.push(format!("{} {}", key.path, plain(&entry.set))),
         }
     }
     for edit in &edits {
-        if let ValueEdit::Directive(DirectiveEdit { keys, name, .. }) = edit
-            && !matches!(keys, Directives::Map(_))
-            && !owned.shared_keys.contains(&keys.key(name))
+        if let ValueEdit::Directive(edit) = edit
+            && edit.form != DirectiveForm::Whole
+            && !owned.shared_keys.contains(&edit.key)
         {
-            owned.shared_keys.push(keys.key(name));
+            owned.shared_keys.push(edit.key.clone());
         }
     }
     owned.values = apply_value_edits(&whole.map_or(owned.values, |whole| whole.values), &edits)?;
@@ -52,22 +51,17 @@ fn is_in_whole_field(AppliedValue { key, .. }: &AppliedValue, whole: &ChartValue
     !whole.left.iter().any(|(container, field)| *container == key.container && key.path.starts_with(field.as_str()))
 }
 
-fn to_edit(AppliedValue { key, entry, .. }: &AppliedValue, section: &Section) -> Option<ValueEdit> {
-    let name = key.path.clone();
-    if entry.via.is_some() {
-        let keys = match section.directives.filter(|_| !section.fixed_directives.contains(&name.as_str()))? {
-            // The chart's key for maxmemory would turn eviction on.
-            Directives::Named { others, .. } => Directives::LineList(others),
-            keys => keys,
-        };
-        let default_lines = section.lines_replaced_by(&keys.key(&name));
-        let value = plain(&entry.set);
-        return Some(ValueEdit::Directive(DirectiveEdit { prefix: String::new(), keys, default_lines, name, value }));
-    }
-    let key = match name.split_once('.')? {
-        ("resources", amount) => format!("{}.{amount}", section.resources),
-        (_, "timeoutSeconds" | "initialDelaySeconds") => format!("{}{name}", section.probes?),
-        _ => return None,
+fn to_edits(
+    AppliedValue { key, entry, .. }: &AppliedValue,
+    workload: &Workload,
+    release: ChartRelease,
+) -> Option<Vec<ValueEdit>> {
+    let container = workload.containers.iter().find(|container| container.name == key.container)?;
+    let section = release.section(container.role == Role::Sentinel)?;
+    let step = match entry.via {
+        Some(_) => Step::directive(&key.path, plain(&entry.set)),
+        None => Step::of_change(container.at.join(&key.path.replace('.', "/")), &entry.set, None),
     };
-    Some(ValueEdit::Set { key, value: entry.set.clone() })
+    ChartKeys { chart: release.chart, section, topology: workload.topology, container: &container.at, prefix: "" }
+        .to_edits(&step)
 }

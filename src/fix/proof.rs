@@ -20,8 +20,8 @@ const HASH_LENGTH: usize = 10;
 const MIN_DIGEST: usize = 8;
 
 /// The eviction policy of a server that sets none.
-pub(super) const DEFAULT_POLICY: &str = "noeviction";
-pub(super) const POLICY: &str = "maxmemory-policy";
+const DEFAULT_POLICY: &str = "noeviction";
+const POLICY: &str = "maxmemory-policy";
 
 /// A finding across renderings.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]

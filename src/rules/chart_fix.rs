@@ -3,12 +3,13 @@
 
 use serde_json::Value;
 
+use super::chart_values::ChartKeys;
 use super::context::Context;
 use super::finding::{Edit, Fix};
 use super::remedy::{Decision, Remedy, choose_separator};
 use super::step::Step;
 use super::violation::Violation;
-use crate::workload::{ChartRelease, Container, ParentChart, Role, Section, ValueSetting, Workload, find_preset};
+use crate::workload::{ChartRelease, Container, ParentChart, Role, ValueSetting, Workload, find_preset};
 
 /// Advice for the user of a chart.
 #[derive(Debug, Clone, PartialEq)]
@@ -33,7 +34,7 @@ pub(crate) struct ChartFix<'a> {
     /// The container of the finding; the server if the finding names none.
     pub(super) container: &'a Container,
     /// The keys of that container.
-    pub(super) keys: &'static Section,
+    pub(super) keys: ChartKeys<'a>,
     parent: Option<&'a ParentChart>,
 }
 
@@ -52,17 +53,11 @@ impl<'a> ChartFix<'a> {
         if workload.containers.iter().find(|first| first.role == container.role)?.name != container.name {
             return None;
         }
-        let keys = release.section(container.role == Role::Sentinel)?;
+        let section = release.section(container.role == Role::Sentinel)?;
+        let prefix = parent.map_or("", |parent| &parent.prefix);
+        let keys =
+            ChartKeys { chart: release.chart, section, topology: workload.topology, container: &container.at, prefix };
         Some(Self { context, object, workload, finding, fix: finding.fix.as_ref()?, release, container, keys, parent })
-    }
-
-    /// Returns a key of the chart as the user writes it. Every key in advice goes through here, except those below `global`.
-    pub(super) fn key(&self, key: &str) -> String {
-        format!("{}{key}", self.prefix())
-    }
-
-    pub(super) fn prefix(&self) -> &str {
-        self.parent.map_or("", |parent| &parent.prefix)
     }
 
     fn installed_chart(&self) -> &str {
@@ -80,9 +75,9 @@ impl<'a> ChartFix<'a> {
             };
             parts.push(match setting {
                 ValueSetting::To(key, value) | ValueSetting::Chosen(key, value) => {
-                    format!("{separator}{} to {value}", self.key(key))
+                    format!("{separator}{} to {value}", self.keys.key(key))
                 }
-                ValueSetting::With(words, key) => format!("{words}{}", self.key(key)),
+                ValueSetting::With(words, key) => format!("{words}{}", self.keys.key(key)),
             });
         }
         parts.concat()
@@ -90,7 +85,7 @@ impl<'a> ChartFix<'a> {
 
     /// Keeps the description, and adds the key that it is about.
     pub(super) fn point_to(&self, key: &str) -> Advice {
-        self.point_to_all(&self.key(key))
+        self.point_to_all(&self.keys.key(key))
     }
 
     /// Does the same for a phrase that names whole keys.
@@ -104,11 +99,11 @@ impl<'a> ChartFix<'a> {
 
     /// Says that the chart takes no directives, if that is so.
     pub(super) fn lacks_directives(&self) -> Option<Advice> {
-        self.keys.directives.is_none().then(|| self.no_value())
+        self.keys.section.directives.is_none().then(|| self.no_value())
     }
 
     pub(super) fn resources_key(&self) -> String {
-        self.key(self.keys.resources)
+        self.keys.key(self.keys.section.resources)
     }
 
     /// Names the preset of Bitnami's charts that the container's resources come from.
@@ -176,7 +171,7 @@ impl<'a> ChartFix<'a> {
 
     /// Words the remedies of a finding on memory, or else points to the container's resources.
     pub(super) fn make_room(&self) -> Advice {
-        self.word_remedies().unwrap_or_else(|| self.point_to(self.keys.resources))
+        self.word_remedies().unwrap_or_else(|| self.point_to(self.keys.section.resources))
     }
 
     /// Sets the directive that the fix adds, or else words its remedies.
@@ -184,7 +179,7 @@ impl<'a> ChartFix<'a> {
         let Some(Edit::Directive { name, value, .. }) = self.fix.edits.first() else { return self.word_remedies() };
         match self.assignment(name, value) {
             Some(assignment) => self.advise(assignment),
-            None if self.keys.fixed_directives.contains(&name.as_str()) => Some(self.no_value()),
+            None if self.keys.section.fixed_directives.contains(&name.as_str()) => Some(self.no_value()),
             None => self.lacks_directives(),
         }
     }

@@ -1,222 +1,219 @@
-//! Turns the steps of a suggestion into the values of a known chart. Each value and its words are made together.
+//! The one translation from a step to the values of a known chart. Findings, `fix`, `size` and `generate values` use it.
 
 use serde_json::{Value, json};
 
-use super::chart_fix::ChartFix;
-use super::info::Door;
-use super::maxmemory::size::{self, MAXMEMORY};
-use super::step::{Clause, Step, word_value};
-use crate::kubernetes::{Place, Pointer};
+use super::step::{Step, spread_term};
+use super::step_edits::READINESS_SECONDS;
+use crate::kubernetes::Pointer;
 use crate::purpose::PURPOSE;
-use crate::workload::{DirectiveEdit, Directives, Topology, ValueEdit, ValueSetting};
+use crate::workload::{Chart, Section, Topology, ValueEdit, ValueSetting};
 
-/// The files that all servers of a release share.
-const SHARED_FILES: [&str; 2] = ["redis.conf", "valkey.conf"];
+/// The key of a password in its Secret.
+pub(crate) const PASSWORD_KEY: &str = "password";
 
-impl ChartFix<'_> {
-    /// Returns `None` if the chart has no value for one of the steps.
-    pub(super) fn to_values(&self, steps: &[Step]) -> Option<Vec<Step>> {
-        let mut values = Vec::new();
-        let mut resources = Vec::new();
-        for step in steps {
-            values.extend(self.values_of(step)?);
-            match step {
-                Step::RaiseLimit(_) | Step::Memory(_) => resources.extend(["requests.memory", "limits.memory"]),
-                Step::CpuRequest(_) => resources.push("requests.cpu"),
-                Step::CpuLimit(_) => resources.push("limits.cpu"),
-                _ => {}
+/// The keys of one container in a release.
+pub(crate) struct ChartKeys<'a> {
+    pub(crate) chart: &'static Chart,
+    pub(crate) section: &'static Section,
+    pub(crate) topology: Topology,
+    /// The container's place in its workload.
+    pub(crate) container: &'a Pointer,
+    /// The start of a subchart's keys, such as `redis.`.
+    pub(crate) prefix: &'a str,
+}
+
+impl ChartKeys<'_> {
+    /// Returns the edits of the values that take a step; `None` if the chart has no value for it.
+    pub(crate) fn to_edits(&self, step: &Step) -> Option<Vec<ValueEdit>> {
+        let Self { chart, section, .. } = *self;
+        let resource = |field: &str, amount: Value| self.set(&format!("{}.{field}", section.resources), amount);
+        let probe = |field: &str, value: Value| Some(self.set(&format!("{}{field}", section.probes?), value));
+        Some(match step {
+            Step::Directive { name, value } => {
+                let keys = section.find_directives(name)?.without_eviction();
+                let default_lines = section.lines_replaced_by(&keys.key(name));
+                vec![ValueEdit::Directive(keys.to_edit(self.prefix, name, value, default_lines))]
             }
-        }
-        if !resources.is_empty() {
-            values.extend(self.keep_preset(&resources));
-        }
-        Some(values)
-    }
-
-    fn values_of(&self, step: &Step) -> Option<Vec<Step>> {
-        let (chart, keys) = (self.release.chart, self.keys);
-        let value = match step {
-            Step::Directive { name, value } => self.assignment(name, value)?,
-            Step::LowerMaxmemory(bytes) => self.assignment(MAXMEMORY, &size::directive(*bytes))?,
-            Step::RaiseLimit(amount) | Step::Memory(amount) => self.set_memory(amount),
-            Step::CpuRequest(amount) => self.set(&format!("{}.requests.cpu", keys.resources), amount.as_str()),
-            Step::CpuLimit(cores) => self.set(&format!("{}.limits.cpu", keys.resources), *cores),
-            Step::Field { object: None, at, value } => self.set(&self.find_key(at)?, value.clone()),
-            Step::Quorum { new, .. } => self.set(chart.quorum?, *new),
-            Step::Purpose(purpose) => self.add(&keys.pod_annotations_key(), json!({PURPOSE: purpose.name()})),
+            Step::RaiseLimit(amount) | Step::Memory(amount) => {
+                vec![resource("requests.memory", json!(amount)), resource("limits.memory", json!(amount))]
+            }
+            Step::CpuRequest(amount) => vec![resource("requests.cpu", json!(amount))],
+            Step::CpuLimit(cores) => vec![resource("limits.cpu", json!(cores))],
+            Step::Field { object: None, at, value } => vec![self.set(&self.find_key(at)?, value.clone())],
+            Step::Quorum { new, .. } => vec![self.set(chart.quorum?, *new)],
+            Step::Purpose(purpose) => vec![self.set(&section.pod_annotations_key(), json!({PURPOSE: purpose.name()}))],
             Step::Claim(size) => {
-                keys.persistence?;
-                let switches = keys.persistence_switches().map(|key| self.set(key, true));
-                return Some(switches.chain(self.size_claim(size)).collect());
+                let switches = section.persistence_switches().map(|key| self.set(key, true));
+                switches.chain([self.size_claim(size)?]).collect()
             }
-            Step::ClaimSize { size, .. } => self.size_claim(size)?,
-            Step::Recreate => self.set(keys.strategy?, "Recreate"),
-            Step::DisruptionBudget => return self.set_all(keys.disruption_budget?),
-            Step::Values { .. } => step.clone(),
-            Step::Field { .. } | Step::HeadlessService(_) | Step::Flag { .. } => return None,
-        };
-        Some(vec![value])
+            Step::ClaimSize { size, .. } => vec![self.size_claim(size)?],
+            Step::Recreate => vec![self.set(section.strategy?, "Recreate")],
+            Step::DisruptionBudget => self.set_all(section.disruption_budget?, &Value::Null)?,
+            // The value is the timeout of the probe's command; the chart gives the kubelet a second more.
+            Step::ProbeTiming { at, seconds, command } => {
+                vec![probe(&self.name_field(at)?, json!(seconds - i64::from(command.is_some())))?]
+            }
+            Step::ReadinessProbe { .. } => vec![
+                probe("readinessProbe.enabled", json!(true))?,
+                probe("readinessProbe.timeoutSeconds", json!(READINESS_SECONDS))?,
+            ],
+            // A chart's own startupProbe need not wait for PONG, so the livenessProbe gets the time.
+            Step::StartupProbe { seconds, .. } => vec![probe("livenessProbe.initialDelaySeconds", json!(seconds))?],
+            Step::Spread { selector, .. } => {
+                let preferred = json!({"preferredDuringSchedulingIgnoredDuringExecution": [spread_term(selector)]});
+                vec![self.set(&section.affinity_key(), json!({"podAntiAffinity": preferred}))]
+            }
+            Step::Exporter { is_image_gone } => self.add_exporter(*is_image_gone)?,
+            Step::Password(secret) => self.add_password(secret.as_ref()?)?,
+            _ => return None,
+        })
     }
 
     /// Returns the key that a field of the workload is made from.
-    fn find_key(&self, at: &Pointer) -> Option<String> {
-        let chart = self.release.chart;
-        if let Some(field) = at.as_str().strip_prefix(self.container.at.key("resources").as_str()) {
-            return Some(format!("{}{}", self.keys.resources, field.replace('/', ".")));
-        }
-        match at.as_str() {
-            "/spec/replicas" if self.workload.topology == Topology::Sentinel => chart.sentinel_pods.map(str::to_owned),
-            "/spec/replicas" => chart.cluster_pods.map(str::to_owned),
-            "/spec/podManagementPolicy" => self.keys.pod_management.map(str::to_owned),
-            "/spec/template/spec/terminationGracePeriodSeconds" => self.keys.grace_period.map(str::to_owned),
-            _ => None,
-        }
+    pub(super) fn find_key(&self, at: &Pointer) -> Option<String> {
+        let key = match at.as_str() {
+            "/spec/replicas" if self.topology == Topology::Sentinel => self.chart.sentinel_pods,
+            "/spec/replicas" => self.chart.cluster_pods,
+            "/spec/podManagementPolicy" => self.section.pod_management,
+            "/spec/template/spec/terminationGracePeriodSeconds" => self.section.grace_period,
+            _ => return Some([self.section.resources, self.name_field(at)?.strip_prefix("resources")?].concat()),
+        };
+        key.map(str::to_owned)
     }
 
-    /// Sets a key of the chart. Helm shares those below `global` with the chart's parent.
-    pub(super) fn set(&self, key: &str, value: impl Into<Value>) -> Step {
-        let key = if key.starts_with("global.") { key.to_owned() } else { self.key(key) };
-        let value = value.into();
-        values("set", format!("{key} to {}", word_value(&value)), vec![ValueEdit::Set { key, value }])
+    /// Returns the dotted path of a field of the container.
+    fn name_field(&self, at: &Pointer) -> Option<String> {
+        Some(at.as_str().strip_prefix(self.container.as_str())?.strip_prefix('/')?.replace('/', "."))
     }
 
-    /// Adds members to a map.
-    pub(super) fn add(&self, key: &str, value: Value) -> Step {
-        let key = self.key(key);
-        values("set", format!("{} in {key}", word_value(&value)), vec![ValueEdit::Set { key, value }])
+    /// Returns a key as the user writes it. Helm shares those below `global` with the chart's parent.
+    pub(super) fn key(&self, key: &str) -> String {
+        if key.starts_with("global.") { key.to_owned() } else { format!("{}{key}", self.prefix) }
     }
 
-    /// Sets several keys to one value.
-    pub(super) fn set_each(&self, keys: &[String], value: &Value) -> Step {
-        let keys: Vec<String> = keys.iter().map(|key| self.key(key)).collect();
-        let words = format!("{} to {}", keys.join(" and "), word_value(value));
-        values("set", words, keys.into_iter().map(|key| ValueEdit::Set { key, value: value.clone() }).collect())
+    pub(super) fn set(&self, key: &str, value: impl Into<Value>) -> ValueEdit {
+        ValueEdit::Set { key: self.key(key), value: value.into() }
     }
 
     /// Returns `None` if the user has to supply one of the values.
-    pub(super) fn set_all(&self, settings: &[ValueSetting]) -> Option<Vec<Step>> {
-        let mut steps = Vec::new();
-        for setting in settings {
-            let (key, value) = setting.literal()?;
-            steps.push(self.set(key, value));
-        }
-        Some(steps)
+    fn set_all(&self, settings: &[ValueSetting], source: &Value) -> Option<Vec<ValueEdit>> {
+        settings.iter().map(|setting| setting.fill(source).map(|(key, value)| self.set(key, value))).collect()
     }
 
-    fn size_claim(&self, size: &str) -> Option<Step> {
-        let key = self.key(self.keys.claim_size?);
-        Some(values("set", format!("{key} to {size} or more"), vec![ValueEdit::AtLeast { key, size: size.to_owned() }]))
+    fn size_claim(&self, size: &str) -> Option<ValueEdit> {
+        Some(ValueEdit::AtLeast { key: self.key(self.section.claim_size?), size: size.to_owned() })
     }
 
-    /// Names both request and limit, since a difference between them is a finding.
-    fn set_memory(&self, amount: &str) -> Step {
-        let keys = ["requests", "limits"].map(|kind| format!("{}.{kind}.memory", self.keys.resources));
-        let mut step = self.set_each(&keys, &amount.into());
-        // A warning has no room for the whole preset.
-        if self.context.door == Door::Admission
-            && self.preset().is_some()
-            && let Step::Values { clause, .. } = &mut step
-        {
-            let rest = format!("the preset to {}, with a memory request and limit of {amount}", self.resources_key());
-            *clause = Clause { verb: "copy", rest };
+    fn add_exporter(&self, is_image_gone: bool) -> Option<Vec<ValueEdit>> {
+        let mut edits = vec![self.set(self.chart.exporter?, true)];
+        if is_image_gone && !self.chart.images.is_empty() {
+            edits.push(self.set("metrics.image.repository", "bitnamilegacy/redis-exporter"));
+            edits.push(self.set("global.security.allowInsecureImages", true));
         }
-        step
+        Some(edits)
     }
 
-    /// Returns the rest of the preset, which the chart drops once these fields of `resources` are set.
-    fn keep_preset(&self, fields: &[&str]) -> Option<Step> {
-        self.preset()?;
-        let resources = self.container.at.join("resources").find(self.object)?;
-        let mut kept = json!({});
-        for kind in ["requests", "limits"] {
-            for (name, amount) in resources.get(kind).and_then(Value::as_object).into_iter().flatten() {
-                if !fields.contains(&format!("{kind}.{name}").as_str()) {
-                    json_patch::merge(&mut kept, &json!({kind: {name: amount}}));
-                }
-            }
+    fn add_password(&self, secret: &str) -> Option<Vec<ValueEdit>> {
+        let keys = &self.chart.password_keys;
+        let secret_name = keys.secret?;
+        let mut edits = Vec::from_iter(keys.switch.map(|switch| self.set(switch, true)));
+        match keys.secret_key {
+            Some(secret_key) => edits.extend([self.set(secret_name, secret), self.set(secret_key, PASSWORD_KEY)]),
+            // A variable reaches only the server. Sentinels take the password in Secrets of other forms.
+            None if self.topology == Topology::Sentinel => return None,
+            None => {}
         }
-        let key = self.resources_key();
-        let words = match self.context.door {
-            Door::Admission if fields.contains(&"limits.memory") => return None,
-            Door::Admission => "the preset's memory".to_owned(),
-            Door::Files | Door::Cluster => format!("the preset's {} in {key}", word_value(&kept)),
-        };
-        Some(values("keep", words, vec![ValueEdit::Set { key, value: kept }]))
-    }
-
-    /// Sets a directive. One that is set already is changed in the key that it comes from.
-    pub(super) fn assignment(&self, name: &str, value: &str) -> Option<Step> {
-        if self.keys.fixed_directives.contains(&name) {
-            return None;
-        }
-        let is_owned = self.context.owned.contains(&self.container.name, name);
-        let current = self.container.config.as_ref()?.directive(name);
-        let current = current.value().filter(|_| !is_owned);
-        let keys = match current {
-            Some(current) => self.source_of(&current.origin)?,
-            None => self.keys.directives.filter(|_| self.reads_charts_files())?,
-        };
-        let is_default = self.keys.default_lines.iter().any(|line| line.split(' ').next() == Some(name));
-        let plain = keys.assignment(self.prefix(), name, value);
-        let words = match (keys, self.keys.later_lines) {
-            _ if current.is_none() || is_default => plain + &self.keep_lines(keys, name),
-            (Directives::Named { others, .. }, _) if keys.key(name) != others => {
-                format!("{} (or its line in {}) to {value}", self.key(&keys.key(name)), self.key(others))
-            }
-            (_, Some(later)) => format!("{plain} (or its line in {})", self.key(later)),
-            _ => plain,
-        };
-        let line = DirectiveEdit {
-            prefix: self.prefix().to_owned(),
-            keys,
-            default_lines: self.keys.lines_replaced_by(&keys.key(name)),
-            name: name.to_owned(),
-            value: value.to_owned(),
-        };
-        Some(values("set", words, vec![ValueEdit::Directive(line)]))
-    }
-
-    /// Returns a clause with the default lines that are in effect, and that setting this key would drop.
-    fn keep_lines(&self, keys: Directives, name: &str) -> String {
-        let Some(config) = &self.container.config else { return String::new() };
-        let mut kept = Vec::new();
-        for line in self.keys.lines_replaced_by(&keys.key(name)) {
-            let Some((directive, value)) = line.split_once(' ') else { continue };
-            let current = config.directive(directive);
-            let holds = current.value().is_some_and(|it| it.value.trim_matches('"') == value.trim_matches('"'));
-            if holds && directive != name {
-                kept.push(format!("`{line}`"));
-            }
-        }
-        if kept.is_empty() { String::new() } else { format!(" (keep {} there)", kept.join(", ")) }
-    }
-
-    /// Returns the key that a line or an option at this place comes from.
-    pub(super) fn source_of(&self, origin: &Place) -> Option<Directives> {
-        let file = origin.at.segments().last().unwrap_or_default();
-        let is_in_config_map = origin.object.kind == "ConfigMap";
-        let is_in_container = !is_in_config_map && origin.at.is_within(&self.container.at);
-        if is_in_container && origin.at.is_within(&self.container.at.join("env")) {
-            return None;
-        }
-        // A file that an init script has edited has no place of its own.
-        if origin.at == self.container.at && !is_in_config_map {
-            return self.keys.directives.filter(|_| self.reads_charts_files());
-        }
-        if is_in_container || (is_in_config_map && file.starts_with("start-")) {
-            return self.keys.options.map(Directives::Options);
-        }
-        let shared = self.keys.shared_lines.filter(|_| SHARED_FILES.contains(&file.as_str()));
-        shared.map(Directives::Lines).or(self.keys.directives).filter(|_| self.reads_charts_files())
-    }
-
-    fn reads_charts_files(&self) -> bool {
-        let files = self.container.config.iter().flat_map(|config| &config.files);
-        let mut config_maps = files.map(|file| &file.object).filter(|object| object.kind == "ConfigMap");
-        config_maps.all(|config_map| self.release.makes_config_map(&self.workload.object.name, &config_map.name))
+        edits.extend(self.set_all(keys.extras, &json!({"secretKeyRef": {"name": secret, "key": PASSWORD_KEY}}))?);
+        Some(edits)
     }
 }
 
-fn values(verb: &'static str, rest: String, edits: Vec<ValueEdit>) -> Step {
-    Step::Values { clause: Clause { verb, rest }, edits }
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::ChartKeys;
+    use crate::kubernetes::Pointer;
+    use crate::rules::Step;
+    use crate::workload::Topology::{self, Cluster, Sentinel, Standalone};
+    use crate::workload::{Chart, ValueEdit};
+
+    /// Translates a step for the first server of a subchart `db`, into a map from its keys to their values.
+    fn translate(id: &str, topology: Topology, step: &Step) -> Option<Value> {
+        let chart = Chart::list().into_iter().find(|chart| chart.id == id).unwrap();
+        let section = chart.sections_of(topology).next().unwrap();
+        let keys = ChartKeys { chart, section, topology, container: &Pointer::new("/containers/1"), prefix: "db." };
+        let pairs = keys.to_edits(step)?.into_iter().map(|edit| match edit {
+            ValueEdit::Set { key, value } => (key, value),
+            ValueEdit::AtLeast { key, size } => (key, json!(format!("{size} or more"))),
+            ValueEdit::Directive(edit) => (edit.key, json!(format!("{} {}", edit.name, edit.value))),
+        });
+        Some(pairs.collect())
+    }
+
+    #[test]
+    fn a_directive_goes_where_it_takes_effect_and_turns_nothing_else_on() {
+        let set = |id, name| translate(id, Standalone, &Step::directive(name, "1"));
+        assert_eq!(set("bitnami-redis", "maxmemory"), Some(json!({"db.master.configuration": "maxmemory 1"})));
+        assert_eq!(set("cloudpirates-valkey", "maxmemory"), Some(json!({"db.config.extraConfig": "maxmemory 1"})));
+        assert_eq!(set("argo-cd", "save"), None);
+        assert_eq!(set("harbor", "maxmemory"), None);
+    }
+
+    #[test]
+    fn a_timeout_is_that_of_the_probes_command() {
+        let at = Pointer::new("/containers/1/livenessProbe/timeoutSeconds");
+        let set = |id, command| translate(id, Standalone, &Step::of_change(at.clone(), &json!(6), command));
+        let command = Some((Pointer::new("/containers/1/livenessProbe/exec/command/2"), json!("ping 5")));
+        assert_eq!(set("bitnami-redis", command), Some(json!({"db.master.livenessProbe.timeoutSeconds": 5})));
+        assert_eq!(set("valkey-helm", None), Some(json!({"db.livenessProbe.timeoutSeconds": 6})));
+        assert_eq!(set("pascaliske-redis", None), None);
+    }
+
+    #[test]
+    fn a_field_of_another_container_has_no_key() {
+        let set = |at| translate("redis-ha", Sentinel, &Step::field(Pointer::new(at), "1Gi"));
+        assert_eq!(
+            set("/containers/1/resources/limits/memory"),
+            Some(json!({"db.redis.resources.limits.memory": "1Gi"}))
+        );
+        assert_eq!(set("/containers/10/resources/limits/memory"), None);
+        assert_eq!(set("/containers/1/image"), None);
+    }
+
+    #[test]
+    fn the_key_of_the_pods_follows_the_topology() {
+        let set = |id, topology| translate(id, topology, &Step::replicas(3));
+        assert_eq!(set("bitnami-redis", Sentinel), Some(json!({"db.replica.replicaCount": 3})));
+        assert_eq!(set("bitnami-redis-cluster", Cluster), Some(json!({"db.cluster.nodes": 3})));
+        assert_eq!(set("bitnami-redis", Standalone), None);
+    }
+
+    #[test]
+    fn a_global_key_has_no_prefix() {
+        let set = |id| translate(id, Standalone, &Step::Exporter { is_image_gone: true });
+        assert_eq!(set("bitnami-redis").unwrap()["global.security.allowInsecureImages"], true);
+        assert_eq!(set("cloudpirates-redis"), Some(json!({"db.metrics.enabled": true})));
+    }
+
+    #[test]
+    fn a_password_needs_a_secret_that_all_containers_get() {
+        let step = Step::Password(Some("a\"b".to_owned()));
+        let expected = json!({"db.auth": true, "db.existingSecret": "a\"b", "db.authKey": "password"});
+        assert_eq!(translate("redis-ha", Sentinel, &step), Some(expected));
+        let by_variable = translate("groundhog2k-redis", Standalone, &step).unwrap();
+        assert_eq!(by_variable["db.env"][0]["valueFrom"]["secretKeyRef"]["name"], "a\"b");
+        assert_eq!(translate("groundhog2k-redis", Sentinel, &step), None);
+        assert_eq!(translate("harbor", Standalone, &step), None);
+        assert_eq!(translate("redis-ha", Sentinel, &Step::Password(None)), None);
+    }
+
+    #[test]
+    fn a_claim_never_shrinks_and_the_spread_is_the_pods() {
+        let expected = json!({"db.persistentVolume.enabled": true, "db.persistentVolume.size": "2Gi or more"});
+        assert_eq!(translate("redis-ha", Sentinel, &Step::Claim("2Gi".to_owned())), Some(expected));
+        let spread = Step::Spread { at: Pointer::root(), selector: json!({}) };
+        assert!(translate("redis-ha", Sentinel, &spread).unwrap()["db.affinity"].is_object());
+        assert!(translate("bitnami-redis", Sentinel, &spread).unwrap()["db.replica.affinity"].is_object());
+    }
 }

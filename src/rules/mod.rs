@@ -8,6 +8,7 @@ mod before;
 mod changes;
 mod chart_fix;
 mod chart_values;
+mod chart_words;
 mod clients;
 mod configuration;
 mod context;
@@ -71,6 +72,7 @@ use std::sync::LazyLock;
 
 pub(crate) use self::before::{Before, ChangeHarm, Elsewhere};
 pub(crate) use self::chart_fix::{Advice, ChartFix};
+pub(crate) use self::chart_values::{ChartKeys, PASSWORD_KEY};
 pub use self::context::{Context, Lifecycle, OwnedMaxmemory, OwnedValue, OwnedValues};
 pub(crate) use self::cost::{Cost, MAXMEMORY_POLICY};
 pub use self::directive::DirectiveValue;

@@ -1,7 +1,7 @@
 //! The changes that suggestions are made of, and their words. `step_edits` turns them into edits of objects, and
-//! `chart_fix` into Helm values.
+//! `chart_values` into Helm values.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::maxmemory::size;
 use crate::kubernetes::{ObjectRef, Place, Pointer, plain};
@@ -9,12 +9,14 @@ use crate::operators::{CONTAINER, Component, Feature, Switch, field_name};
 use crate::purpose::{PURPOSE, Purpose};
 use crate::workload::ValueEdit;
 
+pub(super) const ANTI_AFFINITY: &str = "a preferred podAntiAffinity with topologyKey kubernetes.io/hostname";
+
 /// One change of a server, or of the objects around it.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Step {
     /// A line of redis.conf.
     Directive {
-        name: &'static str,
+        name: String,
         value: String,
     },
     /// A lower maxmemory, in bytes.
@@ -51,13 +53,43 @@ pub(crate) enum Step {
     DisruptionBudget,
     /// A headless Service of this name for the Pods.
     HeadlessService(String),
+    /// A probe's timeout or delay.
+    ProbeTiming {
+        at: Pointer,
+        seconds: i64,
+        /// The place and the new text of a command with a timeout of its own, which ends a second sooner.
+        command: Option<(Pointer, Value)>,
+    },
+    /// A first readinessProbe. Without a port, only a chart can write it.
+    ReadinessProbe {
+        at: Pointer,
+        port: Option<u16>,
+    },
+    /// A first startupProbe, which waits this long for the data to load.
+    StartupProbe {
+        at: Pointer,
+        probe: Value,
+        seconds: u64,
+    },
+    /// A first list of preferred terms, which keeps the selected Pods on different nodes.
+    Spread {
+        at: Pointer,
+        selector: Value,
+    },
+    /// `redis_exporter` as a sidecar.
+    Exporter {
+        /// True if the server's image is one of Bitnami's that are gone. The exporter's default is then gone too.
+        is_image_gone: bool,
+    },
+    /// A password from the key `password` of a Secret; `None` if the user has to name one.
+    Password(Option<String>),
     /// A flag of Dragonfly, in the list that its user knows by this name.
     Flag {
         list: String,
         name: &'static str,
         value: String,
     },
-    /// Values of a chart. Only `chart_fix` makes these, each from one of the above.
+    /// Values of a chart. Only `chart_words` makes these, each from one of the above.
     Values {
         clause: Clause,
         edits: Vec<ValueEdit>,
@@ -72,13 +104,23 @@ pub(crate) struct Clause {
 }
 
 impl Step {
-    pub(crate) fn directive(name: &'static str, value: impl Into<String>) -> Self {
-        Self::Directive { name, value: value.into() }
+    pub(crate) fn directive(name: &str, value: impl Into<String>) -> Self {
+        Self::Directive { name: name.to_owned(), value: value.into() }
     }
 
     /// Sets a field of the workload.
     pub(crate) fn field(at: Pointer, value: impl Into<Value>) -> Self {
         Self::Field { object: None, at, value: value.into() }
+    }
+
+    /// Returns the step that a changed field stands for. `command` is the change of a probe's command beside it.
+    pub(crate) fn of_change(at: Pointer, value: &Value, command: Option<(Pointer, Value)>) -> Self {
+        match value.as_i64() {
+            Some(seconds) if at.parent().is_some_and(|probe| probe.as_str().ends_with("Probe")) => {
+                Self::ProbeTiming { at, seconds, command }
+            }
+            _ => Self::field(at, value.clone()),
+        }
     }
 
     /// Sets a field of another object.
@@ -137,11 +179,34 @@ impl Step {
             Self::HeadlessService(name) => {
                 ("create", format!("a headless Service {name} (clusterIP: None) with the Pods' labels as selector"))
             }
+            Self::ProbeTiming { at, seconds, command: None } => {
+                ("raise", format!("{} to {seconds}", at.segments().last().unwrap_or_default()))
+            }
+            Self::ProbeTiming { seconds, .. } => {
+                ("raise", format!("the command's own timeout to {} s and timeoutSeconds to {seconds}", seconds - 1))
+            }
+            Self::ReadinessProbe { port: Some(port), .. } => {
+                ("add", format!("a readinessProbe with a tcpSocket on port {port}"))
+            }
+            Self::ReadinessProbe { .. } => {
+                ("add", "a readinessProbe that runs `redis-cli ping` and expects PONG".to_owned())
+            }
+            Self::StartupProbe { seconds, .. } => {
+                ("add", format!("a startupProbe that runs the livenessProbe's command for up to {seconds} s"))
+            }
+            Self::Spread { .. } => ("add", ANTI_AFFINITY.to_owned()),
+            Self::Exporter { .. } => ("add", "redis_exporter as a sidecar".to_owned()),
+            Self::Password(_) => ("give", "it a password from a Secret".to_owned()),
             Self::Flag { list, name, value } => ("set", format!("`--{name}={value}` in {list}")),
             Self::Values { clause, .. } => return clause.clone(),
         };
         Clause { verb, rest }
     }
+}
+
+/// Returns a preferred term that keeps the selected Pods on different nodes.
+pub(super) fn spread_term(selector: &Value) -> Value {
+    json!({"weight": 100, "podAffinityTerm": {"topologyKey": "kubernetes.io/hostname", "labelSelector": selector}})
 }
 
 /// Words steps that are taken together.

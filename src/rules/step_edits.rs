@@ -6,10 +6,33 @@ use serde_json::{Value, json};
 
 use super::finding::Edit;
 use super::maxmemory::size::{self, MAXMEMORY};
-use super::step::Step;
+use super::step::{Step, spread_term};
 use crate::kubernetes::{Inventory, ObjectRef, Place, Pointer, list, text};
 use crate::purpose::PURPOSE;
 use crate::workload::{Container, Role, Workload};
+
+/// The timeout of a new readinessProbe.
+pub(super) const READINESS_SECONDS: i64 = 5;
+
+impl Step {
+    /// Returns the edits of a step that names all its places itself.
+    pub(super) fn list_own_edits(&self) -> Option<Vec<Edit>> {
+        let edit = match self.clone() {
+            Self::Field { object, at, value } => Edit::Set { object, at, value },
+            Self::ProbeTiming { at, seconds, command: Some((command, text)) } => {
+                return Some(vec![set(command, text), set(at, seconds)]);
+            }
+            Self::ProbeTiming { at, seconds, .. } => set(at, seconds),
+            Self::ReadinessProbe { at, port } => {
+                set(at, json!({"tcpSocket": {"port": port?}, "timeoutSeconds": READINESS_SECONDS}))
+            }
+            Self::StartupProbe { at, probe, .. } => set(at, probe),
+            Self::Spread { at, selector } => set(at, vec![spread_term(&selector)]),
+            _ => return None,
+        };
+        Some(vec![edit])
+    }
+}
 
 /// The server that a suggestion is for.
 pub(crate) struct Recipient<'a> {
@@ -49,9 +72,6 @@ impl<'a> Recipient<'a> {
             Step::RaiseLimit(amount) | Step::Memory(amount) => self.set_memory(amount)?,
             Step::CpuRequest(amount) => vec![set(resources.join("requests/cpu"), amount.as_str())],
             Step::CpuLimit(cores) => vec![set(resources.join("limits/cpu"), cores.to_string())],
-            Step::Field { object, at, value } => {
-                vec![Edit::Set { object: object.clone(), at: at.clone(), value: value.clone() }]
-            }
             Step::Quorum { line, old, new } => vec![self.set_quorum(line, *old, *new)?],
             Step::Purpose(purpose) => vec![set(Pointer::new("/metadata/annotations").key(PURPOSE), purpose.name())],
             Step::Claim(size) => self.add_claim(size)?,
@@ -67,7 +87,7 @@ impl<'a> Recipient<'a> {
                 vec![self.create("v1", "Service", name, &spec)?]
             }
             Step::Flag { name, value, .. } => vec![self.set_flag(name, value)],
-            Step::Values { .. } => return None,
+            _ => step.list_own_edits()?,
         })
     }
 

@@ -6,6 +6,10 @@ use super::explain::{describe_load, describe_sum, list_notes};
 use super::load::TopologyKind;
 use super::sizes::{Sizes, quantity, sentinel_resources};
 use crate::purpose::PURPOSE;
+use crate::rules::PASSWORD_KEY;
+
+/// A shell's expression for a new password.
+const RANDOM: &str = "$(od -An -N24 -tx1 /dev/urandom | tr -d ' \\n')";
 
 /// A YAML document with the comments that precede it.
 pub(crate) struct Document {
@@ -24,7 +28,7 @@ impl Document {
 
 pub(crate) fn manifest_fragment(sizes: &Sizes, name: &str) -> Document {
     let load = &sizes.load;
-    let mut server = json!({"name": "redis", "args": sizes.arguments(&[]), "resources": sizes.resources()});
+    let mut server = json!({"name": "redis", "args": sizes.arguments(), "resources": sizes.resources()});
     let mut claims = Vec::new();
     if let (Some(claim), Some(server)) = (sizes.claim, server.as_object_mut()) {
         server.insert("volumeMounts".to_owned(), json!([{"name": "data", "mountPath": "/data"}]));
@@ -48,4 +52,9 @@ pub(crate) fn manifest_fragment(sizes: &Sizes, name: &str) -> Document {
     let remark = "A fragment: merge it into your StatefulSet, and add these args to yours instead of replacing them.";
     let whole = "`-o deploy` prints a whole manifest.";
     Document::new(sizes, vec![remark.to_owned(), whole.to_owned()], body)
+}
+
+pub(super) fn ask_for_secret(name: &str) -> [String; 2] {
+    let command = format!("  kubectl create secret generic {name} --from-literal={PASSWORD_KEY}={RANDOM}");
+    ["First create its Secret in the same namespace:".to_owned(), command]
 }

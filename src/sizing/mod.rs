@@ -3,11 +3,11 @@
 //! The memory is that of [`Demand`](crate::rules::Demand), which the rules and the HTML page use too.
 
 mod charts;
-mod complete_values;
 mod explain;
 mod info;
 mod load;
 mod manifest;
+mod new_release;
 mod sizes;
 mod whole_manifest;
 

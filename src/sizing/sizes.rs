@@ -112,12 +112,10 @@ impl Sizes {
     }
 
     /// Returns the same directives as a server's arguments.
-    pub(super) fn arguments(&self, left_out: &[&str]) -> Vec<String> {
+    pub(super) fn arguments(&self) -> Vec<String> {
         let mut arguments = Vec::new();
         for (name, value) in self.directives() {
-            if !left_out.contains(&name) {
-                arguments.extend([format!("--{name}"), value.trim_matches('"').to_owned()]);
-            }
+            arguments.extend([format!("--{name}"), value.trim_matches('"').to_owned()]);
         }
         arguments
     }

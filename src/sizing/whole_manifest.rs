@@ -2,10 +2,10 @@
 
 use serde_json::{Value, json};
 
-use super::complete_values::{PASSWORD_KEY, ask_for_secret};
 use super::load::TopologyKind;
-use super::manifest::{Document, manifest_fragment};
+use super::manifest::{Document, ask_for_secret, manifest_fragment};
 use super::sizes::Sizes;
+use crate::rules::PASSWORD_KEY;
 
 const IMAGE: &str = "redis:8.2.9";
 const EXPORTER_IMAGE: &str = "oliver006/redis_exporter:v1.62.0";

@@ -57,8 +57,8 @@ mod view;
 
 pub(crate) use self::assumption::describe_assumptions;
 pub(crate) use self::charts::{
-    Chart, ChartRelease, DirectiveEdit, Directives, ForeignValue, Intent, Mode, ParentChart, PublicChart,
-    ReleaseValues, Section, ValueEdit, ValueSetting, find_preset,
+    Chart, ChartRelease, DirectiveEdit, DirectiveForm, Directives, ForeignValue, Intent, Mode, ParentChart,
+    PublicChart, ReleaseValues, Section, ValueEdit, ValueSetting, find_preset,
 };
 pub(crate) use self::config::LastWord;
 pub(crate) use self::config::load::LoadedWay;

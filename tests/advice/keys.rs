@@ -23,13 +23,7 @@ pub(super) struct ProvedKeys(BTreeMap<String, BTreeSet<String>>);
 
 impl ProvedKeys {
     pub(super) fn add(&mut self, folder: &str, edits: &[ValueEdit]) {
-        let keys = self.0.entry(folder.to_owned()).or_default();
-        for edit in edits {
-            keys.insert(match edit {
-                ValueEdit::Set { key, .. } | ValueEdit::AtLeast { key, .. } => key.clone(),
-                ValueEdit::Directive(edit) => edit.keys.key(&edit.name),
-            });
-        }
+        self.0.entry(folder.to_owned()).or_default().extend(edits.iter().map(|edit| edit.key().to_owned()));
     }
 
     /// Lists the keys of the page that have neither a proof nor a reason, and the reasons that no key needs.

@@ -7,13 +7,11 @@ use serde_json::Value;
 
 use super::state::RenderedFix;
 use super::tree::{Assignment, Change, Words, below, find, list_nodes};
-use super::value_edits::assign_directive;
+use super::value_edits::assign_edit;
 use super::values::name_key;
-use crate::fix::proof::{DEFAULT_POLICY, POLICY};
 use crate::kubernetes::{Pointer, field, plain};
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{Edit, Stage};
-use crate::workload::{DirectiveEdit, Directives, Section};
+use crate::rules::{self, ChartKeys, Edit, Stage};
 
 /// The most guesses of one kind: each costs a rendering.
 const MAX_GUESSES: usize = 2;
@@ -26,56 +24,36 @@ pub(super) struct Keys<'a> {
 }
 
 impl Keys<'_> {
-    /// Returns the values for a chart whose key for maxmemory also writes an eviction policy. The server keeps the policy
-    /// that it has, since the chart's default would evict keys. `given` holds the values without the chart's defaults.
+    /// Returns the values for a chart in which maxmemory has a key of its own. `given` lacks the chart's defaults.
     pub(super) fn find_named(&self, given: &Value) -> Option<Vec<Assignment>> {
-        let Directives::Named { maxmemory, policy, .. } = self.step.container.as_ref()?.section?.directives? else {
-            return None;
-        };
+        let keys = self.step.container.as_ref()?.section?.directives?;
         let [Edit::Directive { name, value, .. }] = self.step.edits() else { return None };
-        let maxmemory = self.key(maxmemory);
-        let policy = self.key(policy);
-        let is_in_force = find(self.merged, &maxmemory).is_some_and(|size| size != "");
-        let keeps_choice = find(given, &policy).is_none_or(|chosen| chosen == DEFAULT_POLICY);
-        let value = Value::from(value.as_str());
-        match name.as_str() {
-            MAXMEMORY if is_in_force => Some(vec![(maxmemory, value)]),
-            MAXMEMORY if keeps_choice => Some(vec![(maxmemory, value), (policy, DEFAULT_POLICY.into())]),
-            POLICY if is_in_force => Some(vec![(policy, value)]),
-            _ => None,
-        }
+        let [merged, given] =
+            [self.merged, given].map(|values| find(values, &self.step.prefix).unwrap_or(&Value::Null));
+        Some(
+            keys.set_named(name, value, merged, given)
+                .iter()
+                .map(|(key, value)| (self.key(key), Value::from(*value)))
+                .collect(),
+        )
     }
 
     /// Returns the values that the table of charts has for the whole fix.
     pub(super) fn find_in_table(&self, changes: &[Change]) -> Option<Vec<Assignment>> {
         let container = self.step.container.as_ref()?;
-        let section = container.section?;
-        if let [Edit::Directive { name, value, .. }] = self.step.edits() {
-            return Some(vec![self.set_directive(section, name, value)?]);
+        let (release, section) = container.release.zip(container.section)?;
+        let (resources, rendered) = (self.key(section.resources), container.at.key("resources"));
+        // A chart drops its whole preset once `resources` holds anything.
+        if container.has_presets && self.is_empty(&resources) && changes.iter().any(|it| it.at.is_within(&rendered)) {
+            return Some(vec![(resources, find(&self.step.new, &rendered)?.clone())]);
         }
-        if let [Change { at, new, .. }] = changes
-            && at.as_str() == "/spec/replicas"
-        {
-            return Some(vec![(self.key(container.release?.chart.sentinel_pods?), Value::clone(new))]);
-        }
-        let resources = self.key(section.resources);
+        let prefix = &self.dotted_prefix();
+        let keys =
+            ChartKeys { chart: release.chart, section, topology: container.topology, container: &container.at, prefix };
         let mut assignments = Vec::new();
-        for change in changes {
-            match self.in_container(change)?.as_slice() {
-                // Bitnami's charts drop their whole preset once `resources` holds anything.
-                [first, ..] if first == "resources" && container.has_presets && self.is_empty(&resources) => {
-                    assignments.push((resources.clone(), find(&self.step.new, &container.at.key(first))?.clone()));
-                }
-                [first, rest @ ..] if first == "resources" => {
-                    assignments.push((below(&resources, rest), change.new.clone()));
-                }
-                [probe, key] if probe.ends_with("Probe") => {
-                    // The value is the timeout of the probe's command; the chart gives the kubelet a second more.
-                    let seconds = change.new.as_i64()? - i64::from(changes.len() > 1 && key == "timeoutSeconds");
-                    assignments.push((self.key(&format!("{}{probe}.{key}", section.probes?)), seconds.into()));
-                }
-                [probe, exec, ..] if probe.ends_with("Probe") && exec == "exec" => {}
-                _ => return None,
+        for step in list_steps(self.step.edits(), changes) {
+            for edit in keys.to_edits(&step)? {
+                assignments.push(assign_edit(self.merged, &edit)?);
             }
         }
         Some(assignments)
@@ -94,8 +72,7 @@ impl Keys<'_> {
         let (release, section) = container.release.zip(container.section)?;
         let is_sized = matches!(self.step.stage(), Some(Stage::Limit | Stage::Request | Stage::Maxmemory));
         let is_derived = is_sized && release.section(false)?.resources == section.resources;
-        let prefix: String = self.step.prefix.segments().map(|key| key + ".").collect();
-        match release.find_ignored_size(self.merged, &prefix, &self.step.unread_keys) {
+        match release.find_ignored_size(self.merged, &self.dotted_prefix(), &self.step.unread_keys) {
             // Any new value under the right name would be in the way of renaming the wrong one.
             Some(size) if is_derived || size.is_stray => {
                 Some(format!("the chart ignores your value `{}`; first move it to `{}`", size.key, size.home))
@@ -120,6 +97,10 @@ impl Keys<'_> {
         below(&self.step.prefix, dotted.split('.'))
     }
 
+    fn dotted_prefix(&self) -> String {
+        self.step.prefix.segments().map(|key| key + ".").collect()
+    }
+
     fn is_empty(&self, at: &Pointer) -> bool {
         find(self.merged, at).and_then(Value::as_object).is_none_or(serde_json::Map::is_empty)
     }
@@ -128,21 +109,6 @@ impl Keys<'_> {
     fn in_container(&self, change: &Change) -> Option<Vec<String>> {
         let container = self.step.container.as_ref().filter(|container| change.at.is_within(&container.at))?;
         Some(change.at.segments().skip(container.at.segments().count()).collect())
-    }
-
-    fn set_directive(&self, section: &Section, name: &str, value: &str) -> Option<Assignment> {
-        let keys = match section.directives? {
-            Directives::Named { others, .. } => Directives::LineList(others),
-            keys => keys,
-        };
-        let edit = DirectiveEdit {
-            prefix: self.step.prefix.segments().map(|key| key + ".").collect(),
-            keys,
-            default_lines: section.lines_replaced_by(&keys.key(name)),
-            name: name.to_owned(),
-            value: value.to_owned(),
-        };
-        assign_directive(self.merged, &edit)
     }
 
     /// Makes a change at a place of the values.
@@ -252,6 +218,16 @@ impl Keys<'_> {
         SERVER_NAMES.iter().any(|name| path.contains(name))
             || at.segments().any(|key| self.step.old["metadata"]["name"] == key)
     }
+}
+
+/// Lists the steps that a fix's changes stand for. The change of a probe's command belongs to its timeout.
+fn list_steps(edits: &[Edit], changes: &[Change]) -> Vec<rules::Step> {
+    if let [Edit::Directive { name, value, .. }] = edits {
+        return vec![rules::Step::directive(name, value)];
+    }
+    let (commands, fields): (Vec<&Change>, _) = changes.iter().partition(|it| it.at.as_str().contains("Probe/exec"));
+    let command = commands.first().map(|change| (change.at.clone(), change.new.clone()));
+    fields.iter().map(|change| rules::Step::of_change(change.at.clone(), change.new, command.clone())).collect()
 }
 
 /// Returns true if a value may be the one that a rendered value was copied from.

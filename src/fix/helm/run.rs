@@ -14,7 +14,7 @@ use super::prover::{Progress, Prover};
 use super::search::{Made, Search, list_open};
 use super::state::{RenderedFix, State};
 use super::tree::{find, set};
-use super::value_edits::assign_directive;
+use super::value_edits::assign_edit;
 use super::values::name_key;
 use crate::fix::plan::Applied;
 use crate::fix::proof::FindingId;
@@ -24,7 +24,7 @@ use crate::fix::unwritten::Unwritten;
 use crate::manifests::{HelmRelease, Project};
 use crate::policy::Policies;
 use crate::rules::Edit;
-use crate::workload::DirectiveEdit;
+use crate::workload::ValueEdit;
 
 /// Computes the edited values and templates, and writes none. Each rendering that they change is replaced in the project.
 /// `named` holds the canonical paths of the files that may be edited.
@@ -201,9 +201,8 @@ fn join_additions(earlier: Option<&Value>, later: &Value) -> Value {
 fn add_later_directive(values: &mut Value, step: &RenderedFix) -> Option<()> {
     let [Edit::Directive { name, value, .. }] = step.edits() else { return None };
     let keys = step.container.as_ref()?.section?.directives?;
-    let prefix = step.prefix.segments().map(|key| key + ".").collect();
-    let edit = DirectiveEdit { prefix, keys, default_lines: &[], name: name.clone(), value: value.clone() };
-    let (at, lines) = assign_directive(values, &edit)?;
+    let prefix: String = step.prefix.segments().map(|key| key + ".").collect();
+    let (at, lines) = assign_edit(values, &ValueEdit::Directive(keys.to_edit(&prefix, name, value, &[])))?;
     find(values, &at).filter(|earlier| earlier.is_string())?;
     set(values, &at, lines).map(drop)
 }

@@ -18,7 +18,7 @@ use crate::patch::stages::stage_of;
 use crate::policy::Policies;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{self, Applicability, Edit, RuleId, Stage};
-use crate::workload::{ChartRelease, Role, Section, ValueEdit};
+use crate::workload::{ChartRelease, Role, Section, Topology, ValueEdit};
 
 /// The container that a fix is about.
 #[derive(Clone)]
@@ -28,6 +28,7 @@ pub(super) struct Container {
     pub(super) release: Option<ChartRelease>,
     /// Its keys in the table of charts.
     pub(super) section: Option<&'static Section>,
+    pub(super) topology: Topology,
     pub(super) has_presets: bool,
     pub(super) lacks_maxmemory: bool,
     /// True if a chart of another version or publisher stands in for the release's.
@@ -208,7 +209,16 @@ fn list_containers(set: &ManifestSet, policies: &Policies) -> (BTreeMap<(Documen
             let has_stand_in = workload.has_stand_in();
             containers.insert(
                 (id, name.clone()),
-                Container { name, at, release, section, has_presets, lacks_maxmemory, has_stand_in },
+                Container {
+                    name,
+                    at,
+                    release,
+                    section,
+                    topology: model.topology,
+                    has_presets,
+                    lacks_maxmemory,
+                    has_stand_in,
+                },
             );
         }
     }

@@ -1,35 +1,35 @@
 //! Makes the changes that advice names in the values of a known chart, keeping what those hold already.
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::tree::{Assignment, below, find, list_nodes, merge, set};
 use crate::fix::words::{add_line, replace_value};
 use crate::kubernetes::{Pointer, Quantity, plain};
-use crate::redis::to_arguments;
-use crate::workload::{DirectiveEdit, Directives, ValueEdit};
+use crate::workload::{DirectiveEdit, DirectiveForm, ValueEdit};
 
 /// Returns the values with the edits; `None` if a key holds another type than the chart takes.
 pub(crate) fn apply_value_edits(values: &Value, edits: &[ValueEdit]) -> Option<Value> {
     let mut values = values.clone();
     for edit in edits {
-        let (at, new) = match edit {
-            ValueEdit::Set { key, value } => {
-                let mut new = find(&values, &locate(key)).cloned().unwrap_or_default();
-                merge(&mut new, value);
-                (locate(key), new)
-            }
-            ValueEdit::AtLeast { key, size } => {
-                let bytes = |text: &str| Quantity::parse(text).ok()?.bytes();
-                if find(&values, &locate(key)).and_then(|old| bytes(&plain(old))) >= bytes(size) {
-                    continue;
-                }
-                (locate(key), size.as_str().into())
-            }
-            ValueEdit::Directive(edit) => assign_directive(&values, edit)?,
-        };
+        let (at, new) = assign_edit(&values, edit)?;
         set(&mut values, &at, new)?;
     }
     Some(values)
+}
+
+/// Returns the place of an edit, and the value that it has afterwards.
+pub(super) fn assign_edit(values: &Value, edit: &ValueEdit) -> Option<Assignment> {
+    let at = below(&Pointer::root(), edit.key().split('.'));
+    let written = find(values, &at);
+    let mut new = written.cloned().unwrap_or_default();
+    let bytes = |text: &str| Quantity::parse(text).ok()?.bytes();
+    match edit {
+        ValueEdit::Set { value, .. } => merge(&mut new, value),
+        ValueEdit::AtLeast { size, .. } if bytes(&plain(&new)) < bytes(size) => new = size.as_str().into(),
+        ValueEdit::AtLeast { .. } => {}
+        ValueEdit::Directive(edit) => new = set_directive(written, edit)?,
+    }
+    Some((at, new))
 }
 
 /// Changes a directive in the only text of the user's values that sets it. Another key would leave two settings.
@@ -45,21 +45,16 @@ pub(super) fn replace_own_line(given: &Value, edits: &[ValueEdit]) -> Option<Ass
     if found.len() == 1 { found.pop() } else { None }
 }
 
-fn locate(key: &str) -> Pointer {
-    below(&Pointer::root(), key.split('.'))
-}
-
-pub(super) fn assign_directive(values: &Value, edit: &DirectiveEdit) -> Option<Assignment> {
-    let DirectiveEdit { prefix, keys, name, value, .. } = edit;
-    let at = locate(&format!("{prefix}{}", keys.key(name)));
-    let written = find(values, &at);
-    let added = match keys {
-        Directives::Lines(_) => return Some((at, set_line(written.map_or(Some(""), Value::as_str)?, edit).into())),
-        Directives::Named { others, .. } if keys.key(name) == *others => vec![format!("{name} {value}").into()],
-        Directives::Map(_) | Directives::Named { .. } => return Some((at, value.as_str().into())),
-        Directives::LineList(_) => vec![format!("{name} {value}").into()],
-        Directives::MapList(_) => vec![json!({name: value})],
-        Directives::Options(_) => to_arguments(name, value).into_iter().map(Value::from).collect(),
+fn set_directive(written: Option<&Value>, edit: &DirectiveEdit) -> Option<Value> {
+    let DirectiveEdit { name, value, form, .. } = edit;
+    let added = match form {
+        DirectiveForm::Whole => return Some(value.as_str().into()),
+        DirectiveForm::Line { default_lines } => {
+            let defaults: String = default_lines.iter().flat_map(|line| [*line, "\n"]).collect();
+            let text = written.map_or(Some(""), Value::as_str)?;
+            return Some(set_line(if text.is_empty() { &defaults } else { text }, edit).into());
+        }
+        DirectiveForm::Items(items) => items.clone(),
     };
     let mut items = written.map_or(Some(Vec::new()), |list| list.as_array().cloned())?;
     let is_next_option = |item: &Value| plain(item).starts_with("--");
@@ -70,13 +65,11 @@ pub(super) fn assign_directive(values: &Value, edit: &DirectiveEdit) -> Option<A
         }
         None => items.extend(added),
     }
-    Some((at, items.into()))
+    Some(items.into())
 }
 
 /// The text ends with a line break, so that it is written as a block scalar.
-fn set_line(text: &str, DirectiveEdit { default_lines, name, value, .. }: &DirectiveEdit) -> String {
-    let defaults: String = default_lines.iter().flat_map(|line| [*line, "\n"]).collect();
-    let text = if text.is_empty() { defaults.as_str() } else { text };
+fn set_line(text: &str, DirectiveEdit { name, value, .. }: &DirectiveEdit) -> String {
     let old = text.lines().rev().find_map(|own| own.trim().strip_prefix(name.as_str())?.strip_prefix(' '));
     let replaced = old.and_then(|old| replace_value(text, None, name, (old.trim(), value)));
     replaced.unwrap_or_else(|| add_line(text, &format!("{name} {value}")))
@@ -87,11 +80,10 @@ mod tests {
     use serde_json::json;
 
     use super::{apply_value_edits, replace_own_line};
-    use crate::workload::{DirectiveEdit, Directives, ValueEdit};
+    use crate::workload::{Directives, ValueEdit};
 
     fn directive(keys: Directives, name: &str, value: &str) -> ValueEdit {
-        let (name, value) = (name.to_owned(), value.to_owned());
-        ValueEdit::Directive(DirectiveEdit { prefix: String::new(), keys, default_lines: &[], name, value })
+        ValueEdit::Directive(keys.to_edit("", name, value, &[]))
     }
 
     #[test]

@@ -13,7 +13,7 @@ use crate::rules::rule::ModelRule;
 use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{Scene, StartVariant};
 use crate::rules::violation::{Message, Violation};
-use crate::workload::{Container, Directives, Workload};
+use crate::workload::{Container, Workload};
 
 /// The part of a subject that marks directives that are fatal together.
 const CONFLICT: &str = "/conflict/";
@@ -146,11 +146,7 @@ fn in_values(chart: &ChartFix) -> Option<Advice> {
     let problems = &chart.container.config.as_ref()?.problems;
     let problem = problems.iter().find(|problem| problem.place == chart.finding.at);
     let directive = problem.and_then(|problem| problem.directive.as_deref());
-    let key = match chart.source_of(&chart.finding.at)? {
-        Directives::Map(key) => key.to_owned(),
-        keys => keys.key(directive.unwrap_or_default()),
-    };
-    Some(chart.point_to(&key))
+    Some(chart.point_to(&chart.source_of(&chart.finding.at)?.holder(directive.unwrap_or_default())))
 }
 
 #[cfg(test)]

@@ -125,7 +125,7 @@ fn correct_quantity(malformed: &Malformed) -> Remedy {
 /// Names the value of a chart that holds the quantity.
 fn in_values(chart: &ChartFix) -> Option<Advice> {
     let field = chart.finding.at.at.as_str().strip_prefix(chart.container.at.join("resources").as_str())?;
-    let key = format!("{}{}", chart.keys.resources, field.replace('/', "."));
+    let key = format!("{}{}", chart.keys.section.resources, field.replace('/', "."));
     Some(chart.word_remedies().unwrap_or_else(|| chart.point_to(&key)))
 }
 

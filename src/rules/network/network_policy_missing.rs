@@ -122,7 +122,7 @@ fn find_open_port(scene: &Scene, policies: &[&Value]) -> Option<(Place, u16)> {
 
 /// Names the values of a chart that fix it.
 fn in_values(chart: &ChartFix) -> Option<Advice> {
-    let section = chart.keys.network_policy?;
+    let section = chart.keys.section.network_policy?;
     let name = &chart.workload.object.name;
     let endings = ["-master", "-primary", "-replicas", "-replica", "-slave", "-node"];
     let release = endings.iter().find_map(|ending| name.strip_suffix(ending)).unwrap_or(name);

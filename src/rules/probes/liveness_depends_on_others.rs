@@ -109,7 +109,7 @@ fn find_dependency(scene: &Scene, redis: &Container, liveness: &Probe) -> Option
 
 /// Names the values that replace the probe of Bitnami's replicas.
 fn in_values(chart: &ChartFix) -> Option<Advice> {
-    let prefix = chart.keys.probes?;
+    let prefix = chart.keys.section.probes?;
     let mut probe = chart.container.probes.liveness.as_ref()?.declared.clone();
     let command = probe.pointer_mut("/exec/command")?.as_array_mut()?.last_mut()?;
     let (folder, rest) = command.as_str()?.split_once("ping_liveness_local_and_")?;

@@ -172,7 +172,7 @@ fn wait_for_load(scene: &Scene, server: &Container, liveness: &Probe, load: u64)
 
 /// Names the values of a chart that hold the probe.
 fn in_values(chart: &ChartFix) -> Option<Advice> {
-    let Some(prefix) = chart.keys.probes else { return Some(chart.no_value()) };
+    let Some(prefix) = chart.keys.section.probes else { return Some(chart.no_value()) };
     let Some(probe) = chart.edited(FIELD) else { return Some(chart.point_to(&format!("{prefix}{FIELD}"))) };
     // A chart's own startupProbe need not wait for PONG, so the livenessProbe gets the time.
     let seconds = probe["failureThreshold"].as_u64()? * PERIOD_SECONDS;

@@ -107,7 +107,7 @@ impl ModelRule for ProbeDelayShort {
 
 /// Names the values of a chart that fix it.
 fn in_values(chart: &ChartFix) -> Option<Advice> {
-    let Some(prefix) = chart.keys.probes else { return Some(chart.no_value()) };
+    let Some(prefix) = chart.keys.section.probes else { return Some(chart.no_value()) };
 
     let delay = chart.edited("/initialDelaySeconds")?;
     chart.advise(chart.set(&format!("{prefix}livenessProbe.initialDelaySeconds"), delay.clone()))

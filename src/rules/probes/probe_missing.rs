@@ -95,7 +95,7 @@ fn binds_pod_address(redis: &Container) -> bool {
 
 /// Names the values of a chart that fix it.
 fn in_values(chart: &ChartFix) -> Option<Advice> {
-    let Some(prefix) = chart.keys.probes else { return Some(chart.no_value()) };
+    let Some(prefix) = chart.keys.section.probes else { return Some(chart.no_value()) };
     chart.advise(vec![
         chart.set(&format!("{prefix}readinessProbe.enabled"), true),
         chart.set(&format!("{prefix}readinessProbe.timeoutSeconds"), 5),

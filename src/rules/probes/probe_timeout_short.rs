@@ -173,28 +173,12 @@ fn set_timeout(fix: Fix, probe: &Probe, seconds: i64) -> Fix {
     if declared { fix.replace(at, seconds) } else { fix.add(at, seconds) }
 }
 
-/// Names the value of a chart that fixes it. Charts derive both limits of a probe from that one value.
 fn in_values(chart: &ChartFix) -> Option<Advice> {
-    let Some(prefix) = chart.keys.probes else { return Some(chart.no_value()) };
-
-    let (kind, probe) =
-        chart.container.probes.declared().find(|(_, probe)| chart.finding.at.at.is_within(&probe.at))?;
-    let timeout = chart.edited("/timeoutSeconds")?.as_i64()?;
-    // The fix gives the kubelet one second more than the command; the value is that of the command.
-    let raises_command = chart.fix.edits.len() > 1;
-    let seconds = if raises_command { timeout - 1 } else { timeout };
-    // Bitnami's charts give some other commands the timeout of the livenessProbe.
-    let liveness = chart.container.probes.liveness.as_ref();
-    let is_like_liveness = liveness.is_some_and(|liveness| last_word(liveness) == last_word(probe));
-    let may_share = kind == "startupProbe" || (kind == "readinessProbe" && is_like_liveness);
-    let shares_timeout = raises_command && may_share && chart.release.chart.has_probe_scripts;
-    let mut keys = vec![format!("{prefix}{kind}.timeoutSeconds")];
-    keys.extend(shares_timeout.then(|| format!("{prefix}livenessProbe.timeoutSeconds")));
-    chart.advise(chart.set_each(&keys, &seconds.into()))
-}
-
-fn last_word(probe: &Probe) -> Option<&str> {
-    probe.declared.pointer("/exec/command")?.as_array()?.last()?.as_str()?.rsplit(' ').next()
+    if chart.keys.section.probes.is_none() {
+        return Some(chart.no_value());
+    }
+    let command = (chart.fix.edits.len() > 1).then(|| (chart.finding.at.at.clone(), serde_json::Value::Null));
+    chart.advise(crate::rules::Step::of_change(chart.finding.at.at.clone(), chart.edited("/timeoutSeconds")?, command))
 }
 
 #[cfg(test)]

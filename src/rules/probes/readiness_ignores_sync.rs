@@ -165,7 +165,7 @@ fn in_values(chart: &ChartFix) -> Option<Advice> {
     if let Some(advice) = chart.finding.remedies.iter().find_map(|remedy| chart.advise(remedy.clone())) {
         return Some(advice);
     }
-    Some(chart.point_to(&format!("{}customReadinessProbe", chart.keys.probes?)))
+    Some(chart.point_to(&format!("{}customReadinessProbe", chart.keys.section.probes?)))
 }
 
 #[cfg(test)]

@@ -114,7 +114,7 @@ fn in_values(chart: &ChartFix) -> Option<Advice> {
             Some((_, key)) => key,
             None if image == chart.container.image => "image",
             None => {
-                let key = chart.key("image.repository");
+                let key = chart.keys.key("image.repository");
                 return Some(chart.point_to_all(&format!("each {key}, and global.security.allowInsecureImages")));
             }
         };
@@ -126,7 +126,8 @@ fn in_values(chart: &ChartFix) -> Option<Advice> {
     }
     values.sort();
     values.dedup();
-    let settings: Vec<String> = values.iter().map(|(key, value)| format!("{} to {value}", chart.key(key))).collect();
+    let settings: Vec<String> =
+        values.iter().map(|(key, value)| format!("{} to {value}", chart.keys.key(key))).collect();
     Some(chart.ask_for(&format!("move to a maintained image; until then, for copies without updates, set {} and global.security.allowInsecureImages to true", settings.join(", "))))
 }
 

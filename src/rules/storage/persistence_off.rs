@@ -80,7 +80,9 @@ impl SceneRule for PersistenceOff {
 
 /// Names the values of a chart that fix it.
 fn in_values(chart: &ChartFix) -> Option<Advice> {
-    chart.word_remedies().or_else(|| chart.keys.fixed_directives.contains(&"appendonly").then(|| chart.no_value()))
+    chart
+        .word_remedies()
+        .or_else(|| chart.keys.section.fixed_directives.contains(&"appendonly").then(|| chart.no_value()))
 }
 
 #[cfg(test)]

@@ -159,7 +159,7 @@ fn grow_claim(source: &VolumeSource, request: Place, needed: u64) -> Remedy {
 
 /// Names the value of a chart that holds the size.
 fn in_values(chart: &ChartFix) -> Option<Advice> {
-    let key = chart.keys.claim_size?;
+    let key = chart.keys.section.claim_size?;
     // The value sizes the template, not the claims that were made from it.
     let is_made = chart.workload.object.kind == "StatefulSet" && chart.finding.at.object != chart.workload.object;
     if is_made { Some(chart.point_to(key)) } else { chart.word_remedies() }

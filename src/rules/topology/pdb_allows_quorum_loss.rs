@@ -116,7 +116,7 @@ fn loses_quorum(sentinels: &Sentinels, evicted: u64, pods: u64) -> bool {
 
 /// Names the values of a chart whose own budget has a `minAvailable` by default.
 fn in_values(chart: &ChartFix) -> Option<Advice> {
-    let settings = chart.keys.disruption_budget?;
+    let settings = chart.keys.section.disruption_budget?;
     let resets_minimum = settings.iter().any(|setting| matches!(setting, ValueSetting::To("pdb.minAvailable", _)));
     if !resets_minimum || !chart.workload.object.name.starts_with(&chart.finding.at.object.name) {
         return None;

@@ -162,15 +162,12 @@ fn add_anti_affinity(scene: &Scene, apart_from: &Value) -> Fix {
 
 /// Names the value of a chart that holds the affinity: beside `resources`, except in redis-ha.
 fn in_values(chart: &ChartFix) -> Option<Advice> {
-    let key = chart.keys.affinity_key();
+    let key = chart.keys.section.affinity_key();
     let Some(terms) = chart.edited(PREFERRED) else { return Some(chart.point_to(&key)) };
-    let mut step =
-        chart.add(&key, json!({"podAntiAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": terms}}));
-    // The whole term is too long for a sentence.
-    if let Step::Values { clause, .. } = &mut step {
-        clause.rest = format!("a preferred `podAntiAffinity` by `kubernetes.io/hostname` in {}", chart.key(&key));
-    }
-    chart.advise(step)
+    chart.advise(Step::Spread {
+        at: chart.finding.at.at.clone(),
+        selector: terms[0]["podAffinityTerm"]["labelSelector"].clone(),
+    })
 }
 
 #[cfg(test)]

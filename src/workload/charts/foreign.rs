@@ -3,7 +3,8 @@
 use serde_json::Value;
 
 use super::ChartRelease;
-use super::ignored::{DIRECTIVE_KEYS, SECTIONS, find, find_directive, has_memory, has_preset, takes_directives};
+use super::directives::find;
+use super::ignored::{DIRECTIVE_KEYS, SECTIONS, find_directive, has_memory, has_preset, takes_directives};
 use super::keys::{Selector, ValueSetting};
 
 /// The maps in which charts describe the claim.

@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use super::ChartRelease;
+use super::directives::find;
 use super::keys::{Section, Selector};
 use crate::kubernetes::plain;
 
@@ -92,10 +93,6 @@ impl ChartRelease {
             _ => self.chart.servers,
         }
     }
-}
-
-pub(super) fn find<'a>(values: &'a Value, key: &str) -> Option<&'a Value> {
-    key.split('.').try_fold(values, |value, name| value.get(name))
 }
 
 pub(super) fn has_memory(values: &Value, key: &str) -> bool {

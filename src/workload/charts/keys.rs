@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use super::directives::{DirectiveEdit, Directives};
 use crate::workload::topology::Topology;
 
 /// A Helm chart, in the range of versions that share their keys.
@@ -174,6 +175,22 @@ impl Section {
     pub(crate) fn lines_replaced_by(&self, key: &str) -> &'static [&'static str] {
         if self.shared_lines == Some(key) { self.default_lines } else { &[] }
     }
+
+    /// Returns the keys for a new directive; `None` if the chart has none, or sets the directive itself.
+    pub(crate) fn find_directives(&self, name: &str) -> Option<Directives> {
+        self.directives.filter(|_| !self.fixed_directives.contains(&name))
+    }
+
+    /// Returns the keys that the options of the server's command come from.
+    pub(crate) fn source_of_options(&self) -> Option<Directives> {
+        self.options.map(Directives::Options)
+    }
+
+    /// Returns the keys that the lines of a file come from.
+    pub(crate) fn source_of_file(&self, file: &str) -> Option<Directives> {
+        let is_shared = ["redis.conf", "valkey.conf"].contains(&file);
+        self.shared_lines.filter(|_| is_shared).map(Directives::Lines).or(self.directives)
+    }
 }
 
 /// A value that the user has to set.
@@ -188,12 +205,7 @@ pub(crate) enum ValueSetting {
 }
 
 impl ValueSetting {
-    /// Returns the key and its value; `None` if the user has to supply that.
-    pub(crate) fn literal(self) -> Option<(&'static str, Value)> {
-        self.fill(&Value::Null)
-    }
-
-    /// Does the same, with this value in the place of `$SOURCE`.
+    /// Returns the key and its value, with `source` in the place of `$SOURCE`; `None` if the user has to supply the value.
     pub(crate) fn fill(self, source: &Value) -> Option<(&'static str, Value)> {
         let Self::To(key, text) = self else { return None };
         Some((key, serde_json::from_str(&text.replace("$SOURCE", &source.to_string())).unwrap_or_else(|_| text.into())))
@@ -216,16 +228,12 @@ pub(crate) enum ValueEdit {
     Directive(DirectiveEdit),
 }
 
-/// A directive, for a key that may hold others too.
-#[derive(Debug, Clone, PartialEq)]
-pub(crate) struct DirectiveEdit {
-    /// The start of a subchart's keys, such as `redis.`.
-    pub(crate) prefix: String,
-    pub(crate) keys: Directives,
-    /// The lines that the chart drops once the key has a value.
-    pub(crate) default_lines: &'static [&'static str],
-    pub(crate) name: String,
-    pub(crate) value: String,
+impl ValueEdit {
+    pub(crate) fn key(&self) -> &str {
+        match self {
+            Self::Set { key, .. } | Self::AtLeast { key, .. } | Self::Directive(DirectiveEdit { key, .. }) => key,
+        }
+    }
 }
 
 /// The chart that the user installs, where the server's is one of its subcharts.
@@ -248,64 +256,4 @@ pub(super) enum Selector {
     Kind(&'static str),
     /// By the name of the server's container.
     Container(&'static str),
-}
-
-/// A key that takes directives, by the form of its value.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Directives {
-    /// Text in the syntax of redis.conf.
-    Lines(&'static str),
-    /// A list of such lines.
-    LineList(&'static str),
-    /// A map from directive to value.
-    Map(&'static str),
-    /// A list of maps from directive to value.
-    MapList(&'static str),
-    /// A list of command-line words.
-    Options(&'static str),
-    /// A key for maxmemory that also writes the eviction policy of `policy`, and a list of lines for the rest.
-    Named { maxmemory: &'static str, policy: &'static str, others: &'static str },
-}
-
-impl Directives {
-    /// Returns the key that takes this directive.
-    pub(crate) fn key(self, directive: &str) -> String {
-        match self {
-            Self::Map(key) => format!("{key}.{directive}"),
-            Self::Named { maxmemory, .. } if directive == "maxmemory" => maxmemory.to_owned(),
-            Self::Named { others: key, .. }
-            | Self::Lines(key)
-            | Self::LineList(key)
-            | Self::MapList(key)
-            | Self::Options(key) => key.to_owned(),
-        }
-    }
-
-    /// Returns the key and the value that set a directive, as the object of "set". `prefix` comes before each key.
-    pub(crate) fn assignment(self, prefix: &str, name: &str, value: &str) -> String {
-        let key = format!("{prefix}{}", self.key(name));
-        match self {
-            Self::Lines(_) => format!("`{name} {value}` in {key}"),
-            // YAML would read these as a boolean, or as an empty text.
-            Self::Map(map) if matches!(value, "yes" | "no" | "\"\"") => {
-                format!("`{{{name}: '{value}'}}` in {prefix}{map}")
-            }
-            Self::Map(map) if name.contains(' ') || value.contains([' ', '"']) => {
-                format!("`{{{name}: {value}}}` in {prefix}{map}")
-            }
-            Self::Map(_) => format!("{key} to {value}"),
-            Self::Named { policy, .. } if name == "maxmemory" => {
-                format!("{key} to {value} and choose {prefix}{policy}")
-            }
-            Self::LineList(_) | Self::Named { .. } => format!("`[{name} {value}]` in {key}"),
-            Self::MapList(_) => format!("`[{name}: {value}]` in {key}"),
-            // An argument is one word, and YAML must not take it for a number.
-            Self::Options(_)
-                if value.contains([' ', '"']) || value.parse::<u64>().is_ok() || matches!(value, "yes" | "no") =>
-            {
-                format!("`{:?}` in {key}", crate::redis::to_arguments(name, value))
-            }
-            Self::Options(_) => format!("`[--{name}, {value}]` in {key}"),
-        }
-    }
 }

@@ -1,5 +1,6 @@
 //! Recognises the Helm chart that made a workload, and knows which of its values set what.
 
+mod directives;
 mod foreign;
 mod ignored;
 mod keys;
@@ -11,11 +12,10 @@ mod tests;
 
 use serde_json::Value;
 
+pub(crate) use self::directives::{DirectiveEdit, DirectiveForm, Directives};
 pub(crate) use self::foreign::{ForeignValue, Intent, ReleaseValues};
 use self::keys::Selector;
-pub(crate) use self::keys::{
-    Chart, DirectiveEdit, Directives, Mode, ParentChart, PublicChart, Section, ValueEdit, ValueSetting,
-};
+pub(crate) use self::keys::{Chart, Mode, ParentChart, PublicChart, Section, ValueEdit, ValueSetting};
 pub(crate) use self::presets::find_preset;
 use self::table::CHARTS;
 use crate::kubernetes::{field, json, text};

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::ignored::find;
+use super::directives::find;
 use super::keys::{Chart, PublicChart, Section, Selector};
 use super::table::{CHARTS, USUAL_PUBLISHERS};
 use crate::workload::topology::Topology;

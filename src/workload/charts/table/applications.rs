@@ -1,8 +1,9 @@
 //! Charts of applications that bring their own Redis.
 
 use super::{CHART, SECTION};
+use crate::workload::charts::directives::Directives;
 use crate::workload::charts::keys::ValueSetting::{To, With};
-use crate::workload::charts::keys::{Chart, Directives, Section, Selector};
+use crate::workload::charts::keys::{Chart, Section, Selector};
 
 pub(super) const ARGO_CD: Chart = Chart {
     id: "argo-cd",

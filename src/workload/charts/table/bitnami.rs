@@ -3,8 +3,9 @@
 use super::{
     ADD_SENTINELS, AT_TOP, CHART, ONE_SERVER, REPLICATION, SECTION, SENTINEL, SENTINELS, STANDALONE, UNDER_AUTH,
 };
+use crate::workload::charts::directives::Directives;
 use crate::workload::charts::keys::ValueSetting::{self, To};
-use crate::workload::charts::keys::{Chart, Directives, Mode, PublicChart, Section, Selector};
+use crate::workload::charts::keys::{Chart, Mode, PublicChart, Section, Selector};
 use crate::workload::topology::Topology::Cluster;
 
 /// A section of Bitnami's `redis`, `valkey` or `keydb`, for the workloads of one component.

@@ -3,8 +3,9 @@
 use super::{
     ADD_SENTINELS, AT_TOP, CHART, ONE_SERVER, REPLICATION, SECTION, SENTINEL, SENTINELS, STANDALONE, UNDER_AUTH,
 };
+use crate::workload::charts::directives::Directives;
 use crate::workload::charts::keys::ValueSetting::{self, Chosen, To, With};
-use crate::workload::charts::keys::{Chart, Directives, Mode, PasswordKeys, PublicChart, Section, Selector};
+use crate::workload::charts::keys::{Chart, Mode, PasswordKeys, PublicChart, Section, Selector};
 use crate::workload::topology::Topology::{Cluster, Replication};
 
 /// Admits the namespace to all ports, and everybody to the exporter's.

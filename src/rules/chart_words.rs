@@ -1,0 +1,181 @@
+//! Words the values that the steps of a suggestion have in a known chart, and adds those that the release needs beside them.
+
+use serde_json::{Value, json};
+
+use super::chart_fix::ChartFix;
+use super::info::Door;
+use super::maxmemory::size::{self, MAXMEMORY};
+use super::step::{Clause, Step, word_value};
+use crate::kubernetes::{Place, Pointer};
+use crate::workload::{Directives, Probe, ValueEdit};
+
+impl ChartFix<'_> {
+    /// Returns `None` if the chart has no value for one of the steps.
+    pub(super) fn to_values(&self, steps: &[Step]) -> Option<Vec<Step>> {
+        let mut values = Vec::new();
+        let mut resources = Vec::new();
+        for step in steps {
+            values.extend(self.values_of(step)?);
+            match step {
+                Step::RaiseLimit(_) | Step::Memory(_) => resources.extend(["requests.memory", "limits.memory"]),
+                Step::CpuRequest(_) => resources.push("requests.cpu"),
+                Step::CpuLimit(_) => resources.push("limits.cpu"),
+                _ => {}
+            }
+        }
+        if !resources.is_empty() {
+            values.extend(self.keep_preset(&resources));
+        }
+        Some(values)
+    }
+
+    fn values_of(&self, step: &Step) -> Option<Vec<Step>> {
+        let mut edits = match step {
+            Step::Values { .. } => return Some(vec![step.clone()]),
+            Step::Directive { name, value } => return Some(vec![self.assignment(name, value)?]),
+            Step::LowerMaxmemory(bytes) => return Some(vec![self.assignment(MAXMEMORY, &size::directive(*bytes))?]),
+            Step::Claim(_) if self.keys.section.persistence.is_none() => return None,
+            _ => self.keys.to_edits(step)?,
+        };
+        if let Step::ProbeTiming { at, seconds, command: command @ Some(_) } = step
+            && self.shares_timeout(at)
+        {
+            let at = self.container.at.join("livenessProbe/timeoutSeconds");
+            edits.extend(self.keys.to_edits(&Step::of_change(at, &json!(seconds), command.clone()))?);
+        }
+        let (verb, rest) = match (step, edits.as_slice()) {
+            // A warning has no room for the whole preset.
+            (Step::RaiseLimit(amount) | Step::Memory(amount), _)
+                if self.context.door == Door::Admission && self.preset().is_some() =>
+            {
+                ("copy", format!("the preset to {}, with a memory request and limit of {amount}", self.resources_key()))
+            }
+            (Step::Purpose(_), [ValueEdit::Set { key, value }]) => ("set", format!("{} in {key}", word_value(value))),
+            // The whole term is too long for a sentence.
+            (Step::Spread { .. }, [ValueEdit::Set { key, .. }]) => {
+                ("set", format!("a preferred `podAntiAffinity` by `kubernetes.io/hostname` in {key}"))
+            }
+            (_, [ValueEdit::Set { key, value }, ValueEdit::Set { key: other, value: same }]) if value == same => {
+                ("set", format!("{key} and {other} to {}", word_value(value)))
+            }
+            _ => return Some(edits.into_iter().map(word_edit).collect()),
+        };
+        Some(vec![values(verb, rest, edits)])
+    }
+
+    /// Returns true if the chart gives the command of the probe at this place the timeout of the livenessProbe.
+    fn shares_timeout(&self, at: &Pointer) -> bool {
+        let probes = &self.container.probes;
+        let Some((kind, probe)) = probes.declared().find(|(_, probe)| at.is_within(&probe.at)) else { return false };
+        let is_like_liveness = probes.liveness.as_ref().is_some_and(|liveness| last_word(liveness) == last_word(probe));
+        self.keys.chart.has_probe_scripts && (kind == "startupProbe" || (kind == "readinessProbe" && is_like_liveness))
+    }
+
+    /// Sets a key of the chart.
+    pub(super) fn set(&self, key: &str, value: impl Into<Value>) -> Step {
+        word_edit(self.keys.set(key, value))
+    }
+
+    /// Returns the rest of the preset, which the chart drops once these fields of `resources` are set.
+    fn keep_preset(&self, fields: &[&str]) -> Option<Step> {
+        self.preset()?;
+        let resources = self.container.at.join("resources").find(self.object)?;
+        let mut kept = json!({});
+        for kind in ["requests", "limits"] {
+            for (name, amount) in resources.get(kind).and_then(Value::as_object).into_iter().flatten() {
+                if !fields.contains(&format!("{kind}.{name}").as_str()) {
+                    json_patch::merge(&mut kept, &json!({kind: {name: amount}}));
+                }
+            }
+        }
+        let key = self.resources_key();
+        let words = match self.context.door {
+            Door::Admission if fields.contains(&"limits.memory") => return None,
+            Door::Admission => "the preset's memory".to_owned(),
+            Door::Files | Door::Cluster => format!("the preset's {} in {key}", word_value(&kept)),
+        };
+        Some(values("keep", words, vec![ValueEdit::Set { key, value: kept }]))
+    }
+
+    /// Sets a directive. One that is set already is changed in the key that it comes from.
+    pub(super) fn assignment(&self, name: &str, value: &str) -> Option<Step> {
+        let section = self.keys.section;
+        if section.fixed_directives.contains(&name) {
+            return None;
+        }
+        let is_owned = self.context.owned.contains(&self.container.name, name);
+        let current = self.container.config.as_ref()?.directive(name);
+        let current = current.value().filter(|_| !is_owned);
+        let keys = match current {
+            Some(current) => self.source_of(&current.origin)?,
+            None => section.directives.filter(|_| self.reads_charts_files())?,
+        };
+        let is_default = section.default_lines.iter().any(|line| line.split(' ').next() == Some(name));
+        let default_lines = section.lines_replaced_by(&keys.key(name));
+        let edit = keys.to_edit(self.keys.prefix, name, value, default_lines);
+        let plain = keys.assignment(self.keys.prefix, name, value);
+        let words = match (keys.other_key(name), section.later_lines) {
+            _ if current.is_none() || is_default => plain + &self.keep_lines(default_lines, name),
+            (Some(other), _) => format!("{} (or its line in {}) to {value}", edit.key, self.keys.key(other)),
+            (_, Some(later)) => format!("{plain} (or its line in {})", self.keys.key(later)),
+            _ => plain,
+        };
+        Some(values("set", words, vec![ValueEdit::Directive(edit)]))
+    }
+
+    /// Returns a clause with the default lines that are in effect, and that setting this key would drop.
+    fn keep_lines(&self, default_lines: &[&str], name: &str) -> String {
+        let Some(config) = &self.container.config else { return String::new() };
+        let mut kept = Vec::new();
+        for line in default_lines {
+            let Some((directive, value)) = line.split_once(' ') else { continue };
+            let current = config.directive(directive);
+            let holds = current.value().is_some_and(|it| it.value.trim_matches('"') == value.trim_matches('"'));
+            if holds && directive != name {
+                kept.push(format!("`{line}`"));
+            }
+        }
+        if kept.is_empty() { String::new() } else { format!(" (keep {} there)", kept.join(", ")) }
+    }
+
+    /// Returns the key that a line or an option at this place comes from.
+    pub(super) fn source_of(&self, origin: &Place) -> Option<Directives> {
+        let file = origin.at.segments().last().unwrap_or_default();
+        let is_in_config_map = origin.object.kind == "ConfigMap";
+        let is_in_container = !is_in_config_map && origin.at.is_within(&self.container.at);
+        if is_in_container && origin.at.is_within(&self.container.at.join("env")) {
+            return None;
+        }
+        // A file that an init script has edited has no place of its own.
+        if origin.at == self.container.at && !is_in_config_map {
+            return self.keys.section.directives.filter(|_| self.reads_charts_files());
+        }
+        if is_in_container || (is_in_config_map && file.starts_with("start-")) {
+            return self.keys.section.source_of_options();
+        }
+        self.keys.section.source_of_file(&file).filter(|_| self.reads_charts_files())
+    }
+
+    fn reads_charts_files(&self) -> bool {
+        let files = self.container.config.iter().flat_map(|config| &config.files);
+        let mut config_maps = files.map(|file| &file.object).filter(|object| object.kind == "ConfigMap");
+        config_maps.all(|config_map| self.release.makes_config_map(&self.workload.object.name, &config_map.name))
+    }
+}
+
+fn values(verb: &'static str, rest: String, edits: Vec<ValueEdit>) -> Step {
+    Step::Values { clause: Clause { verb, rest }, edits }
+}
+
+fn word_edit(edit: ValueEdit) -> Step {
+    let words = match &edit {
+        ValueEdit::Set { key, value } => format!("{key} to {}", word_value(value)),
+        ValueEdit::AtLeast { key, size } => format!("{key} to {size} or more"),
+        ValueEdit::Directive(edit) => format!("`{} {}` in {}", edit.name, edit.value, edit.key),
+    };
+    values("set", words, vec![edit])
+}
+
+fn last_word(probe: &Probe) -> Option<&str> {
+    probe.declared.pointer("/exec/command")?.as_array()?.last()?.as_str()?.rsplit(' ').next()
+}
