@@ -23,6 +23,18 @@ pub(crate) enum Advice {
 /// Puts a rule's fix into values; `None` if the chart's values can't do it.
 pub(crate) type InValues = fn(&ChartFix) -> Option<Advice>;
 
+/// The part of a chart's values that a rule's findings are about.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum ChartTopic {
+    Resources,
+    /// The field at the finding's place.
+    Field,
+    Directive(&'static str),
+    Probes,
+    StartupProbe,
+    Affinity,
+}
+
 /// A finding on a release of a known chart.
 pub(crate) struct ChartFix<'a> {
     pub(super) context: &'a Context<'a>,
@@ -113,6 +125,45 @@ impl<'a> ChartFix<'a> {
         }
         let owns_request = self.context.owned.contains(&self.container.name, "resources.requests.memory");
         find_preset(self.container.at.join("resources").find(self.object)?, owns_request)
+    }
+
+    /// Words the steps of the fix as Helm values, or else its remedies.
+    pub(super) fn word_fix(&self) -> Option<Advice> {
+        match self.finding.steps.as_slice() {
+            [] => self.word_remedies(),
+            [Step::Password(None)] => match self.release.chart.password {
+                Some(settings) => Some(self.ask_for(&format!("set {}", self.list_settings(settings)))),
+                None => self.lacks_directive("requirepass"),
+            },
+            [step @ Step::Directive { name, .. }] if !self.fix.edits.is_empty() => {
+                self.advise(step.clone()).or_else(|| self.lacks_directive(name))
+            }
+            // The advice names both request and limit, since a difference between them is a finding.
+            [Step::Field { at, value: Value::String(amount), .. }, ..] if at.as_str().ends_with("/memory") => {
+                self.advise(Step::Memory(amount.clone()))
+            }
+            steps => self.advise(steps.to_vec()),
+        }
+    }
+
+    /// Names the keys to look at, or says that the chart has none.
+    pub(super) fn point_to_topic(&self, topic: ChartTopic) -> Option<Advice> {
+        let section = self.keys.section;
+        let key = match (topic, section.probes) {
+            (ChartTopic::Resources, _) => section.resources.to_owned(),
+            (ChartTopic::Field, _) => self.keys.find_key(&self.finding.at.at)?,
+            (ChartTopic::Directive(name), _) => return self.lacks_directive(name),
+            (ChartTopic::Probes | ChartTopic::StartupProbe, None) => return Some(self.no_value()),
+            (ChartTopic::Probes, Some(_)) => return None,
+            (ChartTopic::StartupProbe, Some(prefix)) => format!("{prefix}startupProbe"),
+            (ChartTopic::Affinity, _) => section.affinity_key(),
+        };
+        Some(self.point_to(&key))
+    }
+
+    /// Says that the chart has no value for a directive, if that is so.
+    pub(super) fn lacks_directive(&self, name: &str) -> Option<Advice> {
+        self.keys.section.find_directives(name).is_none().then(|| self.no_value())
     }
 
     /// Words the remedies of the fix as Helm values; `None` if the chart has a value for none of them.

@@ -5,6 +5,7 @@ use super::cost::Cost;
 use super::finding::{Applicability, Derived, Edit, Fix};
 use super::proposal::Proposal;
 use super::remark::{ReasonStyle, Remark, word_advice};
+use super::step::Step;
 use crate::workload::{Container, Delivery, Fact, describe_assumptions};
 
 /// The directive of save points.
@@ -102,8 +103,9 @@ impl Proposal {
         fix.withheld = withheld;
         fix.by_hand = Some(by_hand);
         fix.replaces = is_set(server, name);
+        let steps = vec![Step::directive(name, &text)];
         fix.edits.push(Edit::Directive { container: server.name.clone(), name: name.to_owned(), value: text, derived });
-        Self { remarks, ..fix.into() }
+        Self { steps, remarks, ..fix.into() }
     }
 }
 

@@ -48,7 +48,7 @@ impl Entry {
     pub(crate) fn in_values(&self, fix: &ChartFix) -> Option<Advice> {
         match self.traits.in_values {
             Some(in_values) => in_values(fix),
-            None => fix.word_remedies(),
+            None => fix.word_fix().or_else(|| fix.point_to_topic(self.traits.chart_topic?)),
         }
     }
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::before::ChangeHarm;
-use super::chart_fix::InValues;
+use super::chart_fix::{ChartTopic, InValues};
 use super::fault::Fault;
 use super::harm::Harm;
 use super::input::Input;
@@ -27,8 +27,10 @@ pub(crate) struct RuleTraits {
     pub(crate) input: Option<Input>,
     /// The findings with which its own are shown as one.
     pub(crate) same_cause: Option<SameCause>,
-    /// The function that puts its fix into the values of a chart, where its remedies don't say all.
+    /// The function that puts its fix into the values of a chart, where its steps don't say all.
     pub(crate) in_values: Option<InValues>,
+    /// The values that its findings point to, where a chart has none for their steps.
+    pub(crate) chart_topic: Option<ChartTopic>,
     /// The feature of an operator that fixes its findings.
     pub(crate) feature: Option<Feature>,
     /// The function that configures it with the bytes of `fix --memory`.
@@ -54,6 +56,7 @@ impl RuleTraits {
         input: None,
         same_cause: None,
         in_values: None,
+        chart_topic: None,
         feature: None,
         with_first_limit: None,
         lists_services: false,

@@ -13,6 +13,7 @@ use super::remark::{ReasonStyle, Remark, word_advice, word_message};
 use super::remedy::{Remedy, word_remedies};
 use super::rule_id::RuleId;
 use super::ruleset::Ruleset;
+use super::step::Step;
 use crate::kubernetes::{ObjectRef, Place};
 use crate::purpose::{KnownPurpose, PurposeSource};
 
@@ -39,6 +40,8 @@ pub(crate) struct Violation {
     pub(crate) rests_on_replicas: bool,
     /// True if no policy may deny it.
     pub(crate) is_never_denied: bool,
+    /// The change that its fix makes or describes; empty if the remedies hold it.
+    pub(crate) steps: Vec<Step>,
     /// The choices that its fix offers; empty if the fix's edits are the only one, or if it is one decision.
     pub(crate) remedies: Vec<Remedy>,
     pub(crate) remarks: Vec<Remark>,
@@ -113,6 +116,7 @@ impl Violation {
 
     pub(crate) fn set_fix(&mut self, proposal: Proposal) {
         self.finding.fix = Some(proposal.fix);
+        self.steps = proposal.steps;
         self.remedies = proposal.remedies;
         self.remarks.retain(|remark| !remark.is_about_fix());
         self.remarks.extend(proposal.remarks);
@@ -172,6 +176,7 @@ impl Violation {
         if fix.by_hand.is_some() {
             self.remarks.retain(|remark| !remark.is_about_fix()); // Those words give the reasons already.
         }
+        self.steps.clear();
         *fix = Fix::display(fix.by_hand.as_ref().unwrap_or(&fix.description));
     }
 
@@ -289,6 +294,7 @@ impl From<Finding> for Violation {
             component: None,
             rests_on_replicas: false,
             is_never_denied: false,
+            steps: Vec::new(),
             remedies: Vec::new(),
             remarks: Vec::new(),
             effect: None,
