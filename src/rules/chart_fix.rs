@@ -225,16 +225,6 @@ impl<'a> ChartFix<'a> {
         self.word_remedies().unwrap_or_else(|| self.point_to(self.keys.section.resources))
     }
 
-    /// Sets the directive that the fix adds, or else words its remedies.
-    pub(super) fn set_directive(&self) -> Option<Advice> {
-        let Some(Edit::Directive { name, value, .. }) = self.fix.edits.first() else { return self.word_remedies() };
-        match self.assignment(name, value) {
-            Some(assignment) => self.advise(assignment),
-            None if self.keys.section.fixed_directives.contains(&name.as_str()) => Some(self.no_value()),
-            None => self.lacks_directives(),
-        }
-    }
-
     /// Returns the value that the fix writes at a path with this ending.
     pub(super) fn edited(&self, ending: &str) -> Option<&'a Value> {
         self.fix.edits.iter().find_map(|edit| match edit {

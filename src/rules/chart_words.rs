@@ -98,7 +98,7 @@ impl ChartFix<'_> {
     }
 
     /// Sets a directive. One that is set already is changed in the key that it comes from.
-    pub(super) fn assignment(&self, name: &str, value: &str) -> Option<Step> {
+    fn assignment(&self, name: &str, value: &str) -> Option<Step> {
         let section = self.keys.section;
         if section.fixed_directives.contains(&name) {
             return None;

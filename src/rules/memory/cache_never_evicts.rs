@@ -1,6 +1,5 @@
 //! A cache without an eviction policy.
 
-use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::cost::MAXMEMORY_POLICY;
 use crate::rules::finding::Severity;
 use crate::rules::info::{FixSafety, Stage};
@@ -55,9 +54,6 @@ rule! {
         reported_with: Some(MAXMEMORY),
         since: (0, 4),
     }
-    RuleTraits {
-        in_values: Some(in_values),
-    }
 }
 
 impl SceneRule for CacheNeverEvicts {
@@ -81,9 +77,4 @@ impl SceneRule for CacheNeverEvicts {
             findings.push(violation.fix(proposal).resting_on(purpose));
         }
     }
-}
-
-/// Names the values of a chart that fix it.
-fn in_values(chart: &ChartFix) -> Option<Advice> {
-    chart.set_directive()
 }

@@ -1,7 +1,6 @@
 //! A queue or store with a policy that evicts keys.
 
 use crate::purpose::Purpose;
-use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::cost::MAXMEMORY_POLICY;
 use crate::rules::existing_data::is_unbounded;
 use crate::rules::finding::{Fix, Severity};
@@ -57,9 +56,6 @@ rule! {
         stage: Some(Stage::Limit),
         since: (0, 4),
     }
-    RuleTraits {
-        in_values: Some(in_values),
-    }
 }
 
 impl SceneRule for EvictionDropsData {
@@ -105,9 +101,4 @@ impl SceneRule for EvictionDropsData {
             findings.push(violation.fix(proposal).resting_on(purpose));
         }
     }
-}
-
-/// Names the values of a chart that fix it.
-fn in_values(chart: &ChartFix) -> Option<Advice> {
-    chart.set_directive()
 }

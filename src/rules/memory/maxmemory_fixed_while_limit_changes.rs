@@ -1,6 +1,5 @@
 //! A memory limit that changes while maxmemory stays.
 
-use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::share;
@@ -67,9 +66,6 @@ rule! {
         doors: Doors::ADMISSION,
         at_resize: AtResize { high: Strongest::Warn, lower: Strongest::Warn },
     }
-    RuleTraits {
-        in_values: Some(in_values),
-    }
 }
 
 impl ModelRule for MaxmemoryFixedWhileLimitChanges {
@@ -99,11 +95,13 @@ impl ModelRule for MaxmemoryFixedWhileLimitChanges {
                     size::as_written(server, maxmemory.0)
                 ),
             );
-            let fix = Fix::display(&if context.is_running_pod(workload) {
-                advise_at_resize(maxmemory.0, derived, limit.0)
+            let fix = if context.is_running_pod(workload) {
+                Fix::display(&advise_at_resize(maxmemory.0, derived, limit.0)).into()
             } else {
-                format!("set maxmemory to {} with it", size::directive(derived))
-            });
+                let value = size::directive(derived);
+                Fix::display(&format!("set maxmemory to {value} with it"))
+                    .taking(Step::directive(size::MAXMEMORY, value))
+            };
             let gap = share(limit.0.abs_diff(limit_before.0), limit_before.0);
             findings.push(Self::finding(workload, &server.name, maxmemory.1, message).fix(fix).gap(gap));
         }
@@ -136,14 +134,4 @@ fn read_limit(server: &Container) -> Option<(u64, String)> {
 fn find_maxmemory(server: &Container) -> Option<(u64, crate::kubernetes::Place)> {
     let setting = server.config.as_ref()?.maxmemory.value()?;
     (setting.value > 0).then(|| (setting.value, setting.origin.clone()))
-}
-
-/// Names the values of a chart that fix it.
-fn in_values(chart: &ChartFix) -> Option<Advice> {
-    if chart.context.is_running_pod(chart.workload) {
-        return None;
-    }
-    let server = chart.container;
-    let derived = chart.context.derivation.maxmemory_for(chart.workload, server, server.memory.limit_bytes()?)?;
-    chart.advise(Step::directive(size::MAXMEMORY, size::directive(derived)))
 }

@@ -17,6 +17,7 @@ use crate::rules::remedy::Decision;
 use crate::rules::rule::{Described, ModelRule};
 use crate::rules::same_cause::SameCause;
 use crate::rules::scene::Scene;
+use crate::rules::step::Step;
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Fact, FactName, Workload, Wrong};
 
@@ -190,12 +191,11 @@ fn in_values(chart: &ChartFix) -> Option<Advice> {
         return chart.word_remedies();
     };
     if chart.context.derivation.is_resilient() && !chart.fix.edits.is_empty() {
-        return chart.set_directive(); // Only the fix knows of replicas in other workloads.
+        return chart.word_fix(); // Only the fix knows of replicas in other workloads.
     }
-    match chart.assignment(size::MAXMEMORY, &size::directive(bytes)) {
-        Some(assignment) => chart.advise(assignment),
-        None => chart.lacks_directives(),
-    }
+    chart
+        .advise(Step::directive(size::MAXMEMORY, size::directive(bytes)))
+        .or_else(|| chart.lacks_directive(size::MAXMEMORY))
 }
 
 #[cfg(test)]

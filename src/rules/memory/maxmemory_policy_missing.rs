@@ -5,7 +5,7 @@ use serde::Deserialize;
 
 use super::maxmemory_missing::MaxmemoryMissing;
 use crate::purpose::KnownPurpose;
-use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::chart_fix::ChartTopic;
 use crate::rules::context::Context;
 use crate::rules::cost::Cost;
 use crate::rules::finding::Severity;
@@ -114,7 +114,7 @@ rule! {
     }
     RuleTraits {
         same_cause: Some(SameCause::After(MaxmemoryMissing::INFO.id)),
-        in_values: Some(in_values),
+        chart_topic: Some(ChartTopic::Directive(DIRECTIVE)),
     }
 }
 
@@ -177,11 +177,6 @@ impl MaxmemoryPolicyMissing {
         let reason = format!("the webhook may otherwise give {} {}", purpose.name_server(), default.name());
         violation.fix(Step::Purpose(purpose.value).note(reason)).resting_on(purpose).waived_if(purpose.may_lose_keys())
     }
-}
-
-/// Names the values of a chart that fix it.
-fn in_values(chart: &ChartFix) -> Option<Advice> {
-    chart.set_directive().or_else(|| chart.lacks_directives())
 }
 
 /// A server that saves its data most likely holds keys that must stay.

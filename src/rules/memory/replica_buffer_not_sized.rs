@@ -1,7 +1,6 @@
 //! A server whose replicas may buffer the same amount under any memory limit.
 
 use crate::redis::REPLICA_BUFFER;
-use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::cost::Cost;
 use crate::rules::finding::Severity;
 use crate::rules::info::{FixSafety, Stage};
@@ -69,7 +68,6 @@ rule! {
         since: (0, 3),
     }
     RuleTraits {
-        in_values: Some(in_values),
         follows_resources: true,
     }
 }
@@ -115,11 +113,6 @@ fn is_needed(scene: &Scene, server: &Container) -> bool {
             let is_lower = full.limit / Buffer::Replica.divisor() < full.demand.buffers().replica_bytes();
             is_lower && full.demand.feeds_replicas() && full.lacks_room_to_fork()
         })
-}
-
-/// Names the values of a chart that fix it.
-fn in_values(chart: &ChartFix) -> Option<Advice> {
-    chart.set_directive()
 }
 
 #[cfg(test)]

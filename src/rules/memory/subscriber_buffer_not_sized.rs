@@ -1,7 +1,6 @@
 //! A small server that lets each subscriber buffer as much as a large one does.
 
 use crate::redis::SUBSCRIBER_BUFFER;
-use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::finding::Severity;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::maxmemory::resilient::{Buffer, DEFAULT_SUBSCRIBER_BYTES};
@@ -64,7 +63,6 @@ rule! {
         since: (0, 3),
     }
     RuleTraits {
-        in_values: Some(in_values),
         follows_resources: true,
     }
 }
@@ -85,11 +83,6 @@ impl SceneRule for SubscriberBufferNotSized {
             findings.push(Self::finding(workload, &server.name, workload.place(server.at.clone()), message).fix(fix));
         }
     }
-}
-
-/// Names the values of a chart that fix it.
-fn in_values(chart: &ChartFix) -> Option<Advice> {
-    chart.set_directive()
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! A server that writes its data set nowhere.
 
 use crate::purpose::KnownPurpose;
-use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::chart_fix::ChartTopic;
 use crate::rules::finding::Severity;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{OFF, Profiles, WARN};
@@ -54,7 +54,7 @@ rule! {
         since: (0, 2),
     }
     RuleTraits {
-        in_values: Some(in_values),
+        chart_topic: Some(ChartTopic::Directive("appendonly")),
         is_about_durability: true,
     }
 }
@@ -76,13 +76,6 @@ impl SceneRule for PersistenceOff {
             findings.push(Self::finding(workload, &server.name, at, message).fix(fix).waived_if(is_queue));
         }
     }
-}
-
-/// Names the values of a chart that fix it.
-fn in_values(chart: &ChartFix) -> Option<Advice> {
-    chart
-        .word_remedies()
-        .or_else(|| chart.keys.section.fixed_directives.contains(&"appendonly").then(|| chart.no_value()))
 }
 
 #[cfg(test)]

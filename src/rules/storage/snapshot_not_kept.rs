@@ -3,7 +3,6 @@
 use crate::kubernetes::json;
 use crate::purpose::Purpose;
 use crate::redis::{EMPTY_WORD, Server};
-use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::cost::Cost;
 use crate::rules::directive::{SAVE, is_on_no_volume};
 use crate::rules::finding::{Applicability, Severity};
@@ -66,9 +65,6 @@ rule! {
         adds_directive: Some(SAVE),
         since: (0, 3),
     }
-    RuleTraits {
-        in_values: Some(in_values),
-    }
 }
 
 impl SceneRule for SnapshotNotKept {
@@ -125,11 +121,6 @@ fn turn_off(scene: &Scene, server: &Container) -> Proposal {
 
 fn by_hand(scene: &Scene, server: &Container) -> Proposal {
     scene.keep_or_stop_saving(server, scene.keep_data(server))
-}
-
-/// Names the values of a chart that fix it.
-fn in_values(chart: &ChartFix) -> Option<Advice> {
-    chart.set_directive()
 }
 
 #[cfg(test)]
