@@ -220,11 +220,6 @@ impl<'a> ChartFix<'a> {
         format!("{text} (Helm values of {})", self.installed_chart())
     }
 
-    /// Words the remedies of a finding on memory, or else points to the container's resources.
-    pub(super) fn make_room(&self) -> Advice {
-        self.word_remedies().unwrap_or_else(|| self.point_to(self.keys.section.resources))
-    }
-
     /// Returns the value that the fix writes at a path with this ending.
     pub(super) fn edited(&self, ending: &str) -> Option<&'a Value> {
         self.fix.edits.iter().find_map(|edit| match edit {

@@ -1,6 +1,6 @@
 //! A server that one slow reader, or a snapshot under its writes, takes over its memory limit.
 
-use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::chart_fix::ChartTopic;
 use crate::rules::finding::Severity;
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
@@ -67,7 +67,7 @@ rule! {
     }
     RuleTraits {
         harm: Some(Harm::OomKill),
-        in_values: Some(in_values),
+        chart_topic: Some(ChartTopic::Resources),
         follows_resources: true,
     }
 }
@@ -83,12 +83,6 @@ impl SceneRule for BurstExceedsHeadroom {
             );
         }
     }
-}
-
-/// Names the values of a chart that fix it.
-#[expect(clippy::unnecessary_wraps, reason = "the table of rules takes this signature")]
-fn in_values(chart: &ChartFix) -> Option<Advice> {
-    Some(chart.make_room())
 }
 
 #[cfg(test)]

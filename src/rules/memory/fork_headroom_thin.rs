@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::chart_fix::ChartTopic;
 use crate::rules::directive::DirectiveValue;
 use crate::rules::finding::{Applicability, Severity};
 use crate::rules::gap::share;
@@ -83,7 +83,7 @@ rule! {
     }
     RuleTraits {
         harm: Some(Harm::OomKill),
-        in_values: Some(in_values),
+        chart_topic: Some(ChartTopic::Resources),
         follows_resources: true,
     }
 }
@@ -163,12 +163,6 @@ fn make_room(scene: &Scene, server: &Container, demand: Demand, (maxmemory, limi
         }
         _ => Proposal::by_hand(vec![raise, Step::LowerMaxmemory(lower).into()]),
     }
-}
-
-/// Names the values of a chart that fix it.
-#[expect(clippy::unnecessary_wraps, reason = "the table of rules takes this signature")]
-fn in_values(chart: &ChartFix) -> Option<Advice> {
-    Some(chart.make_room())
 }
 
 #[cfg(test)]

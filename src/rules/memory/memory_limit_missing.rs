@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::kubernetes::Quantity;
-use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::chart_fix::ChartTopic;
 use crate::rules::context::Context;
 use crate::rules::cost::Cost;
 use crate::rules::finding::{Applicability, Fix, Severity};
@@ -86,7 +86,7 @@ rule! {
     }
     RuleTraits {
         harm: Some(Harm::OomKill),
-        in_values: Some(in_values),
+        chart_topic: Some(ChartTopic::Resources),
         with_first_limit: Some(with_first_limit),
         follows_resources: true,
     }
@@ -190,19 +190,18 @@ impl MemoryLimitMissing {
             return choose_limit(format!("{number}{reason} and what its data files take: their volume is in memory"));
         }
         let trust = trust_limit(context, server, bytes.max(needed));
-        let at = server.at.join("resources/limits/memory");
-        let both = Fix::new(trust, &format!("set the memory limit and the request to {number}"));
-        let fix = match &server.memory.request {
+        let set = |kind: &str| Step::field(server.at.join(&format!("resources/{kind}/memory")), number.as_str());
+        let sets_request = match &server.memory.request {
             // Else the limit that we set would be the reason for a request below it.
-            Some(request) if request.bytes > 0 && request.bytes < bytes.max(needed) => {
-                both.add(at, number.clone()).replace(request.at.clone(), number)
-            }
-            None if self.given.is_some() => {
-                both.add(at, number.clone()).add(server.at.join("resources/requests/memory"), number)
-            }
-            _ => Fix::new(trust, &format!("set the memory limit to {number}")).add(at, number),
+            Some(request) => request.bytes > 0 && request.bytes < bytes.max(needed),
+            None => self.given.is_some(),
         };
-        let mut proposal = Proposal::from(fix);
+        let mut proposal = if sets_request {
+            let fix = Fix::new(trust, &format!("set the memory limit and the request to {number}"));
+            fix.taking(set("limits")).adding(set("requests")).replacing(server.memory.request.is_some())
+        } else {
+            Fix::new(trust, &format!("set the memory limit to {number}")).taking(set("limits"))
+        };
         if is_short {
             proposal = proposal.remark(Remark::Reason(needs));
         }
@@ -242,14 +241,6 @@ fn suggest_limit(context: &Context, workload: &Workload, server: &Container, max
 
 fn choose_limit(amount: String) -> Proposal {
     Decision::ChooseLimit { amount, is_first: false }.into()
-}
-
-/// Names the values of a chart that fix it.
-fn in_values(chart: &ChartFix) -> Option<Advice> {
-    if let Some(limit) = chart.edited("/limits/memory") {
-        return chart.advise(Step::Memory(limit.as_str()?.to_owned()));
-    }
-    Some(chart.make_room())
 }
 
 #[cfg(test)]

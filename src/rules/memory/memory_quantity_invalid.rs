@@ -1,7 +1,7 @@
 //! A memory request or limit that is not an amount of memory.
 
 use crate::kubernetes::Quantity;
-use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::chart_fix::ChartTopic;
 use crate::rules::context::Context;
 use crate::rules::finding::Severity;
 use crate::rules::harm::Harm;
@@ -57,7 +57,7 @@ rule! {
     }
     RuleTraits {
         harm: Some(Harm::FailedStart),
-        in_values: Some(in_values),
+        chart_topic: Some(ChartTopic::Field),
         follows_resources: true,
     }
 }
@@ -120,13 +120,6 @@ fn correct_quantity(malformed: &Malformed) -> Remedy {
     } else {
         step.into()
     }
-}
-
-/// Names the value of a chart that holds the quantity.
-fn in_values(chart: &ChartFix) -> Option<Advice> {
-    let field = chart.finding.at.at.as_str().strip_prefix(chart.container.at.join("resources").as_str())?;
-    let key = format!("{}{}", chart.keys.section.resources, field.replace('/', "."));
-    Some(chart.word_remedies().unwrap_or_else(|| chart.point_to(&key)))
 }
 
 #[cfg(test)]

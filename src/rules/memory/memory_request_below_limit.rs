@@ -1,7 +1,6 @@
 //! A Redis container whose memory request is lower than its limit.
 
 use crate::kubernetes::Quantity;
-use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::share;
@@ -65,7 +64,6 @@ rule! {
         stage: Some(Stage::Request),
     }
     RuleTraits {
-        in_values: Some(in_values),
         follows_resources: true,
     }
 }
@@ -90,6 +88,7 @@ impl ModelRule for MemoryRequestBelowLimit {
             let severity = choose_severity(redis, request.bytes, limit);
             let name = &redis.name;
             let whose = if redis.memory.limit.is_some() { "" } else { " that a LimitRange gives" };
+            let step = Step::field(request.at.clone(), text.as_str());
             let mut finding = if request.bytes > limit {
                 let message = Message::in_container(
                     name,
@@ -98,14 +97,14 @@ impl ModelRule for MemoryRequestBelowLimit {
                         request.text
                     ),
                 );
-                Self::finding(workload, name, place, message).fix(Step::field(request.at.clone(), text))
+                Self::finding(workload, name, place, message).fix(Proposal::from(step.clone()).adding(step))
             } else {
                 let message = Message::in_container(
                     name,
                     format!("memory request {} is below the limit {text}{whose}", request.text),
                 );
-                let fix = Fix::safe("raise the request to the limit").replace(request.at.clone(), text);
-                let fix = Proposal::from(fix).remark(more_to_schedule(workload, limit - request.bytes));
+                let fix = Fix::safe("raise the request to the limit").taking(step).replacing(true);
+                let fix = fix.remark(more_to_schedule(workload, limit - request.bytes));
                 Self::finding(workload, name, place, message).effect(EVICTION).fix(fix)
             };
             if let Some(limit) = redis.memory.limit_written() {
@@ -145,8 +144,9 @@ fn check_defaults(workload: &Workload, redis: &Container) -> Option<Violation> {
         name,
         format!("memory request {asked} is below the limit {limited}; a LimitRange gives both"),
     );
-    let fix = Fix::safe("set the request to the limit").add(redis.at.join("resources/requests/memory"), limited);
-    let fix = Proposal::from(fix).remark(more_to_schedule(workload, limit - request));
+    let step = Step::field(redis.at.join("resources/requests/memory"), limited);
+    let fix =
+        Fix::safe("set the request to the limit").taking(step).remark(more_to_schedule(workload, limit - request));
     let finding =
         MemoryRequestBelowLimit::finding(workload, name, workload.place(redis.at.clone()), message).effect(EVICTION);
     Some(finding.severity(choose_severity(redis, request, limit)).gap(share(limit - request, limit)).fix(fix))
@@ -188,12 +188,6 @@ fn check_pod(workload: &Workload) -> Option<Violation> {
 
 fn more_to_schedule(workload: &Workload, bytes: u64) -> Remark {
     Remark::MoreToSchedule { bytes, pods: workload.replicas.value().copied() }
-}
-
-/// Names the values of a chart that fix it.
-fn in_values(chart: &ChartFix) -> Option<Advice> {
-    let limit = chart.container.memory.limit_text()?;
-    if chart.finding.at.at.is_within(&chart.container.at) { chart.advise(Step::Memory(limit)) } else { None }
 }
 
 #[cfg(test)]

@@ -1,7 +1,6 @@
 //! A Redis container that asks the scheduler for no memory.
 
 use super::memory_limit_missing::MemoryLimitMissing;
-use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
@@ -59,7 +58,6 @@ rule! {
     }
     RuleTraits {
         same_cause: Some(SameCause::AsInContainer(MemoryLimitMissing::INFO.id)),
-        in_values: Some(in_values),
         follows_resources: true,
     }
 }
@@ -82,7 +80,9 @@ impl ModelRule for MemoryRequestMissing {
                 (None, None) if redis.memory.default_limit.or(redis.memory.default_request) > Some(0) => continue,
                 (Some(_), Some(limit)) => {
                     let trust = context.safe_on_create(&redis.name, "resources.requests.memory");
-                    Fix::new(trust, "raise the request to the limit").replace(at.clone(), limit.text.clone()).into()
+                    Fix::new(trust, "raise the request to the limit")
+                        .taking(Step::field(at, limit.text.clone()))
+                        .replacing(true)
                 }
                 (_, None) if redis.role == Role::Sentinel => Step::Memory(SENTINEL_MEMORY.to_owned()).into(),
                 (_, None) => Proposal::from(Decision::EqualMemory),
@@ -98,17 +98,6 @@ impl ModelRule for MemoryRequestMissing {
                     .gap(1.0),
             );
         }
-    }
-}
-
-/// Names the values of a chart that fix it.
-fn in_values(chart: &ChartFix) -> Option<Advice> {
-    if !chart.finding.at.at.is_within(&chart.container.at) {
-        return None;
-    }
-    match chart.container.memory.limit_text() {
-        Some(limit) => chart.advise(Step::Memory(limit)),
-        None => chart.word_remedies(),
     }
 }
 
