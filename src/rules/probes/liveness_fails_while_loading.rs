@@ -4,8 +4,8 @@ use serde_json::{Value, json};
 
 use super::probe_cannot_pass::always_fails;
 use crate::redis::Redacted;
-use crate::rules::chart_fix::{Advice, ChartFix};
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::chart_fix::ChartTopic;
+use crate::rules::finding::Severity;
 use crate::rules::gap::share;
 use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, Stage};
@@ -79,7 +79,7 @@ rule! {
     }
     RuleTraits {
         harm: Some(Harm::ProbeKill),
-        in_values: Some(in_values),
+        chart_topic: Some(ChartTopic::StartupProbe),
     }
 }
 
@@ -166,17 +166,8 @@ fn wait_for_load(scene: &Scene, server: &Container, liveness: &Probe, load: u64)
         "successThreshold": 1,
         "failureThreshold": tries,
     });
-    let description = format!("add a startupProbe that runs the livenessProbe's command for up to {seconds} s");
-    Fix::new(scene.context().safe_on_create(&server.name, FIELD), &description).add(server.at.key(FIELD), probe).into()
-}
-
-/// Names the values of a chart that hold the probe.
-fn in_values(chart: &ChartFix) -> Option<Advice> {
-    let Some(prefix) = chart.keys.section.probes else { return Some(chart.no_value()) };
-    let Some(probe) = chart.edited(FIELD) else { return Some(chart.point_to(&format!("{prefix}{FIELD}"))) };
-    // A chart's own startupProbe need not wait for PONG, so the livenessProbe gets the time.
-    let seconds = probe["failureThreshold"].as_u64()? * PERIOD_SECONDS;
-    chart.advise(chart.set(&format!("{prefix}livenessProbe.initialDelaySeconds"), seconds))
+    let step = Step::StartupProbe { at: server.at.key(FIELD), probe, seconds };
+    Proposal::of_step(scene.context().safe_on_create(&server.name, FIELD), step)
 }
 
 #[cfg(test)]

@@ -3,14 +3,16 @@
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::chart_fix::ChartTopic;
 use crate::rules::context::Context;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Applicability, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{MUTATE_OR_WARN, Profiles};
+use crate::rules::proposal::Proposal;
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
+use crate::rules::step::Step;
 use crate::rules::violation::{Message, Violation};
 use crate::workload::Workload;
 
@@ -72,7 +74,7 @@ rule! {
     }
     RuleTraits {
         harm: Some(Harm::ProbeKill),
-        in_values: Some(in_values),
+        chart_topic: Some(ChartTopic::Probes),
     }
 }
 
@@ -90,9 +92,9 @@ impl ModelRule for ProbeDelayShort {
                 &redis.name,
                 format!("livenessProbe starts after {delay} s, below {minimum} s, and there is no startupProbe"),
             );
-            let fix = Fix::safe(&format!("raise initialDelaySeconds to {minimum}"));
+            let step = Step::ProbeTiming { at: at.clone(), seconds: minimum, command: None };
             let declared = probe.declared.get("initialDelaySeconds").is_some_and(|value| !value.is_null());
-            let fix = if declared { fix.replace(at.clone(), minimum) } else { fix.add(at.clone(), minimum) };
+            let fix = Proposal::of_step(Applicability::Safe, step).replacing(declared);
             #[expect(clippy::cast_precision_loss, reason = "delays are small")]
             let gap = (minimum - delay) as f64 / minimum.max(1) as f64;
             let retries = probe.period_seconds.saturating_mul(probe.failure_threshold.saturating_sub(1));
@@ -103,14 +105,6 @@ impl ModelRule for ProbeDelayShort {
             findings.push(finding.fix(fix).gap(gap));
         }
     }
-}
-
-/// Names the values of a chart that fix it.
-fn in_values(chart: &ChartFix) -> Option<Advice> {
-    let Some(prefix) = chart.keys.section.probes else { return Some(chart.no_value()) };
-
-    let delay = chart.edited("/initialDelaySeconds")?;
-    chart.advise(chart.set(&format!("{prefix}livenessProbe.initialDelaySeconds"), delay.clone()))
 }
 
 #[cfg(test)]

@@ -1,14 +1,14 @@
 //! A server or Sentinel without a readiness probe.
 
-use serde_json::json;
-
-use crate::rules::chart_fix::{Advice, ChartFix};
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::chart_fix::ChartTopic;
+use crate::rules::finding::{Applicability, Severity};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
+use crate::rules::proposal::Proposal;
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
+use crate::rules::step::Step;
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{ChartRelease, Container, Fact, Role};
 
@@ -56,7 +56,7 @@ rule! {
         since: (0, 2),
     }
     RuleTraits {
-        in_values: Some(in_values),
+        chart_topic: Some(ChartTopic::Probes),
     }
 }
 
@@ -68,11 +68,9 @@ impl SceneRule for ProbeMissing {
         }
         let role = if workload.servers().next().is_some() { Role::Server } else { Role::Sentinel };
         for redis in workload.containers.iter().filter(|redis| redis.role == role && redis.probes.readiness.is_none()) {
-            let fix = match scene.auth(redis).ports().next().filter(|_| binds_pod_address(redis)) {
-                Some(port) => Fix::unsafe_(&format!("add a readinessProbe with a tcpSocket on port {port}"))
-                    .add(redis.at.key("readinessProbe"), json!({"tcpSocket": {"port": port}, "timeoutSeconds": 5})),
-                None => Fix::display("add a readinessProbe that runs `redis-cli ping` and expects PONG"),
-            };
+            let port = scene.auth(redis).ports().next().filter(|_| binds_pod_address(redis));
+            let trust = if port.is_some() { Applicability::Unsafe } else { Applicability::Display };
+            let fix = Proposal::of_step(trust, Step::ReadinessProbe { at: redis.at.key("readinessProbe"), port });
             let message =
                 Message::of_container(&redis.name, "has no readinessProbe: it gets clients before it can answer them");
             let section = ChartRelease::of(scene.object(), &redis.name).and_then(|release| release.section(false));
@@ -91,15 +89,6 @@ fn binds_pod_address(redis: &Container) -> bool {
         Some(Fact::Unset) => true,
         Some(Fact::Unknown(_)) | None => false,
     }
-}
-
-/// Names the values of a chart that fix it.
-fn in_values(chart: &ChartFix) -> Option<Advice> {
-    let Some(prefix) = chart.keys.section.probes else { return Some(chart.no_value()) };
-    chart.advise(vec![
-        chart.set(&format!("{prefix}readinessProbe.enabled"), true),
-        chart.set(&format!("{prefix}readinessProbe.timeoutSeconds"), 5),
-    ])
 }
 
 #[cfg(test)]

@@ -2,10 +2,12 @@
 
 use schemars::JsonSchema;
 use serde::Deserialize;
+use serde_json::Value;
 
-use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::kubernetes::Pointer;
+use crate::rules::chart_fix::ChartTopic;
 use crate::rules::context::Context;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Applicability, Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{MUTATE_OR_WARN, Profiles};
@@ -14,6 +16,7 @@ use crate::rules::registry::rule;
 use crate::rules::remark::Remark;
 use crate::rules::rule::ModelRule;
 use crate::rules::same_cause::SameCause;
+use crate::rules::step::Step;
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{InnerTimeout, Probe, Workload};
 
@@ -87,7 +90,7 @@ rule! {
     RuleTraits {
         harm: Some(Harm::ProbeKill),
         same_cause: Some(SameCause::AmongItself),
-        in_values: Some(in_values),
+        chart_topic: Some(ChartTopic::Probes),
     }
 }
 
@@ -144,41 +147,30 @@ fn raise_timeout(probe: &Probe, minimum: i64) -> Proposal {
         Some(inner) => inner.seconds.max(minimum) + 1,
         None => minimum,
     };
+    let is_declared = probe.declared.get("timeoutSeconds").is_some_and(|value| !value.is_null());
+    let raise = |command: Option<(Pointer, Value)>| {
+        let replaces = is_declared || command.is_some();
+        let step = Step::ProbeTiming { at: probe.at.join("timeoutSeconds"), seconds: wanted, command };
+        Proposal::of_step(Applicability::Safe, step).replacing(replaces)
+    };
     if let Some(script) = short_inner.and_then(InnerTimeout::script) {
         let by_hand = format!("raise the `timeout` in {script} to {minimum} s");
         if probe.timeout_seconds >= minimum {
             return Fix::display(&by_hand).into();
         }
-        let fix = Fix::safe(&format!("raise timeoutSeconds to {wanted}"));
-        let caveat = Remark::Caveat(format!("the script keeps its own timeout: {by_hand}"));
-        return Proposal::from(set_timeout(fix, probe, wanted)).remark(caveat);
+        return raise(None).remark(Remark::Caveat(format!("the script keeps its own timeout: {by_hand}")));
     }
-    let mut fix = match short_inner {
-        Some(_) => Fix::safe(&format!("raise the command's own timeout to {minimum} s and timeoutSeconds to {wanted}")),
-        None => Fix::safe(&format!("raise timeoutSeconds to {wanted}")),
-    };
-    if let Some(inner) = short_inner {
-        fix = fix.replace(inner.at.clone(), inner.raised(minimum));
+    match short_inner.map(|inner| (inner.at.clone(), Value::from(inner.raised(minimum)))) {
+        // The kubelet waits long enough already.
+        Some((at, text)) if probe.timeout_seconds >= wanted => {
+            let both = raise(Some((at.clone(), text.clone())));
+            Fix::safe(&both.fix.description).taking(Step::field(at, text)).replacing(true)
+        }
+        None if probe.script_unknown => {
+            raise(None).remark(Remark::Caveat("a timeout inside its script, if any, is not changed".to_owned()))
+        }
+        command => raise(command),
     }
-    let proposal = Proposal::from(if probe.timeout_seconds < wanted { set_timeout(fix, probe, wanted) } else { fix });
-    if short_inner.is_none() && probe.script_unknown {
-        return proposal.remark(Remark::Caveat("a timeout inside its script, if any, is not changed".to_owned()));
-    }
-    proposal
-}
-
-fn set_timeout(fix: Fix, probe: &Probe, seconds: i64) -> Fix {
-    let at = probe.at.join("timeoutSeconds");
-    let declared = probe.declared.get("timeoutSeconds").is_some_and(|value| !value.is_null());
-    if declared { fix.replace(at, seconds) } else { fix.add(at, seconds) }
-}
-
-fn in_values(chart: &ChartFix) -> Option<Advice> {
-    if chart.keys.section.probes.is_none() {
-        return Some(chart.no_value());
-    }
-    let command = (chart.fix.edits.len() > 1).then(|| (chart.finding.at.at.clone(), serde_json::Value::Null));
-    chart.advise(crate::rules::Step::of_change(chart.finding.at.at.clone(), chart.edited("/timeoutSeconds")?, command))
 }
 
 #[cfg(test)]
