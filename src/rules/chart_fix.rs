@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use super::chart_values::ChartKeys;
 use super::context::Context;
-use super::finding::{Edit, Fix};
+use super::finding::Fix;
 use super::remedy::{Decision, Remedy, choose_separator};
 use super::step::Step;
 use super::violation::Violation;
@@ -105,13 +105,8 @@ impl<'a> ChartFix<'a> {
         Advice::Note(format!("see {keys} (Helm values of {})", self.installed_chart()))
     }
 
-    pub(super) fn no_value(&self) -> Advice {
+    fn no_value(&self) -> Advice {
         Advice::Note(format!("chart {} has no value for it", self.release.chart.name))
-    }
-
-    /// Says that the chart takes no directives, if that is so.
-    pub(super) fn lacks_directives(&self) -> Option<Advice> {
-        self.keys.section.directives.is_none().then(|| self.no_value())
     }
 
     pub(super) fn resources_key(&self) -> String {
@@ -218,13 +213,5 @@ impl<'a> ChartFix<'a> {
 
     fn name_chart(&self, text: &str) -> String {
         format!("{text} (Helm values of {})", self.installed_chart())
-    }
-
-    /// Returns the value that the fix writes at a path with this ending.
-    pub(super) fn edited(&self, ending: &str) -> Option<&'a Value> {
-        self.fix.edits.iter().find_map(|edit| match edit {
-            Edit::Set { at, value, .. } if at.as_str().ends_with(ending) => Some(value),
-            _ => None,
-        })
     }
 }

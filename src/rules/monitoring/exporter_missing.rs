@@ -5,13 +5,13 @@ use serde::Deserialize;
 
 use crate::kubernetes::ClientRole;
 use crate::operators::Feature;
-use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
+use crate::rules::step::Step;
 use crate::rules::violation::Violation;
 use crate::workload::{Role, split_image};
 
@@ -80,7 +80,6 @@ rule! {
         since: (0, 2),
     }
     RuleTraits {
-        in_values: Some(in_values),
         feature: Some(Feature::Exporter),
     }
 }
@@ -99,24 +98,18 @@ impl SceneRule for ExporterMissing {
         }
         let message =
             "no redis_exporter publishes its metrics: nothing alerts you when it fills up, evicts or lags".to_owned();
-        let fix = Fix::display("add redis_exporter as a sidecar; most charts and operators have a switch for it");
+        let fix = Fix::display("add redis_exporter as a sidecar; most charts and operators have a switch for it")
+            .taking(Step::Exporter { is_image_gone: is_gone(&server.image) });
         findings.push(Self::finding(workload, "exporter", workload.place(server.at.clone()), message).fix(fix));
     }
 }
 
-/// Names the values of a chart that fix it.
-fn in_values(chart: &ChartFix) -> Option<Advice> {
-    let mut steps = vec![chart.set(chart.release.chart.exporter?, true)];
-    // The exporter's default image is gone if the server's is.
-    let (repository, tag) = split_image(&chart.container.image);
+/// Returns true for an image of Bitnami's that has moved to `bitnamilegacy`.
+fn is_gone(image: &str) -> bool {
+    let (repository, tag) = split_image(image);
     let repository = repository.trim_start_matches("docker.io/");
-    let is_gone = repository.starts_with("bitnamilegacy/")
-        || (repository.starts_with("bitnami/") && tag.is_some_and(|tag| tag != "latest"));
-    if !chart.release.chart.images.is_empty() && is_gone {
-        steps.push(chart.set("metrics.image.repository", "bitnamilegacy/redis-exporter"));
-        steps.push(chart.set("global.security.allowInsecureImages", true));
-    }
-    chart.advise(steps)
+    repository.starts_with("bitnamilegacy/")
+        || (repository.starts_with("bitnami/") && tag.is_some_and(|tag| tag != "latest"))
 }
 
 fn has_datadog_check(scene: &Scene) -> bool {

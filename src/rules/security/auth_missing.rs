@@ -1,7 +1,6 @@
 //! A server that anybody may use without logging in.
 
 use crate::redis::is_official_image;
-use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::input::Input;
@@ -10,6 +9,7 @@ use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{Answer, Port, Scene, StartVariant, Variable, Written};
+use crate::rules::step::Step;
 use crate::rules::violation::{Message, Violation};
 use crate::workload::Container;
 
@@ -55,7 +55,6 @@ rule! {
     }
     RuleTraits {
         input: Some(Input::Password),
-        in_values: Some(in_values),
         finds_no_password: true,
     }
 }
@@ -79,7 +78,7 @@ impl SceneRule for AuthMissing {
             if scene.is_in_resource("ValkeyCluster") {
                 finding = finding.since(Ruleset::V0_3);
             }
-            findings.push(finding.fix(Fix::display(fix)));
+            findings.push(finding.fix(Fix::display(fix).taking(Step::Password(None))));
         }
     }
 }
@@ -127,12 +126,6 @@ fn explain(scene: &Scene, server: &Container, way: StartVariant) -> (&'static st
         return ("protected-mode", ", and protected-mode is off", BY_OPTION);
     }
     ("requirepass", "", BY_OPTION)
-}
-
-/// Names the values of a chart that fix it.
-fn in_values(chart: &ChartFix) -> Option<Advice> {
-    let Some(settings) = chart.release.chart.password else { return chart.lacks_directives() };
-    Some(chart.ask_for(&format!("set {}", chart.list_settings(settings))))
 }
 
 #[cfg(test)]

@@ -1,19 +1,20 @@
 //! Several Redis Pods that may all run on one node.
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::kubernetes::{json, list, selects, text};
 use crate::operators::Feature;
-use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::chart_fix::ChartTopic;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
+use crate::rules::proposal::Proposal;
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::Scene;
-use crate::rules::step::Step;
+use crate::rules::step::{ANTI_AFFINITY, Step, spread_term};
 use crate::rules::violation::Violation;
 
 const PREFERRED: &str = "/affinity/podAntiAffinity/preferredDuringSchedulingIgnoredDuringExecution";
@@ -69,7 +70,7 @@ rule! {
     }
     RuleTraits {
         harm: Some(Harm::NodeLoss),
-        in_values: Some(in_values),
+        chart_topic: Some(ChartTopic::Affinity),
         feature: Some(Feature::ShardSpread),
     }
 }
@@ -142,32 +143,21 @@ fn find_master<'a>(scene: &Scene<'a>) -> Option<&'a Value> {
     Some(master)
 }
 
-fn add_anti_affinity(scene: &Scene, apart_from: &Value) -> Fix {
-    const DESCRIPTION: &str = "add a preferred podAntiAffinity with topologyKey kubernetes.io/hostname";
+fn add_anti_affinity(scene: &Scene, apart_from: &Value) -> Proposal {
     if let Some(field) = scene.resource_field("spec/affinity") {
-        return Fix::display(&format!("{DESCRIPTION} to {field}"));
+        return Fix::display(&format!("add {ANTI_AFFINITY} to {field}")).into();
     }
     let selector = json::at(apart_from, "/spec/selector");
     let Some(selector) = selector.filter(|selector| selector.get("matchLabels").is_some()) else {
-        return Fix::display(DESCRIPTION);
+        return Fix::display(&format!("add {ANTI_AFFINITY}")).into();
     };
-    let term =
-        json!({"weight": 100, "podAffinityTerm": {"topologyKey": "kubernetes.io/hostname", "labelSelector": selector}});
-    let terms = scene.pod_pointer(&format!("spec{PREFERRED}"));
-    match list(scene.pod_spec(), PREFERRED) {
-        [] => Fix::unsafe_(DESCRIPTION).add(terms, json!([term])),
-        _ => Fix::unsafe_(DESCRIPTION).add(terms.key("-"), term),
-    }
-}
-
-/// Names the value of a chart that holds the affinity: beside `resources`, except in redis-ha.
-fn in_values(chart: &ChartFix) -> Option<Advice> {
-    let key = chart.keys.section.affinity_key();
-    let Some(terms) = chart.edited(PREFERRED) else { return Some(chart.point_to(&key)) };
-    chart.advise(Step::Spread {
-        at: chart.finding.at.at.clone(),
-        selector: terms[0]["podAffinityTerm"]["labelSelector"].clone(),
-    })
+    let at = scene.pod_pointer(&format!("spec{PREFERRED}"));
+    // A chart's value would replace the terms that are there.
+    let step = match list(scene.pod_spec(), PREFERRED) {
+        [] => Step::Spread { at, selector: selector.clone() },
+        _ => Step::field(at.key("-"), spread_term(selector)),
+    };
+    Fix::unsafe_(&format!("add {ANTI_AFFINITY}")).taking(step)
 }
 
 #[cfg(test)]

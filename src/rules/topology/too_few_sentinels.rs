@@ -1,7 +1,6 @@
 //! Sentinels too few to agree.
 
 use crate::kubernetes::Pointer;
-use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{FixSafety, Stage, Strongest};
@@ -9,6 +8,7 @@ use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
 use crate::rules::sentinel_set::{ENOUGH, counts_on_others};
+use crate::rules::step::Step;
 use crate::rules::violation::Violation;
 use crate::workload::{Role, Workload};
 
@@ -74,9 +74,6 @@ rule! {
         stage: Some(Stage::Topology),
         at_scale: Strongest::Deny,
     }
-    RuleTraits {
-        in_values: Some(in_values),
-    }
 }
 
 impl ModelRule for TooFewSentinels {
@@ -93,14 +90,9 @@ impl ModelRule for TooFewSentinels {
         let at = Pointer::new("/spec/replicas");
         let per_pod = own / workload.replicas.value().copied().unwrap_or(1).max(1);
         let replicas = (ENOUGH - (count - own)).div_ceil(per_pod.max(1));
-        let fix = Fix::unsafe_(&format!("set replicas to {replicas}")).replace(at.clone(), replicas);
+        let fix = Fix::unsafe_(&format!("set replicas to {replicas}")).taking(Step::replicas(replicas)).replacing(true);
         #[expect(clippy::cast_precision_loss, reason = "counts below three")]
         let gap = (ENOUGH - count) as f64 / ENOUGH as f64;
         findings.push(Self::finding(workload, &container.name, workload.place(at), message).fix(fix).gap(gap));
     }
-}
-
-/// Names the values of a chart that fix it.
-fn in_values(chart: &ChartFix) -> Option<Advice> {
-    chart.advise(chart.set(chart.release.chart.sentinel_pods?, chart.edited("/spec/replicas")?.clone()))
 }
