@@ -8,6 +8,7 @@ use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
+use crate::rules::step::Step;
 use crate::rules::violation::Violation;
 
 rule! {
@@ -96,7 +97,7 @@ impl PurposeNotReadable {
         let message = format!("the webhook does not see that this is a {purpose}");
         Self::finding(workload, subject, workload.place(Pointer::new("/metadata")), message)
             .severity(Severity::Info)
-            .fix(fix.add(Pointer::new("/metadata/annotations").key(PURPOSE), purpose.value.name()))
+            .fix(fix.taking(Step::field(Pointer::new("/metadata/annotations").key(PURPOSE), purpose.value.name())))
             .resting_on(purpose)
     }
 }

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use crate::kubernetes::{ClientRole, ObjectRef, Place, Pointer, json};
 use crate::rules::context::Context;
-use crate::rules::finding::{Edit, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Door, FixSafety, Stage};
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::proposal::Proposal;
@@ -17,6 +17,8 @@ use crate::rules::scene::Scene;
 use crate::rules::step::Step;
 use crate::rules::violation::Violation;
 use crate::workload::{GoverningService, Service, Topology, Workload};
+
+const MAKE_HEADLESS: &str = "make it headless: clusterIP None";
 
 rule! {
     /// The governing Service of a StatefulSet has a cluster IP
@@ -145,10 +147,10 @@ impl ModelRule for GoverningServiceNotHeadless {
         let name = &object.name;
         let find = |message| Self::finding_on(&object, "clusterIP", Place::new(object.clone(), at.clone()), message);
         if before_set::asks_to_be_headless(service) {
-            let fix = Fix::safe("make it headless: clusterIP None").add(at.clone(), "None");
+            let fix = Fix::safe(MAKE_HEADLESS).taking(Step::field(at.clone(), "None"));
             findings.push(find(format!("Service {name} is annotated as headless")).fix(fix));
         } else if before_set::is_meant_to_be_headless(service) {
-            let fix = Fix::safe("make it headless: clusterIP None").add(at.clone(), "None");
+            let fix = Fix::safe(MAKE_HEADLESS).taking(Step::field(at.clone(), "None"));
             findings
                 .push(find(format!("Service {name} is named as a headless one, but would get a cluster IP")).fix(fix));
         }
@@ -227,12 +229,7 @@ fn make_headless(context: &Context, workload: &Workload, governing: &GoverningSe
     }
     let step = Step::field_of(&service.object, Pointer::new("/spec/clusterIP"), "None");
     if context.service_is_new && has_plain_ports {
-        let edit = Edit::Set {
-            object: Some(service.object.clone()),
-            at: Pointer::new("/spec/clusterIP"),
-            value: Value::from("None"),
-        };
-        let proposal = Proposal::from(Fix::safe("make it headless: clusterIP None").edit(edit));
+        let proposal = Fix::safe(MAKE_HEADLESS).taking(step.clone());
         // A Service in a file may be deployed already.
         return if context.door == Door::Files { proposal.offering(vec![step.into()]) } else { proposal };
     }
