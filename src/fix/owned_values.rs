@@ -7,7 +7,7 @@ use crate::kubernetes::plain;
 use crate::patch::ownership::{ChartValues, chart_values};
 use crate::patch::{AppliedValue, applied_values};
 use crate::rules::{ChartKeys, Step};
-use crate::workload::{ChartRelease, DirectiveForm, Role, ValueEdit, Workload};
+use crate::workload::{ChartRelease, DirectiveForm, ValueEdit, Workload};
 
 pub(crate) struct OwnedValues {
     pub(crate) values: Value,
@@ -51,17 +51,11 @@ fn is_in_whole_field(AppliedValue { key, .. }: &AppliedValue, whole: &ChartValue
     !whole.left.iter().any(|(container, field)| *container == key.container && key.path.starts_with(field.as_str()))
 }
 
-fn to_edits(
-    AppliedValue { key, entry, .. }: &AppliedValue,
-    workload: &Workload,
-    release: ChartRelease,
-) -> Option<Vec<ValueEdit>> {
+fn to_edits(applied: &AppliedValue, workload: &Workload, release: ChartRelease) -> Option<Vec<ValueEdit>> {
+    let AppliedValue { key, entry, .. } = applied;
     let container = workload.containers.iter().find(|container| container.name == key.container)?;
-    let section = release.section(container.role == Role::Sentinel)?;
-    let step = match entry.via {
+    ChartKeys::of(release, workload, container, "")?.to_edits(&match entry.via {
         Some(_) => Step::directive(&key.path, plain(&entry.set)),
         None => Step::of_change(container.at.join(&key.path.replace('.', "/")), &entry.set, None),
-    };
-    ChartKeys { chart: release.chart, section, topology: workload.topology, container: &container.at, prefix: "" }
-        .to_edits(&step)
+    })
 }

@@ -9,7 +9,7 @@ use super::finding::Fix;
 use super::remedy::{Decision, Remedy, choose_separator};
 use super::step::Step;
 use super::violation::Violation;
-use crate::workload::{ChartRelease, Container, ParentChart, Role, ValueSetting, Workload, find_preset};
+use crate::workload::{ChartRelease, Container, ParentChart, ValueSetting, Workload, find_preset};
 
 /// Advice for the user of a chart.
 #[derive(Debug, Clone, PartialEq)]
@@ -65,10 +65,7 @@ impl<'a> ChartFix<'a> {
         if workload.containers.iter().find(|first| first.role == container.role)?.name != container.name {
             return None;
         }
-        let section = release.section(container.role == Role::Sentinel)?;
-        let prefix = parent.map_or("", |parent| &parent.prefix);
-        let keys =
-            ChartKeys { chart: release.chart, section, topology: workload.topology, container: &container.at, prefix };
+        let keys = ChartKeys::of(release, workload, container, parent.map_or("", |parent| &parent.prefix))?;
         Some(Self { context, object, workload, finding, fix: finding.fix.as_ref()?, release, container, keys, parent })
     }
 
@@ -126,8 +123,8 @@ impl<'a> ChartFix<'a> {
     pub(super) fn word_fix(&self) -> Option<Advice> {
         match self.finding.steps.as_slice() {
             [] => self.word_remedies(),
-            [Step::Password(None)] => match self.release.chart.password {
-                Some(settings) => Some(self.ask_for(&format!("set {}", self.list_settings(settings)))),
+            [Step::Password(None)] => match self.keys.chart.list_password_settings() {
+                Some(settings) => Some(self.ask_for(&format!("set {}", self.list_settings(&settings)))),
                 None => self.lacks_directive("requirepass"),
             },
             [step @ Step::Directive { name, .. }] if !self.fix.edits.is_empty() => {

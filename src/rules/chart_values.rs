@@ -6,7 +6,7 @@ use super::step::{Step, spread_term};
 use super::step_edits::READINESS_SECONDS;
 use crate::kubernetes::Pointer;
 use crate::purpose::PURPOSE;
-use crate::workload::{Chart, Section, Topology, ValueEdit, ValueSetting};
+use crate::workload::{Chart, ChartRelease, Container, Role, Section, Topology, ValueEdit, ValueSetting, Workload};
 
 /// The key of a password in its Secret.
 pub(crate) const PASSWORD_KEY: &str = "password";
@@ -22,7 +22,18 @@ pub(crate) struct ChartKeys<'a> {
     pub(crate) prefix: &'a str,
 }
 
-impl ChartKeys<'_> {
+impl<'a> ChartKeys<'a> {
+    /// Returns `None` if the chart has no keys for this container.
+    pub(crate) fn of(
+        release: ChartRelease,
+        workload: &Workload,
+        container: &'a Container,
+        prefix: &'a str,
+    ) -> Option<Self> {
+        let section = release.section(container.role == Role::Sentinel)?;
+        Some(Self { chart: release.chart, section, topology: workload.topology, container: &container.at, prefix })
+    }
+
     /// Returns the edits of the values that take a step; `None` if the chart has no value for it.
     pub(crate) fn to_edits(&self, step: &Step) -> Option<Vec<ValueEdit>> {
         let Self { chart, section, .. } = *self;

@@ -58,7 +58,7 @@ mod view;
 pub(crate) use self::assumption::describe_assumptions;
 pub(crate) use self::charts::{
     Chart, ChartRelease, DirectiveEdit, DirectiveForm, Directives, ForeignValue, Intent, Mode, ParentChart,
-    PublicChart, ReleaseValues, Section, ValueEdit, ValueSetting, find_preset,
+    ReleaseValues, Section, ValueEdit, ValueSetting, find_preset,
 };
 pub(crate) use self::config::LastWord;
 pub(crate) use self::config::load::LoadedWay;

@@ -7,7 +7,7 @@ use super::questions::{Questions, say};
 use crate::cli::failure::Failure;
 use crate::cli::output::print_bytes;
 use crate::manifests::{ChartEntry, ChartValues, UnpairedValues};
-use crate::workload::PublicChart;
+use crate::workload::Chart;
 
 #[derive(Default)]
 pub(super) struct Pairing {
@@ -23,20 +23,19 @@ impl Pairing {
     pub(super) fn add(&mut self, values: &UnpairedValues, questions: &mut Questions) -> Result<(), Failure> {
         let UnpairedValues { file, charts } = values;
         let entry = |path| ChartEntry { path, values: vec![file.clone()] };
-        let guess = charts.first().filter(|_| charts.len() == 1).map(|chart| chart.id);
-        let Some(answer) = ask_for_chart(file, guess, questions)? else {
+        let guess = charts.first().filter(|_| charts.len() == 1).map(|chart| chart.public_name());
+        let Some(answer) = ask_for_chart(file, guess.as_deref(), questions)? else {
             if !charts.is_empty() {
                 say(&format!("{file} fits several charts. Get yours with one of these commands:"))?;
             }
             return charts.iter().try_for_each(|chart| print_bytes(format!("  {}\n", chart.pull_command()).as_bytes()));
         };
-        match PublicChart::list().into_iter().find(|chart| chart.id == answer && !is_chart(&answer)) {
+        match Chart::list_public().into_iter().find(|chart| chart.public_name() == answer && !is_chart(&answer)) {
             None => self.entries.push(entry(answer)),
             Some(chart) if is_chart(&chart.folder()) => self.entries.push(entry(chart.folder())),
             Some(chart) => {
                 say(&format!(
-                    "{file} is taken for values of {}. Get that chart as shown below, with the --version that you run.",
-                    chart.id
+                    "{file} is taken for values of {answer}. Get that chart as shown below, with the --version that you run."
                 ))?;
                 self.waiting.push(entry(chart.folder()));
                 if !self.commands.contains(&chart.pull_command()) {
@@ -62,9 +61,9 @@ impl Pairing {
 fn ask_for_chart(file: &str, guess: Option<&str>, questions: &mut Questions) -> Result<Option<String>, Failure> {
     let question =
         format!("Which chart is {file} for? [{}]", guess.unwrap_or("a folder, or a name such as bitnami/redis"));
-    let ids: Vec<&str> = PublicChart::list().into_iter().map(|chart| chart.id).collect();
+    let ids: Vec<String> = Chart::list_public().into_iter().map(Chart::public_name).collect();
     while let Some(answer) = questions.read_answer(&question)? {
-        if is_chart(&answer) || ids.contains(&answer.as_str()) {
+        if is_chart(&answer) || ids.contains(&answer) {
             return Ok(Some(answer));
         }
         say(&format!("Type a chart's folder below this one, or one of {}, or press Enter.", ids.join(", ")))?;

@@ -44,7 +44,7 @@ impl Keys<'_> {
         let (release, section) = container.release.zip(container.section)?;
         let (resources, rendered) = (self.key(section.resources), container.at.key("resources"));
         // A chart drops its whole preset once `resources` holds anything.
-        if container.has_presets && self.is_empty(&resources) && changes.iter().any(|it| it.at.is_within(&rendered)) {
+        if self.has_preset() && changes.iter().any(|it| it.at.is_within(&rendered)) {
             return Some(vec![(resources, find(&self.step.new, &rendered)?.clone())]);
         }
         let prefix = &self.dotted_prefix();
@@ -59,11 +59,16 @@ impl Keys<'_> {
         Some(assignments)
     }
 
+    /// Returns true if the container's resources are a preset of the chart.
+    fn has_preset(&self) -> bool {
+        let keys = self.step.container.as_ref().and_then(|container| container.release.zip(container.section));
+        keys.is_some_and(|(release, section)| release.chart.has_presets && self.is_empty(&self.key(section.resources)))
+    }
+
     /// Returns true if the fix is derived from a preset of resources that the deployed chart may not have.
     pub(super) fn follows_assumed_preset(&self) -> bool {
-        let container = self.step.container.as_ref().filter(|it| it.has_presets && it.has_stand_in);
-        matches!(self.step.stage(), Some(Stage::Request | Stage::Maxmemory))
-            && container.and_then(|it| it.section).is_some_and(|section| self.is_empty(&self.key(section.resources)))
+        let has_stand_in = self.step.container.as_ref().is_some_and(|container| container.has_stand_in);
+        has_stand_in && matches!(self.step.stage(), Some(Stage::Request | Stage::Maxmemory)) && self.has_preset()
     }
 
     /// Returns the reason to wait if the fix is derived from the chart's default, while the user's resources are ignored.
@@ -77,9 +82,7 @@ impl Keys<'_> {
             Some(size) if is_derived || size.is_stray => {
                 Some(format!("the chart ignores your value `{}`; first move it to `{}`", size.key, size.home))
             }
-            None if is_derived && container.has_presets && self.is_empty(&self.key(section.resources)) => {
-                self.describe_ignored_maxmemory()
-            }
+            None if is_derived && self.has_preset() => self.describe_ignored_maxmemory(),
             _ => None,
         }
     }

@@ -29,7 +29,6 @@ pub(super) struct Container {
     /// Its keys in the table of charts.
     pub(super) section: Option<&'static Section>,
     pub(super) topology: Topology,
-    pub(super) has_presets: bool,
     pub(super) lacks_maxmemory: bool,
     /// True if a chart of another version or publisher stands in for the release's.
     pub(super) has_stand_in: bool,
@@ -203,23 +202,11 @@ fn list_containers(set: &ManifestSet, policies: &Policies) -> (BTreeMap<(Documen
         is_public_chart |= release.is_some() && subchart.is_none();
         for container in model.redis_containers() {
             let section = release.and_then(|release| release.section(container.role == Role::Sentinel));
-            let has_presets = release.is_some_and(|release| release.chart.has_presets);
             let (name, at) = (container.name.clone(), container.at.clone());
             let lacks_maxmemory = container.config.as_ref().is_some_and(|config| config.maxmemory.is_unset());
-            let has_stand_in = workload.has_stand_in();
-            containers.insert(
-                (id, name.clone()),
-                Container {
-                    name,
-                    at,
-                    release,
-                    section,
-                    topology: model.topology,
-                    has_presets,
-                    lacks_maxmemory,
-                    has_stand_in,
-                },
-            );
+            let (has_stand_in, topology) = (workload.has_stand_in(), model.topology);
+            let container = Container { name, at, release, section, topology, lacks_maxmemory, has_stand_in };
+            containers.insert((id, container.name.clone()), container);
         }
     }
     (containers, is_public_chart)

@@ -170,7 +170,7 @@ impl<'a> Search<'a> {
         let product = self.chart.chart.name.split('-').next().unwrap_or_default();
         let global = format!("global.{product}.password");
         let has_global = self.get("", &global).is_some() || self.own(Some(&global)).is_some();
-        if self.own(own.literal).is_some() || (has_global && self.chart.chart.is_bitnamis()) {
+        if self.own(own.literal).is_some() || (has_global && self.chart.chart.publisher == Some("bitnami")) {
             return;
         }
         for key in PASSWORD_SWITCHES {

@@ -13,8 +13,10 @@ pub(crate) struct Chart {
     pub(crate) id: &'static str,
     /// A part of the addresses in its Chart.yaml, by which a copy in a repository is known to be somebody else's.
     pub(super) publisher: Option<&'static str>,
-    /// Its address and its telling keys, if `init` offers it.
-    pub(super) public: Option<PublicChart>,
+    /// The usual name and the address of its repository.
+    pub(super) repository: (&'static str, &'static str),
+    /// The keys, with spaces between them, that tell its values from those of other charts. `init` offers it if it has some.
+    pub(super) telling_keys: &'static str,
     /// The name in the label `helm.sh/chart` or `chart`.
     pub(crate) name: &'static str,
     /// The first version with these keys, as major and minor.
@@ -43,8 +45,8 @@ pub(crate) struct Chart {
     pub(super) servers: &'static [Section],
     /// The keys of its Sentinel containers.
     pub(crate) sentinel: Option<Section>,
-    /// Turns a password on: keys with their values.
-    pub(crate) password: Option<&'static [ValueSetting]>,
+    /// Turns a password on, where the switch of `password_keys` does not suffice: keys with their values.
+    pub(super) password: Option<&'static [ValueSetting]>,
     pub(crate) password_keys: PasswordKeys,
     /// The key of the Sentinels' quorum.
     pub(crate) quorum: Option<&'static str>,
@@ -63,20 +65,10 @@ pub(crate) struct Chart {
 }
 
 impl Chart {
-    pub(super) fn is_bitnamis(&self) -> bool {
-        self.publisher == Some("bitnami")
+    /// Lists the values that turn a password on; `None` if it has no such values.
+    pub(crate) fn list_password_settings(&self) -> Option<Vec<ValueSetting>> {
+        self.password.map(Vec::from).or_else(|| Some(vec![ValueSetting::To(self.password_keys.switch?, "true")]))
     }
-}
-
-/// A chart that `init` offers for a values file.
-#[derive(Debug)]
-pub(crate) struct PublicChart {
-    /// Its repository and its name.
-    pub(crate) id: &'static str,
-    /// The arguments by which Helm finds it.
-    pub(super) address: &'static str,
-    /// The keys that tell its values from those of some other charts.
-    pub(super) telling_keys: &'static [&'static str],
 }
 
 /// The values that make a new release of one topology.

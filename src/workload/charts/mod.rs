@@ -15,7 +15,7 @@ use serde_json::Value;
 pub(crate) use self::directives::{DirectiveEdit, DirectiveForm, Directives};
 pub(crate) use self::foreign::{ForeignValue, Intent, ReleaseValues};
 use self::keys::Selector;
-pub(crate) use self::keys::{Chart, Mode, ParentChart, PublicChart, Section, ValueEdit, ValueSetting};
+pub(crate) use self::keys::{Chart, Mode, ParentChart, Section, ValueEdit, ValueSetting};
 pub(crate) use self::presets::find_preset;
 use self::table::CHARTS;
 use crate::kubernetes::{field, json, text};

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::directives::find;
-use super::keys::{Chart, PublicChart, Section, Selector};
+use super::keys::{Chart, Section, Selector};
 use super::table::{CHARTS, USUAL_PUBLISHERS};
 use crate::workload::topology::Topology;
 
@@ -30,37 +30,44 @@ impl Chart {
             _ => true,
         })
     }
-}
 
-impl PublicChart {
-    /// Lists them, the usual ones first.
-    pub(crate) fn list() -> Vec<&'static Self> {
-        let mut charts = Chart::list();
-        let rank = |chart: &Chart| USUAL_PUBLISHERS.iter().position(|usual| chart.publisher == Some(usual));
+    /// Lists the charts that `init` offers, the usual ones first.
+    pub(crate) fn list_public() -> Vec<&'static Self> {
+        let mut charts = Self::list();
+        charts.retain(|chart| !chart.telling_keys.is_empty());
+        let rank = |chart: &Self| USUAL_PUBLISHERS.iter().position(|usual| chart.publisher == Some(usual));
         charts.sort_by_key(|chart| rank(chart).unwrap_or(usize::MAX));
-        charts.into_iter().filter_map(|chart| chart.public.as_ref()).collect()
+        charts
     }
 
     /// Lists the charts that have most keys of these values. A name in the file's path decides between equals.
     pub(crate) fn guess(values: &Value, path: &str) -> Vec<&'static Self> {
         let rank = |chart: &Self| {
-            let keys = chart.telling_keys.iter().filter(|key| find(values, key).is_some()).count();
-            (keys, chart.id.split('/').any(|name| path.contains(name)))
+            let keys = chart.telling_keys.split(' ').filter(|key| find(values, key).is_some()).count();
+            (keys, path.contains(chart.repository.0) || path.contains(chart.name))
         };
-        let mut charts = Self::list();
+        let mut charts = Self::list_public();
         let best = charts.iter().map(|chart| rank(chart)).max();
         charts.retain(|chart| Some(rank(chart)) == best);
         charts
     }
 
+    /// Returns the name by which `init` knows it, such as `bitnami/redis`.
+    pub(crate) fn public_name(&self) -> String {
+        format!("{}/{}", self.repository.0, self.name)
+    }
+
     /// Returns the folder into which [`Self::pull_command`] unpacks it.
     pub(crate) fn folder(&self) -> String {
-        format!("vendor/{}", self.id)
+        format!("vendor/{}", self.public_name())
     }
 
     pub(crate) fn pull_command(&self) -> String {
-        let repository = self.id.split('/').next().unwrap_or_default();
-        format!("helm pull {} --untar --untardir vendor/{repository}", self.address)
+        let (repository, address) = self.repository;
+        let name = self.name;
+        let source =
+            if address.starts_with("oci:") { format!("{address}/{name}") } else { format!("{name} --repo {address}") };
+        format!("helm pull {source} --untar --untardir vendor/{repository}")
     }
 }
 
@@ -72,10 +79,23 @@ mod tests {
 
     #[test]
     fn keys_tell_the_chart_and_the_path_decides_between_equals() {
-        let guess = |values, path| PublicChart::guess(&values, path).iter().map(|chart| chart.id).collect::<Vec<_>>();
+        let guess = |values, path| Chart::guess(&values, path).iter().map(|it| it.public_name()).collect::<Vec<_>>();
         assert_eq!(guess(json!({"architecture": "standalone", "master": {}}), "valkey.yaml"), ["bitnami/redis"]);
         assert_eq!(guess(json!({"cluster": {"nodes": 6}, "redis": {}}), "a.yaml"), ["bitnami/redis-cluster"]);
         assert_eq!(guess(json!({"commonConfiguration": ""}), "a.yaml"), ["bitnami/redis", "bitnami/valkey"]);
         assert_eq!(guess(json!({"commonConfiguration": ""}), "valkey.yaml"), ["bitnami/valkey"]);
+    }
+
+    #[test]
+    fn the_pull_command_follows_the_kind_of_repository() {
+        let commands: Vec<String> = Chart::list_public().iter().map(|chart| chart.pull_command()).collect();
+        assert_eq!(
+            commands[0],
+            "helm pull oci://registry-1.docker.io/bitnamicharts/redis --untar --untardir vendor/bitnami"
+        );
+        assert_eq!(
+            commands[6],
+            "helm pull valkey --repo https://valkey-io.github.io/valkey-helm --untar --untardir vendor/valkey"
+        );
     }
 }

@@ -69,7 +69,8 @@ fn assert_keys(index: usize, heading: &str, key_of: fn(&Section) -> Option<Strin
 /// Lists the keys of a chart that have no column of their own.
 fn list_other_keys(chart: &Chart) -> BTreeSet<String> {
     let mut texts = vec![chart.quorum, chart.sentinel_pods, chart.exporter];
-    let mut settings = vec![chart.password, chart.failover];
+    let password = chart.list_password_settings();
+    let mut settings = vec![password.as_deref(), chart.failover];
     let mut keys: BTreeSet<String> = chart.images.iter().map(|(_, key)| (*key).to_owned()).collect();
     for section in chart.servers {
         texts.extend([section.shared_lines, section.later_lines, section.options]);

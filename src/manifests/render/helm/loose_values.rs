@@ -14,7 +14,7 @@ use crate::manifests::render::sources::paths::Named;
 use crate::manifests::render::sources::signs::is_server;
 use crate::manifests::render::tools::vetted_copy::ChartFiles;
 use crate::manifests::render::trace::layer::Layer;
-use crate::workload::PublicChart;
+use crate::workload::Chart as PublicChart;
 
 /// Top keys of other tools' files: Compose, CI, Spring, helm-unittest, API descriptions, Prometheus, Ansible and Skaffold.
 const FOREIGN_KEYS: [&str; 10] =

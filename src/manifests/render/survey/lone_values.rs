@@ -11,7 +11,7 @@ use crate::manifests::render::sources::bundled::{bundles_server, read_defaults};
 use crate::manifests::render::sources::paths::Named;
 use crate::manifests::render::sources::signs::Sign;
 use crate::manifests::render::trace::layer::Layer;
-use crate::workload::PublicChart;
+use crate::workload::Chart as PublicChart;
 use crate::yaml::Diagnostic;
 
 /// Keys that the settings of a client don't have.

@@ -5,7 +5,7 @@ use super::{
 };
 use crate::workload::charts::directives::Directives;
 use crate::workload::charts::keys::ValueSetting::{self, To};
-use crate::workload::charts::keys::{Chart, Mode, PublicChart, Section, Selector};
+use crate::workload::charts::keys::{Chart, Mode, Section, Selector};
 use crate::workload::topology::Topology::Cluster;
 
 /// A section of Bitnami's `redis`, `valkey` or `keydb`, for the workloads of one component.
@@ -49,12 +49,12 @@ const PROBE_TIMING: &str = r#"{"initialDelaySeconds": 20, "timeoutSeconds": 6, "
 
 const BITNAMI: Chart = Chart {
     publisher: Some("bitnami"),
+    repository: ("bitnami", "oci://registry-1.docker.io/bitnamicharts"),
     signs: &["bitnami"],
     takes_whole_probes: true,
     has_presets: true,
     has_probe_scripts: true,
     spreads_pods: true,
-    password: Some(&[To("auth.enabled", "true")]),
     password_keys: UNDER_AUTH,
     exporter: Some("metrics.enabled"),
     images: &[("metrics", "metrics.image"), ("volume-permissions", "volumePermissions.image")],
@@ -70,18 +70,7 @@ const NODE: Section =
 
 pub(super) const REDIS: Chart = Chart {
     id: "bitnami-redis",
-    public: Some(PublicChart {
-        id: "bitnami/redis",
-        address: "oci://registry-1.docker.io/bitnamicharts/redis",
-        telling_keys: &[
-            "architecture",
-            "master",
-            "commonConfiguration",
-            "replica.replicaCount",
-            "replica.resources",
-            "sentinel.masterSet",
-        ],
-    }),
+    telling_keys: "architecture master commonConfiguration replica.replicaCount replica.resources sentinel.masterSet",
     name: "redis",
     since: (19, 5),
     config_map: Some("-configuration"),
@@ -129,50 +118,35 @@ pub(super) const REDIS_14: Chart = Chart {
     ..REDIS
 };
 
-/// Also published as `stable/redis`. Its workloads have no component label.
+/// A section of `redis` before version 14, whose workloads have no component label.
+macro_rules! redis_10 {
+    ($section:tt) => {
+        Section {
+            selector: Selector::NameEnd(concat!("-", $section)),
+            directives: Some(Directives::Lines(concat!($section, ".configmap"))),
+            shared_lines: Some("configmap"),
+            grace_period: None,
+            disruption_budget: None,
+            ..bitnami!($section, $section)
+        }
+    };
+}
+
+/// Also published as `stable/redis`.
 pub(super) const REDIS_10: Chart = Chart {
     id: "bitnami-redis",
     name: "redis",
-    password: Some(&[To("usePassword", "true")]),
     password_keys: AT_TOP,
     since: (10, 0),
     signs: &["/opt/bitnami/redis/mounted-etc"],
     takes_whole_probes: false,
-    servers: &[
-        Section {
-            selector: Selector::NameEnd("-master"),
-            directives: Some(Directives::Lines("master.configmap")),
-            shared_lines: Some("configmap"),
-            grace_period: None,
-            disruption_budget: None,
-            ..MASTER
-        },
-        Section {
-            selector: Selector::NameEnd("-slave"),
-            directives: Some(Directives::Lines("slave.configmap")),
-            shared_lines: Some("configmap"),
-            grace_period: None,
-            disruption_budget: None,
-            ..bitnami!("slave", "slave")
-        },
-    ],
+    servers: &[redis_10!("master"), redis_10!("slave")],
     ..BITNAMI
 };
 
 pub(super) const VALKEY: Chart = Chart {
     id: "bitnami-valkey",
-    public: Some(PublicChart {
-        id: "bitnami/valkey",
-        address: "oci://registry-1.docker.io/bitnamicharts/valkey",
-        telling_keys: &[
-            "architecture",
-            "primary",
-            "commonConfiguration",
-            "replica.replicaCount",
-            "replica.resources",
-            "sentinel.primarySet",
-        ],
-    }),
+    telling_keys: "architecture primary commonConfiguration replica.replicaCount replica.resources sentinel.primarySet",
     name: "valkey",
     since: (2, 3),
     servers: &[PRIMARY, REPLICA, NODE],
@@ -231,13 +205,8 @@ const CLUSTER: Mode =
 
 pub(super) const REDIS_CLUSTER: Chart = Chart {
     id: "bitnami-redis-cluster",
-    public: Some(PublicChart {
-        id: "bitnami/redis-cluster",
-        address: "oci://registry-1.docker.io/bitnamicharts/redis-cluster",
-        telling_keys: &["cluster.nodes", "usePassword", "password", "persistence", "redis"],
-    }),
+    telling_keys: "cluster.nodes usePassword password persistence redis",
     name: "redis-cluster",
-    password: Some(&[To("usePassword", "true")]),
     password_keys: AT_TOP,
     modes: &[Mode { append_only: Some("redis.useAOFPersistence"), ..CLUSTER }],
     cluster_pods: CLUSTER.pods,
@@ -248,11 +217,7 @@ pub(super) const REDIS_CLUSTER: Chart = Chart {
 
 pub(super) const VALKEY_CLUSTER: Chart = Chart {
     id: "bitnami-valkey-cluster",
-    public: Some(PublicChart {
-        id: "bitnami/valkey-cluster",
-        address: "oci://registry-1.docker.io/bitnamicharts/valkey-cluster",
-        telling_keys: &["cluster.nodes", "usePassword", "password", "persistence", "valkey"],
-    }),
+    telling_keys: "cluster.nodes usePassword password persistence valkey",
     name: "valkey-cluster",
     modes: &[Mode { append_only: Some("valkey.useAOFPersistence"), ..CLUSTER }],
     servers: &[bitnami_cluster!("valkey")],

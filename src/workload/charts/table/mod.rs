@@ -40,7 +40,8 @@ pub(super) const USUAL_PUBLISHERS: [&str; 4] = ["bitnami", "cloudpirates", "valk
 const CHART: Chart = Chart {
     id: "",
     publisher: None,
-    public: None,
+    repository: ("", ""),
+    telling_keys: "",
     name: "",
     since: (0, 0),
     signs: &[],

@@ -5,7 +5,7 @@ use super::{
 };
 use crate::workload::charts::directives::Directives;
 use crate::workload::charts::keys::ValueSetting::{self, Chosen, To, With};
-use crate::workload::charts::keys::{Chart, Mode, PasswordKeys, PublicChart, Section, Selector};
+use crate::workload::charts::keys::{Chart, Mode, PasswordKeys, Section, Selector};
 use crate::workload::topology::Topology::{Cluster, Replication};
 
 /// Admits the namespace to all ports, and everybody to the exporter's.
@@ -18,19 +18,8 @@ const REDIS_HA_INGRESS: &str =
 pub(super) const REDIS_HA: Chart = Chart {
     id: "redis-ha",
     publisher: Some("dandydeveloper"),
-    public: Some(PublicChart {
-        id: "dandydev/redis-ha",
-        address: "redis-ha --repo https://dandydeveloper.github.io/charts",
-        telling_keys: &[
-            "replicas",
-            "haproxy",
-            "hardAntiAffinity",
-            "persistentVolume",
-            "redis",
-            "redis.config",
-            "redis.masterGroupName",
-        ],
-    }),
+    repository: ("dandydev", "https://dandydeveloper.github.io/charts"),
+    telling_keys: "replicas haproxy hardAntiAffinity persistentVolume redis redis.config redis.masterGroupName",
     name: "redis-ha",
     password: Some(&[To("auth", "true"), With(", with ", "existingSecret")]),
     password_keys: PasswordKeys {
@@ -95,21 +84,9 @@ const FLAWED_SENTINELS: Mode = Mode { better_chart: Some("cloudpirates-redis"), 
 pub(super) const CLOUDPIRATES_REDIS: Chart = Chart {
     id: "cloudpirates-redis",
     publisher: Some("cloudpirates"),
-    public: Some(PublicChart {
-        id: "cloudpirates/redis",
-        address: "oci://registry-1.docker.io/cloudpirates/redis",
-        telling_keys: &[
-            "architecture",
-            "replicaCount",
-            "resources",
-            "persistence",
-            "config.content",
-            "extraConfig",
-            "clusterReplicaCount",
-        ],
-    }),
+    repository: ("cloudpirates", "oci://registry-1.docker.io/cloudpirates"),
+    telling_keys: "architecture replicaCount resources persistence config.content extraConfig clusterReplicaCount",
     name: "redis",
-    password: Some(&[To("auth.enabled", "true")]),
     password_keys: UNDER_AUTH,
     signs: &["redis-server \"$CONFIG_FILE\""],
     config_map: Some("-config"),
@@ -136,19 +113,7 @@ const VALKEY_POLICY: &str = r#"[{"apiVersion": "networking.k8s.io/v1", "kind": "
 
 pub(super) const CLOUDPIRATES_VALKEY: Chart = Chart {
     id: "cloudpirates-valkey",
-    public: Some(PublicChart {
-        id: "cloudpirates/valkey",
-        address: "oci://registry-1.docker.io/cloudpirates/valkey",
-        telling_keys: &[
-            "architecture",
-            "replicaCount",
-            "resources",
-            "persistence",
-            "config.maxMemory",
-            "config.maxMemoryPolicy",
-            "config.extraConfig",
-        ],
-    }),
+    telling_keys: "architecture replicaCount resources persistence config.maxMemory config.maxMemoryPolicy config.extraConfig",
     name: "valkey",
     signs: &["valkey-server \"$CONFIG_FILE\""],
     config_map: Some(""),
@@ -188,11 +153,8 @@ const BY_VARIABLE: PasswordKeys = PasswordKeys {
 pub(super) const GROUNDHOG2K_REDIS: Chart = Chart {
     id: "groundhog2k-redis",
     publisher: Some("groundhog2k"),
-    public: Some(PublicChart {
-        id: "groundhog2k/redis",
-        address: "redis --repo https://groundhog2k.github.io/helm-charts",
-        telling_keys: &["haMode", "storage.requestedSize", "redisConfig"],
-    }),
+    repository: ("groundhog2k", "https://groundhog2k.github.io/helm-charts"),
+    telling_keys: "haMode storage.requestedSize redisConfig",
     name: "redis",
     password: Some(&[Chosen("extraSecretRedisConfigs", "a Secret with `requirepass` and `masterauth`")]),
     password_keys: PasswordKeys { secret: Some("extraSecretRedisConfigs"), ..BY_VARIABLE },
@@ -214,11 +176,7 @@ pub(super) const GROUNDHOG2K_REDIS: Chart = Chart {
 
 pub(super) const GROUNDHOG2K_VALKEY: Chart = Chart {
     id: "groundhog2k-valkey",
-    public: Some(PublicChart {
-        id: "groundhog2k/valkey",
-        address: "valkey --repo https://groundhog2k.github.io/helm-charts",
-        telling_keys: &["haMode", "storage.requestedSize", "valkeyConfig"],
-    }),
+    telling_keys: "haMode storage.requestedSize valkeyConfig",
     name: "valkey",
     password: Some(&[Chosen("extraSecretValkeyConfigs", "a Secret with `requirepass` and `masterauth`")]),
     password_keys: PasswordKeys { secret: Some("extraSecretValkeyConfigs"), ..BY_VARIABLE },
@@ -241,11 +199,8 @@ const VALKEY_HELM_MODE: Mode =
 pub(super) const VALKEY_HELM: Chart = Chart {
     id: "valkey-helm",
     publisher: Some("valkey-io"),
-    public: Some(PublicChart {
-        id: "valkey/valkey",
-        address: "valkey --repo https://valkey-io.github.io/valkey-helm",
-        telling_keys: &["resources", "dataStorage", "valkeyConfig", "auth.aclUsers", "replica.enabled"],
-    }),
+    repository: ("valkey", "https://valkey-io.github.io/valkey-helm"),
+    telling_keys: "resources dataStorage valkeyConfig auth.aclUsers replica.enabled",
     name: "valkey",
     password: Some(&[
         To("auth.enabled", "true"),
