@@ -69,41 +69,28 @@ impl<'a> ChartFix<'a> {
         Some(Self { context, object, workload, finding, fix: finding.fix.as_ref()?, release, container, keys, parent })
     }
 
-    fn installed_chart(&self) -> &str {
-        self.parent.map_or(self.release.chart.name, |parent| &parent.name)
-    }
-
     /// Lists keys with their values, as the object of "set".
     pub(super) fn list_settings(&self, settings: &[ValueSetting]) -> String {
-        let mut parts = Vec::new();
+        let mut words = String::new();
         for (index, setting) in settings.iter().enumerate() {
-            let separator = match index {
-                0 => "",
-                _ if index + 1 == settings.len() => " and ",
-                _ => ", ",
-            };
-            parts.push(match setting {
+            let before = if index + 1 == settings.len() { " and " } else { ", " };
+            words += &match setting {
                 ValueSetting::To(key, value) | ValueSetting::Chosen(key, value) => {
-                    format!("{separator}{} to {value}", self.keys.key(key))
+                    format!("{}{} to {value}", if index == 0 { "" } else { before }, self.keys.key(key))
                 }
-                ValueSetting::With(words, key) => format!("{words}{}", self.keys.key(key)),
-            });
+                ValueSetting::With(before, key) => format!("{before}{}", self.keys.key(key)),
+            };
         }
-        parts.concat()
+        words
     }
 
     /// Keeps the description, and adds the key that it is about.
     pub(super) fn point_to(&self, key: &str) -> Advice {
-        self.point_to_all(&self.keys.key(key))
-    }
-
-    /// Does the same for a phrase that names whole keys.
-    pub(super) fn point_to_all(&self, keys: &str) -> Advice {
-        Advice::Note(format!("see {keys} (Helm values of {})", self.installed_chart()))
+        Advice::Note(self.name_chart(&format!("see {}", self.keys.key(key))))
     }
 
     fn no_value(&self) -> Advice {
-        Advice::Note(format!("chart {} has no value for it", self.release.chart.name))
+        Advice::Note(format!("chart {} has no value for it", self.keys.chart.name))
     }
 
     pub(super) fn resources_key(&self) -> String {
@@ -112,7 +99,7 @@ impl<'a> ChartFix<'a> {
 
     /// Names the preset of Bitnami's charts that the container's resources come from.
     pub(crate) fn preset(&self) -> Option<&'static str> {
-        if !self.release.chart.has_presets {
+        if !self.keys.chart.has_presets {
             return None;
         }
         let owns_request = self.context.owned.contains(&self.container.name, "resources.requests.memory");
@@ -208,7 +195,8 @@ impl<'a> ChartFix<'a> {
         Advice::Set { words: self.name_chart(text), remedies: Vec::new() }
     }
 
-    fn name_chart(&self, text: &str) -> String {
-        format!("{text} (Helm values of {})", self.installed_chart())
+    /// Adds the name of the chart that the user installs.
+    pub(super) fn name_chart(&self, text: &str) -> String {
+        format!("{text} (Helm values of {})", self.parent.map_or(self.keys.chart.name, |parent| &parent.name))
     }
 }

@@ -54,7 +54,7 @@ impl<'a> ChartKeys<'a> {
             Step::Quorum { new, .. } => vec![self.set(chart.quorum?, *new)],
             Step::Purpose(purpose) => vec![self.set(&section.pod_annotations_key(), json!({PURPOSE: purpose.name()}))],
             Step::Claim(size) => {
-                let switches = section.persistence_switches().map(|key| self.set(key, true));
+                let switches = section.persistence.unwrap_or_default().iter().map(|key| self.set(key, true));
                 switches.chain([self.size_claim(size)?]).collect()
             }
             Step::ClaimSize { size, .. } => vec![self.size_claim(size)?],

@@ -13,19 +13,10 @@ impl ChartFix<'_> {
     /// Returns `None` if the chart has no value for one of the steps.
     pub(super) fn to_values(&self, steps: &[Step]) -> Option<Vec<Step>> {
         let mut values = Vec::new();
-        let mut resources = Vec::new();
         for step in steps {
             values.extend(self.values_of(step)?);
-            match step {
-                Step::RaiseLimit(_) | Step::Memory(_) => resources.extend(["requests.memory", "limits.memory"]),
-                Step::CpuRequest(_) => resources.push("requests.cpu"),
-                Step::CpuLimit(_) => resources.push("limits.cpu"),
-                _ => {}
-            }
         }
-        if !resources.is_empty() {
-            values.extend(self.keep_preset(&resources));
-        }
+        values.extend(self.keep_preset(&values));
         Some(values)
     }
 
@@ -76,9 +67,12 @@ impl ChartFix<'_> {
         word_edit(self.keys.set(key, value))
     }
 
-    /// Returns the rest of the preset, which the chart drops once these fields of `resources` are set.
-    fn keep_preset(&self, fields: &[&str]) -> Option<Step> {
-        self.preset()?;
+    /// Returns the rest of the preset, if these steps set a field of `resources`: the chart then drops it.
+    fn keep_preset(&self, steps: &[Step]) -> Option<Step> {
+        let key = self.resources_key();
+        let edits = steps.iter().flat_map(Step::value_edits);
+        let fields: Vec<&str> = edits.filter_map(|edit| edit.key().strip_prefix(&key)?.strip_prefix('.')).collect();
+        self.preset().filter(|_| !fields.is_empty())?;
         let resources = self.container.at.join("resources").find(self.object)?;
         let mut kept = json!({});
         for kind in ["requests", "limits"] {
@@ -88,7 +82,6 @@ impl ChartFix<'_> {
                 }
             }
         }
-        let key = self.resources_key();
         let words = match self.context.door {
             Door::Admission if fields.contains(&"limits.memory") => return None,
             Door::Admission => "the preset's memory".to_owned(),

@@ -132,6 +132,11 @@ impl Step {
         Self::field(Pointer::new("/spec/replicas"), count)
     }
 
+    /// Returns the edits of a chart's values that it stands for.
+    pub(crate) fn value_edits(&self) -> &[ValueEdit] {
+        if let Self::Values { edits, .. } = self { edits } else { &[] }
+    }
+
     /// Returns the field by which an operator takes this step.
     pub(crate) fn find_switch<'c>(&self, component: &'c Component) -> Option<&'c Switch> {
         let feature = match self {

@@ -1,39 +1,232 @@
-//! The sizes as values of a known Helm chart.
+//! The values of a new release: its sizes, and all else that it needs to pass `check`, such as a password and probes.
 
-use super::load::TopologyKind;
-use super::manifest::Document;
-use super::new_release::NewRelease;
-use super::sizes::Sizes;
-use crate::workload::{Chart, Topology};
+use serde_json::{Value, json};
+
+use super::load::{PersistenceKind, name_of};
+use super::manifest::{Document, ask_for_secret};
+use super::sizes::{Sizes, quantity, sentinel_resources};
+use crate::kubernetes::Pointer;
+use crate::rules::maxmemory::disk::DEFAULT_GRACE_SECONDS;
+use crate::rules::{ChartKeys, Step};
+use crate::workload::{Chart, Mode, Section, Topology, ValueEdit, ValueSetting};
+
+const PROBE_SECONDS: i64 = 5;
 
 /// Why a chart can't take the sizes.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ChartError {
-    #[error("there is no chart `{0}`; write one of {names}", names = list_ids())]
-    Unknown(String),
+    #[error("there is no chart `{name}`; write one of {}", .ids.join(", "))]
+    Unknown { name: String, ids: Vec<&'static str> },
     #[error("chart {chart} does not make this topology; give --topology {}", .makes.join(" or "))]
     Topology { chart: String, makes: Vec<&'static str> },
 }
 
-fn list_ids() -> String {
-    Chart::list().iter().map(|chart| chart.id).collect::<Vec<_>>().join(", ")
-}
-
 pub(crate) fn chart_values(sizes: &Sizes, name: &str, release: &str) -> Result<Document, ChartError> {
-    let chart = Chart::list().into_iter().find(|chart| chart.id == name);
-    let chart = chart.ok_or_else(|| ChartError::Unknown(name.to_owned()))?;
-    let Some(mode) = chart.modes.iter().find(|mode| mode.topology == topology_of(sizes.load.topology)) else {
+    let Some(chart) = Chart::list().into_iter().find(|chart| chart.id == name) else {
+        let ids = Chart::list().iter().map(|chart| chart.id).collect();
+        return Err(ChartError::Unknown { name: name.to_owned(), ids });
+    };
+    let Some(mode) = chart.modes.iter().find(|mode| mode.topology.name() == name_of(&sizes.load.topology)) else {
         let makes = chart.modes.iter().map(|mode| mode.topology.name()).collect();
         return Err(ChartError::Topology { chart: name.to_owned(), makes });
     };
-    Ok(NewRelease::new(chart, mode, sizes).write(release))
+    let remarks = vec![format!("Values of chart {name}.")];
+    Ok(NewRelease { chart, mode, sizes, values: json!({}), remarks }.write(release))
 }
 
-fn topology_of(kind: TopologyKind) -> Topology {
-    match kind {
-        TopologyKind::Standalone => Topology::Standalone,
-        TopologyKind::Replication => Topology::Replication,
-        TopologyKind::Sentinel => Topology::Sentinel,
-        TopologyKind::Cluster => Topology::Cluster,
+struct NewRelease<'a> {
+    chart: &'static Chart,
+    mode: &'static Mode,
+    sizes: &'a Sizes,
+    values: Value,
+    remarks: Vec<String>,
+}
+
+impl NewRelease<'_> {
+    /// Returns the values for a release of this name, with the remarks on them.
+    fn write(mut self, name: &str) -> Document {
+        let Self { chart, mode, sizes, .. } = self;
+        let servers: Vec<&Section> = chart.sections_of(mode.topology).collect();
+        let sentinel = chart.sentinel.as_ref().filter(|_| mode.topology == Topology::Sentinel);
+        self.select_mode();
+        for server in &servers {
+            self.add_directives(server);
+            self.add_sizes(server);
+        }
+        if let Some(sentinel) = sentinel {
+            self.add_sentinels(sentinel);
+        }
+        for section in servers.iter().chain(&sentinel) {
+            self.add_probes(section);
+        }
+        for server in &servers {
+            self.guard_shutdown(server);
+        }
+        self.set_all(mode.extras);
+        self.remark("They are for a new release. For a deployed one, run `plimsoll fix . --suggested`.");
+        // These keys are the same for all servers.
+        if let Some(server) = servers.first() {
+            self.take(server, &Step::Exporter { is_image_gone: false });
+            self.spread(server);
+            self.restrict_clients(&servers);
+            self.use_legacy_images();
+            self.add_password(server, format!("{name}-password"));
+        }
+        if let Some(better) = mode.better_chart {
+            self.remark(format!(
+                "WARNING: `check` fails for this chart in this topology; it passes with --chart {better}."
+            ));
+        }
+        let saves_at_stop = matches!(sizes.load.persistence, PersistenceKind::Rdb | PersistenceKind::Both);
+        if saves_at_stop && servers.iter().any(|server| server.grace_period.is_none()) {
+            self.remark(format!("Give the Pods a terminationGracePeriodSeconds of at least {}.", sizes.grace_seconds));
+        }
+        self.remarks.dedup();
+        Document::new(sizes, self.remarks, self.values)
+    }
+
+    fn select_mode(&mut self) {
+        let (mode, load) = (self.mode, &self.sizes.load);
+        let has_aof = load.persistence.has_append_only_file();
+        self.set_all(mode.values);
+        self.set(mode.pods, load.pods());
+        self.set(mode.replicas, load.replicas);
+        self.set(mode.append_only, if has_aof { "yes" } else { "no" });
+        if has_aof {
+            self.remark(
+                "On a server that has only snapshots, first run `CONFIG SET appendonly yes`, or it starts empty.",
+            );
+        }
+    }
+
+    fn add_directives(&mut self, server: &Section) {
+        let (taken, refused): (Vec<_>, Vec<_>) =
+            self.sizes.directives().into_iter().partition(|(name, _)| server.find_directives(name).is_some());
+        if let Some(keys) = server.directives {
+            for (key, value) in keys.set_all(&taken, server.lines_replaced_by(&keys.key(""))) {
+                self.set(key, value);
+            }
+        }
+        if !refused.is_empty() {
+            let quoted: Vec<String> = refused.iter().map(|(name, value)| format!("`{name} {value}`")).collect();
+            self.remark(format!("The chart has no value for {}.", quoted.join(", ")));
+        }
+    }
+
+    fn add_sizes(&mut self, server: &'static Section) {
+        self.set(server.resources, self.sizes.resources());
+        match self.sizes.claim.map(quantity) {
+            // Two Pods of a Deployment must not overlap on one claim.
+            Some(size) if self.take(server, &Step::Claim(size.clone())) => _ = self.take(server, &Step::Recreate),
+            Some(size) => self.remark(format!("The chart has no value for a claim of {size}.")),
+            // An application's switch may also be that of its other volumes.
+            None if server.directives.is_none() => {}
+            None => server.persistence.into_iter().flatten().for_each(|switch| self.set(*switch, false)),
+        }
+        if let Some(purpose) = self.sizes.load.purpose {
+            self.take(server, &Step::Purpose(purpose));
+        }
+    }
+
+    fn add_sentinels(&mut self, sentinel: &'static Section) {
+        let pods = self.sizes.load.pods();
+        self.set(sentinel.resources, sentinel_resources());
+        self.take(sentinel, &Step::replicas(pods.into()));
+        self.set(self.chart.quorum, pods / 2 + 1);
+    }
+
+    fn add_probes(&mut self, section: &'static Section) {
+        if !self.chart.has_patient_probes {
+            let at = Pointer::new("/livenessProbe/timeoutSeconds");
+            self.take(section, &Step::ProbeTiming { at, seconds: PROBE_SECONDS, command: None });
+            self.take(section, &Step::ReadinessProbe { at: Pointer::new("/readinessProbe"), port: None });
+        }
+    }
+
+    /// Gives a server the time to save, and lets a drain stop only one Pod at a time.
+    fn guard_shutdown(&mut self, server: &'static Section) {
+        if self.sizes.grace_seconds > DEFAULT_GRACE_SECONDS {
+            self.set(server.grace_period, self.sizes.grace_seconds);
+        }
+        if self.sizes.load.pods() > 1 {
+            self.take(server, &Step::DisruptionBudget);
+        }
+    }
+
+    fn spread(&mut self, server: &'static Section) {
+        if self.sizes.load.pods() > 1 && !self.chart.spreads_pods {
+            let selector = json!({"matchLabels": {"app.kubernetes.io/name": self.chart.name}});
+            self.take(server, &Step::Spread { at: Pointer::root(), selector });
+        }
+    }
+
+    /// Turns the chart's NetworkPolicy on, and says whom that admits.
+    fn restrict_clients(&mut self, servers: &[&Section]) {
+        if !self.chart.namespace_policy.is_empty() {
+            self.set_all(self.chart.namespace_policy);
+            return self.remark("Only Pods of its namespace may connect.");
+        }
+        for key in servers.iter().filter_map(|server| server.network_policy) {
+            self.set(key, json!({"enabled": true, "allowExternal": false}));
+            self.remark("Only Pods with the label `FULLNAME-client: \"true\"` may connect; Helm's notes spell it out.");
+        }
+    }
+
+    fn use_legacy_images(&mut self) {
+        if self.chart.images.is_empty() {
+            return;
+        }
+        self.set("global.security.allowInsecureImages", true);
+        self.set("image.repository", format!("bitnamilegacy/{}", self.chart.name));
+        self.set("metrics.image.repository", "bitnamilegacy/redis-exporter");
+        if self.mode.topology == Topology::Sentinel {
+            self.set("sentinel.image.repository", format!("bitnamilegacy/{}-sentinel", self.chart.name));
+        }
+        self.remark("Bitnami's free images are in bitnamilegacy, and get no updates: name your own if you can.");
+    }
+
+    fn add_password(&mut self, server: &'static Section, secret: String) {
+        let request = ask_for_secret(&secret);
+        if self.take(server, &Step::Password(Some(secret))) {
+            self.remarks.extend(request);
+        } else if let Some(key) = self.chart.password_keys.secret {
+            self.remark(format!("Give it a password with {key}, as the chart's README describes."));
+        }
+    }
+
+    /// Sets the values of a step. Returns false if the chart has none.
+    fn take(&mut self, section: &'static Section, step: &Step) -> bool {
+        let keys = ChartKeys {
+            chart: self.chart,
+            section,
+            topology: self.mode.topology,
+            container: &Pointer::root(),
+            prefix: "",
+        };
+        let Some(edits) = keys.to_edits(step) else { return false };
+        for edit in &edits {
+            match edit {
+                ValueEdit::Set { value, .. } => self.set(edit.key(), value.clone()),
+                ValueEdit::AtLeast { size, .. } => self.set(edit.key(), size.as_str()),
+                ValueEdit::Directive(_) => return false, // `add_directives` writes them all at once.
+            }
+        }
+        true
+    }
+
+    /// Merges a value in at a dotted key, if the chart has one.
+    fn set<'k>(&mut self, key: impl Into<Option<&'k str>>, value: impl Into<Value>) {
+        let Some(key) = key.into() else { return };
+        json_patch::merge(&mut self.values, &key.rsplit('.').fold(value.into(), |inner, name| json!({name: inner})));
+    }
+
+    fn set_all(&mut self, settings: &[ValueSetting]) {
+        for (key, value) in settings.iter().filter_map(|setting| setting.fill(&Value::Null)) {
+            self.set(key, value);
+        }
+    }
+
+    fn remark(&mut self, remark: impl Into<String>) {
+        self.remarks.push(remark.into());
     }
 }

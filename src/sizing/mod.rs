@@ -7,7 +7,6 @@ mod explain;
 mod info;
 mod load;
 mod manifest;
-mod new_release;
 mod sizes;
 mod whole_manifest;
 

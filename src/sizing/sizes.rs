@@ -113,11 +113,8 @@ impl Sizes {
 
     /// Returns the same directives as a server's arguments.
     pub(super) fn arguments(&self) -> Vec<String> {
-        let mut arguments = Vec::new();
-        for (name, value) in self.directives() {
-            arguments.extend([format!("--{name}"), value.trim_matches('"').to_owned()]);
-        }
-        arguments
+        let directives = self.directives().into_iter();
+        directives.flat_map(|(name, value)| [format!("--{name}"), value.trim_matches('"').to_owned()]).collect()
     }
 
     /// Returns the value of `client-output-buffer-limit` that `resilient` writes; empty under another profile.

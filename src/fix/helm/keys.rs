@@ -28,14 +28,9 @@ impl Keys<'_> {
     pub(super) fn find_named(&self, given: &Value) -> Option<Vec<Assignment>> {
         let keys = self.step.container.as_ref()?.section?.directives?;
         let [Edit::Directive { name, value, .. }] = self.step.edits() else { return None };
-        let [merged, given] =
-            [self.merged, given].map(|values| find(values, &self.step.prefix).unwrap_or(&Value::Null));
-        Some(
-            keys.set_named(name, value, merged, given)
-                .iter()
-                .map(|(key, value)| (self.key(key), Value::from(*value)))
-                .collect(),
-        )
+        let own = |values| find(values, &self.step.prefix).unwrap_or(&Value::Null);
+        let named = keys.set_named(name, value, own(self.merged), own(given));
+        Some(named.into_iter().map(|(key, value)| (self.key(key), value.into())).collect())
     }
 
     /// Returns the values that the table of charts has for the whole fix.

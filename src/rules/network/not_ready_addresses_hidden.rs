@@ -4,12 +4,13 @@ use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, list, said, text};
 use crate::rules::chart_fix::{Advice, ChartFix};
-use crate::rules::finding::{Edit, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{MountedFile, Scene, is_headless};
+use crate::rules::step::Step;
 use crate::rules::violation::Violation;
 use crate::workload::{Chart, Topology};
 
@@ -102,8 +103,8 @@ impl SceneRule for NotReadyAddressesHidden {
             "governing Service {} publishes only ready Pods, but {reason}: after a restart of all Pods none may get ready",
             object.name
         );
-        let edit = Edit::Set { object: Some(object.clone()), at: at.clone(), value: Value::Bool(true) };
-        let fix = Fix::unsafe_("set publishNotReadyAddresses: true on the Service").edit(edit);
+        let step = Step::field_of(&object, at.clone(), true);
+        let fix = Fix::unsafe_("set publishNotReadyAddresses: true on the Service").taking(step);
         findings.push(Self::finding(workload, "serviceName", Place::new(object, at), message).fix(fix));
     }
 }
@@ -189,7 +190,7 @@ fn waits_for_dns(start: &str) -> bool {
 
 /// The chart redis-ha has no value for it.
 fn in_values(chart: &ChartFix) -> Option<Advice> {
-    let Chart { name, hides_unready_pods, .. } = chart.release.chart;
+    let Chart { name, hides_unready_pods, .. } = chart.keys.chart;
     let note = format!("chart {name} has no value for it: patch the Service, for example with a post-renderer");
     hides_unready_pods.then_some(Advice::Note(note))
 }

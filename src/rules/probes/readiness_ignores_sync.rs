@@ -158,7 +158,7 @@ fn waits_otherwise(scene: &Scene, server: &Container) -> bool {
 
 /// Names the values of a chart that fix it.
 fn in_values(chart: &ChartFix) -> Option<Advice> {
-    if !chart.release.chart.has_probe_scripts {
+    if !chart.keys.chart.has_probe_scripts {
         return None;
     }
     // Bitnami's livenessProbe accepts the reply MASTERDOWN, which would restart the replicas of other charts.

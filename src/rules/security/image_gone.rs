@@ -102,20 +102,20 @@ fn find_gone_folder(image: &str) -> Option<&'static GoneFolder> {
 
 /// Names the values of Bitnami's charts, which refuse another repository unless they are told.
 fn in_values(chart: &ChartFix) -> Option<Advice> {
-    if chart.release.chart.images.is_empty() {
+    if chart.keys.chart.images.is_empty() {
         return None;
     }
     let mut values = Vec::new();
     for place in [&chart.finding.at].into_iter().chain(chart.finding.related.iter().map(|other| &other.place)) {
         let container = place.at.parent()?.find(chart.object)?;
         let (name, image) = (text(container, "/name"), text(container, "/image"));
-        let own = chart.release.chart.images.iter().find(|(container, _)| *container == name);
+        let own = chart.keys.chart.images.iter().find(|(container, _)| *container == name);
         let key = match own {
             Some((_, key)) => key,
             None if image == chart.container.image => "image",
             None => {
-                let key = chart.keys.key("image.repository");
-                return Some(chart.point_to_all(&format!("each {key}, and global.security.allowInsecureImages")));
+                let keys = format!("{}, and global.security.allowInsecureImages", chart.keys.key("image.repository"));
+                return Some(Advice::Note(chart.name_chart(&format!("see each {keys}"))));
             }
         };
         let (registry, product) = split_image(image).0.rsplit_once("bitnami/")?;

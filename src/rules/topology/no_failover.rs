@@ -110,7 +110,7 @@ fn has_only_masters(scene: &Scene) -> bool {
 /// Names the values of a chart that fix it.
 fn in_values(chart: &ChartFix) -> Option<Advice> {
     let is_cluster = chart.workload.topology == Topology::Cluster;
-    if is_cluster != chart.release.chart.cluster_pods.is_some() {
+    if is_cluster != chart.keys.chart.cluster_pods.is_some() {
         return None;
     }
     let remark = if is_cluster {
@@ -118,7 +118,7 @@ fn in_values(chart: &ChartFix) -> Option<Advice> {
     } else {
         "clients must then ask a Sentinel, and the servers may get other keys and new claims"
     };
-    let settings = chart.list_settings(chart.release.chart.failover?);
+    let settings = chart.list_settings(chart.keys.chart.failover?);
     Some(chart.ask_for(&format!("if that is too long, set {settings}; {remark}")))
 }
 

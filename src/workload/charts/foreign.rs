@@ -99,7 +99,7 @@ impl ChartRelease {
 
     /// Returns the key that turns the server's claim on.
     pub(crate) fn claim_switch(self) -> Option<&'static str> {
-        self.server.persistence_switches().next()
+        self.server.persistence?.first().copied()
     }
 
     /// Returns true if a section's values are for this workload. Those for all servers count once, for the master.

@@ -122,8 +122,8 @@ pub(crate) struct Section {
     pub(crate) resources: &'static str,
     /// The prefix of `livenessProbe.timeoutSeconds` and the like.
     pub(crate) probes: Option<&'static str>,
-    /// Gives the server a claim: keys with their values.
-    pub(crate) persistence: Option<&'static [ValueSetting]>,
+    /// The keys that have to be true for a claim, beside its size.
+    pub(crate) persistence: Option<&'static [&'static str]>,
     /// The size of that claim.
     pub(crate) claim_size: Option<&'static str>,
     /// Creates a PodDisruptionBudget: keys with their values.
@@ -153,14 +153,6 @@ impl Section {
 
     fn beside_resources(&self, name: &str) -> String {
         format!("{}{name}", self.resources.strip_suffix("resources").unwrap_or_default())
-    }
-
-    /// Lists the keys that have to be true for a claim.
-    pub(crate) fn persistence_switches(&self) -> impl Iterator<Item = &'static str> {
-        self.persistence.unwrap_or_default().iter().filter_map(|setting| match setting {
-            ValueSetting::To(key, "true") => Some(*key),
-            _ => None,
-        })
     }
 
     /// Returns the lines that the chart drops once this key has a value.

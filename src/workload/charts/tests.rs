@@ -74,7 +74,8 @@ fn list_other_keys(chart: &Chart) -> BTreeSet<String> {
     let mut keys: BTreeSet<String> = chart.images.iter().map(|(_, key)| (*key).to_owned()).collect();
     for section in chart.servers {
         texts.extend([section.shared_lines, section.later_lines, section.options]);
-        settings.extend([section.persistence, section.disruption_budget]);
+        settings.push(section.disruption_budget);
+        texts.extend(section.persistence.unwrap_or_default().iter().copied().map(Some));
         texts.extend([section.claim_size, section.strategy, section.network_policy]);
         keys.extend(section.directives.map(|keys| keys.key("save").replace(".save", "")));
     }

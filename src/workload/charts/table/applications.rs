@@ -2,7 +2,7 @@
 
 use super::{CHART, SECTION};
 use crate::workload::charts::directives::Directives;
-use crate::workload::charts::keys::ValueSetting::{To, With};
+use crate::workload::charts::keys::ValueSetting::With;
 use crate::workload::charts::keys::{Chart, Section, Selector};
 
 pub(super) const ARGO_CD: Chart = Chart {
@@ -32,7 +32,7 @@ pub(super) const HARBOR: Chart = Chart {
         resources: "redis.internal.resources",
         probes: Some("redis.internal."),
         pod_annotations: Some("redis.podAnnotations"),
-        persistence: Some(&[To("persistence.enabled", "true")]),
+        persistence: Some(&["persistence.enabled"]),
         claim_size: Some("persistence.persistentVolumeClaim.redis.size"),
         ..SECTION
     }],
@@ -46,7 +46,7 @@ pub(super) const AIRFLOW: Chart = Chart {
     servers: &[Section {
         selector: Selector::Component("redis"),
         resources: "redis.resources",
-        persistence: Some(&[To("redis.persistence.enabled", "true")]),
+        persistence: Some(&["redis.persistence.enabled"]),
         claim_size: Some("redis.persistence.size"),
         ..SECTION
     }],
@@ -61,7 +61,7 @@ pub(super) const FALCOSIDEKICK: Chart = Chart {
         selector: Selector::Component("ui-redis"),
         directives: Some(Directives::LineList("webui.redis.customConfig")),
         resources: "webui.redis.resources",
-        persistence: Some(&[To("webui.redis.storageEnabled", "true")]),
+        persistence: Some(&["webui.redis.storageEnabled"]),
         claim_size: Some("webui.redis.storageSize"),
         ..SECTION
     }],

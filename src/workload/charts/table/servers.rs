@@ -40,7 +40,7 @@ pub(super) const REDIS_HA: Chart = Chart {
         directives: Some(Directives::Map("redis.config")),
         resources: "redis.resources",
         probes: Some("redis."),
-        persistence: Some(&[To("persistentVolume.enabled", "true")]),
+        persistence: Some(&["persistentVolume.enabled"]),
         claim_size: Some("persistentVolume.size"),
         affinity: Some("affinity"),
         grace_period: Some("redis.terminationGracePeriodSeconds"),
@@ -56,7 +56,7 @@ pub(super) const REDIS_HA: Chart = Chart {
 
 const CLOUDPIRATES: Section = Section {
     probes: Some(""),
-    persistence: Some(&[To("persistence.enabled", "true")]),
+    persistence: Some(&["persistence.enabled"]),
     claim_size: Some("persistence.size"),
     grace_period: Some("terminationGracePeriodSeconds"),
     // The schema of `valkey` takes only a string.
@@ -134,7 +134,7 @@ pub(super) const CLOUDPIRATES_VALKEY: Chart = Chart {
 const GROUNDHOG2K: Section = Section {
     options: Some("args"),
     probes: Some(""),
-    persistence: Some(&[Chosen("storage.requestedSize", "a size")]),
+    persistence: Some(&[]),
     claim_size: Some("storage.requestedSize"),
     disruption_budget: Some(&[To("podDisruptionBudget.maxUnavailable", "1")]),
     ..SECTION
@@ -235,7 +235,7 @@ pub(super) const VALKEY_HELM: Chart = Chart {
         },
         Section {
             selector: Selector::Kind("Deployment"),
-            persistence: Some(&[To("dataStorage.enabled", "true"), Chosen("dataStorage.requestedSize", "a size")]),
+            persistence: Some(&["dataStorage.enabled"]),
             claim_size: Some("dataStorage.requestedSize"),
             strategy: Some("deploymentStrategy"),
             ..VALKEY_HELM_SERVER
@@ -271,7 +271,7 @@ pub(super) const ENAPTER_KEYDB: Chart = Chart {
     servers: &[Section {
         directives: Some(Directives::MapList("configExtraArgs")),
         probes: Some(""),
-        persistence: Some(&[To("persistentVolume.enabled", "true")]),
+        persistence: Some(&["persistentVolume.enabled"]),
         claim_size: Some("persistentVolume.size"),
         disruption_budget: Some(&[To("podDisruptionBudget.enabled", "true")]),
         ..SECTION
