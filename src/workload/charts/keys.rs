@@ -17,6 +17,8 @@ pub(crate) struct Chart {
     pub(super) repository: (&'static str, &'static str),
     /// The keys, with spaces between them, that tell its values from those of other charts. `init` offers it if it has some.
     pub(super) telling_keys: &'static str,
+    /// Sets of keys, written alike, that no application's values have. Each shows that a file is for a server.
+    pub(super) sure_keys: &'static [&'static str],
     /// The name in the label `helm.sh/chart` or `chart`.
     pub(crate) name: &'static str,
     /// The first version with these keys, as major and minor.

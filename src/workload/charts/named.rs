@@ -40,6 +40,12 @@ impl Chart {
         charts
     }
 
+    /// Returns true if these values can only be those of a server's chart.
+    pub(crate) fn has_sure_keys(values: &Value) -> bool {
+        let mut sets = CHARTS.iter().flat_map(|chart| chart.sure_keys);
+        sets.any(|keys| keys.split(' ').all(|key| find(values, key).is_some()))
+    }
+
     /// Lists the charts that have most keys of these values. A name in the file's path decides between equals.
     pub(crate) fn guess(values: &Value, path: &str) -> Vec<&'static Self> {
         let rank = |chart: &Self| {

@@ -38,24 +38,6 @@ const CHART_KEYS: [&str; 16] = [
     "slave",
     "usePassword",
 ];
-/// Values that only the chart of a server has.
-const OWN_KEYS: [&str; 6] = [
-    "/valkeyConfig",
-    "/auth/aclUsers",
-    "/config/maxMemory",
-    "/redis/masterGroupName",
-    "/sentinel/quorum",
-    "/clusterReplicaCount",
-];
-/// Pairs of values of which the same holds.
-const OWN_PAIRS: [[&str; 2]; 6] = [
-    ["/redisConfig", "/haMode"],
-    ["/redisConfig", "/storage/requestedSize"],
-    ["/architecture", "/sentinel"],
-    ["/cluster/nodes", "/redis"],
-    ["/cluster/nodes", "/valkey"],
-    ["/haproxy", "/redis/config"],
-];
 /// A larger file holds data.
 const MAX_BYTES: usize = 1 << 18;
 
@@ -178,8 +160,7 @@ pub(crate) fn list_names(path: &Path) -> Vec<String> {
 }
 
 pub(crate) fn is_of_server_chart(values: &Value, names: &[String], text: &str) -> bool {
-    let has = |key: &&str| values.pointer(key).is_some();
-    if OWN_KEYS.iter().any(has) || OWN_PAIRS.iter().any(|pair| pair.iter().all(has)) {
+    if PublicChart::has_sure_keys(values) {
         return true;
     }
     if !CHART_KEYS.iter().any(|key| values.get(key).is_some()) {

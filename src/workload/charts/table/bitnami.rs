@@ -71,6 +71,7 @@ const NODE: Section =
 pub(super) const REDIS: Chart = Chart {
     id: "bitnami-redis",
     telling_keys: "architecture master commonConfiguration replica.replicaCount replica.resources sentinel.masterSet",
+    sure_keys: &["architecture sentinel", "sentinel.quorum"],
     name: "redis",
     since: (19, 5),
     config_map: Some("-configuration"),
@@ -206,6 +207,7 @@ const CLUSTER: Mode =
 pub(super) const REDIS_CLUSTER: Chart = Chart {
     id: "bitnami-redis-cluster",
     telling_keys: "cluster.nodes usePassword password persistence redis",
+    sure_keys: &["cluster.nodes redis"],
     name: "redis-cluster",
     password_keys: AT_TOP,
     modes: &[Mode { append_only: Some("redis.useAOFPersistence"), ..CLUSTER }],
@@ -218,6 +220,7 @@ pub(super) const REDIS_CLUSTER: Chart = Chart {
 pub(super) const VALKEY_CLUSTER: Chart = Chart {
     id: "bitnami-valkey-cluster",
     telling_keys: "cluster.nodes usePassword password persistence valkey",
+    sure_keys: &["cluster.nodes valkey"],
     name: "valkey-cluster",
     modes: &[Mode { append_only: Some("valkey.useAOFPersistence"), ..CLUSTER }],
     servers: &[bitnami_cluster!("valkey")],

@@ -42,6 +42,7 @@ const CHART: Chart = Chart {
     publisher: None,
     repository: ("", ""),
     telling_keys: "",
+    sure_keys: &[],
     name: "",
     since: (0, 0),
     signs: &[],

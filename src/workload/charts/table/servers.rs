@@ -20,6 +20,7 @@ pub(super) const REDIS_HA: Chart = Chart {
     publisher: Some("dandydeveloper"),
     repository: ("dandydev", "https://dandydeveloper.github.io/charts"),
     telling_keys: "replicas haproxy hardAntiAffinity persistentVolume redis redis.config redis.masterGroupName",
+    sure_keys: &["redis.masterGroupName", "haproxy redis.config"],
     name: "redis-ha",
     password: Some(&[To("auth", "true"), With(", with ", "existingSecret")]),
     password_keys: PasswordKeys {
@@ -86,6 +87,7 @@ pub(super) const CLOUDPIRATES_REDIS: Chart = Chart {
     publisher: Some("cloudpirates"),
     repository: ("cloudpirates", "oci://registry-1.docker.io/cloudpirates"),
     telling_keys: "architecture replicaCount resources persistence config.content extraConfig clusterReplicaCount",
+    sure_keys: &["clusterReplicaCount"],
     name: "redis",
     password_keys: UNDER_AUTH,
     signs: &["redis-server \"$CONFIG_FILE\""],
@@ -114,6 +116,7 @@ const VALKEY_POLICY: &str = r#"[{"apiVersion": "networking.k8s.io/v1", "kind": "
 pub(super) const CLOUDPIRATES_VALKEY: Chart = Chart {
     id: "cloudpirates-valkey",
     telling_keys: "architecture replicaCount resources persistence config.maxMemory config.maxMemoryPolicy config.extraConfig",
+    sure_keys: &["config.maxMemory"],
     name: "valkey",
     signs: &["valkey-server \"$CONFIG_FILE\""],
     config_map: Some(""),
@@ -155,6 +158,7 @@ pub(super) const GROUNDHOG2K_REDIS: Chart = Chart {
     publisher: Some("groundhog2k"),
     repository: ("groundhog2k", "https://groundhog2k.github.io/helm-charts"),
     telling_keys: "haMode storage.requestedSize redisConfig",
+    sure_keys: &["redisConfig haMode", "redisConfig storage.requestedSize"],
     name: "redis",
     password: Some(&[Chosen("extraSecretRedisConfigs", "a Secret with `requirepass` and `masterauth`")]),
     password_keys: PasswordKeys { secret: Some("extraSecretRedisConfigs"), ..BY_VARIABLE },
@@ -201,6 +205,7 @@ pub(super) const VALKEY_HELM: Chart = Chart {
     publisher: Some("valkey-io"),
     repository: ("valkey", "https://valkey-io.github.io/valkey-helm"),
     telling_keys: "resources dataStorage valkeyConfig auth.aclUsers replica.enabled",
+    sure_keys: &["valkeyConfig", "auth.aclUsers"],
     name: "valkey",
     password: Some(&[
         To("auth.enabled", "true"),
