@@ -33,6 +33,7 @@ mod values;
 mod watch;
 mod why;
 
+use std::ffi::OsString;
 use std::io::Write as _;
 use std::process::ExitCode;
 
@@ -149,7 +150,11 @@ pub fn run() -> ExitCode {
     if let Some(code) = answer_as_helm() {
         return code;
     }
-    match run_command() {
+    run_with(std::env::args_os().collect())
+}
+
+pub(crate) fn run_with(arguments: Vec<OsString>) -> ExitCode {
+    match run_command(arguments) {
         Ok(code) => code,
         Err(failure) => {
             let _ = writeln!(std::io::stderr(), "plimsoll: {}", printable_lines(&failure.to_string()));
@@ -158,8 +163,8 @@ pub fn run() -> ExitCode {
     }
 }
 
-fn run_command() -> Result<ExitCode, Failure> {
-    let Plimsoll { command, max_file_size } = help::parse_or_exit(&mark_files(std::env::args_os().collect())?);
+fn run_command(arguments: Vec<OsString>) -> Result<ExitCode, Failure> {
+    let Plimsoll { command, max_file_size } = help::parse_or_exit(&mark_files(arguments)?);
     if let Some(bytes) = max_file_size {
         set_max_file_size(bytes);
     }

@@ -8,6 +8,7 @@ mod cluster;
 mod control_plane;
 mod helm;
 mod inputs;
+mod invented_chart;
 mod keys;
 mod outcome;
 #[path = "../it/support/plain.rs"]

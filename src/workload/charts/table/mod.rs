@@ -2,6 +2,8 @@
 
 mod applications;
 mod bitnami;
+#[cfg(test)]
+mod invented;
 mod servers;
 
 use super::keys::{Chart, Mode, PasswordKeys, Section, Selector};
@@ -32,6 +34,8 @@ pub(super) const CHARTS: &[Chart] = &[
     applications::AIRFLOW,
     applications::FALCOSIDEKICK,
     applications::SOURCEGRAPH,
+    #[cfg(test)]
+    invented::TIDEPOOL,
 ];
 
 /// The publishers whose charts `init` offers first, in this order.
