@@ -1,5 +1,6 @@
 //! Data flows one way: which module may import which, as docs/architecture.md has it, and no circle between files.
 
+mod charts;
 mod imports;
 mod released_types;
 mod sentences;
