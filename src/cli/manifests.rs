@@ -81,7 +81,7 @@ pub(crate) struct Installation {
     #[arg(long, value_name = "PLACE", value_parser = ["workload", "pods"])]
     write_to: Option<String>,
     /// A private image and the public one that it is a copy of, as in registry.example.com/redis=redis; may be repeated.
-    #[arg(long, value_name = "IMAGE=PUBLIC", value_delimiter = ',')]
+    #[arg(long, value_name = "IMAGE=PUBLIC", value_delimiter = ',', hide_short_help = true)]
     image_like: Vec<ImageAlias>,
 }
 
