@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use crate::engine::FixTrust;
 use crate::fix::{Selection, has_generated_header};
 use crate::manifests::{ManifestWorkload, STDIN, is_test_data, map_in_parallel, read_head};
 use crate::policy::Policies;
@@ -57,7 +58,7 @@ pub(super) fn preview_fixes(workloads: &[ManifestWorkload], policies: &Policies,
 fn list_tried_fixes(workload: &ManifestWorkload, policies: &Policies) -> Vec<TriedFix> {
     let selection = Selection { edits_files: workload.file() != STDIN, ..Selection::default() };
     let mut fixes = Vec::new();
-    for fixable in workload.find_fixable(policies) {
+    for fixable in workload.find_fixable(policies, FixTrust::Unsafe) {
         if let Some(applicability) = selection.grade(workload, &fixable) {
             fixes.push(TriedFix { fingerprint: fixable.finding.fingerprint(), applicability });
         }

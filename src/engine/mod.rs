@@ -45,7 +45,7 @@ mod verdict;
 
 pub(crate) use self::changes::changed_paths;
 pub(crate) use self::children::Standing;
-pub(crate) use self::judge::advised::{Advised, Alternative, find_advice};
+pub(crate) use self::judge::alternatives::{Alternative, FixTrust};
 pub(crate) use self::judge::change::judge_change;
 pub use self::judge::exceptions::exception_findings;
 pub(crate) use self::judge::fixable::{Fixable, find_fixable, find_fixable_in_service};

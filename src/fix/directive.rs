@@ -11,7 +11,6 @@ use super::round::{Due, Edited, Round, config_maps};
 use super::words::{add_line, means_the_same, replace_value};
 use crate::kubernetes::{Inventory, Layered, ObjectRef, Place, Pointer, list, plain};
 use crate::manifests::{DocumentId, ManifestWorkload};
-use crate::patch;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{Edit, is_unbounded};
 use crate::workload::{Container, Delivery, Fact, Setting, Surroundings, Workload};
@@ -30,7 +29,7 @@ pub(super) struct Directive<'a> {
 impl<'a> Directive<'a> {
     /// Returns `None` for a fix that does anything else.
     pub(super) fn of(due: &'a Due) -> Option<Self> {
-        match due.edits() {
+        match due.chosen.edits.as_slice() {
             [Edit::Directive { container, name, value, .. }] => Some(Self { container, name, value }),
             _ => None,
         }
@@ -48,25 +47,24 @@ pub(super) fn write_directive(round: &Round, due: &Due, directive: Directive) ->
     }
     // Post-renderers have given such a server its first maxmemory as an option. Moving it would restart the server.
     let appends =
-        config.rests_on_shortcuts && name == MAXMEMORY && is_unbounded(server) && !due.fixable.needs_config_map;
+        config.rests_on_shortcuts && name == MAXMEMORY && is_unbounded(server) && !due.chosen.needs_config_map;
     if !appends
         && let Some(edited) = config.directive(name).value().and_then(|setting| attempt.replace(server, setting))
     {
         return Some(edited);
     }
-    let is_for_file = matches!(*server.delivery_of(name), Delivery::Overlay(_)) || due.fixable.needs_config_map;
+    let is_for_file = matches!(*server.delivery_of(name), Delivery::Overlay(_)) || due.chosen.needs_config_map;
     if let Some(file) = config.files.last().filter(|file| is_for_file && file.object.kind == "ConfigMap")
         && let Some(text) = attempt.find(file).and_then(Value::as_str)
         && let Some(edited) = attempt.write(file, add_line(text, &format!("{name} {value}")))
     {
         return Some(Edited { description: Some(format!("add `{name} {value}` to {}", name_place(file))), ..edited });
     }
-    if due.fixable.needs_config_map {
+    if due.chosen.needs_config_map {
         return None;
     }
     let before = round.object(due.owner)?;
-    let mut object = Value::clone(before);
-    patch::apply_fix(&mut object, Some(&due.workload.workload), &due.fixable.finding).ok()?;
+    let mut object = due.patch(before)?;
     keep_final_blanks(before, &mut object, &server.at.key("env"));
     Some(Edited { document: due.owner, object: Arc::new(object), description: None })
 }
@@ -175,7 +173,7 @@ impl Attempt<'_> {
                 (Fact::Set(old), Fact::Set(new)) if old == new => true,
                 (_, Fact::Set(new)) => {
                     let own = self.round.due.iter().filter(|due| std::ptr::eq(due.workload, workload));
-                    own.flat_map(Due::edits).any(|edit| {
+                    own.flat_map(|due| &due.chosen.edits).any(|edit| {
                         matches!(edit, Edit::Directive { container, name: asked, value, .. }
     if *container == server.name && asked == name && means_the_same(value, &new))
                     })

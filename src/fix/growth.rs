@@ -4,10 +4,9 @@ use std::fmt;
 
 use serde_json::Value;
 
-use crate::engine::Fixable;
+use super::round::Due;
 use crate::kubernetes::{Pointer, Quantity, list_differences, plain};
 use crate::manifests::ManifestWorkload;
-use crate::patch;
 use crate::rules::Edit;
 use crate::workload::Container;
 
@@ -30,9 +29,9 @@ pub(super) enum LargeStep {
 
 impl LargeStep {
     /// Returns the large step that a fix takes, unless the size of `--memory` covers it.
-    pub(super) fn find(workload: &ManifestWorkload, fixable: &Fixable, memory: Option<u64>) -> Option<Self> {
-        let old = workload.resource();
-        let new = apply_memory(workload, fixable)?;
+    pub(super) fn find(due: &Due, memory: Option<u64>) -> Option<Self> {
+        let (workload, old) = (due.workload, due.workload.resource());
+        let new = apply_memory(due)?;
         for place in list_differences(old, &new).iter().filter(|place| is_memory(place)) {
             let resources = place.parent()?.parent()?;
             let container = workload.workload.containers.iter().find(|container| resources.is_within(&container.at));
@@ -109,16 +108,12 @@ pub(super) fn is_memory(at: &Pointer) -> bool {
 }
 
 /// Returns the workload's object with a fix; `None` if the fix sets no memory.
-fn apply_memory(workload: &ManifestWorkload, fixable: &Fixable) -> Option<Value> {
-    if !fixable.fields.is_empty() {
-        return fixable.write_fields(workload.resource());
+fn apply_memory(due: &Due) -> Option<Value> {
+    if !due.chosen.fields.is_empty() {
+        return due.chosen.write_fields(due.workload.resource());
     }
-    if !fixable.finding.fix.as_ref()?.edits.iter().any(|edit| matches!(edit, Edit::Set { at, .. } if is_memory(at))) {
-        return None;
-    }
-    let mut object = Value::clone(workload.resource());
-    patch::apply_fix(&mut object, Some(&workload.workload), &fixable.finding).ok()?;
-    Some(object)
+    due.chosen.edits.iter().find(|edit| matches!(edit, Edit::Set { at, .. } if is_memory(at)))?;
+    due.patch(due.workload.resource())
 }
 
 fn read_bytes(object: &Value, resources: &Pointer, kind: &str) -> Option<u64> {

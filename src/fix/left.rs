@@ -6,8 +6,9 @@ use std::sync::Arc;
 use anstyle::Style;
 use serde_json::Value;
 
-use super::suggested::{Suggestions, list_new_objects};
-use crate::engine::Advised;
+use super::apply::list_new_objects;
+use super::selection::Selection;
+use crate::engine::{FixTrust, Fixable};
 use crate::kubernetes::{ObjectRef, printable};
 use crate::report::Page;
 use crate::yaml::print_block;
@@ -43,12 +44,12 @@ impl Reason {
 }
 
 impl Left {
-    pub(super) fn new(advised: &Advised, file: &str, suggestions: Suggestions) -> Self {
-        let finding = &advised.finding;
-        let chosen = suggestions.choose(advised);
-        let reason = match advised.alternatives.first() {
+    pub(super) fn new(fixable: &Fixable, file: &str, selection: &Selection) -> Self {
+        let finding = &fixable.finding;
+        let chosen = selection.choose_suggestion(fixable);
+        let reason = match fixable.suggestions().next() {
             _ if chosen.is_some() => Reason::NotWritten,
-            Some(first) if !first.is_conditional => Reason::Precaution,
+            Some(first) if first.trust == FixTrust::Suggested => Reason::Precaution,
             _ => Reason::Decision,
         };
         Self {

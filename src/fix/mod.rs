@@ -2,9 +2,9 @@
 //!
 //! | file | job |
 //! |---|---|
-//! | `selection` | the options that choose fixes |
-//! | `plan`, `round` | applies fixes to the objects in memory, stage by stage, until none is left |
-//! | `suggested`, `plan_suggestions`, `left` | applies the suggestions of `--suggested`, and lists the findings that are left to the user |
+//! | `selection` | chooses among the alternatives of a finding, by their trust |
+//! | `plan`, `round`, `apply` | applies the chosen ones to the objects in memory, the fixes first, until none is left |
+//! | `left` | lists the findings that `--suggested` leaves to the user |
 //! | `directive`, `words` | chooses where a directive is written, and finds its present value in a text |
 //! | `file` | writes the changed objects into the text of their file, and parses the result again |
 //! | `cause` | the reasons that a file is refused |
@@ -20,6 +20,7 @@
 //! | `replace` | replaces a file on disk |
 //! | `diff`, `summary` | the output |
 
+mod apply;
 mod cause;
 mod combine;
 mod diff;
@@ -35,7 +36,6 @@ mod left;
 mod overlays;
 mod owned_values;
 mod plan;
-mod plan_suggestions;
 mod plumbing;
 mod project;
 mod proof;
@@ -44,7 +44,6 @@ mod round;
 mod run;
 mod sealed;
 mod selection;
-mod suggested;
 mod summary;
 mod unproved_patch;
 mod unwritten;
@@ -57,7 +56,6 @@ pub(crate) use self::owned_values::{OwnedValues, find_owned_values};
 pub(crate) use self::project::fix_project;
 pub(crate) use self::run::{Outcome, fix_manifests};
 pub(crate) use self::sealed::has_generated_header;
-pub(crate) use self::selection::Selection;
-pub(crate) use self::suggested::Suggestions;
+pub(crate) use self::selection::{Selection, Suggestions};
 pub(crate) use self::summary::{Tense, write_summary};
 pub(crate) use self::waiting::find_waiting;

@@ -1,23 +1,24 @@
-//! Applies fixes to the objects of a set until none is left. No file is touched.
+//! Applies the chosen alternatives to the objects of a set until none is left. No file is touched.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::directive::{Directive, write_directive};
+use super::apply::{apply, list_new_objects};
+use super::directive::Directive;
 use super::growth::sum_requests;
 use super::left::Left;
 use super::round::{Due, Edited, Round};
 use super::selection::Selection;
-use super::withheld::Withheld;
-use crate::engine::{self, Fixable};
+use super::withheld::{Withheld, may_lose_snapshots};
+use crate::engine::{self, Alternative, FixTrust, Fixable};
 use crate::kubernetes::{ObjectRef, Pointer};
 use crate::manifests::{Document, DocumentId, ManifestSet, ManifestWorkload, map_in_parallel};
 use crate::patch;
 use crate::patch::stages::{by_stage, settle_with, stage_of};
 use crate::policy::Policies;
-use crate::rules::{Edit, Stage};
+use crate::rules::Stage;
 
 /// A workload gets one suggestion in a round, since each may change what the next one is.
 const SUGGESTION_ROUNDS: usize = 48;
@@ -37,14 +38,17 @@ pub(crate) struct Applied {
     /// The object that was changed: the workload, or another such as its ConfigMap.
     pub(super) changed_object: ObjectRef,
     pub(crate) fixable: Fixable,
-    pub(crate) description: String,
+    /// The chosen alternative. Its words say where it was written.
+    pub(crate) chosen: Alternative,
     /// A warning for whoever applies the manifest to a cluster.
     pub(crate) note: Option<String>,
 }
 
 impl Applied {
-    pub(super) fn edits(&self) -> &[Edit] {
-        self.fixable.finding.fix.as_ref().map_or(&[], |fix| &fix.edits)
+    /// Returns it as if the workload's own object had taken it.
+    fn new(owner: DocumentId, document: &Document, fixable: Fixable, chosen: Alternative) -> Self {
+        let (file, changed_object) = (Arc::clone(&document.file), document.name.clone());
+        Self { owner, changed_file: Arc::clone(&file), file, changed_object, fixable, chosen, note: None }
     }
 }
 
@@ -64,10 +68,10 @@ pub(super) struct PlannedFixes {
     pub(super) originals: BTreeMap<DocumentId, Arc<Value>>,
     pub(super) applied: BTreeMap<Key, Applied>,
     /// The fixes that are not applied because they change nothing, or don't end their finding.
-    pub(super) useless: BTreeMap<Key, Fixable>,
+    pub(super) useless: BTreeMap<Key, Applied>,
     /// The files that may not be changed.
     pub(super) locked: BTreeSet<Arc<str>>,
-    /// The fixes that would change such a file.
+    /// The fixes that would change such a file, and the suggestions that have no place or no effect.
     pub(super) blocked: BTreeSet<Key>,
     /// The number of fixes that are left only because they are Unsafe.
     pub(super) unsafe_left: usize,
@@ -76,14 +80,23 @@ pub(super) struct PlannedFixes {
     pub(super) withheld: Vec<Withheld>,
     /// The findings that fail after all suggestions.
     pub(super) left: Vec<Left>,
+    /// The suggestions in a known chart's values, for the objects as they were read. Only a new rendering can apply them.
+    pub(super) in_values: Vec<Applied>,
     /// The sum of the memory requests before any fix, in bytes.
     pub(super) requested: u64,
     /// The bytes that the fixes add to that sum.
     pub(super) added_memory: u64,
 }
 
+/// The alternatives that are selected in one round.
+#[derive(Default)]
+struct Selected<'a> {
+    fixes: Vec<Due<'a>>,
+    suggestions: Vec<Due<'a>>,
+}
+
 /// The end of a round.
-pub(super) enum RoundEnd {
+enum RoundEnd {
     Changed(BTreeMap<DocumentId, Arc<Value>>),
     /// An earlier fix turned out to be useless, and has to be taken back.
     StartOver,
@@ -114,22 +127,7 @@ impl PlannedFixes {
     pub(super) fn into_needed(mut self, set: &mut ManifestSet) -> Vec<Applied> {
         let mut needed = std::mem::take(&mut self.applied);
         self.take_back(set);
-        for (key, fixable) in self.useless {
-            let (Some(document), Some(fix)) = (set.document(key.0), &fixable.finding.fix) else { continue };
-            let (owner, file, description) = (key.0, Arc::clone(&document.file), fix.description.clone());
-            needed.insert(
-                key,
-                Applied {
-                    owner,
-                    changed_object: document.name.clone(),
-                    changed_file: Arc::clone(&file),
-                    file,
-                    fixable,
-                    description,
-                    note: None,
-                },
-            );
-        }
+        needed.extend(self.useless);
         needed.into_values().collect()
     }
 
@@ -148,75 +146,121 @@ impl PlannedFixes {
             self.requested = requested;
         }
         self.added_memory = requested.saturating_sub(self.requested);
-        let due = self.find_due(set, policies, &workloads, selection);
+        let Selected { fixes, suggestions } = self.select(set, policies, &workloads, selection);
         let useless = self.useless.len();
-        for one in &due {
-            let key = key_of(one.owner, &one.fixable);
-            let earlier = self.applied.get(&key).and_then(|earlier| earlier.fixable.finding.fix.as_ref());
+        for one in &fixes {
             // Fixes that are still due in the last round undo one another.
-            if is_last || earlier.is_some_and(|earlier| earlier.edits == one.edits()) {
-                self.useless.insert(key, one.fixable.clone());
+            if is_last || self.find_applied(one).is_some_and(|earlier| earlier.edits == one.chosen.edits) {
+                self.give_up(set, one);
             }
         }
         if self.useless.len() > useless {
             return RoundEnd::StartOver;
         }
-        let Some(mut due) = by_stage(due, |one| Some(shared_stage(one))).next() else {
-            let drafts = self.fix_services(set, policies, &workloads, selection);
-            return match selection.suggestions {
-                _ if !drafts.is_empty() => RoundEnd::Changed(drafts),
-                Some(suggestions) => self.suggest(set, policies, &workloads, selection, suggestions),
-                None => RoundEnd::Done,
-            };
-        };
+        let mut due = by_stage(fixes, |one| Some(shared_stage(one))).next().unwrap_or_default();
         // Of two fixes for one directive, the second is derived again from the result of the first.
         let mut directives = BTreeSet::new();
         due.retain(|one| {
-            let directive = Directive::of(one).filter(|_| one.fixable.fields.is_empty());
+            let directive = Directive::of(one).filter(|_| one.chosen.fields.is_empty());
             directive.is_none_or(|it| directives.insert((one.owner, it.container.to_owned(), it.name.to_owned())))
         });
-        let mut round = Round::new(set, policies, &workloads, &due);
-        for one in &due {
-            match apply(&round, one) {
-                Some(edited) => self.record(set, &mut round.drafts, (one.owner, &one.fixable), edited),
-                None => drop(self.useless.insert(key_of(one.owner, &one.fixable), one.fixable.clone())),
+        if due.is_empty() {
+            let drafts = self.fix_services(set, policies, &workloads, selection);
+            if !drafts.is_empty() {
+                return RoundEnd::Changed(drafts);
+            }
+            for one in suggestions {
+                match self.find_applied(&one).filter(|earlier| earlier.trust == FixTrust::Suggested) {
+                    // A new object is in no set yet, so its finding stays.
+                    Some(earlier) if !list_new_objects(&earlier.edits).is_empty() => {}
+                    Some(earlier) if earlier.words == one.chosen.words && earlier.edits == one.chosen.edits => {
+                        self.give_up(set, &one);
+                        return RoundEnd::StartOver;
+                    }
+                    _ if due.last().is_some_and(|last| last.owner == one.owner) => {}
+                    _ => due.push(one),
+                }
             }
         }
-        RoundEnd::Changed(round.drafts)
+        let mut round = Round::new(set, policies, &workloads, &due);
+        for one in &due {
+            match apply(&mut round, one) {
+                Some(edited) => self.record(set, &mut round.drafts, (one.owner, &one.fixable, &one.chosen), edited),
+                None => self.give_up(set, one),
+            }
+        }
+        if due.is_empty() { RoundEnd::Done } else { RoundEnd::Changed(round.drafts) }
     }
 
-    fn find_due<'a>(
+    /// Selects from the alternatives of all findings, and notes the reasons for those that are left.
+    fn select<'a>(
         &mut self,
         set: &ManifestSet,
         policies: &Policies,
         workloads: &'a [ManifestWorkload<'a>],
         selection: &Selection,
-    ) -> Vec<Due<'a>> {
-        let found = map_in_parallel(workloads, |workload| workload.find_fixable(policies));
-        let mut due = Vec::new();
-        self.unsafe_left = 0;
-        self.over_quota.clear();
-        self.withheld.clear();
+    ) -> Selected<'a> {
+        let found = map_in_parallel(workloads, |workload| workload.find_fixable(policies, selection.least_trust()));
+        let mut selected = Selected::default();
+        (self.unsafe_left, self.over_quota, self.withheld, self.left) = Default::default();
+        if self.originals.is_empty() {
+            self.in_values.clear();
+        }
         for (workload, found) in workloads.iter().zip(found) {
             let owner = set.find_id(workload, workload.name()).filter(|owner| !selection.skipped.contains(owner));
-            let Some(owner) = owner.filter(|owner| !self.is_locked(set, *owner)) else { continue };
-            for fixable in found.into_iter().filter(|fixable| selection.has_rule(&fixable.finding)) {
-                let key = key_of(owner, &fixable);
-                let finding = &fixable.finding;
-                let no_room = finding.fix.as_ref().and_then(|fix| fix.no_room.as_ref());
-                if !selection.trusts(finding) {
-                    self.unsafe_left += usize::from(no_room.is_none());
-                } else if let Some(why) = no_room {
-                    self.over_quota.push(format!("{}: {} is not fixed: {why}", finding.workload, finding.rule));
-                } else if let Some(risk) = selection.find_risk(workload, &fixable) {
-                    self.withheld
-                        .extend(set.document(owner).map(|document| Withheld::new(finding, &document.file, risk)));
-                } else if !self.useless.contains_key(&key) && !self.blocked.contains(&key) {
-                    due.push(Due { workload, owner, fixable });
+            let Some((owner, document)) = owner.and_then(|owner| Some((owner, set.document(owner)?))) else { continue };
+            for fixable in found.iter().filter(|fixable| selection.has_rule(&fixable.finding)) {
+                let to_due =
+                    |chosen: &Alternative| Due { workload, owner, fixable: fixable.clone(), chosen: chosen.clone() };
+                if let Some(fix) = fixable.fix().filter(|_| !self.is_locked(set, owner)) {
+                    selected.fixes.extend(self.admit_fix(to_due(fix), document, selection));
                 }
+                if !selection.wants_suggestion(fixable) {
+                    continue;
+                }
+                match selection.choose_suggestion(fixable).map(to_due) {
+                    Some(due) if can_write(&due) && !self.blocked.contains(&key_of(owner, fixable)) => {
+                        selected.suggestions.push(due);
+                        continue;
+                    }
+                    Some(due) if self.originals.is_empty() && !due.chosen.values.is_empty() => {
+                        self.in_values.push(Applied::new(owner, document, due.fixable, due.chosen));
+                    }
+                    _ => {}
+                }
+                self.left.push(Left::new(fixable, workload.anchor_file(), selection));
             }
         }
-        due
+        selected
+    }
+
+    /// Returns a fix if it is to be applied, and otherwise notes the reason.
+    fn admit_fix<'a>(&mut self, due: Due<'a>, document: &Document, selection: &Selection) -> Option<Due<'a>> {
+        let (key, finding) = (key_of(due.owner, &due.fixable), &due.fixable.finding);
+        if !selection.trusts(&due.chosen) {
+            self.unsafe_left += usize::from(due.chosen.no_room.is_none());
+        } else if let Some(why) = &due.chosen.no_room {
+            self.over_quota.push(format!("{}: {} is not fixed: {why}", finding.workload, finding.rule));
+        } else if let Some(risk) = selection.find_risk(&due) {
+            self.withheld.push(Withheld::new(finding, &document.file, risk));
+        } else if !self.useless.contains_key(&key) && !self.blocked.contains(&key) {
+            return Some(due);
+        }
+        None
+    }
+
+    fn find_applied(&self, due: &Due) -> Option<&Alternative> {
+        self.applied.get(&key_of(due.owner, &due.fixable)).map(|applied| &applied.chosen)
+    }
+
+    /// Keeps an alternative out of all later rounds.
+    fn give_up(&mut self, set: &ManifestSet, Due { owner, fixable, chosen, .. }: &Due) {
+        let key = key_of(*owner, fixable);
+        if chosen.trust == FixTrust::Suggested {
+            self.blocked.insert(key);
+        } else if let Some(document) = set.document(*owner) {
+            self.useless.insert(key, Applied::new(*owner, document, fixable.clone(), chosen.clone()));
+        }
     }
 
     /// Fixes the Services that no workload names, as admission would.
@@ -238,46 +282,40 @@ impl PlannedFixes {
             let fixable = engine::find_fixable_in_service(policies, service);
             let Some(fixable) = fixable.filter(|one| selection.has_rule(&one.finding)) else { continue };
             let mut object = Value::clone(service);
-            if patch::apply_fix(&mut object, None, &fixable.finding) == Ok(true) {
+            if let (Some(fix), Ok(true)) = (fixable.fix(), patch::apply_fix(&mut object, None, &fixable.finding)) {
                 let edited = Edited { document, object: Arc::new(object), description: None };
-                self.record(set, &mut drafts, (document, &fixable), edited);
+                self.record(set, &mut drafts, (document, &fixable, fix), vec![edited]);
             }
         }
         drafts
     }
 
-    pub(super) fn is_locked(&self, set: &ManifestSet, document: DocumentId) -> bool {
+    fn is_locked(&self, set: &ManifestSet, document: DocumentId) -> bool {
         set.document(document).is_none_or(|document| self.locked.contains(&document.file))
     }
 
-    pub(super) fn record(
+    fn record(
         &mut self,
         set: &ManifestSet,
         drafts: &mut BTreeMap<DocumentId, Arc<Value>>,
-        (owner, fixable): (DocumentId, &Fixable),
-        edited: Edited,
+        (owner, fixable, chosen): (DocumentId, &Fixable, &Alternative),
+        edits: Vec<Edited>,
     ) {
         let key = key_of(owner, fixable);
-        let documents = set.document(owner).zip(set.document(edited.document));
-        let Some((owner, changed)) = documents.filter(|_| !self.is_locked(set, edited.document)) else {
+        if edits.iter().any(|edited| self.is_locked(set, edited.document)) {
             self.blocked.insert(key);
             return;
-        };
-        let described = fixable.finding.fix.as_ref().map(|fix| fix.description.clone());
-        let applied = Applied {
-            owner: key.0,
-            file: Arc::clone(&owner.file),
-            changed_file: Arc::clone(&changed.file),
-            changed_object: changed.name.clone(),
-            fixable: fixable.clone(),
-            note: warn_of_immutable(&changed.name, changed.value(), &edited.object),
-            description: edited.description.or(described).unwrap_or_default(),
-        };
-        let (old, new) =
-            (Arc::clone(drafts.get(&edited.document).unwrap_or(changed.value())), Arc::clone(&edited.object));
-        self.changes.push(ObjectChange { key: key.clone(), document: edited.document, old, new });
-        self.applied.insert(key, applied);
-        drafts.insert(edited.document, edited.object);
+        }
+        for Edited { document, object, description } in edits {
+            let Some((own, changed)) = set.document(owner).zip(set.document(document)) else { continue };
+            let mut applied = Applied::new(owner, changed, fixable.clone(), chosen.clone());
+            applied.file = Arc::clone(&own.file);
+            applied.note = warn_of_immutable(&changed.name, changed.value(), &object);
+            applied.chosen.words = description.unwrap_or(applied.chosen.words);
+            let old = drafts.insert(document, Arc::clone(&object)).unwrap_or_else(|| Arc::clone(changed.value()));
+            self.changes.push(ObjectChange { key: key.clone(), document, old, new: object });
+            self.applied.insert(key.clone(), applied);
+        }
     }
 }
 
@@ -295,22 +333,11 @@ fn shared_stage(due: &Due) -> Stage {
     }
 }
 
-/// Returns the object that a fix changes, with the fix; `None` if it has no place for it.
-fn apply(round: &Round, due: &Due) -> Option<Edited> {
-    if !due.fixable.fields.is_empty() {
-        let object = Arc::new(due.fixable.write_fields(round.object(due.owner)?)?);
-        return Some(Edited { document: due.owner, object, description: None });
-    }
-    if let Some(directive) = Directive::of(due) {
-        return write_directive(round, due, directive);
-    }
-    let document = match due.edits().first()? {
-        Edit::Set { object: Some(other), .. } => round.set.find_id(due.workload, other)?,
-        _ => due.owner,
-    };
-    let mut object = Value::clone(round.object(document)?);
-    patch::apply_fix(&mut object, Some(&due.workload.workload), &due.fixable.finding).ok()?;
-    Some(Edited { document, object: Arc::new(object), description: None })
+/// Returns false for a suggestion that the workload's objects have no safe place for. Only a YAML file takes a new object.
+fn can_write(due: &Due) -> bool {
+    let takes_objects = !due.workload.is_rendered() && !due.workload.file().ends_with(".json");
+    let has_place = takes_objects || list_new_objects(&due.chosen.edits).is_empty();
+    has_place && due.chosen.values.is_empty() && !may_lose_snapshots(due)
 }
 
 /// Says so if the API server refuses the change as an update.

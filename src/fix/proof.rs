@@ -6,8 +6,10 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use super::plan::Applied;
 use super::plumbing::{is_frame_of_appended_text, unmount};
 use super::words::means_the_same;
+use crate::engine::FixTrust;
 use crate::kubernetes::{ObjectRef, Pointer, Quantity, list_differences, list_refused_changes, plain};
 use crate::manifests::ManifestSet;
 use crate::policy::Policies;
@@ -58,7 +60,8 @@ impl Rendering {
                 findings.insert(FindingId::of(&judged.finding));
                 serious.extend((judged.finding.severity >= Severity::Medium).then(|| FindingId::of(&judged.finding)));
             }
-            findings.extend(workload.find_fixable(policies).iter().map(|fixable| FindingId::of(&fixable.finding)));
+            findings
+                .extend(workload.find_fixable(policies, FixTrust::Unsafe).iter().map(|it| FindingId::of(&it.finding)));
             for server in workload.workload.servers() {
                 let bytes = server.config.as_ref().and_then(|config| Some(config.maxmemory.value()?.value));
                 maxmemory.insert((workload.workload.object.clone(), server.name.clone()), bytes);
@@ -124,12 +127,12 @@ pub(super) struct Proof {
 }
 
 impl Proof {
-    /// `intended` is `before` with the fixes of the findings `fixed`.
-    pub(super) fn new<'a>(before: Rendering, intended: Rendering, fixed: impl Iterator<Item = &'a Finding>) -> Self {
-        let fixed: Vec<&Finding> = fixed.collect();
-        let later = fixed.iter().map(|finding| FindingId::of(finding)).filter(|id| !before.has(id)).collect();
+    /// `intended` is `before` with the fixes `fixed`.
+    pub(super) fn new<'a>(before: Rendering, intended: Rendering, fixed: impl Iterator<Item = &'a Applied>) -> Self {
+        let fixed: Vec<&Applied> = fixed.collect();
+        let later = fixed.iter().map(|one| FindingId::of(&one.fixable.finding)).filter(|id| !before.has(id)).collect();
         let mut directives = Vec::new();
-        for edit in fixed.iter().filter_map(|finding| finding.fix.as_ref()).flat_map(|fix| &fix.edits) {
+        for edit in fixed.iter().flat_map(|one| &one.chosen.edits) {
             if let Edit::Directive { name, value, .. } = edit {
                 let [name, value] = [name, value].map(|text| list_words(Some(&text.as_str().into())));
                 directives.push(DirectiveWords { name, value });

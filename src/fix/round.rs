@@ -5,23 +5,30 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use crate::engine::Fixable;
+use crate::engine::{Alternative, Fixable};
 use crate::kubernetes::{Lookup, ObjectRef};
 use crate::manifests::{DocumentId, ManifestSet, ManifestWorkload};
+use crate::patch;
 use crate::policy::Policies;
-use crate::rules::Edit;
+use crate::rules::Fix;
 
-/// A fix of one workload.
+/// A finding of one workload, with the alternative that was chosen for it.
+#[derive(Clone)]
 pub(super) struct Due<'a> {
     pub(super) workload: &'a ManifestWorkload<'a>,
     /// The document of the workload, or of the operator's resource.
     pub(super) owner: DocumentId,
     pub(super) fixable: Fixable,
+    pub(super) chosen: Alternative,
 }
 
 impl Due<'_> {
-    pub(super) fn edits(&self) -> &[Edit] {
-        self.fixable.finding.fix.as_ref().map_or(&[], |fix| &fix.edits)
+    /// Returns an object with the chosen edits, as admission makes them.
+    pub(super) fn patch(&self, object: &Value) -> Option<Value> {
+        let fix = Fix { edits: self.chosen.edits.clone(), ..Fix::unsafe_("") };
+        let mut object = object.clone();
+        patch::apply_fix(&mut object, Some(&self.workload.workload), &self.fixable.finding.clone().fix(fix)).ok()?;
+        Some(object)
     }
 }
 

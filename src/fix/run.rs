@@ -8,6 +8,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use super::apply::list_new_objects;
 use super::cause::Cause;
 use super::file::{Changed, EditedFile, edit_file};
 use super::left::Left;
@@ -16,7 +17,6 @@ use super::proof::FindingId;
 use super::replace::replace_file;
 use super::sealed::find_owner;
 use super::selection::Selection;
-use super::suggested::list_new_objects;
 use super::unproved_patch::UnprovedPatch;
 use super::unwritten::Unwritten;
 use super::waiting::Waiting;
@@ -116,9 +116,9 @@ pub(crate) fn fix_manifests(
         }
     };
     // A policy that wants a directive in a ConfigMap leaves it to the user if there is none.
-    for ((owner, rule, _), fixable) in plan.useless.iter().filter(|(_, fixable)| !fixable.needs_config_map) {
-        let cause = Cause::NoEffect { workload: fixable.finding.workload.clone().into(), rule: rule.clone() };
-        refused.extend(set.document(*owner).map(|document| cause.refuse(&document.file)));
+    for ((_, rule, _), fix) in plan.useless.iter().filter(|(_, fix)| !fix.chosen.needs_config_map) {
+        let cause = Cause::NoEffect { workload: fix.fixable.finding.workload.clone().into(), rule: rule.clone() };
+        refused.push(cause.refuse(&fix.file));
     }
     let PlannedFixes { applied, unsafe_left, over_quota, withheld, left, added_memory, .. } = plan;
     let is_partial = set.unread_redis > 0 || !set.list_passed_over().is_empty();
@@ -147,7 +147,7 @@ fn edit_files(
     let mut by_file: BTreeMap<&Arc<str>, Vec<Changed>> = BTreeMap::new();
     for (id, old) in &plan.originals {
         let fixes = plan.applied.range((*id, String::new(), String::new())..).take_while(|(key, _)| key.0 == *id);
-        let added: Vec<_> = fixes.flat_map(|(_, applied)| list_new_objects(applied.edits())).collect();
+        let added: Vec<_> = fixes.flat_map(|(_, applied)| list_new_objects(&applied.chosen.edits)).collect();
         if let Some(document) = set.document(*id).filter(|document| document.value() != old || !added.is_empty()) {
             by_file.entry(&document.file).or_default().push(Changed { old, document, added });
         }

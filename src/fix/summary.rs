@@ -9,12 +9,12 @@ use super::plan::Applied;
 use super::run::Outcome;
 use super::waiting::Waiting;
 use super::withheld::{Risk, Withheld};
-use crate::engine::Fixable;
+use crate::engine::FixTrust;
 use crate::kubernetes::printable;
 use crate::patch::stages::stage_of;
 use crate::report::{Page, counted};
 use crate::rules::maxmemory::size;
-use crate::rules::{Applicability, Cost, Edit, MAXMEMORY_POLICY, Stage};
+use crate::rules::{Cost, Edit, MAXMEMORY_POLICY, Stage};
 
 const BOLD: Style = Style::new().bold();
 
@@ -137,23 +137,22 @@ fn write_workload(page: &mut Page<'_>, fixes: &[Applied], label: &str) -> io::Re
     let Some(first) = fixes.first() else { return Ok(()) };
     let workload = printable(&first.fixable.finding.workload.to_string());
     writeln!(page.out, "{BOLD}{workload}{BOLD:#}  {label}{}", printable(&first.file))?;
-    for Applied { fixable, description, note, file, changed_file, .. } in fixes {
+    for applied @ Applied { fixable, chosen, note, file, changed_file, .. } in fixes {
         let finding = &fixable.finding;
-        let is_safe = finding.fix.as_ref().is_some_and(|fix| fix.applicability == Applicability::Safe);
-        let trust = if is_safe {
-            ""
-        } else if fixable.is_suggestion {
-            ", suggested"
-        } else {
-            ", unsafe"
+        let trust = match chosen.trust {
+            FixTrust::Safe => "",
+            FixTrust::Unsafe => ", unsafe",
+            FixTrust::Suggested | FixTrust::Conditional => ", suggested",
         };
         page.wrapped(&format!("{} ({}{trust})", finding.rule, finding.subject), 2)?;
         let elsewhere = if changed_file == file { String::new() } else { format!(", in {changed_file}") };
-        page.wrapped(&format!("{description}{elsewhere}"), 4)?;
-        if let Some(values) = &fixable.values {
-            page.wrapped(&format!("or {values}"), 4)?;
+        page.wrapped(&format!("{}{elsewhere}", chosen.words), 4)?;
+        if let Some(in_values) = fixable.alternatives.get(1).filter(|_| chosen.trust <= FixTrust::Unsafe)
+            && in_values.trust == chosen.trust
+        {
+            page.wrapped(&format!("or {}", in_values.words), 4)?;
         }
-        for cost in list_costs(fixable, fixes) {
+        for cost in list_costs(applied, fixes) {
             page.wrapped(&format!("cost: {}", cost.word_for_file()), 4)?;
         }
         if let Some(note) = note {
@@ -164,10 +163,10 @@ fn write_workload(page: &mut Page<'_>, fixes: &[Applied], label: &str) -> io::Re
 }
 
 /// Lists the costs of one of a workload's fixes. An eviction policy that is written too decides what a maxmemory costs.
-fn list_costs<'a>(fixable: &'a Fixable, all: &[Applied]) -> Vec<&'a Cost> {
-    let mut costs: Vec<&Cost> = fixable.costs.iter().collect();
-    for other in all.iter().map(|applied| &applied.fixable.finding) {
-        let mut edits = other.fix.iter().flat_map(|fix| &fix.edits);
+fn list_costs<'a>(Applied { fixable, chosen, .. }: &'a Applied, all: &[Applied]) -> Vec<&'a Cost> {
+    let mut costs: Vec<&Cost> = chosen.costs.iter().collect();
+    for applied in all {
+        let (other, mut edits) = (&applied.fixable.finding, applied.chosen.edits.iter());
         let adds_policy = edits.any(|edit| matches!(edit, Edit::Directive { name, .. } if name == MAXMEMORY_POLICY));
         if adds_policy && other.subject == fixable.finding.subject && other.rule != fixable.finding.rule {
             costs.retain(|cost| !matches!(cost, Cost::RefusesWrites | Cost::WakesEviction(_)));

@@ -5,8 +5,9 @@ use std::path::Path;
 use std::sync::Arc;
 
 use super::growth::LargeStep;
+use super::round::Due;
 use crate::kubernetes::ObjectRef;
-use crate::manifests::{ManifestWorkload, is_in_kustomization};
+use crate::manifests::is_in_kustomization;
 use crate::patch::stages::stage_of;
 use crate::rules::{Edit, Finding, SAVE, Stage};
 use crate::workload::Config;
@@ -45,7 +46,9 @@ impl fmt::Display for Risk {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::LargeStep(step) => step.fmt(out),
-Self::NewerDirective => out.write_str("its configuration has a line that no known release takes. Set the value yourself"),
+            Self::NewerDirective => {
+                out.write_str("its configuration has a line that no known release takes. Set the value yourself")
+            }
             Self::LostSnapshots => out.write_str(
                 "other values or an overlay may add a volume, to which nothing would be saved. Set `save \"\"` yourself \
                  where the server has none",
@@ -55,17 +58,15 @@ Self::NewerDirective => out.write_str("its configuration has a line that no know
 }
 
 /// Returns true if a fix turns snapshots off in a source that other values or overlays may build on.
-pub(super) fn may_lose_snapshots(workload: &ManifestWorkload, finding: &Finding) -> bool {
-    let mut edits = finding.fix.iter().flat_map(|fix| &fix.edits);
-    edits.any(|edit| matches!(edit, Edit::Directive { name, .. } if name == SAVE))
+pub(super) fn may_lose_snapshots(Due { workload, chosen, .. }: &Due) -> bool {
+    chosen.edits.iter().any(|edit| matches!(edit, Edit::Directive { name, .. } if name == SAVE))
         && (workload.is_rendered() || workload.files().iter().any(|file| is_in_kustomization(Path::new(file))))
 }
 
 /// Returns true if a fix is derived from a configuration that only a release without a table may take.
-pub(super) fn relies_on_newer_release(workload: &ManifestWorkload, finding: &Finding) -> bool {
-    let mut edits = finding.fix.iter().flat_map(|fix| &fix.edits);
-    let reads_config = matches!(stage_of(finding), Some(Stage::Limit | Stage::Maxmemory))
-        || edits.any(|edit| matches!(edit, Edit::Directive { .. }));
-    let servers = workload.workload.servers().filter(|server| server.name == finding.subject);
+pub(super) fn relies_on_newer_release(Due { workload, fixable, chosen, .. }: &Due) -> bool {
+    let reads_config = matches!(stage_of(&fixable.finding), Some(Stage::Limit | Stage::Maxmemory))
+        || chosen.edits.iter().any(|edit| matches!(edit, Edit::Directive { .. }));
+    let servers = workload.workload.servers().filter(|server| server.name == fixable.finding.subject);
     reads_config && servers.filter_map(|server| server.config.as_ref()).any(Config::needs_newer_release)
 }

@@ -19,7 +19,7 @@ use super::resource::{Part, has_resource, read_parts};
 use super::set::{DocumentId, ManifestSet};
 use super::subchart::RenderedChart;
 use crate::engine::{
-    self, Fixable, IGNORE, IGNORE_REASON, Judged, Provenance, ResourcePart, Standing, WeighedFinding,
+    self, FixTrust, Fixable, IGNORE, IGNORE_REASON, Judged, Provenance, ResourcePart, Standing, WeighedFinding,
     as_its_maker_leaves_it,
 };
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Place, Pointer};
@@ -403,40 +403,23 @@ impl<'a> ManifestWorkload<'a> {
         candidates.find(|ignored| ignored.lists(&file))
     }
 
-    /// Lists the findings that an edit would fix. The first component of a resource has those of all.
-    pub(crate) fn find_fixable(&self, policies: &Policies) -> Vec<Fixable> {
+    /// Lists the findings with their alternatives down to the trust `least`. The first component of a resource has those of all.
+    pub(crate) fn find_fixable(&self, policies: &Policies, least: FixTrust) -> Vec<Fixable> {
         if !self.is_first() {
             return Vec::new();
         }
         let policies = &*self.add_evidence(policies);
         let ignored = self.list_ignored(policies);
         let chart = self.find_chart();
-        let mut fixables = engine::find_fixable(
-            policies,
-            &self.workload,
-            self.resource(),
-            &self.inventory,
-            &self.provenance(&ignored, &chart),
-        );
-        fixables.retain(|Fixable { finding, .. }| self.find_ignored_at(policies, &finding.rule, &finding.at).is_none());
-        fixables
-    }
-
-    /// Lists the advice for its object. One component of a resource has that of all.
-    pub(crate) fn find_advice(&self, policies: &Policies) -> Vec<engine::Advised> {
-        if !self.is_first() {
-            return Vec::new();
+        let rendering = (least > FixTrust::Unsafe).then(|| self.set().describe_rendering(self.document));
+        let provenance = Provenance { rendering: rendering.as_ref(), ..self.provenance(&ignored, &chart) };
+        let mut all =
+            engine::find_fixable(policies, &self.workload, self.resource(), &self.inventory, &provenance, least);
+        all.retain(|Fixable { finding, .. }| self.find_ignored_at(policies, &finding.rule, &finding.at).is_none());
+        for fixable in &mut all {
+            fixable.action.take_if(|_| !self.standing.reports(&fixable.finding.rule));
         }
-        let policies = &*self.add_evidence(policies);
-        let ignored = self.list_ignored(policies);
-        let chart = self.find_chart();
-        let rendering = self.inventory.set().describe_rendering(self.document);
-        let provenance = Provenance { rendering: Some(&rendering), ..self.provenance(&ignored, &chart) };
-        let mut advice = engine::find_advice(policies, &self.workload, self.resource(), &self.inventory, &provenance);
-        advice.retain(|engine::Advised { finding, .. }| {
-            self.standing.reports(&finding.rule) && self.find_ignored_at(policies, &finding.rule, &finding.at).is_none()
-        });
-        advice
+        all
     }
 
     /// The words in its annotation that are not rule ids.

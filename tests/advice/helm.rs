@@ -13,7 +13,7 @@ use super::keys::Reason;
 use super::left_out::left_out;
 use super::outcome::{Outcome, State};
 use super::walk::{Walk, shape_of};
-use crate::engine::{Provenance, find_advice};
+use crate::engine::{FixTrust, Provenance, find_fixable};
 use crate::fix::helm::apply_value_edits;
 use crate::workload::ValueEdit;
 
@@ -42,9 +42,9 @@ fn follow_release(walk: &mut Walk, helm: &Path, chart: &Path, values: &Value, se
         let before = &State::of(setting.declare(objects.clone()), policies);
         let place = format!("{name} under {}", setting.name);
         for workload in before.set.workloads() {
-            for advised in
-                &find_advice(policies, &workload.workload, workload.object(), workload.inventory(), &provenance)
-            {
+            let (model, object) = (&workload.workload, workload.object());
+            let found = find_fixable(policies, model, object, workload.inventory(), &provenance, FixTrust::Conditional);
+            for advised in found.iter().filter(|it| it.action.is_some()) {
                 for alternative in advised.alternatives.iter().filter(|alternative| !alternative.values.is_empty()) {
                     let purpose = setting.purpose.filter(|_| !alternative.precautions.is_empty());
                     if !walk.is_due(&format!("{name} {purpose:?}"), &workload, &shape_of(advised, alternative)) {

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::inputs::write_stream;
-use crate::engine::{Advised, Alternative, Judged, judge_change};
+use crate::engine::{Alternative, Fixable, Judged, judge_change};
 use crate::manifests::{ManifestSet, ManifestWorkload};
 use crate::policy::{Action, Policies};
 use crate::purpose::KnownPurpose;
@@ -42,7 +42,7 @@ impl State {
 pub(super) struct Outcome<'a> {
     pub(super) before: &'a State,
     pub(super) after: &'a State,
-    pub(super) advised: &'a Advised,
+    pub(super) advised: &'a Fixable,
     pub(super) alternative: &'a Alternative,
     pub(super) policies: &'a Policies,
 }

@@ -10,9 +10,9 @@ use super::inputs::{Input, Setting, write_stream};
 use super::keys::ProvedKeys;
 use super::outcome::{Outcome, State};
 use super::servers::Configurations;
-use crate::engine::{Advised, Alternative};
+use crate::engine::{Alternative, FixTrust, Fixable};
+use crate::fix::apply::{self, list_new_objects};
 use crate::fix::round::{Due, Round};
-use crate::fix::suggested::{apply_suggestion, list_new_objects, to_fixable};
 use crate::kubernetes::{ObjectRef, Quantity, plain};
 use crate::manifests::{ManifestSet, ManifestWorkload};
 use crate::policy::Policies;
@@ -34,7 +34,7 @@ pub(super) struct Walk {
 }
 
 /// Returns the words of an alternative without their numbers.
-pub(super) fn shape_of(advised: &Advised, alternative: &Alternative) -> String {
+pub(super) fn shape_of(advised: &Fixable, alternative: &Alternative) -> String {
     format!("{}: {}", advised.finding.rule, alternative.words.replace(|letter: char| letter.is_ascii_digit(), ""))
 }
 
@@ -52,8 +52,10 @@ impl Walk {
         let judged = OnceCell::new();
         let place = format!("{} under {}", input.name, setting.name);
         for workload in &workloads {
-            for advised in &workload.find_advice(policies) {
-                for alternative in &advised.alternatives {
+            for advised in
+                workload.find_fixable(policies, FixTrust::Conditional).iter().filter(|it| it.action.is_some())
+            {
+                for alternative in advised.suggestions() {
                     if !self.is_due(scope, workload, &shape_of(advised, alternative)) {
                         continue;
                     }
@@ -82,7 +84,7 @@ impl Walk {
         for fault in outcome.list_faults() {
             self.add_fault(place, advised, alternative, &fault);
         }
-        let is_applied = advised.alternatives.first().is_some_and(|first| !first.is_conditional);
+        let is_applied = advised.suggestions().next().is_some_and(|first| first.trust == FixTrust::Suggested);
         if is_applied && rules::entry(&advised.finding.rule).is_some_and(|entry| entry.info.page.contains("Manual fix"))
         {
             self.add_fault(place, advised, alternative, "its page says `Manual fix`");
@@ -91,7 +93,7 @@ impl Walk {
         self.configurations.add(outcome);
     }
 
-    pub(super) fn add_fault(&mut self, place: &str, advised: &Advised, alternative: &Alternative, fault: &str) {
+    pub(super) fn add_fault(&mut self, place: &str, advised: &Fixable, alternative: &Alternative, fault: &str) {
         let rule = &advised.finding.rule;
         let kind = format!("{rule} {}", fault.split(':').next().unwrap_or_default());
         self.faults.entry(kind).or_insert(format!("{rule} in {place}: {}\n    {fault}", alternative.words));
@@ -115,14 +117,18 @@ impl Walk {
 fn apply(
     workloads: &[ManifestWorkload],
     workload: &ManifestWorkload,
-    advised: &Advised,
+    advised: &Fixable,
     alternative: &Alternative,
     policies: &Policies,
 ) -> Option<Vec<Value>> {
     let set = workload.set();
-    let due =
-        [Due { workload, owner: set.find_id(workload, workload.name())?, fixable: to_fixable(advised, alternative) }];
-    let edited = apply_suggestion(&mut Round::new(set, policies, workloads, &due), &due[0]);
+    let due = [Due {
+        workload,
+        owner: set.find_id(workload, workload.name())?,
+        fixable: advised.clone(),
+        chosen: alternative.clone(),
+    }];
+    let edited = apply::apply(&mut Round::new(set, policies, workloads, &due), &due[0]);
     let has_directive = alternative.edits.iter().any(|edit| matches!(edit, Edit::Directive { .. }));
     assert!(edited.is_some() || has_directive, "{} has no place for: {}", workload.name(), alternative.words);
     let edited = edited?;
@@ -136,7 +142,7 @@ fn apply(
 }
 
 /// Returns the alternative with a little less of the memory, storage or Pods that it asks for.
-fn take_less(workload: &ManifestWorkload, advised: &Advised, alternative: &Alternative) -> Option<Alternative> {
+fn take_less(workload: &ManifestWorkload, advised: &Fixable, alternative: &Alternative) -> Option<Alternative> {
     /// The size of an empty server, which no rule on a share of the limit counts.
     const ROUNDING: u64 = 16 << 20;
     let bytes = |value: &Value| Quantity::parse(&plain(value)).ok()?.bytes();

@@ -1,9 +1,10 @@
-//! The findings that can be fixed by editing a manifest. No admission is simulated, and no mark is written.
+//! Lists the findings on a manifest with the alternatives that end them. No admission is simulated, and no mark is written.
 
 use std::sync::Arc;
 
 use serde_json::Value;
 
+use super::alternatives::{Alternative, FixTrust, list_fixes, list_suggested};
 use super::at_rest::with_assessor;
 use super::ignore::is_ignored;
 use super::provenance::Provenance;
@@ -14,68 +15,64 @@ use crate::engine::findings::evaluate::{Scope, unnamed_findings};
 use crate::engine::request::maker::maker_kind;
 use crate::engine::resource::{Part, Resource, expand_parts};
 use crate::kubernetes::{Inventory, text};
-use crate::operators::Field;
-use crate::patch::resource::write_fields;
-use crate::policy::{Action, DeliveryMode, Policies};
+use crate::policy::{Action, Policies};
 use crate::purpose::PurposeSource;
-use crate::rules::{Applicability, Cost, Finding};
+use crate::rules::{Finding, RuleId};
 use crate::workload::{Surroundings, Workload};
 
-/// A finding that counts, with a Safe or Unsafe fix.
+/// A finding that is neither off, ignored nor excepted.
 #[derive(Debug, Clone)]
 pub(crate) struct Fixable {
     pub(crate) finding: Finding,
     /// The name of the container that it is about.
     pub(crate) container: Option<String>,
-    /// The costs of the fix, which its description leaves out.
-    pub(crate) costs: Vec<Cost>,
-    /// The values of a known chart that do the same, as a sentence.
-    pub(crate) values: Option<String>,
-    /// True if the policy allows the fix's directive only in a ConfigMap.
-    pub(crate) needs_config_map: bool,
-    /// The source of the purpose for which the fix is right.
+    /// The action that its policy asks for; `None` if it can fail no run.
+    pub(crate) action: Option<Action>,
+    /// The source of the purpose that it rests on.
     pub(crate) purpose_source: Option<PurposeSource>,
-    /// The fields of an operator's resource that the fix sets; empty for any other object.
-    pub(crate) fields: Vec<(Field, Value)>,
-    /// True if only `--suggested` applies it.
-    pub(crate) is_suggestion: bool,
+    /// The rules whose findings may follow its suggestions.
+    pub(crate) announced: Vec<RuleId>,
+    /// The fix first, and then the suggestions in the order of the advice. Empty if the user has to decide.
+    pub(crate) alternatives: Vec<Alternative>,
 }
 
 impl Fixable {
-    /// Returns `None` if the finding is off, ignored or excepted, or if a person has to fix it.
-    fn new(policies: &Policies, object: &Value, mut one: Assessment, chart: Option<&ChartWording>) -> Option<Self> {
-        let Assessment { policy, violation, .. } = &one;
-        let has_edits = violation.fix.as_ref()?.applicability != Applicability::Display && !one.edits().is_empty();
-        let counts = policy.action(&violation.rule, violation.severity).0 != Action::Off
-            && policy.unnamed_widening(violation).is_none()
-            && !is_ignored(object, &violation.rule)
-            && one.exception(policies).is_none();
-        let has_place = one.is_delivered() || policy.delivery == DeliveryMode::ConfigMap;
-        (has_edits && counts && has_place && maker_kind(object).is_none()).then(|| Self {
-            values: chart.and_then(|chart| chart.values_for(&one.violation)),
-            needs_config_map: !one.is_delivered(),
-            purpose_source: one.violation.purpose_source,
-            fields: one.writes.drain(..).map(|write| (write.field, write.value)).collect(),
+    fn new(mut one: Assessment, mut alternatives: Vec<Alternative>) -> Self {
+        let can_fail = one.policy.ruleset_to_count(&one.violation).is_none() && one.violation.needs.is_none();
+        let costs = one.violation.take_costs();
+        for alternative in &mut alternatives {
+            alternative.costs.clone_from(&costs);
+        }
+        Self {
             container: one.violation.container.clone(),
-            costs: one.violation.take_costs(),
+            action: can_fail.then(|| one.policy.action_on(&one.violation).0),
+            purpose_source: one.violation.purpose_source,
+            announced: one.violation.announced().to_vec(),
             finding: one.into_finding(),
-            is_suggestion: false,
-        })
+            alternatives,
+        }
     }
 
-    /// Returns an operator's resource with the fix; `None` if it has no place for it.
-    pub(crate) fn write_fields(&self, resource: &Value) -> Option<Value> {
-        write_fields(resource, self.fields.iter().map(|(field, value)| (field, value)))
+    /// Returns its Safe or Unsafe alternative.
+    pub(crate) fn fix(&self) -> Option<&Alternative> {
+        self.alternatives.first().filter(|first| first.trust <= FixTrust::Unsafe)
+    }
+
+    pub(crate) fn suggestions(&self) -> impl Iterator<Item = &Alternative> {
+        self.alternatives.iter().filter(|alternative| alternative.trust > FixTrust::Unsafe)
     }
 }
 
-/// Lists what can be fixed in all components of an object. `workload` is the model of the first.
+/// Lists the findings on all components of an object. `workload` is the model of the first.
+///
+/// Suggestions take all rules and cost much more, so they are only listed if `least` asks for them.
 pub(crate) fn find_fixable(
     policies: &Policies,
     workload: &Workload,
     object: &Value,
     inventory: &dyn Inventory,
     provenance: &Provenance,
+    least: FixTrust,
 ) -> Vec<Fixable> {
     let mut parts = expand_parts(object, Surroundings::from(inventory).with_aliases(policies.image_aliases()));
     if parts.is_empty() {
@@ -84,14 +81,46 @@ pub(crate) fn find_fixable(
     let resource = Resource { object, parts: &parts };
     with_assessor(policies, resource, inventory, |assessor| {
         let chart = ChartWording::of(&assessor, resource, provenance.parent_chart);
-        let mut assessments = Assessor { scope: Scope::Staged, ..assessor }.assess(resource);
-        assessments.retain(|assessment| provenance.find_ignored(&assessment.violation.rule).is_none());
-        assessments.into_iter().filter_map(|one| Fixable::new(policies, object, one, chart.as_ref())).collect()
+        let assess = |scope, rendering| {
+            let mut found = Assessor { scope, rendering, ..assessor }.assess(resource);
+            found.retain(|one| counts(policies, one, object) && provenance.find_ignored(&one.violation.rule).is_none());
+            found
+        };
+        let mut fixes = Vec::new();
+        for one in assess(Scope::Staged, None) {
+            fixes.extend(with_fix(one, object, chart.as_ref()));
+        }
+        if least <= FixTrust::Unsafe {
+            return fixes;
+        }
+        let mut all = Vec::new();
+        for mut one in assess(Scope::All, provenance.rendering) {
+            let suggested = list_suggested(&mut one, resource, inventory, chart.as_ref(), provenance);
+            let mut fixable = Fixable::new(one, suggested);
+            if let Some(index) = fixes.iter().position(|fix| fix.finding.is_same(&fixable.finding)) {
+                fixable.alternatives.splice(..0, fixes.remove(index).alternatives);
+            }
+            all.push(fixable);
+        }
+        all.extend(fixes.into_iter().map(|fix| Fixable { action: None, ..fix }));
+        all
     })
 }
 
 /// Returns the fix that admission applies to a new Service that no workload names.
 pub(crate) fn find_fixable_in_service(policies: &Policies, service: &Value) -> Option<Fixable> {
     let found = unnamed_findings(policies, text(service, "/metadata/namespace"), service);
-    found.into_iter().find_map(|one| Fixable::new(policies, service, one, None))
+    found.into_iter().filter(|one| counts(policies, one, service)).find_map(|one| with_fix(one, service, None))
+}
+
+fn with_fix(one: Assessment, object: &Value, chart: Option<&ChartWording>) -> Option<Fixable> {
+    let alternatives = list_fixes(&one, chart).filter(|_| maker_kind(object).is_none())?;
+    Some(Fixable::new(one, alternatives))
+}
+
+fn counts(policies: &Policies, one: &Assessment, object: &Value) -> bool {
+    one.policy.action_on(&one.violation).0 != Action::Off
+        && one.policy.unnamed_widening(&one.violation).is_none()
+        && !is_ignored(object, &one.violation.rule)
+        && one.exception(policies).is_none()
 }

@@ -1,6 +1,6 @@
 //! Judging what nobody is applying: manifests, and objects as a cluster has them.
 
-pub(super) mod advised;
+pub(super) mod alternatives;
 mod at_rest;
 pub(super) mod change;
 mod creation;

@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::drafts::{Drafts, SourceFile, SourceFiles};
 use super::tree::Assignment;
+use super::unwritable::Unwritable;
 use super::values::{Placement, ReleaseValues, list_leaves};
 use crate::fix::selection::Selection;
 use crate::manifests::ChartFolder;
@@ -20,10 +21,12 @@ pub(super) struct Attempt {
     pub(super) values: Vec<Assignment>,
     /// True if it makes a template compute maxmemory from the limit.
     pub(super) follows_limit: bool,
-    /// A remark on the values around it.
-    pub(super) note: Option<String>,
+    /// Words for it, if it is not made where the advice says.
+    pub(super) words: Option<String>,
+    /// A value beside it that the chart ignores.
+    pub(super) note: Option<Unwritable>,
     /// The reason why it can't be written.
-    pub(super) obstacle: Option<String>,
+    pub(super) obstacle: Option<Unwritable>,
 }
 
 impl Attempt {
@@ -60,7 +63,7 @@ impl Sources<'_> {
         so_far: &Attempt,
         merged: &Value,
         assignments: &[Assignment],
-        veto: Option<&str>,
+        veto: Option<&Unwritable>,
     ) {
         if assignments.is_empty() {
             return;
@@ -71,7 +74,7 @@ impl Sources<'_> {
             option.values.extend(leaves.iter().cloned());
             match self.values.write(&so_far.drafts, &leaves, (placement, self.owns_chart && veto.is_none())) {
                 Ok((drafts, file)) => (option.drafts, option.file) = (drafts, file.or(option.file)),
-                Err(why) => option.obstacle = Some(veto.map_or(why, str::to_owned)),
+                Err(why) => option.obstacle = Some(veto.cloned().unwrap_or(why)),
             }
             if !options.iter().any(|known| known.drafts == option.drafts && known.values == option.values) {
                 options.push(option);

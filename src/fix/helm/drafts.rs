@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::Arc;
 
+use super::unwritable::Unwritable;
 use crate::fix::file::EditedFile;
 use crate::fix::sealed::find_owner;
 use crate::manifests::read_file;
@@ -19,7 +20,7 @@ pub(super) struct SourceFile {
     pub(super) text: String,
     bytes: Vec<u8>,
     /// The reason why it may not be edited.
-    pub(super) lock: Option<String>,
+    pub(super) lock: Option<Unwritable>,
 }
 
 /// Reads each file once.
@@ -42,8 +43,8 @@ impl<'a> SourceFiles<'a> {
         let bytes = read_file(&real).ok()?;
         let (text, _) = yaml::decode(bytes.clone()).ok()?;
         let lock = match find_owner(name, &real, &text) {
-            Some(cause) => Some(format!("{name}: {cause}")),
-            None => (!self.is_named(&real)).then(|| format!("{name} is not among the files to fix")),
+            Some(cause) => Some(Unwritable::Sealed(Arc::clone(name), Rc::new(cause))),
+            None => (!self.is_named(&real)).then(|| Unwritable::NotNamed(Arc::clone(name))),
         };
         let file = Rc::new(SourceFile { name: Arc::clone(name), real: real.clone(), text, bytes, lock });
         self.read.borrow_mut().insert(real, Rc::clone(&file));
@@ -85,7 +86,7 @@ impl Drafts {
     }
 
     /// Returns the drafts with a new text, or the reason why the file stays as it is.
-    pub(super) fn with(&self, file: &SourceFile, text: &str) -> Result<Self, String> {
+    pub(super) fn with(&self, file: &SourceFile, text: &str) -> Result<Self, Unwritable> {
         if let Some(lock) = &file.lock {
             return Err(lock.clone());
         }

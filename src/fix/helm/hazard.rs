@@ -3,6 +3,7 @@
 use super::amount::Amount;
 use super::state::RenderedFix;
 use super::tree::Change;
+use super::unwritable::Unwritable;
 use crate::kubernetes::Pointer;
 use crate::rules::{Derived, Edit, Stage};
 
@@ -40,25 +41,12 @@ impl<'a> Hazard<'a> {
     }
 
     /// Says why the chart does not take the change, and what to do.
-    pub(super) fn explain(self) -> String {
+    pub(super) fn explain(self) -> Unwritable {
         match self {
-            Self::Size { name, .. } => format!(
-                "values can change the memory limit, and a {name} in the chart would not follow it; set it beside the \
-                 limit in the values of each release"
-            ),
-            Self::Request => "a release with a lower limit would be refused if the chart raised its request; set the \
-                 request in the values of each release, or pass --unsafe"
-                .to_owned(),
-            Self::FirstLimit => {
-                "a release with a higher request would be refused if the chart set this limit; set it in \
-                 the values of each release, or choose one with --memory"
-                    .to_owned()
-            }
-            Self::Immutable => {
-                "the field is immutable, so the next upgrade of every installed release would fail; pass \
-                 --unsafe if there is none"
-                    .to_owned()
-            }
+            Self::Size { name, .. } => Unwritable::FixedSize(name.to_owned()),
+            Self::Request => Unwritable::RaisedRequest,
+            Self::FirstLimit => Unwritable::FirstLimit,
+            Self::Immutable => Unwritable::Immutable,
         }
     }
 }

@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::state::RenderedFix;
 use super::tree::{Assignment, Change, Words, below, find, list_nodes};
+use super::unwritable::Unwritable;
 use super::value_edits::assign_edit;
 use super::values::name_key;
 use crate::kubernetes::{Pointer, field, plain};
@@ -67,28 +68,26 @@ impl Keys<'_> {
     }
 
     /// Returns the reason to wait if the fix is derived from the chart's default, while the user's resources are ignored.
-    pub(super) fn describe_ignored_resources(&self) -> Option<String> {
+    pub(super) fn describe_ignored_resources(&self) -> Option<Unwritable> {
         let container = self.step.container.as_ref()?;
         let (release, section) = container.release.zip(container.section)?;
         let is_sized = matches!(self.step.stage(), Some(Stage::Limit | Stage::Request | Stage::Maxmemory));
         let is_derived = is_sized && release.section(false)?.resources == section.resources;
         match release.find_ignored_size(self.merged, &self.dotted_prefix(), &self.step.unread_keys) {
             // Any new value under the right name would be in the way of renaming the wrong one.
-            Some(size) if is_derived || size.is_stray => {
-                Some(format!("the chart ignores your value `{}`; first move it to `{}`", size.key, size.home))
-            }
+            Some(size) if is_derived || size.is_stray => Some(Unwritable::IgnoredSize(size.key, size.home)),
             None if is_derived && self.has_preset() => self.describe_ignored_maxmemory(),
             _ => None,
         }
     }
 
     /// Names a key without effect under which the user wrote a maxmemory, if the server has none.
-    pub(super) fn describe_ignored_maxmemory(&self) -> Option<String> {
+    pub(super) fn describe_ignored_maxmemory(&self) -> Option<Unwritable> {
         let container = self.step.container.as_ref().filter(|container| container.lacks_maxmemory)?;
         let ignored = container.release?.find_ignored_directive(find(self.merged, &self.step.prefix)?, MAXMEMORY)?;
         let [ignored, home] =
             [ignored, container.section?.directives?.key(MAXMEMORY)].map(|key| name_key(&self.key(&key)));
-        Some(format!("the chart ignores your value `{ignored}`; move its directives to `{home}`"))
+        Some(Unwritable::IgnoredDirectives(ignored, home))
     }
 
     fn key(&self, dotted: &str) -> Pointer {

@@ -11,8 +11,9 @@
 //! | `options`, `attempt`, `keys`, `template` | guesses the values or the template's lines that make a fix |
 //! | `own_chart`, `hazard` | keeps an edit of a chart right for releases with other values |
 //! | `amount`, `follow` | finds the value that holds a limit, and derives maxmemory from it in the template |
-//! | `suggested`, `value_edits` | sets the values that the advice for a known chart names |
+//! | `value_edits` | sets the values that the advice for a known chart names |
 //! | `prover` | renders every release that reads an edited file |
+//! | `unwritable` | the reasons that an edit is not written |
 //! | `values`, `document`, `drafts` | finds the document that takes a value, and edits its text |
 //! | `outline`, `masked`, `tree` | reads templates and trees of values |
 
@@ -32,9 +33,9 @@ mod purpose;
 mod run;
 mod search;
 mod state;
-mod suggested;
 mod template;
 mod tree;
+mod unwritable;
 mod value_edits;
 mod values;
 

@@ -8,6 +8,11 @@ use super::purpose::annotated_purpose;
 use super::state::RenderedFix;
 use super::template::{Trace, trace};
 use super::tree::Change;
+use super::unwritable::Unwritable;
+use super::value_edits::{apply_value_edits, replace_own_line};
+use super::values::name_key;
+use crate::kubernetes::Pointer;
+use crate::workload::ValueEdit;
 
 impl Sources<'_> {
     /// Returns the attempt with this number; `None` after the last.
@@ -34,9 +39,7 @@ impl Sources<'_> {
             return (number == 0).then(|| Attempt { obstacle: Some(why), ..start });
         }
         if keys.follows_assumed_preset() {
-            let why = "the memory limit is a preset of the chart that stands in, and yours may have another or none; \
-                set `resources` in the values, or give --charts the release's own version";
-            return (number == 0).then(|| Attempt { obstacle: Some(why.to_owned()), ..start });
+            return (number == 0).then(|| Attempt { obstacle: Some(Unwritable::AssumedPreset), ..start });
         }
         let mut known = Vec::new();
         // An umbrella's defaults are given to its dependency.
@@ -52,6 +55,25 @@ impl Sources<'_> {
             attempt = options.into_iter().take(number + 1).next_back();
         }
         attempt.filter(|_| number < most)
+    }
+
+    /// Lists the ways to set the values of a suggestion: in the user's own line of the directive, or under the chart's keys.
+    pub(super) fn list_for_values(&self, edits: &[ValueEdit], drafts: &Drafts) -> Vec<Attempt> {
+        let merged = self.values.merged(drafts);
+        let start = Attempt { drafts: drafts.clone(), ..Attempt::default() };
+        let Some(wanted) = apply_value_edits(&merged, edits) else {
+            return vec![Attempt { obstacle: Some(Unwritable::OtherType), ..start }];
+        };
+        let mut attempts = Vec::new();
+        let own_line = replace_own_line(&self.values.given(drafts), edits);
+        self.add_values(&mut attempts, &start, &merged, own_line.as_slice(), None);
+        self.add_values(&mut attempts, &start, &merged, &[(Pointer::root(), wanted)], None);
+        if let (Some((at, _)), [ValueEdit::Directive(edit)]) = (&own_line, edits) {
+            for attempt in attempts.iter_mut().filter(|attempt| attempt.values == own_line.as_slice()) {
+                attempt.words = Some(format!("set `{} {}` in {}", edit.name, edit.value, name_key(at)));
+            }
+        }
+        attempts
     }
 
     /// Lists the ways to add one change to an attempt.

@@ -73,7 +73,7 @@ impl<'a> ChartEdit<'a> {
             _ if selection.allows_unsafe => None,
             hazard => hazard.map(Hazard::explain),
         };
-        self.sources.add_values(options, self.so_far, self.keys.merged, &[assignment], veto.as_deref());
+        self.sources.add_values(options, self.so_far, self.keys.merged, &[assignment], veto.as_ref());
     }
 
     /// Changes a template. `literal` is its text with the change as a literal.

@@ -7,6 +7,7 @@ use std::rc::Rc;
 
 use super::drafts::{Drafts, SourceFiles};
 use super::state::{RenderedFix, State};
+use super::unwritable::Unwritable;
 use super::values::ReleaseValues;
 use crate::fix::proof::{Disproof, FindingId, Rendering, Tolerance};
 use crate::fix::selection::Selection;
@@ -18,9 +19,9 @@ pub(super) enum Rejection {
     /// They do no harm, but these findings stay.
     NoEffect(Vec<FindingId>),
     /// They harm the release that they are for.
-    Own(String),
+    Own(Unwritable),
     /// They harm another release.
-    Other(String),
+    Other(Unwritable),
 }
 
 /// The proved edits, and the releases as they render with them.
@@ -85,7 +86,7 @@ impl<'a> Prover<'a> {
         let others = self.find_readers(progress, drafts, own)?;
         rendered.extend(
             self.render_and_check(progress, drafts, &others, tolerance)
-                .map_err(|(index, why)| self.blame(index, &why))?,
+                .map_err(|(index, why)| self.blame(index, why))?,
         );
         let mut fixed = Vec::new();
         for CheckedRelease { index, set, mut state } in rendered {
@@ -105,7 +106,7 @@ impl<'a> Prover<'a> {
         Ok(fixed)
     }
 
-    fn blame(&self, index: usize, why: &str) -> Rejection {
+    fn blame(&self, index: usize, why: Unwritable) -> Rejection {
         let title = self.releases.list().get(index).map(|release| {
             if release.is_assumed {
                 release.title.clone()
@@ -113,7 +114,7 @@ impl<'a> Prover<'a> {
                 format!("{} of {}", release.title, release.anchor.file)
             }
         });
-        Rejection::Other(format!("{} reads the same file, and there {why}", title.unwrap_or_default()))
+        Rejection::Other(Unwritable::InOtherRelease { release: title.unwrap_or_default(), cause: why.into() })
     }
 
     /// Lists the other releases that new drafts may change, and renders those as they are that were not rendered yet.
@@ -138,7 +139,7 @@ impl<'a> Prover<'a> {
             readers.into_iter().partition(|index| progress.states.get(index).is_some_and(Option::is_some));
         // Values that only may be deployed need not be whole.
         match failed.into_iter().find(|index| self.releases.list().get(*index).is_some_and(|it| !it.is_assumed)) {
-            Some(index) => Err(self.blame(index, "nothing can be proved, since it can't be rendered")),
+            Some(index) => Err(self.blame(index, Unwritable::NotRendered)),
             None => Ok(readers),
         }
     }
@@ -159,10 +160,10 @@ impl<'a> Prover<'a> {
         drafts: &Drafts,
         indices: &[usize],
         tolerance: Option<&Tolerance>,
-    ) -> Result<Vec<CheckedRelease>, (usize, String)> {
+    ) -> Result<Vec<CheckedRelease>, (usize, Unwritable)> {
         let mut rendered = Vec::new();
         for (index, set) in indices.iter().copied().zip(self.render(drafts, indices)) {
-            let mut set = set.map_err(|why| (index, format!("the chart would fail: {why}")))?;
+            let mut set = set.map_err(|why| (index, Unwritable::ChartFails(why)))?;
             let state = State::of(&mut set, self.policies, self.selection);
             if let Some(Some(before)) = progress.states.get_mut(&index) {
                 before.allow_low_requests(&state);
@@ -171,7 +172,7 @@ impl<'a> Prover<'a> {
                 (Some(tolerance), Some(Some(before))) => before.proof.check_outcome(&state.proof.before, tolerance),
                 _ => self.check(progress, index, &state.proof.before),
             };
-            result.map_err(|why| (index, why.to_string()))?;
+            result.map_err(|why| (index, why.into()))?;
             rendered.push(CheckedRelease { index, set, state });
         }
         Ok(rendered)

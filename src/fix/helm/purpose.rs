@@ -6,13 +6,13 @@ use super::attempt::{Attempt, Sources};
 use super::drafts::Drafts;
 use super::state::RenderedFix;
 use super::tree::{below, find, list_nodes};
+use super::unwritable::Unwritable;
 use crate::kubernetes::{Pointer, field};
 use crate::purpose::{PURPOSE, PurposeSource};
 
 /// The usual keys for the annotations of a workload.
 const WORKLOAD_KEYS: [&str; 4] =
     ["annotations", "workloadAnnotations", "statefulsetAnnotations", "deploymentAnnotations"];
-const RESTARTS_PODS: &str = "the chart takes the annotation only for its Pods, which restarts them; pass --unsafe";
 
 impl Sources<'_> {
     /// Returns true if a fix follows a purpose that other releases of the chart need not have.
@@ -67,7 +67,7 @@ impl Sources<'_> {
                     continue;
                 };
                 if !is_allowed {
-                    attempt.obstacle = Some(RESTARTS_PODS.to_owned());
+                    attempt.obstacle = Some(Unwritable::RestartsPods);
                 }
                 attempts.push(attempt);
             }

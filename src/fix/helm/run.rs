@@ -52,7 +52,7 @@ pub(crate) fn fix_releases(
     let mut outcome = Outcome { files: edited, added_memory: progress.added_memory, ..Outcome::default() };
     outcome.applied = made.iter().filter(|made| rendered.contains_key(&made.release)).map(describe).collect();
     for (index, search) in &searches {
-        for applied in &search.followed.applied {
+        for applied in &search.followed {
             let is_alike = |other: &Applied| {
                 other.file == applied.file && other.fixable.finding.workload == applied.fixable.finding.workload
             };
@@ -102,7 +102,7 @@ fn search_all(
             made.append(&mut search.made);
             pending.extend(search.waits_for_others.then_some(index));
             if let Some(earlier) = searches.remove(&index) {
-                search.followed.applied.splice(..0, earlier.followed.applied);
+                search.followed.splice(..0, earlier.followed);
             }
             searches.insert(index, search);
         }
@@ -115,14 +115,13 @@ fn search_all(
 
 fn describe(Made { step, attempt, .. }: &Made) -> Applied {
     let mut applied = step.applied.clone();
-    applied.fixable.values = None;
+    applied.fixable.alternatives.clear(); // The values are written, so none is left to name.
     applied.changed_file = attempt.file.clone().unwrap_or(applied.changed_file);
     // Values may deliver a directive in another place than the fix says.
-    if let Some([Edit::Directive { name, value, .. }]) =
-        step.applied.fixable.finding.fix.as_ref().map(|fix| fix.edits.as_slice())
+    if let [Edit::Directive { name, value, .. }] = step.edits()
         && !attempt.values.is_empty()
     {
-        applied.description = format!("set `{name} {value}`");
+        applied.chosen.words = format!("set `{name} {value}`");
     }
     let keys = attempt.values.iter().map(|(at, _)| at);
     let shared = attempt
@@ -130,15 +129,15 @@ fn describe(Made { step, attempt, .. }: &Made) -> Applied {
         .first()
         .and_then(|(first, _)| first.ancestors().find(|above| keys.clone().all(|at| at.is_within(above))));
     if let Some(key) = shared.as_ref().map(name_key).filter(|key| !key.is_empty()) {
-        applied.description = match attempt.values.as_slice() {
+        applied.chosen.words = match attempt.values.as_slice() {
             // A chart may derive other numbers from this one.
             [(_, number @ Value::Number(_))] => format!("set {key} to {number}"),
-            _ => format!("{}, with {key}", applied.description),
+            _ => format!("{}, with {key}", applied.chosen.words),
         };
     }
     if step.sets_maxmemory() {
-        if attempt.note.is_some() {
-            applied.note.clone_from(&attempt.note);
+        if let Some(ignored) = &attempt.note {
+            applied.note = Some(ignored.to_string());
         } else if attempt.follows_limit {
             applied.note = Some("the template computes it from the limit, so it follows other values".to_owned());
         } else if !attempt.values.is_empty() {
@@ -160,10 +159,11 @@ fn list_unfounded(prover: &Prover, progress: &Progress, index: usize) -> Vec<(Ar
 }
 
 fn find_unwritten(release: &HelmRelease, search: &Search, progress: &Progress, index: usize) -> Option<Unwritten> {
-    let (mut reasons, mut values) = (search.followed.refusals.clone(), Value::Null);
+    let mut reasons: Vec<_> = search.not_followed.iter().map(|(id, why)| (id.rule.clone(), why.to_string())).collect();
+    let mut values = Value::Null;
     for step in list_open(progress, index) {
         let Some(refusal) = search.refusals.get(&step.id) else { continue };
-        reasons.push((step.id.rule.clone(), refusal.why.clone()));
+        reasons.push((step.id.rule.clone(), refusal.why.to_string()));
         for (at, value) in &refusal.values {
             let joined = join_additions(find(&values, at), value);
             set(&mut values, at, joined);

@@ -1,4 +1,5 @@
-//! Tries the edits for the fixes of one release. All are tried together, so that one rendering usually proves them.
+//! Tries the edits for the chosen alternatives of one release. The fixes are tried together, so that one rendering usually
+//! proves them. A suggestion is tried alone, since it may change what the next one is.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -6,9 +7,10 @@ use std::rc::Rc;
 use super::attempt::{Attempt, Sources};
 use super::prover::{Progress, Prover, Rejection};
 use super::state::RenderedFix;
-use super::suggested::Followed;
 use super::tree::Assignment;
-use crate::fix::proof::FindingId;
+use super::unwritable::Unwritable;
+use crate::fix::plan::Applied;
+use crate::fix::proof::{FindingId, Tolerance};
 use crate::rules::Stage;
 
 /// The most edits that are tried for one fix.
@@ -23,7 +25,7 @@ pub(super) struct Made {
 
 /// A fix that has an edit which was not written.
 pub(super) struct Refusal {
-    pub(super) why: String,
+    pub(super) why: Unwritable,
     pub(super) values: Vec<Assignment>,
 }
 
@@ -31,7 +33,12 @@ pub(super) struct Refusal {
 pub(super) struct Search {
     pub(super) made: Vec<Made>,
     pub(super) refusals: BTreeMap<FindingId, Refusal>,
-    pub(super) followed: Followed,
+    /// The suggestions in a known chart's values that were written.
+    pub(super) followed: Vec<Applied>,
+    /// Those that were not, each with the reason.
+    pub(super) not_followed: Vec<(FindingId, Unwritable)>,
+    /// The findings and words of both.
+    tried: Vec<(FindingId, String)>,
     /// True if an edit harmed another release. It may do no harm once that is fixed.
     pub(super) waits_for_others: bool,
     /// The number of the next attempt of each fix.
@@ -44,12 +51,42 @@ impl Search {
     /// Makes the fixes of a release, and then its suggestions. Each of those may call for further fixes.
     pub(super) fn run(prover: &Prover, progress: &mut Progress, release: usize, sources: &Sources) -> Self {
         let mut search = Self::make_fixes(prover, progress, release, sources);
-        let mut followed = Followed::default();
-        while followed.follow_next(prover, progress, release, sources) {
-            search.next.retain(|id, _| !search.made.iter().any(|made| made.step.id == *id));
-            while search.try_next(prover, progress, release, sources) {}
+        while search.try_next(prover, progress, release, sources)
+            || search.follow_next(prover, progress, release, sources)
+        {}
+        search
+    }
+
+    /// Tries the next suggestion. Returns false if there is none.
+    fn follow_next(&mut self, prover: &Prover, progress: &mut Progress, release: usize, sources: &Sources) -> bool {
+        let Some(Some(state)) = progress.states.get(&release) else { return false };
+        let mark = |one: &Applied| (FindingId::of(&one.fixable.finding), one.chosen.words.clone());
+        let Some(mut applied) = state.suggested.iter().find(|one| !self.tried.contains(&mark(one))).cloned() else {
+            return false;
+        };
+        self.tried.push(mark(&applied));
+        let id = FindingId::of(&applied.fixable.finding);
+        let tolerance = Tolerance { announced: &applied.fixable.announced, is_new: sources.selection.is_new() };
+        let mut reason = Unwritable::NoEffect;
+        for attempt in sources.list_for_values(&applied.chosen.values, &progress.drafts) {
+            let (Some(file), None) = (attempt.file, &attempt.obstacle) else {
+                reason = attempt.obstacle.unwrap_or(reason);
+                continue;
+            };
+            match prover.prove(progress, &attempt.drafts, (release, std::slice::from_ref(&id)), Some(&tolerance)) {
+                Ok(_) => {
+                    (applied.changed_file, applied.chosen.words) =
+                        (file, attempt.words.unwrap_or(applied.chosen.words));
+                    self.followed.push(applied);
+                    self.next.retain(|id, _| !self.made.iter().any(|made| made.step.id == *id));
+                    return true;
+                }
+                Err(Rejection::Own(why) | Rejection::Other(why)) => reason = why,
+                Err(Rejection::NoEffect(_)) => {}
+            }
         }
-        Self { followed, ..search }
+        self.not_followed.push((id, reason));
+        true
     }
 
     fn make_fixes(prover: &Prover, progress: &mut Progress, release: usize, sources: &Sources) -> Self {
@@ -63,8 +100,10 @@ impl Search {
                 return search;
             }
             for id in halves.iter().chain(&too_wide) {
-                let why = "a new memory limit and its maxmemory are only written together".to_owned();
-                search.refusals.entry(id.clone()).or_insert(Refusal { why, values: Vec::new() });
+                search
+                    .refusals
+                    .entry(id.clone())
+                    .or_insert(Refusal { why: Unwritable::HalfOfLimit, values: Vec::new() });
                 *first.entry(id.clone()).or_insert(0) += if halves.contains(id) { MAX_ATTEMPTS } else { 1 };
             }
             (*progress, refusals) = (start.clone(), search.refusals);
@@ -157,7 +196,7 @@ impl Search {
         *self.next.entry(id.clone()).or_insert(0) += 1;
     }
 
-    fn refuse(&mut self, id: &FindingId, why: String, values: Vec<Assignment>) {
+    fn refuse(&mut self, id: &FindingId, why: Unwritable, values: Vec<Assignment>) {
         self.advance(id);
         if self.refusals.get(id).is_none_or(|known| known.values.is_empty() && !values.is_empty()) {
             self.refusals.insert(id.clone(), Refusal { why, values });

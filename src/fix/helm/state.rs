@@ -11,14 +11,13 @@ use crate::fix::plan::{Applied, ObjectChange, PlannedFixes};
 use crate::fix::proof::{FindingId, Proof, Rendering};
 use crate::fix::round::config_maps;
 use crate::fix::selection::Selection;
-use crate::fix::suggested::to_fixable;
 use crate::kubernetes::Pointer;
 use crate::manifests::{Document, DocumentId, ManifestSet, ManifestWorkload, list_subcharts};
 use crate::patch::stages::stage_of;
 use crate::policy::Policies;
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{self, Applicability, Edit, RuleId, Stage};
-use crate::workload::{ChartRelease, Role, Section, Topology, ValueEdit};
+use crate::rules::{self, Applicability, Edit, Stage};
+use crate::workload::{ChartRelease, Role, Section, Topology};
 
 /// The container that a fix is about.
 #[derive(Clone)]
@@ -66,19 +65,12 @@ impl RenderedFix {
     }
 
     pub(super) fn edits(&self) -> &[Edit] {
-        self.applied.fixable.finding.fix.as_ref().map_or(&[], |fix| &fix.edits)
+        &self.applied.chosen.edits
     }
 
     pub(super) fn stage(&self) -> Option<Stage> {
         stage_of(&self.applied.fixable.finding)
     }
-}
-
-/// A suggestion in the values of a known chart.
-pub(super) struct SuggestedValues {
-    pub(super) applied: Applied,
-    pub(super) edits: Vec<ValueEdit>,
-    pub(super) announced: Vec<RuleId>,
 }
 
 #[derive(Clone)]
@@ -87,7 +79,7 @@ pub(super) struct State {
     /// The fixes in the order in which they build on one another.
     pub(super) steps: Vec<Rc<RenderedFix>>,
     /// The values of a known chart that `--suggested` would set.
-    pub(super) suggested: Vec<Rc<SuggestedValues>>,
+    pub(super) suggested: Vec<Applied>,
     /// True if the release's chart is a public one of the table. In a repository that is a vendored copy.
     pub(super) is_public_chart: bool,
     /// The sum of the memory requests, in bytes.
@@ -137,16 +129,12 @@ impl State {
                 prefix: below(&Pointer::root(), subcharts),
             }));
         }
-        let proof = Proof::new(before, intended, plan.applied.values().map(|applied| &applied.fixable.finding));
+        let proof = Proof::new(before, intended, plan.applied.values());
         drop(workloads);
         plan.take_back(set);
-        Self {
-            proof,
-            steps,
-            suggested: list_suggested(set, policies, selection),
-            is_public_chart,
-            requested: plan.requested,
-        }
+        let mut suggested = plan.in_values;
+        suggested.retain(|one| !is_left_to_fixes(one, &containers));
+        Self { proof, steps, suggested, is_public_chart, requested: plan.requested }
     }
 }
 
@@ -212,39 +200,11 @@ fn list_containers(set: &ManifestSet, policies: &Policies) -> (BTreeMap<(Documen
     (containers, is_public_chart)
 }
 
-fn list_suggested(set: &ManifestSet, policies: &Policies, selection: &Selection) -> Vec<Rc<SuggestedValues>> {
-    let Some(suggestions) = selection.suggestions else { return Vec::new() };
-    let mut suggested = Vec::new();
-    for workload in set.workloads_under(Some(policies)) {
-        let Some(owner) = set.find_id(&workload, workload.name()) else { continue };
-        for advised in workload.find_advice(policies) {
-            let finding = &advised.finding;
-            let Some(chosen) = suggestions.choose(&advised).filter(|chosen| !chosen.values.is_empty()) else {
-                continue;
-            };
-            // The fixes themselves write a first limit with its maxmemory, and know which sizes of a stand-in hold.
-            let is_safe = finding.fix.as_ref().is_some_and(|fix| fix.applicability == Applicability::Safe);
-            let is_sized = rules::entry(&finding.rule).is_some_and(|entry| entry.traits.follows_resources);
-            let is_left_to_fixes =
-                is_sized && (workload.has_stand_in() || (is_safe && stage_of(finding) != Some(Stage::Request)));
-            if is_left_to_fixes || !suggestions.fails(&advised) || !selection.has_rule(finding) {
-                continue;
-            }
-            let applied = Applied {
-                owner,
-                file: workload.file().into(),
-                changed_file: workload.file().into(),
-                changed_object: finding.workload.clone(),
-                fixable: to_fixable(&advised, chosen),
-                description: chosen.words.clone(),
-                note: None,
-            };
-            suggested.push(Rc::new(SuggestedValues {
-                applied,
-                edits: chosen.values.clone(),
-                announced: advised.announced.clone(),
-            }));
-        }
-    }
-    suggested
+/// The fixes themselves write a first limit with its maxmemory, and know which sizes of a stand-in hold.
+fn is_left_to_fixes(suggested: &Applied, containers: &BTreeMap<(DocumentId, String), Container>) -> bool {
+    let finding = &suggested.fixable.finding;
+    let is_safe = finding.fix.as_ref().is_some_and(|fix| fix.applicability == Applicability::Safe);
+    let has_stand_in = containers.iter().any(|((id, _), container)| *id == suggested.owner && container.has_stand_in);
+    let is_sized = rules::entry(&finding.rule).is_some_and(|entry| entry.traits.follows_resources);
+    is_sized && (has_stand_in || (is_safe && stage_of(finding) != Some(Stage::Request)))
 }

@@ -11,6 +11,7 @@ use serde_json::{Map, Value};
 use super::document::{read_values, write_values, write_values_apart};
 use super::drafts::{Drafts, SourceFile, SourceFiles};
 use super::tree::{Assignment, below, find, merge, set};
+use super::unwritable::Unwritable;
 use crate::kubernetes::{Pointer, list_differences, plain};
 use crate::manifests::{HelmRelease, ValuesKind, ValuesSource};
 use crate::yaml::{Location, split_parts};
@@ -48,7 +49,7 @@ impl Site {
         drafts.0.get(&self.file.real).and_then(|text| self.read(text)).unwrap_or_else(|| self.written.clone())
     }
 
-    fn write(&self, drafts: &Drafts, assignments: &[Assignment], placement: Placement) -> Result<Drafts, String> {
+    fn write(&self, drafts: &Drafts, assignments: &[Assignment], placement: Placement) -> Result<Drafts, Unwritable> {
         let write = if matches!(placement, Placement::Apart) { write_values_apart } else { write_values };
         let text = drafts.text(&self.file);
         let assignments = &[assignments, &list_replaced_presets(&self.current(drafts), assignments)].concat();
@@ -56,8 +57,7 @@ impl Site {
             let document = write(text.get(range.clone())?, &self.at, assignments)?;
             Some([text.get(..range.start)?, &document, text.get(range.end..)?].concat())
         });
-        let why = || format!("the values in {} come from a merge key, or their layout can't be edited", self.file.name);
-        drafts.with(&self.file, &edited.ok_or_else(why)?)
+        drafts.with(&self.file, &edited.ok_or_else(|| Unwritable::Layout(Arc::clone(&self.file.name)))?)
     }
 }
 
@@ -227,7 +227,7 @@ impl ReleaseValues {
         drafts: &Drafts,
         leaves: &[Assignment],
         (placement, owns_chart): (Placement, bool),
-    ) -> Result<(Drafts, Option<Arc<str>>), String> {
+    ) -> Result<(Drafts, Option<Arc<str>>), Unwritable> {
         let layers =
             self.layers.iter().filter(|layer| (owns_chart || layer.kind != ValuesKind::Defaults) && !layer.is_cut());
         let sites: Vec<(&Site, Value)> = layers.flat_map(|it| &it.sites).map(|it| (it, it.current(drafts))).collect();
@@ -235,7 +235,7 @@ impl ReleaseValues {
         for (at, value) in leaves {
             let mut set_layers = self.layers.iter().filter(|layer| layer.kind == ValuesKind::Set);
             if set_layers.any(|layer| find(&layer.value, at).is_some()) {
-                return Err(format!("--set or a parameter overrides {}", name_key(at)));
+                return Err(Unwritable::Overridden(name_key(at)));
             }
             // A document below one that holds the value has no say.
             let first = sites.iter().rposition(|(_, values)| find(values, at).is_some()).unwrap_or(0);
@@ -243,7 +243,7 @@ impl ReleaseValues {
                 let known = at.ancestors().filter(|above| find(values, above).is_some()).count();
                 (site.file.lock.is_none(), if matches!(placement, Placement::Last) { 0 } else { known })
             });
-            let (index, _) = chosen.ok_or("no file takes its values; name your values file with --values")?;
+            let (index, _) = chosen.ok_or(Unwritable::NoFile)?;
             by_site.entry(index).or_default().push((at.clone(), value.clone()));
         }
         let (mut drafts, mut name) = (drafts.clone(), None);

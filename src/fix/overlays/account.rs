@@ -44,7 +44,7 @@ pub(super) fn list_applied(subjects: Vec<Subject>, edits: &Edits, locks: &Locks)
                 applied.file = Arc::clone(&base.address.name);
             }
             if place.is_new {
-                applied.description.push_str(", by a new patch");
+                applied.chosen.words.push_str(", by a new patch");
             }
             if place.repeats_source && applied.note.is_none() {
                 applied.note =
@@ -75,8 +75,7 @@ pub(super) fn list_applied(subjects: Vec<Subject>, edits: &Edits, locks: &Locks)
 /// Finds the change that a fix consists of.
 fn find_place<'a>(placed: &[&'a Placed], owner: &ObjectRef, applied: &Applied) -> Option<&'a Placed> {
     let of_owner = placed.iter().filter(|placed| placed.object == *owner);
-    let edit = applied.fixable.finding.fix.as_ref().and_then(|fix| fix.edits.first());
-    let found = match edit.filter(|_| applied.fixable.fields.is_empty()) {
+    let found = match applied.chosen.edits.first().filter(|_| applied.chosen.fields.is_empty()) {
         Some(Edit::Set { object, at, .. }) => {
             let object = object.as_ref().unwrap_or(owner);
             placed.iter().rfind(|placed| placed.object == *object && overlaps(&placed.at, at))

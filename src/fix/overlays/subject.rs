@@ -80,8 +80,8 @@ impl Fixes {
             changed.push(Changed { id, name, differences: compare(&old, &new), old, new });
         }
         let findings = plan.applied.values().map(|applied| &applied.fixable.finding);
-        let gone = findings.clone().map(FindingId::of).filter(|finding| !intended.has(finding)).collect();
-        let proof = Proof::new(before, intended, findings);
+        let gone = findings.map(FindingId::of).filter(|finding| !intended.has(finding)).collect();
+        let proof = Proof::new(before, intended, plan.applied.values());
         Self {
             applied: plan.applied,
             changed,

@@ -1,52 +1,49 @@
-//! The advice of each finding as edits: of the objects, of an operator's resource, or of a chart's values.
-
-use std::sync::Arc;
+//! The ways to end a finding, as edits: of the objects, of an operator's resource, or of a chart's values.
 
 use serde_json::Value;
 
-use super::at_rest::with_assessor;
-use super::ignore::is_ignored;
 use super::provenance::Provenance;
 use crate::engine::assess::assessment::Assessment;
-use crate::engine::assess::assessor::Assessor;
 use crate::engine::findings::charts::ChartWording;
 use crate::engine::operator::fields::write_for;
 use crate::engine::operator::wording::find_switch;
 use crate::engine::request::maker::maker_kind;
-use crate::engine::resource::{Expanded, Part, Resource, expand_parts};
+use crate::engine::resource::{Expanded, Part, Resource};
 use crate::kubernetes::Inventory;
 use crate::operators::{Field, Switch};
-use crate::policy::{Action, Policies};
-use crate::purpose::PurposeSource;
-use crate::rules::{Cost, Edit, Finding, Precaution, Recipient, Remedy, RuleId, Scene, Step, Suggestion};
-use crate::workload::{Surroundings, ValueEdit, Workload};
+use crate::patch::resource::write_fields;
+use crate::policy::DeliveryMode;
+use crate::rules::{Applicability, Cost, Edit, Precaution, Recipient, Remedy, Scene, Step, Suggestion};
+use crate::workload::ValueEdit;
 
-/// A finding that counts, with the alternatives that can be followed as they stand. It has none if the user has to decide.
-#[derive(Debug, Clone)]
-pub(crate) struct Advised {
-    pub(crate) finding: Finding,
-    pub(crate) container: Option<String>,
-    /// The action that its policy asks for.
-    pub(crate) action: Action,
-    pub(crate) purpose_source: Option<PurposeSource>,
-    pub(crate) costs: Vec<Cost>,
-    /// The rules whose findings may follow.
-    pub(crate) announced: Vec<RuleId>,
-    pub(crate) alternatives: Vec<Alternative>,
+/// The trust in an alternative, the highest first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
+pub(crate) enum FixTrust {
+    Safe,
+    Unsafe,
+    #[default]
+    Suggested,
+    /// It is right only under a condition that the user has to confirm.
+    Conditional,
 }
 
 /// One way to end a finding.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Alternative {
-    /// The words for its edits alone.
+    pub(crate) trust: FixTrust,
+    /// The words for its edits, without their costs and precautions.
     pub(crate) words: String,
     pub(crate) edits: Vec<Edit>,
-    /// The fields of an operator's resource that are set beside the edits.
+    /// The fields of an operator's resource that it sets.
     pub(crate) fields: Vec<(Field, Value)>,
     /// The values of a known chart. It then has neither edits nor fields.
     pub(crate) values: Vec<ValueEdit>,
+    pub(crate) costs: Vec<Cost>,
     pub(crate) precautions: Vec<Precaution>,
-    pub(crate) is_conditional: bool,
+    /// The reason why the namespace or the nodes have no room for it.
+    pub(crate) no_room: Option<String>,
+    /// True if the policy allows its directive only in a ConfigMap.
+    pub(crate) needs_config_map: bool,
 }
 
 impl Alternative {
@@ -54,72 +51,72 @@ impl Alternative {
         Self {
             words: suggestion.word_steps(part.component()),
             precautions: suggestion.precautions.clone(),
-            is_conditional: suggestion.condition.is_some(),
+            trust: if suggestion.condition.is_some() { FixTrust::Conditional } else { FixTrust::Suggested },
             ..Self::default()
         }
     }
-}
 
-/// Lists the advice for all components of an object. `workload` is the model of the first.
-pub(crate) fn find_advice(
-    policies: &Policies,
-    workload: &Workload,
-    object: &Value,
-    inventory: &dyn Inventory,
-    provenance: &Provenance,
-) -> Vec<Advised> {
-    let mut parts = expand_parts(object, Surroundings::from(inventory).with_aliases(policies.image_aliases()));
-    if parts.is_empty() {
-        parts.push(Part::plain(Arc::new(workload.clone())));
+    /// Returns an operator's resource with its fields; `None` if that has no place for one.
+    pub(crate) fn write_fields(&self, resource: &Value) -> Option<Value> {
+        write_fields(resource, self.fields.iter().map(|(field, value)| (field, value)))
     }
-    let resource = Resource { object, parts: &parts };
-    with_assessor(policies, resource, inventory, |assessor| {
-        // A saved rendering has no values, and is edited as a manifest.
-        let chart = ChartWording::of(&assessor, resource, provenance.parent_chart).zip(provenance.values);
-        let mut advised = Vec::new();
-        for mut one in (Assessor { rendering: provenance.rendering, ..assessor }).assess(resource) {
-            let Some(part) = parts.get(one.part).filter(|_| counts(policies, &one, object, provenance)) else {
-                continue;
-            };
-            let precaution = find_unworded_precaution(&one, part);
-            let mut alternatives = match (&chart, &part.expanded) {
-                _ if maker_kind(object).is_some() || one.no_room().is_some() => Vec::new(),
-                (Some((chart, values)), _) => {
-                    chart.rewrite(&mut one.violation);
-                    chart.name_ignored_values(&mut one.violation, values, provenance.unread_keys);
-                    list_in_values(&one, part)
-                }
-                (None, Some(expanded)) => list_in_resource(&one, part, object, expanded, inventory),
-                (None, None) => list_in_objects(&one, part, object, inventory),
-            };
-            if let (Some(precaution), Some(first), Some(fix)) =
-                (precaution, alternatives.first_mut(), &mut one.violation.fix)
-            {
-                fix.description = format!("first {}; then {}", precaution.word(false), fix.description);
-                first.precautions.push(precaution);
-            }
-            advised.push(Advised {
-                container: one.violation.container.clone(),
-                action: one.policy.action_on(&one.violation).0,
-                purpose_source: one.violation.purpose_source,
-                costs: one.violation.take_costs(),
-                announced: one.violation.announced().to_vec(),
-                alternatives,
-                finding: one.into_finding(),
-            });
-        }
-        advised
-    })
 }
 
-fn counts(policies: &Policies, one: &Assessment, object: &Value, provenance: &Provenance) -> bool {
-    let Assessment { policy, violation, .. } = one;
-    policy.action_on(violation).0 != Action::Off
-        && policy.ruleset_to_count(violation).is_none()
-        && violation.needs.is_none()
-        && !is_ignored(object, &violation.rule)
-        && provenance.find_ignored(&violation.rule).is_none()
-        && one.exception(policies).is_none()
+/// Lists the fix of a finding, and then the values of a known chart that do the same; `None` if a person has to fix it.
+pub(super) fn list_fixes(one: &Assessment, chart: Option<&ChartWording>) -> Option<Vec<Alternative>> {
+    let mut violation = one.violation.clone();
+    violation.take_costs();
+    let fix = violation.into_finding().fix.filter(|fix| fix.applicability != Applicability::Display)?;
+    if fix.edits.is_empty() || !(one.is_delivered() || one.policy.delivery == DeliveryMode::ConfigMap) {
+        return None;
+    }
+    let trust = if one.is_safe() { FixTrust::Safe } else { FixTrust::Unsafe };
+    let mut alternatives = vec![Alternative {
+        trust,
+        words: fix.description,
+        edits: fix.edits,
+        fields: list_fields(one),
+        no_room: one.no_room().map(str::to_owned),
+        needs_config_map: !one.is_delivered(),
+        ..Alternative::default()
+    }];
+    if let Some(words) = chart.and_then(|chart| chart.values_for(&one.violation)) {
+        alternatives.push(Alternative { trust, words, ..Alternative::default() });
+    }
+    Some(alternatives)
+}
+
+/// Lists the suggestions of a finding that can be followed as they stand, and words its advice to match.
+pub(super) fn list_suggested(
+    one: &mut Assessment,
+    Resource { object, parts }: Resource,
+    inventory: &dyn Inventory,
+    chart: Option<&ChartWording>,
+    provenance: &Provenance,
+) -> Vec<Alternative> {
+    let Some(part) = parts.get(one.part).filter(|_| maker_kind(object).is_none() && one.no_room().is_none()) else {
+        return Vec::new();
+    };
+    let precaution = find_unworded_precaution(one, part);
+    // A saved rendering has no values, and is edited as a manifest.
+    let mut alternatives = match (chart.zip(provenance.values), &part.expanded) {
+        (Some((chart, values)), _) => {
+            chart.rewrite(&mut one.violation);
+            chart.name_ignored_values(&mut one.violation, values, provenance.unread_keys);
+            list_in_values(one, part)
+        }
+        (None, Some(expanded)) => list_in_resource(one, part, object, expanded, inventory),
+        (None, None) => list_in_objects(one, part, object, inventory),
+    };
+    if let (Some(precaution), Some(first), Some(fix)) = (precaution, alternatives.first_mut(), &mut one.violation.fix) {
+        fix.description = format!("first {}; then {}", precaution.word(false), fix.description);
+        first.precautions.push(precaution);
+    }
+    alternatives
+}
+
+fn list_fields(one: &Assessment) -> Vec<(Field, Value)> {
+    one.writes.iter().map(|write| (write.field.clone(), write.value.clone())).collect()
 }
 
 fn list_suggestions<'a>(one: &'a Assessment) -> impl Iterator<Item = &'a Suggestion> {
@@ -183,8 +180,7 @@ fn list_in_resource(
     let component = &expanded.component;
     let mut alternatives = Vec::new();
     if !one.writes.is_empty() {
-        let fields = one.writes.iter().map(|write| (write.field.clone(), write.value.clone())).collect();
-        alternatives.push(Alternative { fields, ..describe_fix(one, part) });
+        alternatives.push(Alternative { fields: list_fields(one), ..describe_fix(one, part) });
     } else if let Some(edit) = find_switch(&one.violation, component).and_then(turn_on) {
         return vec![Alternative { edits: vec![edit], ..describe_fix(one, part) }];
     }

@@ -1,0 +1,66 @@
+//! The reasons that an edit of a Helm release is not written.
+
+use std::rc::Rc;
+use std::sync::Arc;
+
+use crate::fix::cause::Cause;
+use crate::fix::proof::Disproof;
+
+#[derive(Debug, Clone, thiserror::Error)]
+pub(super) enum Unwritable {
+    #[error("{0}: {1}")]
+    Sealed(Arc<str>, Rc<Cause>),
+    #[error("{0} is not among the files to fix")]
+    NotNamed(Arc<str>),
+    #[error("the values in {0} come from a merge key, or their layout can't be edited")]
+    Layout(Arc<str>),
+    #[error("--set or a parameter overrides {0}")]
+    Overridden(String),
+    #[error("no file takes its values; name your values file with --values")]
+    NoFile,
+    #[error("one of its keys holds a value of another type")]
+    OtherType,
+    #[error("these values have no effect here")]
+    NoEffect,
+    #[error("the chart ignores your value `{0}`; first move it to `{1}`")]
+    IgnoredSize(String, String),
+    #[error("the chart ignores your value `{0}`; move its directives to `{1}`")]
+    IgnoredDirectives(String, String),
+    #[error(
+        "the memory limit is a preset of the chart that stands in, and yours may have another or none; set `resources` in \
+         the values, or give --charts the release's own version"
+    )]
+    AssumedPreset,
+    #[error("the chart takes the annotation only for its Pods, which restarts them; pass --unsafe")]
+    RestartsPods,
+    #[error("a new memory limit and its maxmemory are only written together")]
+    HalfOfLimit,
+    #[error(
+        "values can change the memory limit, and a {0} in the chart would not follow it; set it beside the limit in the \
+         values of each release"
+    )]
+    FixedSize(String),
+    #[error(
+        "a release with a lower limit would be refused if the chart raised its request; set the request in the values of \
+         each release, or pass --unsafe"
+    )]
+    RaisedRequest,
+    #[error(
+        "a release with a higher request would be refused if the chart set this limit; set it in the values of each \
+         release, or choose one with --memory"
+    )]
+    FirstLimit,
+    #[error(
+        "the field is immutable, so the next upgrade of every installed release would fail; pass --unsafe if there is none"
+    )]
+    Immutable,
+    /// Holds Helm's own message.
+    #[error("the chart would fail: {0}")]
+    ChartFails(String),
+    #[error("nothing can be proved, since it can't be rendered")]
+    NotRendered,
+    #[error(transparent)]
+    Disproved(#[from] Disproof),
+    #[error("{release} reads the same file, and there {cause}")]
+    InOtherRelease { release: String, cause: Box<Self> },
+}
