@@ -19,29 +19,49 @@ mod redis;
 mod servers;
 mod walk;
 
+use std::collections::BTreeSet;
+
 use self::inputs::{Input, PROFILES, Setting, list_examples, list_files};
 use self::outcome::State;
 use self::walk::Walk;
 use crate::left_out;
 use crate::rules;
 
+/// Chooses some settings for the input with this index. Each next one has another profile and another purpose.
+fn sample(settings: &[Setting], index: usize, count: usize) -> impl Iterator<Item = &Setting> {
+    settings.iter().cycle().skip(index).step_by(PROFILES.len() + 1).take(count)
+}
+
 /// Follows the advice for each input under all settings, or else under a sample that differs from input to input.
 fn follow_manifests(test: &str, is_whole: bool) {
     let mut walk = Walk::default();
     let settings = Setting::list();
-    let sources =
-        [(list_files("tests/fixtures/advice"), 1), (list_examples("Fails"), 5), (list_files("tests/fixtures"), 37)];
-    for (inputs, stride) in sources {
-        let stride = if is_whole { 1 } else { stride };
+    let sources = [
+        (list_files("tests/fixtures/advice"), settings.len()),
+        (list_examples("Fails"), 4),
+        (list_files("tests/fixtures"), 1),
+    ];
+    for (inputs, count) in sources {
+        let count = if is_whole { settings.len() } else { count };
         for (index, input) in inputs.iter().enumerate() {
-            for setting in settings.iter().skip(index % stride).step_by(stride) {
-                walk.follow_in_manifests(input, setting, if stride == 1 { &setting.name } else { "" });
+            for setting in sample(&settings, index, count) {
+                walk.follow_in_manifests(input, setting, if count == settings.len() { &setting.name } else { "" });
             }
+            assert!(walk.inputs.contains(&input.name), "{} got no setting", input.name);
         }
     }
     let undecided = rules::entries().filter(|entry| !walk.rules.contains(entry.info.id));
     println!("rules without a suggestion: {:?}", undecided.map(|entry| entry.info.id).collect::<Vec<_>>());
     walk.finish(test, 300);
+}
+
+#[test]
+fn a_sample_has_as_many_different_settings_as_it_asks_for() {
+    let settings = Setting::list();
+    for (index, count) in (0..40).flat_map(|index| [1, 4, settings.len()].map(|count| (index, count))) {
+        let names: BTreeSet<&str> = sample(&settings, index, count).map(|setting| setting.name.as_str()).collect();
+        assert_eq!(names.len(), count, "input {index}");
+    }
 }
 
 #[test]

@@ -24,6 +24,8 @@ pub(super) struct Walk {
     /// The same advice for the same kind of server is followed once in each scope.
     seen: BTreeSet<String>,
     count: usize,
+    /// The names of the inputs that were read under a setting.
+    pub(super) inputs: BTreeSet<String>,
     /// The rules of which a suggestion was followed.
     pub(super) rules: BTreeSet<String>,
     pub(super) keys: ProvedKeys,
@@ -45,6 +47,7 @@ impl Walk {
     }
 
     pub(super) fn follow_in_manifests(&mut self, input: &Input, setting: &Setting, scope: &str) {
+        self.inputs.insert(input.name.clone());
         let policies = &setting.policies;
         let objects = setting.declare(input.objects.clone());
         let set = ManifestSet::of_text("input.yaml", &write_stream(&objects), None);
