@@ -100,8 +100,25 @@ fn charts_of_clients_are_only_counted() {
 
 #[test]
 fn the_summary_agrees_with_fix() {
+    let manifest = REDIS.replacen("256Mi", "200Mi", 1);
+    let Some(repository) = with_overlays("the_summary_agrees", &manifest) else { return };
+    repository.write("plimsoll.toml", "ruleset = \"0.4\"\nprofile = \"resilient\"\n");
+    repository.write("shop/Chart.yaml", "apiVersion: v2\nname: shop\nversion: 1.0.0\n");
+    repository.write("shop/templates/cache.yaml", &manifest);
+    for command in ["fix .", "fix . --suggested"] {
+        let out = repository.check(".").out;
+        let (_, promise) = out.split_once(&format!("`plimsoll {command}` repairs ")).expect(&out);
+        let (count, _) = promise.split_once(' ').unwrap();
+        let fixed = repository.plimsoll(command).out;
+        assert!(fixed.contains(&format!("Fixed {count} finding")), "{out}{fixed}");
+    }
+    assert!(!repository.check(".").out.contains("` repairs "));
+}
+
+#[test]
+fn the_summary_gives_no_count_beside_test_data() {
     let small_step = REDIS.replacen("256Mi", "200Mi", 1);
-    let Some(repository) = with_overlays("the_summary_agrees", &small_step) else { return };
+    let Some(repository) = with_overlays("the_summary_gives_no_count", &small_step) else { return };
     repository.write("large.yaml", &REDIS.replace("limits: {memory: 256Mi}", "limits: {memory: 2Gi}"));
     repository.write("tests/cache.yaml", &small_step);
     repository.write("shop/Chart.yaml", "apiVersion: v2\nname: shop\nversion: 1.0.0\n");
