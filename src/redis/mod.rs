@@ -20,6 +20,7 @@ mod line;
 mod load;
 mod loaded;
 mod memory;
+mod near_miss;
 #[cfg(test)]
 mod oracle;
 mod passwords;
@@ -49,6 +50,7 @@ pub use self::loaded::{
     Applied, FileSeen, Files, Loaded, Mode, Origin, Persistence, Problem, ProblemKind, Stage, Start, Unseen, UnseenPart,
 };
 pub use self::memory::{BadSize, Bytes};
+pub(crate) use self::near_miss::find_meant_directive;
 pub(crate) use self::passwords::{Anonymous, Password, anonymous_rights, is_password_placeholder, read_acl_file};
 pub(crate) use self::redacted::{ELLIPSIS, HIDDEN, find_harmless, find_last_key, holds_no_secret, is_secret_directive};
 pub use self::redacted::{Redacted, may_hold_secret};

@@ -161,7 +161,6 @@ pub(crate) fn directives(spelling: &str) -> &'static [Directive] {
 }
 
 /// Every line of the table.
-#[cfg(test)]
 pub(crate) fn all_directives() -> &'static [Directive] {
     &TABLE.directives
 }

@@ -159,6 +159,11 @@ pub(crate) fn keeps_snapshots_under_noeviction(named: Option<Ruleset>) -> bool {
     named >= Some(Ruleset::V0_4)
 }
 
+/// Returns true if the webhook refuses a ConfigMap with a line that ends a server, or lets it outgrow its limit.
+pub(crate) fn refuses_bad_config_maps(named: Option<Ruleset>) -> bool {
+    named >= Some(Ruleset::V0_6)
+}
+
 /// A text that is no number of a ruleset.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum BadRuleset {

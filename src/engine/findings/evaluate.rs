@@ -10,7 +10,9 @@ use crate::engine::message::describe_unseen;
 use crate::kubernetes::{Place, text};
 use crate::policy::{Action, Facts, Policies, Policy, RuleSetting, Target};
 use crate::purpose::KnownPurpose;
-use crate::rules::{Door, Edit, Identity, Message, Remark, Scene, Severity, Stage, UNKNOWN_FACT, Urgency, Violation};
+use crate::rules::{
+    Door, Edit, Identity, Message, Remark, Scene, Severity, Stage, UNKNOWN_FACT, Urgency, Violation, ruleset,
+};
 use crate::workload::{Container, FactName, Needs, Workload};
 
 /// The rules to run.
@@ -177,6 +179,11 @@ fn unknown_facts(policy: &Policy, scene: &Scene, scope: Scope, found: &[Assessme
         for problem in problems.filter(|problem| !problem.certain) {
             let directive = problem.directive.as_deref().unwrap_or("configuration");
             let subject = format!("{}/{directive}", redis.name);
+            // An older ruleset keeps the unknown fact, since the rule's finding does not count there.
+            let is_reported = found.iter().any(|one| one.violation.subject == subject);
+            if is_reported && ruleset::refuses_bad_config_maps(policy.ruleset) {
+                continue;
+            }
             let message = Message::in_container(&redis.name, format!("redis-server may refuse {}", problem.message));
             let needs = Needs::thing("the redis-server version and the final text of this line");
             let mut finding = unknown_fact(workload, &subject, problem.place.clone(), message);

@@ -17,6 +17,7 @@ use crate::workload::{Container, Workload};
 
 /// The part of a subject that marks directives that are fatal together.
 const CONFLICT: &str = "/conflict/";
+const CORRECT_LINE: &str = "correct the line, or redis-server exits and the Pod crash-loops";
 
 rule! {
     /// redis-server refuses this configuration
@@ -28,7 +29,8 @@ rule! {
     ///
     /// An unknown name or choice, or a number out of range, is refused only for a release whose table Plimsoll has. A moving
     /// tag, another patch or a private image may know more, so it gets a warning. A malformed line, size or yes/no is
-    /// refused for these too.
+    /// refused for these too. From ruleset 0.6, so is a near miss of a real directive, such as `maxmemory-polcy`, unless
+    /// the image is private.
     ///
     /// From ruleset 0.3, also directives that are fatal together:
     /// - TLS without a certificate and key; or without a CA, unless clients and peers are not verified. Bitnami's
@@ -93,7 +95,7 @@ impl ModelRule for ConfigNotAccepted {
                 seen.push(directive);
                 let subject = format!("{}/{directive}", redis.name);
                 let message = Message::in_container(&redis.name, format!("redis-server refuses {}", problem.message));
-                let fix = Fix::display("correct the line, or redis-server exits and the Pod crash-loops");
+                let fix = Fix::display(CORRECT_LINE);
                 let finding = Self::finding(workload, &subject, problem.place.clone(), message);
                 findings.push(finding.quoting(problem.quoted()).fix(fix));
             }
@@ -102,6 +104,9 @@ impl ModelRule for ConfigNotAccepted {
 
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         self.check(scene.context(), findings, scene.workload());
+        for redis in scene.workload().redis_containers() {
+            findings.extend(report_misspelt(scene.workload(), redis));
+        }
         // An operator adds directives that its resource does not show.
         if scene.operator_kind().is_none() {
             for redis in scene.workload().redis_containers() {
@@ -109,6 +114,26 @@ impl ModelRule for ConfigNotAccepted {
             }
         }
     }
+}
+
+/// Reports the near misses of real directives. No release is known to have such a name, whatever the image's tag means.
+fn report_misspelt(workload: &Workload, redis: &Container) -> Vec<Violation> {
+    let mut findings: Vec<Violation> = Vec::new();
+    let Some(config) = &redis.config else { return findings };
+    for problem in &config.problems {
+        let Some((meant, name)) = config.find_misspelt(problem).zip(problem.directive.as_deref()) else { continue };
+        let subject = format!("{}/{name}", redis.name);
+        if findings.iter().any(|finding| finding.subject == subject) {
+            continue;
+        }
+        let message = Message::in_container(
+            &redis.name,
+            format!("redis-server refuses {name}: not a directive (did you mean `{meant}`?)"),
+        );
+        let finding = ConfigNotAccepted::finding(workload, &subject, problem.place.clone(), message);
+        findings.push(finding.since(Ruleset::V0_6).quoting(problem.quoted()).fix(Fix::display(CORRECT_LINE)));
+    }
+    findings
 }
 
 fn report_missing_variable(scene: &Scene, redis: &Container) -> Option<Violation> {
@@ -168,6 +193,15 @@ mod tests {
         let twice = "sentinel monitor m 10.0.0.1 6379 2\\\\n".repeat(2);
         finds::<ConfigNotAccepted>(&sentinel(&twice), "a master of this name is watched already");
         passes::<ConfigNotAccepted>(&sentinel("sentinel monitor m 10.0.0.1 6379 1"));
+    }
+
+    #[test]
+    fn a_near_miss_is_refused_under_every_official_tag() {
+        let misspelt = |image: &str| format!("{{image: '{image}', args: [--maxmemory-polcy, noeviction]}}");
+        for tag in ["7.4.1", "7.4.11", "7.4", "7.4-alpine", "7", "8.2.1", "latest"] {
+            finds::<ConfigNotAccepted>(&misspelt(&format!("redis:{tag}")), "did you mean `maxmemory-policy`?");
+        }
+        passes::<ConfigNotAccepted>(&misspelt("mine/redis:1.4"));
     }
 
     #[test]

@@ -31,6 +31,8 @@ pub(crate) struct LoadedWay {
     pub(crate) takes_options: bool,
     /// Whether it has a line that only a release without a table may take.
     needs_newer_release: bool,
+    /// Whether a known maker has built the image. Anybody else's may hold a fork with directives of its own.
+    is_of_known_maker: bool,
     /// The folder of the first `dir` that was refused, and the line that names it.
     pub(crate) missing_directory: Option<(String, Origin)>,
 }
@@ -75,6 +77,7 @@ impl LoadedWay {
             is_of_image,
             takes_options,
             needs_newer_release,
+            is_of_known_maker: !server.may_bake_configuration(),
             missing_directory,
         }
     }
@@ -92,6 +95,14 @@ impl LoadedWay {
     /// Returns true if the container ends here, unless its release is newer than all tables.
     pub(crate) fn needs_newer_release(&self) -> bool {
         self.needs_newer_release && self.after != After::GoesOn && self.hidden.is_none()
+    }
+
+    /// Returns true if the container ends here, unless its release has this unknown directive after all.
+    pub(crate) fn ends_at_unknown(&self, name: &str) -> bool {
+        let mut problems = self.loaded.problems.iter();
+        let has_line = problems.any(|problem| problem.directive.as_deref() == Some(name) && !problem.placeholder);
+        let is_server = self.loaded.mode == redis::Mode::Server; // Some Sentinels skip unknown names.
+        has_line && is_server && self.is_of_known_maker && self.after != After::GoesOn && self.hidden.is_none()
     }
 
     /// What could not be read of it, if anything.

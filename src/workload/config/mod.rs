@@ -72,6 +72,13 @@ impl Config {
         !ways.is_empty() && ways.iter().all(load::LoadedWay::needs_newer_release)
     }
 
+    /// Returns the directive that a doubtful line misspells, if each way to start ends at that line.
+    pub(crate) fn find_misspelt(&self, problem: &ConfigProblem) -> Option<&'static str> {
+        let name = problem.directive.as_deref().filter(|_| problem.is_unknown && !problem.certain)?;
+        let meant = crate::redis::find_meant_directive(name)?;
+        self.directives.ways.iter().all(|way| way.ends_at_unknown(name)).then_some(meant)
+    }
+
     /// About how much memory it takes with the findings of its problems, in bytes.
     pub(crate) fn size(&self) -> usize {
         const WORD: usize = 128;

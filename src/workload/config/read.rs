@@ -180,11 +180,17 @@ fn collect_problems(ways: &[LoadedWay]) -> Vec<ConfigProblem> {
                 continue;
             }
             let place = origin.map_or_else(|| way.places.container(), |origin| way.places.of_origin(origin));
+            let is_unknown = problem.kind == redis::ProblemKind::UnknownDirective;
+            let unknown = problem.directive.as_deref().filter(|_| is_unknown);
+            let message = match unknown.and_then(redis::find_meant_directive) {
+                Some(meant) => format!("{} (did you mean `{meant}`?)", problem.message),
+                None => problem.message.clone(),
+            };
             let found = ConfigProblem {
                 place: Place { column: problem.column, ..place },
                 directive: problem.directive.clone(),
-                is_unknown: problem.kind == redis::ProblemKind::UnknownDirective,
-                message: problem.message.clone(),
+                is_unknown,
+                message,
                 certain: problem.certain && is_refused,
             };
             if !problems.contains(&found) {
