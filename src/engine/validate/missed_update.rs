@@ -14,7 +14,7 @@ use crate::engine::request::review::{Earlier, Review};
 use crate::engine::verdict::{Hook, Verdict};
 use crate::kubernetes::{field, printable, shell_word};
 use crate::operators::Operator;
-use crate::patch::ownership::receipt::has_receipt;
+use crate::patch::ownership::receipt::{has_receipt, has_unbound_receipt};
 use crate::patch::ownership::{self, Record};
 use crate::patch::resource::{Marked, exposes_mark, holds};
 use crate::patch::{self, MARK_ANNOTATION, Mark, plan};
@@ -125,9 +125,17 @@ fn may_have_missed(stored: &Value, new: &Value) -> bool {
         // Its user may have written the values of the plan into the template, which only a mutation can tell.
         _ if plan::is_unfolded(stored) && ownership::same_template(stored, new) => false,
         _ if before == now => !ownership::same_template(stored, new),
-        // During an upgrade, the mutation may come from a replica that writes no receipts.
-        _ => !Record::of(new).is_some_and(|record| record.is_of_rollout(stored, new)),
+        _ => !is_mutated_by_earlier_release(stored, new),
     }
+}
+
+/// Returns true for the answer of a replica that writes other receipts or none, as there are during an upgrade. A mark that
+/// was copied from another object may look the same, but its values are missing.
+fn is_mutated_by_earlier_release(stored: &Value, new: &Value) -> bool {
+    let is_marked =
+        has_unbound_receipt(stored, new) || Record::of(new).is_some_and(|record| record.is_of_rollout(stored, new));
+    let mark = Mark::of(new);
+    is_marked && mark.entries.iter().all(|(key, entry)| entry.set.is_null() || ownership::holds(new, &mark, key))
 }
 
 /// The names of the owned lines that a mutation would keep, and that the ConfigMap under review lacks.

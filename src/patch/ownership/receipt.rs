@@ -1,8 +1,8 @@
 //! The proof that the mutating webhook answered an update. The validation may reach another replica, and can't repeat the
 //! mutation: by then the user's manifest is mixed with the patch.
 //!
-//! The mark holds it as `"receipt":"9f2c41aa0b7d3e58"`, a digest of the state that the update replaces. So the receipt that
-//! a later update brings along proves nothing, and other webhooks may change the object without voiding it.
+//! The mark holds it as `"receipt":"9f2c41aa0b7d3e58"`, a digest of the object and the state that the update replaces. So the
+//! receipt that another update brings along proves nothing, and other webhooks may change the object without voiding it.
 
 use serde_json::{Value, json};
 
@@ -14,6 +14,11 @@ use crate::kubernetes::{field, json};
 /// Returns true if `new` is the result of a mutation of an update to `stored`.
 pub(crate) fn has_receipt(stored: &Value, new: &Value) -> bool {
     read_receipt(new) == Some(receipt_for(stored))
+}
+
+/// Returns true if `new` has the receipt that 0.5.0 gives, which may also be copied from another object.
+pub(crate) fn has_unbound_receipt(stored: &Value, new: &Value) -> bool {
+    read_receipt(new) == Some(digest(&Value::from(list_state(stored))).into())
 }
 
 /// Returns true if an update leaves the Pod template and the owned values as they are. It then needs no receipt.
@@ -31,8 +36,13 @@ pub(crate) fn keep_receipt(stored: &Value, new: &mut Value) {
 }
 
 fn receipt_for(stored: &Value) -> Value {
-    let mark = field(stored, "/metadata/annotations", ANNOTATION);
-    digest(&json!([mark, json::at(stored, "/metadata/generation")])).into()
+    let mut state = list_state(stored);
+    state.extend(json::at(stored, "/metadata/uid").cloned());
+    digest(&Value::from(state)).into()
+}
+
+fn list_state(stored: &Value) -> Vec<Value> {
+    vec![json!(field(stored, "/metadata/annotations", ANNOTATION)), json!(json::at(stored, "/metadata/generation"))]
 }
 
 #[cfg(test)]
@@ -53,5 +63,14 @@ mod tests {
         let mut returned = first;
         returned["metadata"]["generation"] = json!(3);
         assert!(!has_receipt(&returned, &second), "a rollback brings an earlier mark along");
+    }
+
+    #[test]
+    fn a_receipt_holds_for_one_object() {
+        let [one, other] = ["a", "b"].map(|uid| json!({"metadata": {"uid": uid, "generation": 1}}));
+        let mut updated = one.clone();
+        issue_receipt(&one, &mut updated);
+        assert!(has_receipt(&one, &updated));
+        assert!(!has_receipt(&other, &updated) && !has_unbound_receipt(&other, &updated));
     }
 }
