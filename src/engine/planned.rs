@@ -13,7 +13,7 @@ use super::request::exempt::is_exempt;
 use super::request::intent::Intent;
 use super::request::kind::{RequestKind, why_never_patched};
 use super::request::review::Review;
-use super::request::sender::Sender;
+use super::request::sender::{Sender, read_last_applied};
 use super::verdict::{FIXED, Hook, Operation, Request, Verdict};
 use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen, Snapshot, is_updated_in_place};
 use crate::patch::ownership::{same_template, still_owned};
@@ -23,6 +23,9 @@ use crate::policy::{Mode, Policies};
 
 const UNPLANNED: &str =
     "no plan can hold Plimsoll's values for this workload, so they are written into its Pod template";
+const TEMPLATE_ANNOTATIONS: &str = "/spec/template/metadata/annotations";
+const NULL_ANNOTATIONS: &str = "remove the empty `annotations:` from the Pod template: while Plimsoll is off or down, an \
+    apply would delete the plan with it, and restart the Pods without Plimsoll's values";
 
 /// Unfolds the objects of a request.
 pub(super) fn unfold_request(hook: Hook, sent: &Request) -> Request {
@@ -34,8 +37,10 @@ pub(super) fn unfold_request(hook: Hook, sent: &Request) -> Request {
         }
         // Like the mark, the plan of an update is read from the stored object. A rollout gets a new one.
         (Hook::Mutate, Some(stored)) if has_plan(stored) || has_plan(&sent.object) => {
-            let written = without_plan(&sent.object);
+            let mut written = without_plan(&sent.object);
             if same_template(&written, &without_plan(stored)) {
+                // The request may bring our first answer, to a template that another webhook has changed back since.
+                Mark::copy(stored, &mut written);
                 unfolded(&Arc::new(plan::with_plan_of(written, stored)))
             } else {
                 Arc::new(written)
@@ -125,6 +130,10 @@ fn fold(mutated: Value, sent: &Value, verdict: &mut Verdict) -> Value {
         verdict
             .warnings
             .push(format!("each Pod gets Plimsoll's values when it is created, from the annotation {PLAN}"));
+    }
+    let last_applied = read_last_applied(sent).unwrap_or_default();
+    if folded.as_ref().is_some_and(has_plan) && last_applied.pointer(TEMPLATE_ANNOTATIONS) == Some(&Value::Null) {
+        verdict.warnings.push(NULL_ANNOTATIONS.to_owned());
     }
     verdict.warnings = message::fit(std::mem::take(&mut verdict.warnings));
     folded.unwrap_or_else(|| plan::without_note(mutated))

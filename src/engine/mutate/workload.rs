@@ -2,7 +2,7 @@
 //!
 //! An update may hold our own patch already: another mutating webhook came after us, and the API server asks again. The mark
 //! in a request proves nothing, so the values that it claims are removed and the update is answered as it was the first time.
-//! If that answer owns the same values, it applies again.
+//! If that answer owns the same values, it applies again. A manifest that was copied from a stored object is read likewise.
 
 use std::sync::Arc;
 
@@ -18,7 +18,7 @@ use crate::engine::message::warning::{Applied, warn_briefly, warn_of_fixed, warn
 use crate::engine::operator::rollout::FieldChanges;
 use crate::engine::request::review::{Earlier, Review};
 use crate::engine::verdict::{Hook, Judged, Request, Verdict};
-use crate::patch::ownership;
+use crate::patch::ownership::{self, Record, Update};
 use crate::patch::{self, resource};
 use crate::policy::{Action, Mode, Policies};
 use crate::rules::maxmemory::size::MAXMEMORY;
@@ -51,7 +51,14 @@ fn answer_again(policies: &Policies, review: &Review) -> Option<Verdict> {
     let owned =
         if review.operator.is_some() { resource::still_owned(&patched) } else { ownership::still_owned(&patched) };
     let is_owned = before.keys.iter().all(|key| owned.entries.contains_key(key));
-    is_owned.then(|| Verdict { patch: patch::diff(&request.object, &patched), ..Verdict::default() })
+    let keeps_pods = review.operator.is_none() && ownership::same_template(&patched, stored);
+    // The mark in a copy is outdated from its first apply on, and must not cause a second rollout.
+    if !keeps_pods && matches!(review.update, Some(Update::Unchanged(_))) {
+        return None;
+    }
+    let is_applied_again = keeps_pods && Record::revision_returned_to(stored, &request.object).is_none();
+    (is_owned || is_applied_again)
+        .then(|| Verdict { patch: patch::diff(&request.object, &patched), ..Verdict::default() })
 }
 
 fn patch_workload(policies: &Policies, review: Review) -> Verdict {

@@ -57,9 +57,10 @@ impl Intent {
             return Self::default();
         }
         let is_edit = sender.is_some_and(|sender| sender.edits(request));
+        let opts_out = is_opted_out(received) && !is_opted_out(stored);
         let mut manifests: Vec<Value> = read_last_applied(received).into_iter().chain(manifest).collect();
         if !is_resource {
-            manifests.extend(sender.and_then(|sender| sender.manifest(request)));
+            manifests.extend(sender.and_then(|sender| sender.manifest(request, opts_out)));
         }
         let mut is_taken_over = !is_resource && forget_written(&mut mark, &owned, &manifests);
         if owned.entries.is_empty() && !is_taken_over {
@@ -87,7 +88,10 @@ impl Intent {
                 let asked = field.map_or_else(|| value_of(received, key).cloned(), |field| field.get(received));
                 let asked = asked.as_ref().and_then(bytes);
                 let is_original = asked == entry.was.as_ref().and_then(bytes);
-                lowers_request |= asked.is_some() && asked < bytes(&entry.set) && (is_edit || !is_original);
+                // A copy of the object from before its limit was raised has the request that Plimsoll set then.
+                let is_copied = asked == brought.entries.get(key).and_then(|brought| bytes(&brought.set));
+                lowers_request |=
+                    asked.is_some() && asked < bytes(&entry.set) && !is_copied && (is_edit || !is_original);
             }
         }
         let taken_over = is_taken_over.then(|| {
@@ -95,14 +99,7 @@ impl Intent {
             mark.write(&mut stored);
             Arc::new(stored)
         });
-        Self {
-            is_edit,
-            is_planned: false,
-            opts_out: is_opted_out(received) && !is_opted_out(stored),
-            lowers_request,
-            taken_over,
-            manifests: manifests.into(),
-        }
+        Self { is_edit, is_planned: false, opts_out, lowers_request, taken_over, manifests: manifests.into() }
     }
 
     /// Returns true if the update may change a Pod template that its user left as it was.

@@ -8,7 +8,7 @@ use serde_json::{Map, Value, json};
 use crate::engine::verdict::Request;
 use crate::kubernetes::{field, parse_object, text, tree_bytes};
 use crate::patch::MARK_ANNOTATION;
-use crate::patch::ownership::same_template;
+use crate::patch::ownership::{self, Update, same_template};
 
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 /// The field managers of the commands that change a stored object, and send no manifest.
@@ -33,6 +33,12 @@ impl Sender {
         stored.contains(MARK_ANNOTATION)
     }
 
+    /// Returns true for kubectl. It knows no releases, so nothing says that another object follows this one.
+    pub(crate) fn is_kubectl(&self, request: &Request) -> bool {
+        // Argo CD uses kubectl's name when it migrates an object to server-side apply.
+        self.manager.starts_with("kubectl") && !request.user.contains(":argocd-")
+    }
+
     /// Returns true if a person changes the stored object, as opposed to applying a manifest again.
     pub(crate) fn edits(&self, request: &Request) -> bool {
         EDITORS.contains(&self.manager.as_str()) && mark_of(&request.object).is_some()
@@ -41,8 +47,9 @@ impl Sender {
     /// Returns the part of a Pod template's workload that comes from the sender's manifest.
     ///
     /// When the API server asks a second time, Plimsoll's own patch is in the sender's fields. So this holds only for a
-    /// rollout whose mark is still the stored one.
-    pub(crate) fn manifest(&self, request: &Request) -> Option<Value> {
+    /// rollout whose mark is still the stored one. An update that only lacks owned values is none: another webhook may
+    /// have just replaced one of them.
+    pub(crate) fn manifest(&self, request: &Request, opts_out: bool) -> Option<Value> {
         let (stored, received) = (request.old.as_deref()?, &*request.object);
         if same_template(stored, received) {
             return None;
@@ -54,6 +61,13 @@ impl Sender {
         let sends_all =
             self.is_apply || (self.manager.starts_with("helm") && text(received, "/apiVersion") == "apps/v1");
         if !sends_all || mark_of(received).is_some_and(|mark| Some(mark) != mark_of(stored)) {
+            return None;
+        }
+        // A manifest with a mark is a copy of a stored object, and the values in it are still Plimsoll's.
+        if self.fields["f:metadata"]["f:annotations"].get(format!("f:{MARK_ANNOTATION}")).is_some() {
+            return None;
+        }
+        if !opts_out && matches!(ownership::update(stored, received), Update::Unchanged(_)) {
             return None;
         }
         Some(json!({"kind": received["kind"], "spec": select(&received["spec"], &self.fields["f:spec"])?}))

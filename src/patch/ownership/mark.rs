@@ -112,6 +112,11 @@ impl Mark {
         write_members(object, Map::new());
     }
 
+    /// Gives an object the whole mark of another.
+    pub(crate) fn copy(from: &Value, object: &mut Value) {
+        write_members(object, read_members(from).unwrap_or_default());
+    }
+
     /// What the rules need to know of it.
     #[must_use]
     pub fn owned_values(&self) -> OwnedValues {

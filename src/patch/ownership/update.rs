@@ -35,18 +35,18 @@ pub(crate) fn begin_update(stored: &Value, new: &Value) -> Rollout {
 
 /// Returns the new object with the owned values and the mark of the stored one.
 pub(crate) fn with_owned(stored: &Value, new: &Value) -> Value {
-    let (carried, waiting) = split_mark(stored);
-    let mut copy = put_back(stored, new, &carried, &waiting);
+    let mut copy = put_back(stored, new, &split_mark(stored).0);
     record::put_back(&mut copy, stored);
     copy
 }
 
-/// A copy of the new object with owned values restored from the stored one, unless the user changed them. Waiting
-/// directives keep waiting.
-fn put_back(stored: &Value, new: &Value, carried: &Mark, waiting: &Mark) -> Value {
+/// A copy of the new object with owned values restored from the stored one, unless the user changed them. The entries
+/// that the stored object does not hold stay as they are.
+fn put_back(stored: &Value, new: &Value, carried: &Mark) -> Value {
     let mut copy = new.clone();
     take_out_incomplete(&mut copy, carried);
-    let mut kept = waiting.clone();
+    let mut kept = Mark::of(stored);
+    kept.entries.retain(|key, _| !carried.entries.contains_key(key));
     for (key, entry) in in_stored_order(stored, carried) {
         let is_back = holds(&copy, carried, key)
             || match entry.via {

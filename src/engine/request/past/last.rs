@@ -37,26 +37,27 @@ pub(crate) fn pending_lookups(request: &Request, inventory: &dyn Inventory) -> V
     let mut lookups = Vec::from_iter(pod_lookup(request));
     lookups.extend(name_newest_pod(request, inventory).found().map(Lookup::Object));
     if request.target.kind == "StatefulSet" {
-        // A rollout begins with the last Pod.
+        // A rollout begins with the last Pod, and is stuck at the one that it replaced last.
         let replicas = json::at(&request.object, "/spec/replicas").and_then(Value::as_u64).unwrap_or(1);
-        let last = first_ordinal(&request.object).saturating_add(replicas.saturating_sub(1));
-        let name = format!("{}-{last}", request.target.name);
-        lookups.push(Lookup::Object(ObjectRef::new("v1", "Pod", &request.target.namespace, &name)));
+        let updated = request.old.as_deref().and_then(|old| json::at(old, "/status/updatedReplicas")?.as_u64());
+        for from_end in [1, updated.unwrap_or(1).max(1)] {
+            let ordinal = first_ordinal(&request.object).saturating_add(replicas.saturating_sub(from_end));
+            let name = format!("{}-{ordinal}", request.target.name);
+            let pod = Lookup::Object(ObjectRef::new("v1", "Pod", &request.target.namespace, &name));
+            if !lookups.contains(&pod) {
+                lookups.push(pod);
+            }
+        }
     }
     lookups
 }
 
 /// Returns true if a Pod waits for a node, or if that can't be seen.
 pub(crate) fn has_pending_pod(request: &Request, inventory: &dyn Inventory) -> bool {
-    // A set in the middle of a rollout may be stuck at any Pod.
-    let count = |at| json::at(request.old.as_deref()?, at).and_then(Value::as_u64);
-    let is_stuck = count("/status/updatedReplicas") < count("/status/replicas")
-        && count("/status/readyReplicas") < count("/status/replicas");
-    is_stuck
-        || pending_lookups(request, inventory).iter().any(|lookup| match (lookup, inventory.look(lookup)) {
-            (Lookup::Object(_), Seen::Found(pods)) => pods.iter().any(|pod| text(pod, "/spec/nodeName").is_empty()),
-            (_, seen) => matches!(seen, Seen::Unknown(_)),
-        })
+    pending_lookups(request, inventory).iter().any(|lookup| match (lookup, inventory.look(lookup)) {
+        (Lookup::Object(_), Seen::Found(pods)) => pods.iter().any(|pod| text(pod, "/spec/nodeName").is_empty()),
+        (_, seen) => matches!(seen, Seen::Unknown(_)),
+    })
 }
 
 fn name_newest_pod(request: &Request, inventory: &dyn Inventory) -> Seen<ObjectRef> {
