@@ -5,6 +5,7 @@ pub(super) mod config_map;
 mod kept;
 mod order;
 mod overridden;
+pub(super) mod overruled;
 mod owned;
 pub(super) mod patched;
 pub(super) mod pod;

@@ -9,6 +9,7 @@ use serde_json::Value;
 use super::bounds::Bounds;
 use super::kept::keep_owned;
 use super::order::{await_new_buffers, warn_of_order};
+use super::overruled::overrule_denied;
 use super::owned::{restore_unseen, restores_previous};
 use super::patched::Mutation;
 use super::record::record_rollout;
@@ -98,8 +99,16 @@ fn patch_rollout<'p>(
 
     // A new value would turn an update in place into a restart.
     let mode = policies.mode(policy);
-    if mode != Mode::Enforce || stored.is_some_and(|stored| is_updated_in_place(stored, &rollout.object)) {
-        return keep_without_rules(review, mode, bounds, rollout);
+    let only_keeps = mode != Mode::Enforce || stored.is_some_and(|stored| is_updated_in_place(stored, &rollout.object));
+    let mut warnings = Vec::new();
+    if mode == Mode::Enforce || !is_opted_out(received) {
+        warnings = overrule_denied(policies, review, &bounds, &mut rollout);
+    }
+    if mode == Mode::Observe {
+        warnings.clear();
+    }
+    if only_keeps {
+        return Some(Mutation { warnings, ..keep_without_rules(review, mode, bounds, rollout)? });
     }
 
     // These steps change the object and what is owned in it, so the model is read after them.
@@ -120,7 +129,9 @@ fn patch_rollout<'p>(
         bounds: stored.and(Some(&bounds)),
         ..review.assessor(policies)
     };
-    apply_fixes(&assessor, review, model, rollout)
+    let mut mutation = apply_fixes(&assessor, review, model, rollout)?;
+    mutation.warnings.extend(warnings);
+    Some(mutation)
 }
 
 fn states_of<'a>(review: &'a Review) -> ObjectStates<'a> {

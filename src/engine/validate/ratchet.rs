@@ -14,6 +14,7 @@ use crate::engine::resource::Part;
 use crate::kubernetes::json;
 use crate::patch::ownership::{self, Record};
 use crate::rules::Finding;
+use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::workload::{ExternalSetting, Workload};
 
 /// What is found now, and what was found before the request.
@@ -65,8 +66,8 @@ impl<'a> RolloutHistory<'a> {
 
     /// The stored workload with what held when it rolled out.
     pub(crate) fn part_at_rollout(&self, old: &Workload) -> Option<Part> {
-        let facts = self.record.facts_of_stored(self.stored)?;
-        Some(assume_settings(old.clone(), facts))
+        let settings = self.record.settings_of_stored(self.stored)?;
+        Some(assume_settings(old.clone(), &settings))
     }
 
     /// The stored object with each revision of it to which the update goes back. Only the Pods are gone back to: how many
@@ -74,7 +75,7 @@ impl<'a> RolloutHistory<'a> {
     pub(crate) fn returned_parts(&self) -> Vec<(Arc<Value>, Part)> {
         let new = &self.review.request.object;
         let mut models = Vec::new();
-        for facts in self.record.facts_of_returned(new) {
+        for mut settings in self.record.settings_that_ran(self.stored, new) {
             let mut object = self.stored.clone();
             let template = json::at(new, "/spec/template").cloned().unwrap_or_default();
             if let Some(spec) = object.get_mut("spec").and_then(Value::as_object_mut) {
@@ -82,7 +83,8 @@ impl<'a> RolloutHistory<'a> {
             }
             let object = Arc::new(object);
             if let Some(workload) = self.review.surroundings.read_workload(&object) {
-                models.push((object, assume_settings(Arc::unwrap_or_clone(workload), facts)));
+                settings.retain(|setting| !is_in_template(&workload, setting));
+                models.push((object, assume_settings(Arc::unwrap_or_clone(workload), &settings)));
             }
         }
         models
@@ -94,6 +96,13 @@ pub(crate) fn part_at_last_rollout(review: &Review) -> Option<Part> {
     let (stored, old) = review.old_template()?;
     let record = Record::of(stored)?;
     Some(assume_settings(old.clone(), record.facts_of_stored(stored)?))
+}
+
+/// Returns true for a maxmemory that the Pod template itself decides.
+fn is_in_template(workload: &Workload, setting: &ExternalSetting) -> bool {
+    let server = workload.servers().find(|server| server.name == setting.container);
+    let maxmemory = server.and_then(|server| server.config.as_ref()?.maxmemory.value());
+    setting.name == MAXMEMORY && maxmemory.is_some_and(|maxmemory| maxmemory.origin.object == workload.object)
 }
 
 fn assume_settings(mut workload: Workload, facts: &[ExternalSetting]) -> Part {

@@ -15,6 +15,7 @@ use super::mark::{Key, Mark, read_record, write_record};
 use super::owned::still_owned;
 use super::past_revision::PastRevision;
 use crate::kubernetes::list;
+use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::workload::ExternalSetting;
 
 /// As many as Kubernetes keeps of a workload (`revisionHistoryLimit`, where unset).
@@ -128,6 +129,25 @@ impl Record {
         self.revisions.iter().filter(move |revision| revision.pod == pod).map(|revision| revision.facts.as_slice())
     }
 
+    /// Lists the settings that the Pods of `new` have run with. An update that changes only labels or annotations goes
+    /// back to no earlier revision, unless it has the very template of one.
+    pub(crate) fn settings_that_ran(&self, stored: &Value, new: &Value) -> Vec<Vec<ExternalSetting>> {
+        let pod = Digests::of(new, &still_owned(new)).pod;
+        let running = PastRevision::of(stored);
+        let is_restart = running.pod == pod && Self::revision_returned_to(stored, new).is_none();
+        let mut revisions = std::iter::once(running).chain(self.ran.iter().filter_map(PastRevision::parse));
+        let owned = revisions.find(|revision| revision.pod == pod && !list_maxmemory(&revision.mark).is_empty());
+        let owned = owned.map(|revision| revision.mark).unwrap_or_default();
+        let count = if is_restart { 1 } else { MAX_REVISIONS };
+        self.facts_of_returned(new).take(count).map(|facts| with_owned_maxmemory(facts, &owned)).collect()
+    }
+
+    /// Returns the settings that the Pods of the stored object started with; `None` if nothing is known of them.
+    pub(crate) fn settings_of_stored(&self, stored: &Value) -> Option<Vec<ExternalSetting>> {
+        let settings = with_owned_maxmemory(self.facts_of_stored(stored).unwrap_or_default(), &still_owned(stored));
+        if settings.is_empty() { None } else { Some(settings) }
+    }
+
     fn to_json(&self) -> Value {
         let seen: Vec<Value> = self.revisions.iter().map(Revision::to_json).collect();
         let mut record = json!({"template": self.template, "seen": seen});
@@ -159,6 +179,23 @@ impl Revision {
         }
         value
     }
+}
+
+/// Adds the owned maxmemory to the facts of a revision. The record leaves it out, and a ConfigMap may have got one since.
+fn with_owned_maxmemory(facts: &[ExternalSetting], owned: &Mark) -> Vec<ExternalSetting> {
+    let mut settings = list_maxmemory(owned);
+    settings.retain(|owned| !facts.iter().any(|fact| fact.container == owned.container && fact.name == owned.name));
+    settings.extend_from_slice(facts);
+    settings
+}
+
+fn list_maxmemory(owned: &Mark) -> Vec<ExternalSetting> {
+    let mut settings = Vec::new();
+    for (key, entry) in owned.entries.iter().filter(|(key, _)| key.path == MAXMEMORY) {
+        let value = entry.set.as_str().map(str::to_owned);
+        settings.push(ExternalSetting { container: key.container.clone(), name: key.path.clone(), value });
+    }
+    settings
 }
 
 /// Returns the directives that had a value.

@@ -111,6 +111,79 @@ fn a_config_map_alone_is_warned_of_with_what_the_next_rollout_meets() {
     assert_denied(&namespace.apply(&restarted, Some(&stored)).1);
 }
 
+/// Returns a set with Plimsoll's maxmemory, whose ConfigMap has got this one since.
+fn bounded_by_us(namespace: &mut Namespace, maxmemory: &str) -> Arc<Value> {
+    namespace.apply(&in_namespace(config_map("cart", "appendonly no\n"), "shop"), None);
+    let (stored, _) = namespace.apply(&set("none"), None);
+    namespace.apply(&conf(maxmemory), None);
+    stored
+}
+
+fn args(set: &Value) -> &Value {
+    &set["spec"]["template"]["spec"]["containers"][0]["args"]
+}
+
+#[test]
+fn our_maxmemory_stays_over_one_that_would_be_denied() {
+    for mode in ["enforce", "warn"] {
+        let mut namespace = production();
+        let stored = bounded_by_us(&mut namespace, "1gb");
+        namespace.policies = policies_with_only("production", &RULES, &format!("mode: {mode}"));
+        let mut restarted = (*stored).clone();
+        restarted["spec"]["template"]["metadata"]["annotations"]["restartedAt"] = json!("now");
+        let mut upgraded = set("none");
+        upgraded["spec"]["template"]["spec"]["containers"][0]["image"] = json!("redis:7.4.2");
+        for update in [restarted, set("1gb"), upgraded] {
+            let told = namespace.decide(Hook::Mutate, &Namespace::request(&Arc::new(update.clone()), Some(&stored)));
+            assert!(told.warnings.concat().contains("keeps its maxmemory 192mb"), "{:?}", told.warnings);
+            let (updated, verdict) = namespace.apply(&update, Some(&stored));
+            assert_eq!((args(&updated), verdict.denial), (args(&stored), None), "{mode}");
+            assert_eq!(namespace.apply(&update, Some(&updated)).0, updated);
+        }
+        namespace.apply(&conf("100mb"), None);
+        assert_eq!(args(&namespace.apply(&set("100mb"), Some(&stored)).0), args(&set("100mb")), "it fits");
+    }
+}
+
+#[test]
+fn our_maxmemory_follows_a_lower_limit_while_it_stays() {
+    let mut namespace = production();
+    let stored = bounded_by_us(&mut namespace, "1gb");
+    let mut lowered = set("none");
+    lowered["spec"]["template"]["spec"]["containers"][0]["resources"] = json!({"limits": {"memory": "128Mi"}});
+    assert_eq!(args(&namespace.apply(&lowered, Some(&stored)).0)[2], "96mb");
+}
+
+#[test]
+fn a_rollout_is_denied_where_the_config_map_overrides_our_maxmemory() {
+    let scripted = |checksum: &str| {
+        let mut set = set(checksum);
+        set["spec"]["template"]["spec"]["containers"][0]["command"] = json!(["sh", "/conf/start.sh"]);
+        set
+    };
+    let script = |flags: &str| {
+        let mut conf = in_namespace(config_map("cart", "appendonly no\n"), "shop");
+        conf["data"]["start.sh"] = json!(format!("exec redis-server \"$@\" {flags}"));
+        conf
+    };
+    let mut namespace = production();
+    namespace.apply(&script(""), None);
+    let (stored, _) = namespace.apply(&scripted("1"), None);
+    assert!(mark(&stored).as_str().unwrap().contains(r#""set":"192mb""#), "{stored:#}");
+    namespace.apply(&script("--maxmemory 1gb"), None);
+    assert_denied(&namespace.apply(&scripted("2"), Some(&stored)).1);
+}
+
+#[test]
+fn a_restart_goes_back_to_no_earlier_revision() {
+    let mut namespace = Namespace::with_only("baseline", &RULES);
+    let (first, _) = upgrade(&mut namespace, "1gb", None);
+    let (second, _) = upgrade(&mut namespace, "100mb", Some(&first));
+    namespace.policies = policies_with_only("production", &RULES, "");
+    namespace.apply(&conf("1gb"), None);
+    assert_denied(&namespace.apply(&set("another"), Some(&second)).1);
+}
+
 #[test]
 fn a_new_policy_denies_no_rollout_that_changes_nothing_else() {
     let mut namespace = Namespace::with_only("baseline", &RULES);
