@@ -52,9 +52,10 @@ struct Entry<'a> {
     fields_v1: &'a RawValue,
 }
 
-/// Reads the sender of an update to a marked object; `None` for any other request, and if it does not say.
+/// Reads the sender of a ConfigMap, or of an update to a marked object; `None` for any other request, and if it does not say.
 pub(super) fn read_sender(request: &AdmissionRequest<'_>, body: &[u8]) -> Option<Sender> {
-    if body.len() > MAX_BODY || !Sender::matters_to(request.old_object?.get()) {
+    let is_marked = || request.old_object.is_some_and(|stored| Sender::matters_to(stored.get()));
+    if body.len() > MAX_BODY || !(&*request.kind.kind == "ConfigMap" || is_marked()) {
         return None;
     }
     let Request { options, object } = serde_json::from_slice::<Review>(body).ok()?.request;

@@ -118,7 +118,7 @@ pub(crate) use self::step_edits::Recipient;
 pub(crate) use self::transition::{
     Applier, ApplyMode, DroppedObject, OnRefusal, Relocation, Teardown, TeardownCause, Tool, Transition,
 };
-pub(crate) use self::violation::{BriefWording, Message, Violation};
+pub(crate) use self::violation::{BriefWording, Message, Violation, WhenLoaded};
 pub use self::withheld::{ADOPT, Withheld};
 
 /// The rules of each group. The order is that of every table we print.

@@ -32,6 +32,8 @@ pub(crate) struct Violation {
     pub(crate) is_waived: bool,
     /// True for a case that only `check --before` finds, although its rule also runs at admission.
     pub(crate) is_only_in_files: bool,
+    /// The harm of its line, if that is certain enough to refuse a ConfigMap for it.
+    pub(crate) when_loaded: Option<WhenLoaded>,
     /// The name of the container that it is about.
     pub(crate) container: Option<String>,
     /// The words that name a part of an operator's resource. They take the place of the container, which the user never named.
@@ -49,6 +51,13 @@ pub(crate) struct Violation {
     effect: Option<&'static str>,
     opening: Opening,
     reason_style: ReasonStyle,
+}
+
+/// The fate of a server that loads a line. A Pod loads its ConfigMaps at each restart, without any rollout.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum WhenLoaded {
+    Exits,
+    OutgrowsLimit,
 }
 
 /// The sentences that the brief text prints in place of a finding's own; `None` where they are the same.
@@ -290,6 +299,7 @@ impl From<Finding> for Violation {
             purpose_source: None,
             is_waived: false,
             is_only_in_files: false,
+            when_loaded: None,
             container: None,
             component: None,
             rests_on_replicas: false,

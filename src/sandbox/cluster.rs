@@ -163,7 +163,7 @@ impl Cluster {
                 "object": new,
                 "oldObject": old,
                 "dryRun": false,
-                "options": null,
+                "options": {"fieldManager": "kubectl-client-side-apply"},
             },
         });
         let began = Instant::now();

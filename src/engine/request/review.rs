@@ -25,6 +25,7 @@ use crate::rules::{Lifecycle, ruleset};
 use crate::workload::{Reading, Surroundings, Workload};
 
 /// One request with all that it touches, as far as an inventory holds it.
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct Review<'a> {
     pub(crate) hook: Hook,
     pub(crate) request: &'a Request,
@@ -60,6 +61,8 @@ pub(crate) struct Review<'a> {
     pub(super) sentinel_lookups: Vec<Lookup>,
     /// Whether it is a dry run of an apply, which may change other objects too.
     pub(crate) is_dry_run: bool,
+    /// Whether kubectl sends it, and no tool that deploys whole releases.
+    pub(crate) is_by_kubectl: bool,
     /// The rules that a validation runs. A simulation needs fewer than a user does.
     pub(crate) scope: Scope<'a>,
     /// Whether nothing that could be seen changes the verdict: it passes.
@@ -144,6 +147,7 @@ impl<'a> Review<'a> {
             undecided: Vec::new(),
             sentinel_lookups: Vec::new(),
             is_dry_run: false,
+            is_by_kubectl: false,
             scope: Scope::All,
             passes: is_kept || is_part_of_deletion(request) || (operator.is_some() && is_bookkeeping(request)),
         }

@@ -1,5 +1,6 @@
 //! What comes of a finding: the action of the policy, capped by the door, then by the ratchet.
 
+use super::bad_config_map::{is_in_config_map, may_be_refused};
 use super::caps::strongest_action;
 use super::ratchet::Before;
 use crate::engine::assess::assessment::Assessment;
@@ -13,12 +14,12 @@ use crate::policy::{Action, Replaces};
 
 /// The policy's action, capped by the door and by the ratchet. Off for what is not this request's doing.
 pub(super) fn action_at_admission(review: &Review, one: &Assessment, before: &Before) -> Action {
-    let is_created = review.request.operation == Operation::Create;
+    let is_new_workload = review.request.operation == Operation::Create && review.kind == RequestKind::Workload;
     let is_old = before.holds(&one.violation) || (one.holds.contains(&Hold::RanAsItIs) && !review.past.is_forgeable);
     if is_old && review.kind.is_judged_by_workloads() {
         return Action::Off;
     }
-    if one.violation.needs.is_some() && is_created && review.kind == RequestKind::Workload {
+    if one.violation.needs.is_some() && (is_new_workload || is_in_config_map(review, one)) {
         return Action::Warn;
     }
     let action = action_when_new(review, one);
@@ -28,7 +29,10 @@ pub(super) fn action_at_admission(review: &Review, one: &Assessment, before: &Be
 
 /// The policy's action, capped by the door: what a finding gets if nothing of its workload ran yet.
 pub(super) fn action_when_new(review: &Review, one: &Assessment) -> Action {
-    let action = action_without_fix(one).min(strongest_action(review.kind, review.request, &one.violation));
+    let mut action = action_without_fix(one);
+    if !may_be_refused(review, one) {
+        action = action.min(strongest_action(review.kind, review.request, &one.violation));
+    }
     // A Service is never denied, so the answer is the same whichever of the two objects comes second.
     let is_of_service = review.new.get(one.part).is_some_and(|part| is_in_unnamed_service(&one.violation, &part.model));
     if is_of_service { action.min(Action::Warn) } else { action }

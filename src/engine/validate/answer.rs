@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::bad_config_map::explain_refusal;
 use super::stored_config::{explain_half_applied, explain_stored_config};
 use crate::engine::message;
 use crate::engine::message::quotes::Quotes;
@@ -18,8 +19,10 @@ const MAX_DENIAL_LINES: usize = 50;
 
 /// The verdict on a request.
 pub(super) fn build_verdict(judged: Vec<Judged>, warnings: Vec<String>, review: &Review, is_brief: bool) -> Verdict {
-    let mut lines = list_denials(&select_findings(&judged, Action::Deny, review), &review.request.target, is_brief);
+    let denied = select_findings(&judged, Action::Deny, review);
+    let mut lines = list_denials(&denied, &review.request.target, is_brief);
     if !lines.is_empty() {
+        lines.extend(explain_refusal(review, &denied));
         let stored_config = explain_stored_config(review, &judged);
         if is_brief {
             lines.extend(stored_config.or_else(|| explain_half_applied(review, &judged)));

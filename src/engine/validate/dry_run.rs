@@ -16,7 +16,7 @@ use crate::engine::resource::{Part, Resource, expand_parts};
 use crate::engine::verdict::Judged;
 use crate::kubernetes::{Kind, Layered, Lookup, Seen, Snapshot};
 use crate::policy::{Action, Policies, Target};
-use crate::rules::Finding;
+use crate::rules::{Finding, WhenLoaded};
 
 /// Turns the denials that depend on other objects into warnings, and returns the warning that says so.
 pub(super) fn defer_denials(policies: &Policies, review: &Review, judged: &mut [Judged]) -> Option<String> {
@@ -51,7 +51,7 @@ pub(super) fn defer_denials(policies: &Policies, review: &Review, judged: &mut [
     })
 }
 
-fn is_denied(judged: &Judged) -> bool {
+pub(super) fn is_denied(judged: &Judged) -> bool {
     judged.action == Action::Deny && judged.suppressed_by.is_none()
 }
 
@@ -64,7 +64,7 @@ fn denials_of_workload_alone(assessor: &Assessor, review: &Review) -> Vec<Findin
         OtherWorkloads::default().add_sentinels_to(&mut alone);
         parts.push(Part::plain(alone));
     }
-    find_denials(assessor, Resource { object, parts: &parts })
+    list_denials(assessor.assess(Resource { object, parts: &parts }))
 }
 
 /// Judges the readers of the ConfigMap under review without the tags of their images: the same apply may upgrade them.
@@ -82,7 +82,10 @@ fn denials_in_any_version(assessor: &Assessor, review: &Review) -> Vec<Finding> 
         if let Some(workload) = policies.read_workload(&Arc::new(untagged), &after) {
             let policy = Some(policies.of(&Target::workload(&related.workload, &related.object)));
             let resource = Resource { object: &related.object, parts: &[Part::plain(Arc::new(workload))] };
-            denials.extend(find_denials(&Assessor { policy, ..*assessor }, resource));
+            let mut found = Assessor { policy, ..*assessor }.assess(resource);
+            // The same apply may raise the limit too.
+            found.retain(|one| one.violation.when_loaded != Some(WhenLoaded::OutgrowsLimit));
+            denials.extend(list_denials(found));
         }
     }
     denials
@@ -93,9 +96,8 @@ fn without_tag(image: &str) -> &str {
     image.rsplit_once(':').filter(|(_, tag)| !tag.contains('/')).map_or(image, |(name, _)| name)
 }
 
-fn find_denials(assessor: &Assessor, resource: Resource) -> Vec<Finding> {
-    let found = assessor.assess(resource).into_iter();
-    found.filter(|one| action_without_fix(one) == Action::Deny).map(Assessment::into_finding).collect()
+fn list_denials(found: Vec<Assessment>) -> Vec<Finding> {
+    found.into_iter().filter(|one| action_without_fix(one) == Action::Deny).map(Assessment::into_finding).collect()
 }
 
 /// Returns an inventory in which every object is unknown. A namespace without LimitRanges stays so: else no dry run could

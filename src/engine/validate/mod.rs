@@ -2,6 +2,7 @@
 
 mod action;
 mod answer;
+mod bad_config_map;
 mod brief;
 mod caps;
 mod copied_images;
@@ -23,7 +24,7 @@ use self::action::{action_at_admission, action_when_new, action_without_fix};
 use self::answer::{build_verdict, warn_of_findings};
 use self::brief::warn_of_worst;
 use self::copied_images::warn_of_copied_images;
-use self::dry_run::defer_denials;
+use self::dry_run::{defer_denials, is_denied};
 use self::lower_maxmemory::warn_of_lower_maxmemory;
 use self::missed_mutation::explain_unmutated;
 use self::missed_update::{MissedUpdate, check_missed_update};
@@ -140,7 +141,10 @@ fn explain_waived_denial(policies: &Policies, review: &Review, findings: &Findin
 /// Warnings that belong to no finding: what a ConfigMap does to later rollouts, or a workload to its quota and its servers.
 fn warn_of_side_effects(policies: &Policies, review: &Review, judged: &[Judged]) -> Vec<String> {
     if review.kind == RequestKind::ConfigMap {
-        return [hidden_directives(review), warn_of_next_rollouts(policies, review, judged)].concat();
+        if judged.iter().any(is_denied) {
+            return Vec::new();
+        }
+        return [hidden_directives(policies, review), warn_of_next_rollouts(policies, review, judged)].concat();
     }
     let mut warnings = Vec::from_iter(review.assessor(policies).warn_of_early_raise(&review.request.object));
     warnings.extend(warn_of_shortage(policies, review));

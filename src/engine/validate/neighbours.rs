@@ -1,23 +1,28 @@
 //! A ConfigMap, a Service or a claim, judged by the workloads around it: with it as it will be, and as it was.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use serde_json::Value;
+
+use super::bad_config_map::is_in_config_map;
 use super::ratchet::Findings;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::findings::charts::ChartWording;
-use crate::engine::findings::evaluate::unnamed_findings;
+use crate::engine::findings::evaluate::{Scope, unnamed_findings};
+use crate::engine::mutate::bounds::bound_of;
+use crate::engine::mutate::overruled::{find_unfit_maxmemory, is_denied};
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::related::{RelatedWorkload, exposed_resources};
 use crate::engine::request::review::Review;
 use crate::engine::resource::{Part, Resource, expand_parts};
 use crate::engine::verdict::Operation;
-use crate::kubernetes::{Kind, Layered, Lookup, ObjectRef};
-use crate::patch::ownership;
+use crate::kubernetes::{Kind, Layered, Lookup, ObjectRef, plain};
+use crate::patch::{Key, ownership};
 use crate::policy::{Policies, Target};
 use crate::rules::Lifecycle;
-use crate::workload::{Container, Workload};
+use crate::rules::maxmemory::size::MAXMEMORY;
+use crate::workload::Workload;
 
 /// The findings on the workloads around a ConfigMap, Service or claim, with it as it will be and as it was.
 pub(super) fn neighbour_findings<'a>(policies: &'a Policies, review: &Review) -> Findings<'a> {
@@ -45,7 +50,19 @@ pub(super) fn neighbour_findings<'a>(policies: &'a Policies, review: &Review) ->
         };
         let resource = Resource { object, parts: &parts };
         let mut seen = assessor.assess(resource);
-        seen.retain(|one| one.violation.needs.is_none());
+        // A line that redis-server may refuse is news to the ConfigMap's author; other unknown facts are not.
+        seen.retain(|one| {
+            one.violation.needs.is_none() || (one.violation.fact.is_none() && is_in_config_map(review, one))
+        });
+        if review.kind == RequestKind::ConfigMap
+            && let Some(bare) = without_owned(object)
+        {
+            let mut hidden = find_hidden(&assessor, &bare);
+            hidden.retain(|one| !seen.iter().any(|other| other.violation.is_same(&one.violation)));
+            seen.extend(hidden);
+            let found = find_hidden(&Assessor { surroundings: before, ..assessor }, &bare);
+            findings.before.found.extend(found.into_iter().map(Assessment::into_finding));
+        }
         ChartWording::rewrite_all(&assessor, resource, &mut seen);
         findings.now.extend(seen);
         let earlier = Vec::from_iter(before.read_workload(object).map(Part::plain));
@@ -65,29 +82,52 @@ pub(super) fn neighbour_findings<'a>(policies: &'a Policies, review: &Review) ->
     findings
 }
 
-/// Warns about directives that a ConfigMap now sets, but that owned ones override until the next rollout.
-pub(super) fn hidden_directives(review: &Review) -> Vec<String> {
+/// Warns about directives that a ConfigMap now sets, but that owned ones override.
+pub(super) fn hidden_directives(policies: &Policies, review: &Review) -> Vec<String> {
     let before = before_request(review);
     let after = Layered::with(review.surroundings.inventory, Arc::clone(&review.request.object));
     let (before, after) = (review.surroundings.with(&before), review.surroundings.with(&after));
     let mut warnings = Vec::new();
-    for RelatedWorkload { object, .. } in &review.related {
-        let carried = ownership::still_owned(object);
-        let entries = carried.entries.iter().filter(|(_, entry)| entry.via.is_some());
-        let names: BTreeSet<String> = entries.map(|(key, _)| key.path.clone()).collect();
-        if names.is_empty() {
-            continue;
-        }
-        let bare = Arc::new(ownership::roll_out(object, carried).object);
-        let (before, after) = (before.read_workload(&bare), after.read_workload(&bare));
-        for name in
-            names.iter().filter(|name| read_values(after.as_deref(), name) != read_values(before.as_deref(), name))
-        {
-            let object = ObjectRef::of(object);
-            warnings.push(format!("{name} takes effect at the next rollout of {}/{}", object.kind, object.name));
+    for RelatedWorkload { workload, object } in &review.related {
+        let Some(bare) = without_owned(object) else { continue };
+        let (old, new) = (before.read_workload(&bare), after.read_workload(&bare));
+        let policy = Some(policies.of(&Target::workload(workload, object)));
+        let unfit = find_hidden(&Assessor { policy, scope: Scope::Staged, ..Assessor::new(policies, after) }, &bare);
+        let ObjectRef { kind, name, .. } = &workload.object;
+        for (key, entry) in ownership::still_owned(object).entries {
+            let value = read_value(new.as_deref(), &key);
+            if entry.via.is_none()
+                || value == read_value(old.as_deref(), &key)
+                || value == read_value(Some(workload), &key)
+            {
+                continue;
+            }
+            let is_denied = unfit.iter().any(|one| one.violation.subject == key.container && is_denied(policies, one));
+            let is_unbounded = bound_of(new.as_deref(), &key.container).is_none();
+            warnings.push(if key.path == MAXMEMORY && (is_denied || is_unbounded) {
+                format!(
+                    "{kind}/{name} keeps Plimsoll's maxmemory {} until this ConfigMap has one that fits its limit",
+                    plain(&entry.set)
+                )
+            } else {
+                format!("{} takes effect at the next rollout of {kind}/{name}", key.path)
+            });
         }
     }
     warnings
+}
+
+/// Returns a workload as its next rollout begins; `None` if it has no owned directive.
+fn without_owned(object: &Value) -> Option<Arc<Value>> {
+    let carried = ownership::still_owned(object);
+    let has_directives = carried.entries.values().any(|entry| entry.via.is_some());
+    has_directives.then(|| Arc::new(ownership::roll_out(object, carried).object))
+}
+
+/// Lists the findings on a maxmemory that an owned one may hide.
+fn find_hidden<'p>(assessor: &Assessor<'p, '_>, bare: &Arc<Value>) -> Vec<Assessment<'p>> {
+    let Some(model) = assessor.surroundings.read_workload(bare) else { return Vec::new() };
+    find_unfit_maxmemory(assessor, bare, &model)
 }
 
 /// What there was before a request.
@@ -98,12 +138,9 @@ fn before_request<'a>(review: &Review<'a>) -> Layered<'a> {
     }
 }
 
-/// The value of a directive in each server, as far as it can be seen.
-fn read_values(workload: Option<&Workload>, directive: &str) -> Option<Vec<Option<String>>> {
-    workload.map(|workload| workload.servers().map(|server| read_value(server, directive)).collect())
-}
-
-fn read_value(server: &Container, directive: &str) -> Option<String> {
-    let setting = server.config.as_ref()?.directive(directive);
+/// The value of a directive in a server, as far as it can be seen.
+fn read_value(workload: Option<&Workload>, key: &Key) -> Option<String> {
+    let server = workload?.servers().find(|server| server.name == key.container)?;
+    let setting = server.config.as_ref()?.directive(&key.path);
     Some(setting.value()?.value.clone())
 }

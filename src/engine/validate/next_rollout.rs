@@ -11,7 +11,9 @@ use crate::engine::simulate::ask;
 use crate::engine::verdict::Judged;
 use crate::kubernetes::{Layered, ObjectRef, json};
 use crate::operators::operator_of;
-use crate::policy::{Action, Policies};
+use crate::policy::{Action, Policies, Target};
+use crate::rules::maxmemory::size::MAXMEMORY;
+use crate::rules::{self, Stage, ruleset};
 
 /// What `kubectl rollout restart` changes.
 const RESTARTED: &str = "kubectl.kubernetes.io/restartedAt";
@@ -39,18 +41,34 @@ pub(crate) fn warn_of_next_rollouts(policies: &Policies, review: &Review, judged
         let Some(restarted) = restart_pods(object) else { continue };
         let outcome = ask(policies, &Arc::new(restarted), Some(object), &after);
         let ObjectRef { kind, name, .. } = &workload.object;
-        for (met, happens) in [(&outcome.denied, "will be denied"), (&outcome.patched, "fixes it")] {
+        // A release applies its ConfigMaps first, so a higher limit may be on its way.
+        let ruleset = policies.of(&Target::workload(workload, object)).ruleset;
+        let may_fit = ruleset::refuses_bad_config_maps(ruleset)
+            && rules.iter().all(|rule| is_too_high(rule) || !outcome.denied.contains(*rule));
+        let denied = if may_fit { "will be denied unless it raises the limit" } else { "will be denied" };
+        for (met, happens) in [(&outcome.denied, denied), (&outcome.patched, "fixes it")] {
             let met: Vec<&str> = rules.iter().copied().filter(|rule| met.contains(*rule)).collect();
             if !met.is_empty() {
                 warnings.push(format!("{}: the next rollout of {kind}/{name} {happens}", met.join(", ")));
             }
         }
-        if rules.iter().any(|rule| outcome.denied.contains(*rule)) {
+        if rules.iter().any(|rule| outcome.denied.contains(*rule) || is_unbounded(rule)) {
             warnings
                 .push(format!("any Pod of {kind}/{name} that restarts loads this ConfigMap, even without a rollout"));
         }
     }
     warnings
+}
+
+/// Returns true for the rule on a maxmemory that is too high.
+fn is_too_high(rule: &str) -> bool {
+    rules::entry(rule)
+        .is_some_and(|entry| entry.info.stage == Some(Stage::Maxmemory) && entry.info.adds_directive.is_none())
+}
+
+/// Returns true for the rule on a missing maxmemory.
+fn is_unbounded(rule: &str) -> bool {
+    rules::entry(rule).is_some_and(|entry| entry.info.adds_directive == Some(MAXMEMORY))
 }
 
 fn is_reported(judged: &Judged) -> bool {

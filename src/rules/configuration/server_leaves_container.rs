@@ -11,7 +11,7 @@ use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{MountedFile, Scene, StartVariant};
 use crate::rules::step::Step;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::violation::{Message, Violation, WhenLoaded};
 
 rule! {
     /// `daemonize yes` makes the container exit
@@ -72,7 +72,9 @@ impl SceneRule for ServerLeavesContainer {
                 "with `daemonize yes` its process exits at once, and is restarted in a loop",
             );
             let fix = Step::directive("daemonize", "no");
-            findings.push(Self::finding(workload, &redis.name, first.place_of("daemonize"), message).fix(fix));
+            let mut finding = Self::finding(workload, &redis.name, first.place_of("daemonize"), message).fix(fix);
+            finding.when_loaded = Some(WhenLoaded::Exits);
+            findings.push(finding);
         }
     }
 }

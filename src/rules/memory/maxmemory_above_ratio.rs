@@ -17,7 +17,7 @@ use crate::rules::rule::ModelRule;
 use crate::rules::ruleset::{admits_up_to_ratio, judges_by_resilient_line};
 use crate::rules::scene::Scene;
 use crate::rules::step::Step;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::violation::{Message, Violation, WhenLoaded};
 use crate::workload::{Container, FactName, Workload};
 
 rule! {
@@ -139,6 +139,7 @@ impl MaxmemoryAboveRatio {
                 .severity(severity)
                 .gap(share(maxmemory - allowed, allowed))
                 .fix(lower_maxmemory(context, workload, server, maxmemory));
+            finding.when_loaded = (maxmemory >= limit).then_some(WhenLoaded::OutgrowsLimit);
             finding.rests_on_replicas = maxmemory <= by_ratio;
             finding.is_never_denied = line == Line::ResilientAdvised && maxmemory <= by_ratio;
             if let Some(limit) = written {

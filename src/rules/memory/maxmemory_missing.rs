@@ -18,7 +18,7 @@ use crate::rules::rule::{Described, ModelRule};
 use crate::rules::same_cause::SameCause;
 use crate::rules::scene::Scene;
 use crate::rules::step::Step;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::violation::{Message, Violation, WhenLoaded};
 use crate::workload::{Container, Fact, FactName, Workload, Wrong};
 
 rule! {
@@ -109,12 +109,12 @@ impl MaxmemoryMissing {
                 _ => Message::of_container(&server.name, format!("runs a Redis server without maxmemory{zero}")),
             };
             let fix = derive(context, workload, server, is_followed);
-            findings.push(
-                Self::finding(workload, &server.name, place, message)
-                    .effect("it can be OOMKilled as its data grows")
-                    .fix(fix)
-                    .gap(1.0),
-            );
+            let mut finding = Self::finding(workload, &server.name, place, message)
+                .effect("it can be OOMKilled as its data grows")
+                .fix(fix)
+                .gap(1.0);
+            finding.when_loaded = is_zero.then_some(WhenLoaded::OutgrowsLimit);
+            findings.push(finding);
         }
     }
 }

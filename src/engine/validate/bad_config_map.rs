@@ -1,0 +1,128 @@
+//! A ConfigMap that is refused for what a Pod would load at its next restart, and the lines that end such a denial.
+
+use serde_json::Value;
+
+use crate::engine::assess::assessment::Assessment;
+use crate::engine::mutate::config_map::is_ready;
+use crate::engine::request::kind::{RequestKind, is_by_operator};
+use crate::engine::request::related::RelatedWorkload;
+use crate::engine::request::review::Review;
+use crate::kubernetes::{ObjectRef, json, printable};
+use crate::patch::ownership::Record;
+use crate::rules::maxmemory::size::MAXMEMORY;
+use crate::rules::{self, Finding, Stage, WhenLoaded, ruleset};
+
+/// Words in the names of the annotations by which charts restart Pods when a ConfigMap changes.
+const CHECKSUM_WORDS: [&str; 4] = ["checksum", "hash", "sha", "digest"];
+
+/// Returns true if the ConfigMap under review may be denied for a finding, although the rule's own cap is a warning.
+pub(super) fn may_be_refused(review: &Review, one: &Assessment) -> bool {
+    if !is_in_config_map(review, one) || is_by_operator(review.request) {
+        return false;
+    }
+    match one.violation.when_loaded {
+        Some(WhenLoaded::Exits) => true,
+        // A release may raise the limit with its next object.
+        Some(WhenLoaded::OutgrowsLimit) => review.is_by_kubectl && !is_put_back(review, &one.violation),
+        None => false,
+    }
+}
+
+/// Returns true for a finding on a line of the ConfigMap under review, under a ruleset that refuses bad ones.
+pub(super) fn is_in_config_map(review: &Review, one: &Assessment) -> bool {
+    let object = &one.violation.at.object;
+    review.kind == RequestKind::ConfigMap
+        && ruleset::refuses_bad_config_maps(one.policy.ruleset)
+        && object.kind == "ConfigMap"
+        && object.name == review.request.target.name
+}
+
+/// Returns true if a deleted ConfigMap comes back with the maxmemory that the Pods run with, or may run with. Without it
+/// they could not start again.
+fn is_put_back(review: &Review, finding: &Finding) -> bool {
+    let Some(RelatedWorkload { workload, object }) = find_reader(review, finding) else { return false };
+    if review.request.old.is_some() {
+        return false;
+    }
+    let record = Record::of(object);
+    let mut at_rollout = record.as_ref().and_then(|record| record.facts_of_stored(object)).into_iter().flatten();
+    match at_rollout.find(|setting| setting.container == finding.subject && setting.name == MAXMEMORY) {
+        Some(setting) => workload.outside_facts().contains(setting),
+        None => is_ready(object),
+    }
+}
+
+fn find_reader<'r>(review: &'r Review, finding: &Finding) -> Option<&'r RelatedWorkload> {
+    review.related.iter().find(|related| related.workload.object == finding.workload)
+}
+
+/// Returns the lines that say how to get a denied ConfigMap in, and what the denial does not stop.
+pub(super) fn explain_refusal(review: &Review, denied: &[&Finding]) -> Vec<String> {
+    let mut lines = Vec::new();
+    if review.kind != RequestKind::ConfigMap {
+        return lines;
+    }
+    let on_maxmemory = denied
+        .iter()
+        .find(|finding| rules::entry(&finding.rule).is_some_and(|entry| entry.info.stage == Some(Stage::Maxmemory)));
+    if let Some(finding) = on_maxmemory {
+        let ObjectRef { kind, name, .. } = &finding.workload;
+        let risk = if is_overridden(review, finding) {
+            format!("Only Plimsoll's argument would keep {kind}/{name} from loading this maxmemory")
+        } else {
+            format!("Any Pod of {kind}/{name} that restarts would load this maxmemory, even without a rollout")
+        };
+        lines.push(format!(
+            "{risk}. Set one that fits the limit, or raise the limit first and then apply this ConfigMap"
+        ));
+    }
+    if let Some(reader) = review.related.iter().find(|related| has_checksum(&related.object)) {
+        let ObjectRef { kind, name, .. } = &reader.workload.object;
+        lines.push(format!(
+            "{kind}/{name} has a checksum in its Pod template. If this release changes it, the Pods restart anyway with the \
+             stored ConfigMap, and again if you revert it. Run `plimsoll check` before you merge"
+        ));
+    }
+    lines.iter().map(|line| printable(line)).collect()
+}
+
+fn is_overridden(review: &Review, finding: &Finding) -> bool {
+    let Some(RelatedWorkload { workload, .. }) = find_reader(review, finding) else { return false };
+    let server = workload.servers().find(|server| server.name == finding.subject);
+    let maxmemory = server.and_then(|server| server.config.as_ref()?.maxmemory.value());
+    maxmemory.is_some_and(|maxmemory| maxmemory.origin.object != finding.at.object)
+}
+
+fn has_checksum(workload: &Value) -> bool {
+    for at in ["/spec/template/metadata/annotations", "/spec/template/metadata/labels"] {
+        for key in json::at(workload, at).and_then(Value::as_object).into_iter().flat_map(|map| map.keys()) {
+            let key = key.to_ascii_lowercase();
+            let mut words = key.split(|letter: char| !letter.is_ascii_alphabetic());
+            if words.any(|word| CHECKSUM_WORDS.iter().any(|known| word.ends_with(known))) {
+                return true;
+            }
+        }
+    }
+    false
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_checksum_is_known_by_the_words_of_its_name() {
+        for (key, is_checksum) in [
+            ("checksum/config", true),
+            ("example.com/configHash", true),
+            ("config-sha256", true),
+            ("vault.hashicorp.com/role", false),
+            ("shard", false),
+        ] {
+            let workload = json!({"spec": {"template": {"metadata": {"annotations": {key: "1"}}}}});
+            assert_eq!(has_checksum(&workload), is_checksum, "{key}");
+        }
+    }
+}
