@@ -1,6 +1,7 @@
 //! The webhook on a real control plane: what the API server stores and what `kubectl` prints with Plimsoll in between.
 
 mod audit;
+mod bad_config_maps;
 mod certificates;
 mod claims;
 mod condition_cost;
@@ -21,7 +22,7 @@ mod index;
 mod kinds;
 mod kubeconfigs;
 mod lookups;
-mod manifests;
+pub(crate) mod manifests;
 mod messages;
 mod mission;
 mod mutated;
@@ -43,6 +44,7 @@ mod reach;
 mod receivers;
 mod refused_pods;
 mod registration;
+mod release_walk;
 mod released;
 mod releases;
 mod repairs;

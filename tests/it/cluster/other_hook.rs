@@ -19,7 +19,7 @@ use tokio::net::TcpListener;
 use tokio::runtime::Runtime;
 use tokio_rustls::TlsAcceptor;
 
-use crate::support::control_plane::{ControlPlane, Identity};
+use crate::support::control_plane::{ControlPlane, Identity, PATIENCE, wait_until};
 
 /// A running webhook and its configuration, both gone when dropped.
 #[derive(Debug)]
@@ -39,21 +39,59 @@ impl OtherHook {
         (group, resource, spec): (&str, &str, &str),
         memory: &str,
     ) -> Self {
-        let identity = Identity::for_loopback();
-        let runtime = Runtime::new().unwrap();
         let resources = json!({"requests": {"memory": memory}, "limits": {"memory": memory}});
         let patch = json!([{"op": "add", "path": format!("{spec}/containers/0/resources"), "value": resources}]);
+        let rule =
+            json!({"apiGroups": [group], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": [resource]});
+        Self::register(cluster, name, namespace, &patch, &json!({"rules": [rule]}))
+    }
+
+    /// Each Deployment and StatefulSet with the label `hook: LABEL` gets a memory request of 512Mi, also at updates.
+    pub(crate) fn setting_request(
+        cluster: &'static ControlPlane,
+        namespace: &str,
+        label: &str,
+        reinvocation: &str,
+    ) -> Self {
+        let path = "/spec/template/spec/containers/0/resources/requests/memory";
+        let patch = json!([{"op": "add", "path": path, "value": "512Mi"}]);
+        let settings = json!({
+            "rules": [{
+                "apiGroups": ["apps"], "apiVersions": ["v1"], "operations": ["CREATE", "UPDATE"],
+                "resources": ["deployments", "statefulsets"],
+            }],
+            "objectSelector": {"matchLabels": {"hook": label}},
+            "reinvocationPolicy": reinvocation,
+        });
+        let hook = Self::register(cluster, &format!("{label}-{namespace}"), namespace, &patch, &settings);
+        let container = json!({"name": "web", "image": "nginx", "resources": {"requests": {"memory": "1Mi"}}});
+        let labels = json!({"hook": label});
+        let probe = json!({
+            "apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web", "labels": labels},
+            "spec": {"selector": {"matchLabels": labels}, "template": {"metadata": {"labels": labels}, "spec": {"containers": [container]}}},
+        });
+        wait_until("the API server to ask the other webhook", PATIENCE, || {
+            let ran = cluster
+                .kubectl(&["create", "--dry-run=server", "-n", namespace, "-o=json", "-f", "-"], &probe.to_string());
+            if ran.stdout.contains("512Mi") { Ok(()) } else { Err(ran.stderr) }
+        });
+        hook
+    }
+
+    fn register(cluster: &'static ControlPlane, name: &str, namespace: &str, patch: &Value, settings: &Value) -> Self {
+        let identity = Identity::for_loopback();
+        let runtime = Runtime::new().unwrap();
         let verdict = json!({"allowed": true, "patchType": "JSONPatch", "patch": STANDARD.encode(patch.to_string())});
         let address = runtime.block_on(listen(&identity, move |_, _| verdict.clone()));
+        let mut webhook = json!({
+            "name": "memory.tests.example", "sideEffects": "None", "admissionReviewVersions": ["v1"],
+            "clientConfig": {"url": format!("https://{address}/"), "caBundle": STANDARD.encode(&identity.authority)},
+            "namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": namespace}},
+        });
+        json_patch::merge(&mut webhook, settings);
         let configuration = json!({
             "apiVersion": "admissionregistration.k8s.io/v1", "kind": "MutatingWebhookConfiguration",
-            "metadata": {"name": name},
-            "webhooks": [{
-                "name": "memory.tests.example", "sideEffects": "None", "admissionReviewVersions": ["v1"],
-                "clientConfig": {"url": format!("https://{address}/"), "caBundle": STANDARD.encode(&identity.authority)},
-                "namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": namespace}},
-                "rules": [{"apiGroups": [group], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": [resource]}],
-            }],
+            "metadata": {"name": name}, "webhooks": [webhook],
         });
         cluster.kubectl(&["create", "-f", "-"], &configuration.to_string()).done();
         Self { cluster, name: name.to_owned(), _runtime: runtime }

@@ -11,19 +11,21 @@ use super::manifests::list;
 use super::plimsoll;
 use super::takeover::with_lines;
 use super::webhook::{Webhook, root, with_controllers};
-use crate::support::control_plane::{ControlPlane, run};
+use crate::support::control_plane::{ControlPlane, Ran, run};
 use crate::support::operators::install_definitions;
 use crate::support::plans::plan_of;
 use crate::support::random::Random;
 use crate::support::releases::documents;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Tool {
+pub(super) enum Tool {
     ClientSide,
     ServerSide,
     Replace,
     Helm3,
     Helm4,
+    /// A server-side apply under the name of Flux.
+    Flux,
 }
 
 /// Starts a webhook with the whole profile `resilient`, once for each `writeTo`.
@@ -37,11 +39,12 @@ pub(super) fn resilient(write_to: &str) -> Option<&'static Webhook> {
     }))
 }
 
-/// Deploys the manifests, and returns the stored objects in the same order.
-fn deploy(cluster: &ControlPlane, tool: Tool, namespace: &str, manifests: &[Value]) -> Vec<Value> {
+/// Sends the manifests with a tool.
+pub(super) fn send(cluster: &ControlPlane, tool: Tool, namespace: &str, manifests: &[Value]) -> Ran {
     let verb: &[&str] = match tool {
         Tool::ClientSide => &["apply"],
         Tool::ServerSide => &["apply", "--server-side", "--force-conflicts"],
+        Tool::Flux => &["apply", "--server-side", "--force-conflicts", "--field-manager=kustomize-controller"],
         Tool::Replace => &["replace"],
         Tool::Helm3 | Tool::Helm4 => {
             let chart = cluster.folder().join(namespace);
@@ -59,11 +62,18 @@ fn deploy(cluster: &ControlPlane, tool: Tool, namespace: &str, manifests: &[Valu
                 namespace,
                 "--disable-openapi-validation",
             ];
-            run(&mut cluster.command(if tool == Tool::Helm3 { "helm" } else { "helm4" }, &upgrade), "").done();
-            &["get"]
+            return run(&mut cluster.command(if tool == Tool::Helm3 { "helm" } else { "helm4" }, &upgrade), "");
         }
     };
-    let printed = cluster.kubectl(&[verb, &["-n", namespace, "-o=json", "-f", "-"]].concat(), &list(manifests)).done();
+    cluster.kubectl(&[verb, &["-n", namespace, "-o=json", "-f", "-"]].concat(), &list(manifests))
+}
+
+/// Deploys the manifests, and returns the stored objects in the same order.
+fn deploy(cluster: &ControlPlane, tool: Tool, namespace: &str, manifests: &[Value]) -> Vec<Value> {
+    let mut printed = send(cluster, tool, namespace, manifests).done();
+    if matches!(tool, Tool::Helm3 | Tool::Helm4) {
+        printed = cluster.kubectl(&["get", "-n", namespace, "-o=json", "-f", "-"], &list(manifests)).done();
+    }
     let mut stored = Vec::new();
     for value in serde_json::Deserializer::from_str(&printed).into_iter::<Value>().map(Result::unwrap) {
         stored.extend(value["items"].as_array().cloned().unwrap_or(vec![value]));

@@ -7,12 +7,16 @@ use std::fmt::Write as _;
 use std::io::Write as _;
 use std::process::{Child, Stdio};
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::guard::{EVICTING, guarded};
 use super::{Node, PATIENCE, shared};
+use crate::cluster::manifests::{list, without_namespace};
 use crate::support::control_plane::{Ran, wait_until};
+use crate::support::webhook::Webhook;
 
+const BOUNDED: &str = include_str!("../../fixtures/config-maps/bounded.yaml");
+const BOUNDED_UPDATE: &str = include_str!("../../fixtures/config-maps/bounded-update.yaml");
 const CACHE: &str = include_str!("../../fixtures/node/cache.yaml");
 const WRAPPED: &str = include_str!("../../fixtures/node/script-wrapped.yaml");
 const TYPED_WRONG: &str = include_str!("../../fixtures/node/typed-wrong.yaml");
@@ -158,6 +162,46 @@ fn through_plimsoll_a_full_cache_evicts_and_takes_all_writes() {
     assert!(evicted > 0 && kept > 0, "{info}");
     assert_eq!(kept, 1 + WRITES - evicted);
     is_unharmed(node, &namespace);
+}
+
+#[test]
+#[ignore = "long: `make test-all` runs it"]
+fn no_config_map_lifts_maxmemory_above_the_limit() {
+    let Some(node) = shared("no_config_map_lifts_maxmemory_above_the_limit") else { return };
+    let cluster = &node.cluster;
+    let webhook = Webhook::start(cluster, "bounded", &["--profile=resilient", "--ruleset=0.6"]);
+    let namespace = webhook.namespace("proof-bounded");
+    let volume = json!({"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": namespace}, "spec": {
+        "capacity": {"storage": "10Gi"}, "accessModes": ["ReadWriteOnce"],
+        "claimRef": {"namespace": namespace, "name": "data-cart-0"},
+        "hostPath": {"path": cluster.folder().join(&namespace), "type": "DirectoryOrCreate"},
+    }});
+    cluster.apply(&namespace, &volume.to_string());
+    cluster
+        .kubectl(&["create", "secret", "generic", "cart", "-n", &namespace, "--from-literal=password=pw"], "")
+        .done();
+    // The node has an image of another patch.
+    cluster.apply(&namespace, &list(&without_namespace(&with(BOUNDED, "7.4.11", "7.4.1"))));
+    node.await_pod_ready(&namespace, "cart-0");
+    let shell = |script: &str, stdin: &str| {
+        let script = format!("export REDISCLI_AUTH=$PASSWORD; {script}");
+        cluster.kubectl(&["exec", "-i", "-n", &namespace, "cart-0", "--", "sh", "-c", &script], stdin)
+    };
+    shell("redis-cli set first here", "").done();
+
+    let update = list(&without_namespace(BOUNDED_UPDATE));
+    let by_hand = cluster.kubectl(&["apply", "-n", &namespace, "-f", "-"], &update);
+    assert!(!by_hand.ok && by_hand.stderr.contains("raise the limit first"), "{}", by_hand.stderr);
+    cluster.kubectl(&["apply", "--field-manager=argocd-controller", "-n", &namespace, "-f", "-"], &update).done();
+    cluster.kubectl(&["rollout", "restart", "statefulset/cart", "-n", &namespace], "").done();
+    cluster.kubectl(&["rollout", "status", "statefulset/cart", "-n", &namespace, "--timeout=180s"], "").done();
+
+    let (errors, replies) = counts(&shell(PIPE, &writes()));
+    assert!(errors > 0 && replies == WRITES, "{errors} errors in {replies} replies");
+    let expected = format!("here\n{}\nmaxmemory\n{}\n", 1 + WRITES - errors, 55 * MIB);
+    assert_eq!(shell("redis-cli get first; redis-cli dbsize; redis-cli config get maxmemory", "").done(), expected);
+    let pod = node.await_pod_ready(&namespace, "cart-0");
+    assert_eq!(pod["status"]["containerStatuses"][0]["restartCount"], 0);
 }
 
 /// Waits for the rollout, and asks the new Pod.
