@@ -22,8 +22,11 @@ pub(super) fn may_be_refused(review: &Review, one: &Assessment) -> bool {
     }
     match one.violation.when_loaded {
         Some(WhenLoaded::Exits) => true,
-        // A release may raise the limit with its next object.
-        Some(WhenLoaded::OutgrowsLimit) => review.is_by_kubectl && !is_put_back(review, &one.violation),
+        Some(WhenLoaded::OutgrowsLimit) => {
+            // A release may raise the limit with its next object, and an operator may set maxmemory itself.
+            let is_plain = find_reader(review, &one.violation).is_some_and(|it| it.workload.operator.is_none());
+            review.is_by_kubectl && is_plain && !is_put_back(review, &one.violation)
+        }
         None => false,
     }
 }
