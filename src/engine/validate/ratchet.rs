@@ -12,6 +12,7 @@ use crate::engine::assess::assessment::Assessment;
 use crate::engine::request::review::Review;
 use crate::engine::resource::Part;
 use crate::kubernetes::json;
+use crate::patch;
 use crate::patch::ownership::{self, Record};
 use crate::rules::Finding;
 use crate::rules::maxmemory::size::MAXMEMORY;
@@ -66,8 +67,30 @@ impl<'a> RolloutHistory<'a> {
 
     /// The stored workload with what held when it rolled out.
     pub(crate) fn part_at_rollout(&self, old: &Workload) -> Option<Part> {
-        let settings = self.record.settings_of_stored(self.stored)?;
-        Some(assume_settings(old.clone(), &settings))
+        let mut settings = self.record.settings_of_stored(self.stored);
+        self.add_owned_lines(old, &mut settings);
+        if settings.is_empty() { None } else { Some(assume_settings(old.clone(), &settings)) }
+    }
+
+    /// Adds the maxmemory that Plimsoll wrote into a ConfigMap. A workload that came before its ConfigMap has no record of it.
+    fn add_owned_lines(&self, workload: &Workload, settings: &mut Vec<ExternalSetting>) {
+        for server in workload.servers() {
+            let Some(maxmemory) = server.config.as_ref().and_then(|config| config.maxmemory.value()) else { continue };
+            let is_recorded = settings.iter().any(|it| it.container == server.name && it.name == MAXMEMORY);
+            if is_recorded || maxmemory.origin.object.kind != "ConfigMap" {
+                continue;
+            }
+            let Some(config_map) = self.review.surroundings.inventory.object(&maxmemory.origin.object).found() else {
+                continue;
+            };
+            if let Some(line) = patch::marked_lines(config_map).into_iter().find(|line| line.name == MAXMEMORY) {
+                settings.push(ExternalSetting {
+                    container: server.name.clone(),
+                    name: line.name,
+                    value: Some(line.value),
+                });
+            }
+        }
     }
 
     /// The stored object with each revision of it to which the update goes back. Only the Pods are gone back to: how many
@@ -83,6 +106,7 @@ impl<'a> RolloutHistory<'a> {
             }
             let object = Arc::new(object);
             if let Some(workload) = self.review.surroundings.read_workload(&object) {
+                self.add_owned_lines(&workload, &mut settings);
                 settings.retain(|setting| !is_in_template(&workload, setting));
                 models.push((object, assume_settings(Arc::unwrap_or_clone(workload), &settings)));
             }

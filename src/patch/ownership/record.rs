@@ -142,10 +142,9 @@ impl Record {
         self.facts_of_returned(new).take(count).map(|facts| with_owned_maxmemory(facts, &owned)).collect()
     }
 
-    /// Returns the settings that the Pods of the stored object started with; `None` if nothing is known of them.
-    pub(crate) fn settings_of_stored(&self, stored: &Value) -> Option<Vec<ExternalSetting>> {
-        let settings = with_owned_maxmemory(self.facts_of_stored(stored).unwrap_or_default(), &still_owned(stored));
-        if settings.is_empty() { None } else { Some(settings) }
+    /// Lists the settings that the Pods of the stored object are known to have started with.
+    pub(crate) fn settings_of_stored(&self, stored: &Value) -> Vec<ExternalSetting> {
+        with_owned_maxmemory(self.facts_of_stored(stored).unwrap_or_default(), &still_owned(stored))
     }
 
     fn to_json(&self) -> Value {

@@ -95,6 +95,21 @@ fn the_line_follows_the_limit_and_waits_while_the_user_has_a_maxmemory() {
 }
 
 #[test]
+fn a_rollout_is_denied_that_would_replace_the_line_with_one_above_the_limit() {
+    let policies =
+        policies_with_only("production", &["maxmemory-missing", "maxmemory-above-ratio"], "delivery: configmap");
+    let mut namespace = Namespace { policies, ..Namespace::with_all_rules("baseline") };
+    let (running, _) = namespace.apply(&set("cache", "1Gi"), None);
+    stands(&mut namespace, &[Value::clone(&running)]);
+    let (stored, _) = namespace.apply(&conf("appendonly no"), None);
+    namespace.apply(&conf("maxmemory 4gb"), Some(&stored));
+    let mut restarted = Value::clone(&running);
+    restarted["spec"]["template"]["metadata"]["annotations"]["restartedAt"] = json!("now");
+    let denial = namespace.apply(&restarted, Some(&running)).1.denial.unwrap();
+    assert!(denial.starts_with("maxmemory-above-ratio: "), "{denial}");
+}
+
+#[test]
 fn the_line_survives_a_missed_mutation_and_a_lower_mode() {
     let mut enforcing = namespace("delivery: configmap");
     stands(&mut enforcing, &[set("cache", "1Gi")]);
