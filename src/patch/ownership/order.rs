@@ -13,6 +13,9 @@ use crate::patch::delivery::tail::{Form, Tail};
 use crate::redis::split_directive;
 use crate::workload::InlineScript;
 
+/// The fields of a container that can hold options.
+const FIELDS: [&str; 3] = ["command", "args", "env"];
+
 /// A container whose options differ from the stored ones only in their order.
 pub(crate) struct Reordered {
     pub(crate) container: String,
@@ -25,7 +28,7 @@ pub(crate) struct Reordered {
 pub(crate) fn keep_order(stored: &Value, new: &Value) -> Option<Value> {
     let mut copy = with_owned(stored, new);
     for Reordered { at, .. } in find_reordered(stored, &copy) {
-        for field in ["command", "args"].map(|field| at.key(field)) {
+        for field in FIELDS.map(|field| at.key(field)) {
             if let Some(words) = copy.pointer_mut(field.as_str()) {
                 words.clone_from(field.find(stored)?);
             }
@@ -43,7 +46,7 @@ pub(crate) fn find_reordered(stored: &Value, new: &Value) -> Vec<Reordered> {
         let [first, _, ..] = keys else { continue };
         let Some(at) = container_path::container(stored, &first.container) else { continue };
         let (Some(before), Some(after)) = (at.find(stored), at.find(new)) else { continue };
-        if ["command", "args"].iter().all(|field| before.get(field) == after.get(field)) {
+        if FIELDS.iter().all(|field| before.get(field) == after.get(field)) {
             continue;
         }
         let marked: Vec<Directive> = keys.iter().map(|key| Directive { name: &key.path, value: "" }).collect();
@@ -55,9 +58,9 @@ pub(crate) fn find_reordered(stored: &Value, new: &Value) -> Vec<Reordered> {
     reordered
 }
 
-/// The `command` and `args` of a container, with the marked options at the end of the server's command sorted.
+/// The [`FIELDS`] of a container, with the marked options sorted that end the server's command or a variable.
 struct Sorted {
-    words: [Vec<Value>; 2],
+    words: [Vec<Value>; 3],
     /// The names of those options, in their written order.
     names: Vec<String>,
 }
@@ -65,27 +68,42 @@ struct Sorted {
 impl Sorted {
     fn read(container: &Value, marked: &[Directive]) -> Self {
         let (mut command, mut args) = (list(container, "/command").to_vec(), list(container, "/args").to_vec());
-        let names = match InlineScript::of(container) {
+        let mut names = match InlineScript::of(container) {
             Some(script) => {
                 let words = if script.field == "command" { &mut command } else { &mut args };
                 words.get_mut(script.index).map(|word| sort_script(word, &script, marked)).unwrap_or_default()
             }
             None => sort_args(&mut args, marked),
         };
-        Self { words: [command, args], names }
+        let mut env = list(container, "/env").to_vec();
+        for variable in &mut env {
+            if let Some(Value::String(text)) = variable.get_mut("value") {
+                let (sorted, found) = sort_text(text, marked);
+                *text = sorted;
+                names.extend(found);
+            }
+        }
+        Self { words: [command, args, env], names }
     }
 }
 
 fn sort_script(word: &mut Value, script: &InlineScript, marked: &[Directive]) -> Vec<String> {
     let (mut text, mut names) = (script.text.to_owned(), Vec::new());
     for range in script.commands.iter().rev() {
-        let mut tail = Tail::read(Form::Words, script.text.get(range.clone()).unwrap_or_default(), marked);
-        names = tail.directives.iter().map(|directive| directive.name.to_owned()).collect();
-        tail.directives.sort_by_key(|directive| directive.name);
-        text.replace_range(range.clone(), &tail.text());
+        let (sorted, found) = sort_text(script.text.get(range.clone()).unwrap_or_default(), marked);
+        text.replace_range(range.clone(), &sorted);
+        names = found;
     }
     *word = text.into();
     names
+}
+
+/// Returns a text with the marked options at its end sorted, and their names in the written order.
+fn sort_text(text: &str, marked: &[Directive]) -> (String, Vec<String>) {
+    let mut tail = Tail::read(Form::Words, text, marked);
+    let names = tail.directives.iter().map(|directive| directive.name.to_owned()).collect();
+    tail.directives.sort_by_key(|directive| directive.name);
+    (tail.text(), names)
 }
 
 fn sort_args(args: &mut Vec<Value>, marked: &[Directive]) -> Vec<String> {

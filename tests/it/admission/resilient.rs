@@ -352,6 +352,24 @@ fn an_adopted_server_gets_the_order_that_fix_writes() {
 }
 
 #[test]
+fn a_variable_or_a_script_keeps_its_stored_order_too() {
+    let subscriber = " --client-output-buffer-limit pubsub 25mb 6400kb 60";
+    let replica = " --client-output-buffer-limit replica 64mb 0 0";
+    for (_, manifest) in deliveries("256Mi").into_iter().filter(|(via, _)| ["env:", "script"].contains(via)) {
+        let (manifest, mut namespace) = (with_claim(manifest).build(), namespace("resilient", ""));
+        let created = namespace.apply(&manifest, None).0.to_string();
+        let older = created.replace(&format!("{subscriber}{replica}"), &format!("{replica}{subscriber}"));
+        assert_ne!(older, created);
+        let older: Arc<Value> = Arc::new(serde_json::from_str(&older).unwrap());
+        let mut own = manifest.clone();
+        own["spec"] = serde_json::from_str::<Value>(&created).unwrap()["spec"].take();
+        let (first, _) = namespace.apply(&applied(&own), Some(&older));
+        assert_eq!(first["spec"], older["spec"]);
+        assert_eq!(namespace.apply(&applied(&own), Some(&first)).0, first);
+    }
+}
+
+#[test]
 fn values_that_are_taken_over_in_another_order_restart_nothing() {
     let mut namespace = namespace("resilient", "");
     let (created, _) = namespace.apply(&with_claim(set("256Mi")).build(), None);
