@@ -108,6 +108,10 @@ impl Walk {
             "labels": {"app": "cart", "hook": subject.name},
             "annotations": {"checksum/config": self.checksum.to_string()},
         });
+        // No scheduler runs, and a lower request is obeyed for a Pod without a node. The walk meets both cases.
+        if subject.name == "then" {
+            template["spec"]["nodeName"] = json!("node");
+        }
         let server = &mut template["spec"]["containers"][0];
         server["resources"]["requests"]["memory"] = json!("256Mi");
         server["resources"]["limits"]["memory"] = json!(format!("{}Mi", self.limit));
