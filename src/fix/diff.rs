@@ -10,8 +10,8 @@ use similar::udiff::UnifiedHunkHeader;
 use similar::{Algorithm, ChangeTag, DiffOp, capture_diff_slices, group_diff_ops};
 
 use super::file::{EditedFile, split_json_values};
-use crate::kubernetes::printable;
-use crate::redis::{HIDDEN, Redacted};
+use crate::kubernetes::{list_differences, printable};
+use crate::redis::{HIDDEN, Redacted, is_secret_name_line, show_secret_names};
 use crate::report::Page;
 use crate::yaml::{mask_document, split_parts};
 
@@ -33,15 +33,27 @@ pub(crate) fn write_diff(page: &mut Page<'_>, file: &EditedFile) -> io::Result<(
     // A generated ConfigMap may take any file, such as a redis.conf.
     let is_yaml = Path::new(&*file.name).extension().is_none_or(|ending| ENDINGS.iter().any(|known| ending == *known));
     let redact = if is_yaml { redact } else { redact_file };
-    let old_shown = redact(&file.old_text, &operations.clone().map(DiffOp::old_range).collect::<Vec<_>>());
+    let old_ranges: Vec<_> = operations.clone().map(DiffOp::old_range).collect();
     let added = operations.filter(|operation| !matches!(operation, DiffOp::Equal { .. }));
-    let new_shown = redact(&file.new_text, &added.map(DiffOp::new_range).collect::<Vec<_>>());
-    let [old_shown, new_shown] = [&old_shown, &new_shown].map(|text| text.split_inclusive('\n').collect::<Vec<_>>());
-    let name = printable(&file.name);
+    let texts = [
+        redact(&file.old_text, &old_ranges, hide_passwords),
+        redact(&file.new_text, &added.map(DiffOp::new_range).collect::<Vec<_>>(), hide_passwords),
+        redact(&file.old_text, &old_ranges, hide_outside_probes),
+    ];
+    let [old_shown, new_shown, with_probes] =
+        texts.each_ref().map(|text| text.split_inclusive('\n').collect::<Vec<_>>());
+    // Probes and comments are hidden on mere suspicion. Left out of the context, they don't spoil the diff.
+    let is_suspect = |index: usize| {
+        let Some(line) = old.get(index).filter(|line| with_probes.get(index) == Some(*line)) else { return false };
+        old_shown.get(index) != Some(line) || redact_comment(line) != *line
+    };
+    // `git apply` drops the first folder of a path.
+    let needs_folder = file.name.contains('/') && !file.name.starts_with('/') && !file.name.starts_with("./");
+    let name = printable(&format!("{}{}", if needs_folder { "./" } else { "" }, file.name));
     let old_name = if file.old_bytes.is_empty() { "/dev/null" } else { name.as_str() };
     writeln!(page.out, "{FILE}--- {old_name}{FILE:#}\n{FILE}+++ {name}{FILE:#}")?;
-    for hunk in &hunks {
-        writeln!(page.out, "{HUNK}{}{HUNK:#}", UnifiedHunkHeader::new(hunk))?;
+    for hunk in hunks.iter().flat_map(|hunk| cut_context(hunk, is_suspect)) {
+        writeln!(page.out, "{HUNK}{}{HUNK:#}", UnifiedHunkHeader::new(&hunk))?;
         for change in hunk.iter().flat_map(|operation| operation.iter_changes(&old, &new)) {
             let line = match change.old_index() {
                 Some(index) => old_shown.get(index),
@@ -51,6 +63,31 @@ pub(crate) fn write_diff(page: &mut Page<'_>, file: &EditedFile) -> io::Result<(
         }
     }
     Ok(())
+}
+
+/// Ends the context of each change before the old lines that are to be left out. `git apply` needs one line after a change.
+fn cut_context(hunk: &[DiffOp], is_left_out: impl Fn(usize) -> bool) -> Vec<Vec<DiffOp>> {
+    let (mut hunks, mut open) = (Vec::new(), Vec::new());
+    for (position, operation) in hunk.iter().enumerate() {
+        let DiffOp::Equal { old_index, new_index, len } = *operation else {
+            open.push(*operation);
+            continue;
+        };
+        let part = |skip, len| DiffOp::Equal { old_index: old_index + skip, new_index: new_index + skip, len };
+        let mut left_out = (position.min(1)..len).filter(|offset| is_left_out(old_index + offset));
+        let Some(first) = left_out.next() else {
+            open.push(*operation);
+            continue;
+        };
+        if position > 0 {
+            open.push(part(0, first));
+            hunks.push(std::mem::take(&mut open));
+        }
+        let end = left_out.next_back().unwrap_or(first) + 1;
+        open.extend((position + 1 < hunk.len()).then(|| part(end, len - end)));
+    }
+    hunks.extend((!open.is_empty()).then_some(open));
+    hunks
 }
 
 fn write_line(page: &mut Page<'_>, tag: ChangeTag, line: &str) -> io::Result<()> {
@@ -67,7 +104,7 @@ fn write_line(page: &mut Page<'_>, tag: ChangeTag, line: &str) -> io::Result<()>
 }
 
 /// Redacts the documents that have one of these lines, which count from 0 and ascend. All lines keep their numbers.
-fn redact(text: &str, shown: &[Range<usize>]) -> String {
+fn redact(text: &str, shown: &[Range<usize>], hide: fn(&Value) -> Value) -> String {
     let (mut redacted, mut copied) = (String::with_capacity(text.len()), 0);
     for part in split_parts(text.as_bytes()) {
         let written = text.get(part.start..part.end).unwrap_or_default();
@@ -78,7 +115,7 @@ fn redact(text: &str, shown: &[Range<usize>]) -> String {
         for piece in split_json_values(text, part) {
             let written = text.get(piece.start..piece.end).unwrap_or_default();
             redacted.push_str(text.get(copied..piece.start).unwrap_or_default());
-            redacted.push_str(&mask_document(written, HIDDEN, hide_passwords).unwrap_or_else(|| hide_lines(written)));
+            redacted.push_str(&mask_document(written, HIDDEN, hide).unwrap_or_else(|| hide_lines(written)));
             copied = piece.end;
         }
     }
@@ -86,7 +123,7 @@ fn redact(text: &str, shown: &[Range<usize>]) -> String {
 }
 
 /// Redacts a text as the file of a ConfigMap.
-fn redact_file(text: &str, _: &[Range<usize>]) -> String {
+fn redact_file(text: &str, _: &[Range<usize>], _: fn(&Value) -> Value) -> String {
     let shown = Redacted::object(&Value::from(text)).into_value();
     let shown = shown.as_str().filter(|shown| shown.lines().count() == text.lines().count());
     shown.map_or_else(|| hide_lines(text), str::to_owned)
@@ -110,7 +147,11 @@ fn redact_template(text: &str) -> String {
         let (indent, words) = line.split_at(line.len() - line.trim_start().len());
         let is_content = !words.is_empty() && !words.starts_with("{{");
         let is_hidden = !words.is_empty() && (hides_next || indent.len() > secret_indent);
-        shown.push(if is_hidden { format!("{indent}{HIDDEN}") } else { redact_text(line) });
+        if is_secret_name_line(words) {
+            shown.push(line.to_owned());
+        } else {
+            shown.push(if is_hidden { format!("{indent}{HIDDEN}") } else { redact_text(line) });
+        }
         if is_content && indent.len() <= secret_indent {
             hides_next = redact_text(&format!("{line} value")).ends_with(HIDDEN);
             secret_indent = if hides_next { indent.len() } else { usize::MAX };
@@ -127,7 +168,19 @@ fn redact_text(text: &str) -> String {
 
 fn hide_passwords(document: &Value) -> Value {
     let mut shown = Redacted::object(document).into_value();
+    show_secret_names(document, &mut shown);
     hide_secret_data(&mut shown, false);
+    shown
+}
+
+/// Leaves the commands of probes as they are. The result only finds their lines, and is never printed.
+fn hide_outside_probes(document: &Value) -> Value {
+    let mut shown = hide_passwords(document);
+    for at in list_differences(document, &shown).iter().filter(|at| at.as_str().contains("Probe/exec")) {
+        if let Some((slot, written)) = shown.pointer_mut(at.as_str()).zip(at.find(document)) {
+            slot.clone_from(written);
+        }
+    }
     shown
 }
 

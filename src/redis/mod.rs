@@ -52,7 +52,10 @@ pub use self::loaded::{
 pub use self::memory::{BadSize, Bytes};
 pub(crate) use self::near_miss::find_meant_directive;
 pub(crate) use self::passwords::{Anonymous, Password, anonymous_rights, is_password_placeholder, read_acl_file};
-pub(crate) use self::redacted::{ELLIPSIS, HIDDEN, find_harmless, find_last_key, holds_no_secret, is_secret_directive};
+pub(crate) use self::redacted::{
+    ELLIPSIS, HIDDEN, find_harmless, find_last_key, holds_no_secret, is_secret_directive, is_secret_name_line,
+    show_secret_names,
+};
 pub use self::redacted::{Redacted, may_hold_secret};
 pub use self::refused::has_placeholder;
 pub(crate) use self::rights::{Denial, Job, find_denial};

@@ -34,7 +34,7 @@ fn is_harmless_option(option: &[Value]) -> bool {
 }
 
 /// Returns true for `$(NAME)` and `${NAME}`, with or without quotes.
-fn is_variable(word: &str) -> bool {
+pub(super) fn is_variable(word: &str) -> bool {
     let word = word.trim_matches(['"', '\'']);
     let name = word.strip_prefix("$(").and_then(|rest| rest.strip_suffix(')'));
     let name = name.or_else(|| word.strip_prefix("${")?.strip_suffix('}')).unwrap_or_default();

@@ -6,6 +6,7 @@ mod object;
 mod probe;
 mod references;
 mod renames;
+mod secret_names;
 mod source_line;
 mod words;
 
@@ -13,6 +14,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 pub(crate) use self::lists::holds_no_secret;
+pub(crate) use self::secret_names::{is_secret_name_line, show_secret_names};
 pub(crate) use self::source_line::{ELLIPSIS, find_harmless, find_last_key};
 pub use self::words::may_hold_secret;
 pub(crate) use self::words::{HIDDEN, is_secret_directive};

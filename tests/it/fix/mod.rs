@@ -2,6 +2,7 @@
 
 mod advice;
 mod command;
+mod diffs;
 mod files;
 mod helm;
 mod large_steps;

@@ -1,0 +1,106 @@
+//! Values that sound like a password, but only say where one is. A diff must show them, or it can't be applied.
+
+use serde_json::Value;
+
+use super::lists::is_variable;
+use super::probe::redact_probe;
+
+/// Puts variables and the names of Secrets and files back into the redacted form of a value.
+pub(crate) fn show_secret_names(written: &Value, shown: &mut Value) {
+    match (written, shown) {
+        (Value::Object(members), Value::Object(shown)) => {
+            for (key, member) in members {
+                let name = members.get("name").and_then(Value::as_str).filter(|_| key == "value").unwrap_or(key);
+                match shown.get_mut(key) {
+                    Some(shown) if names_place(name, member) => shown.clone_from(member),
+                    Some(shown) => show_secret_names(member, shown),
+                    None => {}
+                }
+            }
+        }
+        (Value::Array(items), Value::Array(shown)) => {
+            items.iter().zip(shown).for_each(|(item, shown)| show_secret_names(item, shown));
+        }
+        (Value::String(text), shown) if text.is_empty() || is_variable(text) => shown.clone_from(written),
+        _ => {}
+    }
+}
+
+/// Returns true if the value of a key or of a variable only says where a password is, or that there is none.
+fn names_place(name: &str, value: &Value) -> bool {
+    let name = name.to_ascii_lowercase();
+    let Some(text) = value.as_str() else { return name.ends_with("probe") && has_only_variables(value) };
+    let is_file = name.ends_with("file") && text.starts_with('/');
+    is_file || ["existingsecret", "secretname", "allow_empty"].iter().any(|part| name.contains(part))
+}
+
+/// The redaction of probes knows a variable only without braces.
+fn has_only_variables(probe: &Value) -> bool {
+    let plain = serde_json::from_str::<Value>(&probe.to_string().replace("${", "$"));
+    plain.is_ok_and(|plain| plain.get("exec").is_some() && redact_probe(&plain) == plain)
+}
+
+/// Returns true for a line of a template that names a Secret, or whose value is a variable or an action without a literal.
+pub(crate) fn is_secret_name_line(line: &str) -> bool {
+    let entry = line.trim().trim_start_matches("- ");
+    let is_key = |key: &str| key.bytes().all(|byte| byte.is_ascii_alphabetic());
+    let (key, value) = entry.split_once(':').filter(|(key, _)| is_key(key)).unwrap_or(("", entry));
+    let value = value.trim().trim_matches('"');
+    let action = value.strip_prefix("{{").and_then(|rest| rest.strip_suffix("}}"));
+    let is_lookup = action.is_some_and(|action| !action.contains(['"', '`', '{']) && !action.contains("/*"));
+    let names_object = matches!(key, "name" | "key" | "secretName" | "optional") && !value.contains(": ");
+    names_object || is_lookup || is_variable(value) || (value.is_empty() && !key.is_empty())
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::{is_secret_name_line, show_secret_names};
+    use crate::redis::Redacted;
+
+    fn show(written: &Value) -> Value {
+        let mut shown = Redacted::object(written).into_value();
+        show_secret_names(written, &mut shown);
+        shown
+    }
+
+    fn probe(script: &str) -> Value {
+        json!({"livenessProbe": {"exec": {"command": ["sh", "-c", script]}}})
+    }
+
+    #[test]
+    fn names_are_shown() {
+        for written in [
+            json!({"auth": {"existingSecret": "cart", "existingSecretPasswordKey": "pw", "password": ""}}),
+            json!({"secret": {"secretName": "cart"}, "password": "${FROM_FLUX}"}),
+            json!([{"name": "REDIS_PASSWORD_FILE", "value": "/run/pw"}, {"name": "ALLOW_EMPTY_PASSWORD", "value": "yes"}]),
+            json!(["--requirepass", "$(REDIS_PASSWORD)"]),
+            probe("redis-cli -a \"${REDIS_PASSWORD}\" ping\n"),
+        ] {
+            assert_eq!(show(&written), written);
+        }
+        for line in ["  valueFrom:", "- name: REDIS_PASSWORD", "key: password", "value: {{ .Values.password | quote }}"]
+        {
+            assert!(is_secret_name_line(line), "{line}");
+        }
+    }
+
+    #[test]
+    fn passwords_stay_hidden() {
+        for written in [
+            json!({"auth": {"existingSecret": "cart", "password": "hunter2", "passwordFile": "hunter2"}}),
+            json!(["--requirepass", "$(A)hunter2"]),
+            json!({"name": "REDIS_PASSWORD", "value": "/hunter2"}),
+            probe("redis-cli -a ${REDIS_PASSWORD:-hunter2} ping"),
+            probe("redis-cli -a ${REDIS_PASSWORD}hunter2 ping"),
+        ] {
+            assert!(!show(&written).to_string().contains("hunter2"), "{written}");
+        }
+        for line in
+            ["value: hunter2", "- hunter2", "value: {{ .Values.a | default \"hunter2\" }}", "name: a, value: hunter2"]
+        {
+            assert!(!is_secret_name_line(line), "{line}");
+        }
+    }
+}
