@@ -74,7 +74,7 @@ impl<'a> ChartKeys<'a> {
                 let preferred = json!({"preferredDuringSchedulingIgnoredDuringExecution": [spread_term(selector)]});
                 vec![self.set(&section.affinity_key(), json!({"podAntiAffinity": preferred}))]
             }
-            Step::Exporter { is_image_gone } => self.add_exporter(*is_image_gone)?,
+            Step::Exporter { is_image_gone, has_monitors } => self.add_exporter(*is_image_gone, *has_monitors)?,
             Step::Password(secret) => self.add_password(secret.as_ref()?)?,
             _ => return None,
         })
@@ -115,8 +115,9 @@ impl<'a> ChartKeys<'a> {
         Some(ValueEdit::AtLeast { key: self.key(self.section.claim_size?), size: size.to_owned() })
     }
 
-    fn add_exporter(&self, is_image_gone: bool) -> Option<Vec<ValueEdit>> {
+    fn add_exporter(&self, is_image_gone: bool, has_monitors: bool) -> Option<Vec<ValueEdit>> {
         let mut edits = vec![self.set(self.chart.exporter?, true)];
+        edits.extend(self.chart.service_monitor.filter(|_| !has_monitors).map(|key| self.set(key, false)));
         if is_image_gone && !self.chart.images.is_empty() {
             edits.push(self.set("metrics.image.repository", "bitnamilegacy/redis-exporter"));
             edits.push(self.set("global.security.allowInsecureImages", true));
@@ -202,7 +203,7 @@ mod tests {
 
     #[test]
     fn a_global_key_has_no_prefix() {
-        let set = |id| translate(id, Standalone, &Step::Exporter { is_image_gone: true });
+        let set = |id| translate(id, Standalone, &Step::Exporter { is_image_gone: true, has_monitors: false });
         assert_eq!(set("bitnami-redis").unwrap()["global.security.allowInsecureImages"], true);
         assert_eq!(set("cloudpirates-redis"), Some(json!({"db.metrics.enabled": true})));
     }

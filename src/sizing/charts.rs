@@ -66,7 +66,7 @@ impl NewRelease<'_> {
         self.remark("They are for a new release. For a deployed one, run `plimsoll fix . --suggested`.");
         // These keys are the same for all servers.
         if let Some(server) = servers.first() {
-            self.take(server, &Step::Exporter { is_image_gone: false });
+            self.take(server, &Step::Exporter { is_image_gone: false, has_monitors: false });
             self.spread(server);
             self.restrict_clients(&servers);
             self.use_legacy_images();

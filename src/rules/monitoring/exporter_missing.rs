@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::kubernetes::ClientRole;
+use crate::kubernetes::{ClientRole, Kind};
 use crate::operators::Feature;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
@@ -13,7 +13,7 @@ use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::step::Step;
 use crate::rules::violation::Violation;
-use crate::workload::{Role, split_image};
+use crate::workload::{ChartRelease, Role, split_image};
 
 /// The parameters, as a `RedisPolicy` writes them.
 #[derive(Debug, Default, Deserialize, JsonSchema)]
@@ -99,9 +99,24 @@ impl SceneRule for ExporterMissing {
         let message =
             "no redis_exporter publishes its metrics: nothing alerts you when it fills up, evicts or lags".to_owned();
         let fix = Fix::display("add redis_exporter as a sidecar; most charts and operators have a switch for it")
-            .taking(Step::Exporter { is_image_gone: is_gone(&server.image) });
+            .taking(Step::Exporter {
+                is_image_gone: is_gone(&server.image),
+                has_monitors: has_monitors(scene, &server.name),
+            });
         findings.push(Self::finding(workload, "exporter", workload.place(server.at.clone()), message).fix(fix));
     }
+}
+
+/// Returns true if a ServiceMonitor is at hand, or if the release's values ask for the chart's own.
+fn has_monitors(scene: &Scene, server: &str) -> bool {
+    let key = ChartRelease::of(scene.object(), server).and_then(|release| release.chart.service_monitor);
+    let Some(key) = key else { return false };
+    let release = scene.rendering().and_then(|facts| facts.values.as_ref());
+    let monitors = scene.list_everywhere(&Kind::SERVICE_MONITOR).or_else(|| scene.list(&Kind::SERVICE_MONITOR));
+    // A subchart's values hold its defaults too.
+    let is_wanted =
+        release.is_some_and(|it| it.prefix.is_empty() && key.split('.').fold(&it.values, |map, key| &map[key]) == true);
+    is_wanted || monitors.is_some_and(|monitors| !monitors.is_empty())
 }
 
 /// Returns true for an image of Bitnami's that has moved to `bitnamilegacy`.

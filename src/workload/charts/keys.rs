@@ -60,6 +60,8 @@ pub(crate) struct Chart {
     pub(crate) failover: Option<&'static [ValueSetting]>,
     /// The key that turns `redis_exporter` on.
     pub(crate) exporter: Option<&'static str>,
+    /// The switch of a ServiceMonitor that comes with the exporter by default.
+    pub(crate) service_monitor: Option<&'static str>,
     /// Creates a NetworkPolicy that admits the release's namespace, and everybody to the exporter: keys with their values.
     pub(crate) namespace_policy: &'static [ValueSetting],
     /// The keys of Bitnami's images, by the name of their container. The server's is `image`.

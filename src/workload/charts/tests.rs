@@ -68,7 +68,7 @@ fn assert_keys(index: usize, heading: &str, key_of: fn(&Section) -> Option<Strin
 
 /// Lists the keys of a chart that have no column of their own.
 fn list_other_keys(chart: &Chart) -> BTreeSet<String> {
-    let mut texts = vec![chart.quorum, chart.sentinel_pods, chart.exporter];
+    let mut texts = vec![chart.quorum, chart.sentinel_pods, chart.exporter, chart.service_monitor];
     let password = chart.list_password_settings();
     let mut settings = vec![password.as_deref(), chart.failover];
     let mut keys: BTreeSet<String> = chart.images.iter().map(|(_, key)| (*key).to_owned()).collect();

@@ -5,6 +5,7 @@ mod command;
 mod diffs;
 mod files;
 mod helm;
+mod installs;
 mod large_steps;
 mod laws;
 mod layouts;

@@ -68,6 +68,7 @@ const CHART: Chart = Chart {
     cluster_pods: None,
     failover: None,
     exporter: None,
+    service_monitor: None,
     namespace_policy: &[],
     images: &[],
 };

@@ -174,6 +174,7 @@ pub(super) const GROUNDHOG2K_REDIS: Chart = Chart {
     quorum: Some("haMode.quorum"),
     sentinel_pods: Some("haMode.replicas"),
     failover: Some(&[To("haMode.enabled", "true")]),
+    service_monitor: Some("metrics.serviceMonitor.enabled"),
     exporter: Some("metrics.enabled"),
     ..CHART
 };

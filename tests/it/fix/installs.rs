@@ -1,0 +1,63 @@
+//! The values that `fix` writes suit the release as it is installed: in any cluster, under any name, with any limit.
+
+use std::fs;
+
+use serde_json::{Value, json};
+
+use crate::support::repository::Repository;
+
+const SETTINGS: &str =
+    "ruleset = '0.4'\nprofile = 'production'\n[[chart]]\npath = 'vendor/redis'\nvalues = ['values.yaml']\n";
+
+/// A chart with the signs and the keys of groundhog2k's.
+const TEMPLATE: &str = "\
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: {{ .Release.Name }}, labels: {helm.sh/chart: redis-2.4.4}}
+spec:
+  replicas: 3
+  selector: {matchLabels: &labels {app.kubernetes.io/name: redis, app.kubernetes.io/instance: {{ .Release.Name }}}}
+  template:
+    metadata: {labels: *labels}
+    spec:
+      affinity: {{ toJson .Values.affinity }}
+      initContainers: [{name: redis-init, image: busybox, command: [/scripts/init.sh]}]
+      containers:
+        - {name: redis-server, image: 'redis:8.2.9', args: [--cluster-enabled, 'yes']}
+{{- if .Values.metrics.enabled }}
+        - {name: metrics, image: 'oliver006/redis_exporter:v1.62.0'}
+{{- end }}
+{{- if or .Values.otherMonitor (and .Values.metrics.enabled .Values.metrics.serviceMonitor.enabled) }}
+---
+{apiVersion: monitoring.coreos.com/v1, kind: ServiceMonitor, metadata: {name: redis}}
+{{- end }}
+";
+
+/// Returns the values after `fix`.
+fn fix_values(settings: &str, values: &str, options: &str) -> Option<Value> {
+    let files = [
+        ("plimsoll.toml", settings),
+        ("values.yaml", values),
+        ("vendor/redis/Chart.yaml", "apiVersion: v2\nname: redis\nversion: 2.4.4\n"),
+        ("vendor/redis/values.yaml", "affinity: {}\nmetrics: {enabled: false, serviceMonitor: {enabled: true}}\n"),
+        ("vendor/redis/templates/all.yaml", TEMPLATE),
+    ];
+    let repository = Repository::with_tools("fix::installs", &files)?;
+    repository.plimsoll(&format!("fix . {options}"));
+    Some(serde_saphyr::from_str(&fs::read_to_string(repository.root().join("values.yaml")).unwrap()).unwrap())
+}
+
+#[test]
+fn the_exporter_brings_a_service_monitor_only_where_there_are_some() {
+    for (values, expected) in [
+        ("other: 1\n", json!({"enabled": true, "serviceMonitor": {"enabled": false}})),
+        ("otherMonitor: true\n", json!({"enabled": true})),
+        (
+            "metrics:\n  serviceMonitor:\n    enabled: true\n",
+            json!({"enabled": true, "serviceMonitor": {"enabled": true}}),
+        ),
+    ] {
+        let Some(fixed) = fix_values(SETTINGS, values, "--suggested --rule exporter-missing") else { return };
+        assert_eq!(fixed["metrics"], expected, "{values}");
+    }
+}
