@@ -9,6 +9,8 @@ pub(crate) const HELM_VALUES: &str = "helmValues";
 #[derive(Debug, Clone, Default)]
 pub(crate) struct RenderingFacts {
     pub(crate) values: Option<ReleaseValues>,
+    /// The release's name, if it is only the chart's own for lack of another.
+    pub(crate) guessed_name: Option<String>,
     /// The keys whose values Argo CD replaces whenever it renders the chart.
     pub(crate) random_keys: Vec<SecretKey>,
     pub(crate) undefined_variables: Vec<UndefinedVariable>,

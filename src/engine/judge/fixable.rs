@@ -81,20 +81,20 @@ pub(crate) fn find_fixable(
     let resource = Resource { object, parts: &parts };
     with_assessor(policies, resource, inventory, |assessor| {
         let chart = ChartWording::of(&assessor, resource, provenance.parent_chart);
-        let assess = |scope, rendering| {
-            let mut found = Assessor { scope, rendering, ..assessor }.assess(resource);
+        let assess = |scope| {
+            let mut found = Assessor { scope, rendering: provenance.rendering, ..assessor }.assess(resource);
             found.retain(|one| counts(policies, one, object) && provenance.find_ignored(&one.violation.rule).is_none());
             found
         };
         let mut fixes = Vec::new();
-        for one in assess(Scope::Staged, None) {
+        for one in assess(Scope::Staged) {
             fixes.extend(with_fix(one, object, chart.as_ref()));
         }
         if least <= FixTrust::Unsafe {
             return fixes;
         }
         let mut all = Vec::new();
-        for mut one in assess(Scope::All, provenance.rendering) {
+        for mut one in assess(Scope::All) {
             let suggested = list_suggested(&mut one, resource, inventory, chart.as_ref(), provenance);
             let mut fixable = Fixable::new(one, suggested);
             if let Some(index) = fixes.iter().position(|fix| fix.finding.is_same(&fixable.finding)) {

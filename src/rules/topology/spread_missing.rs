@@ -55,7 +55,7 @@ rule! {
     ///
     /// ## Fix safety
     /// Unsafe: it restarts the Pods and changes where they run. The fix adds a preferred term, which never leaves a Pod
-    /// pending.
+    /// pending. If a chart's release has no known name, `fix --suggested` leaves out the labels that would hold it.
     ///
     /// ## Sources
     /// Kubernetes, "Assigning Pods to Nodes" and "Pod Topology Spread Constraints".
@@ -147,17 +147,32 @@ fn add_anti_affinity(scene: &Scene, apart_from: &Value) -> Proposal {
     if let Some(field) = scene.resource_field("spec/affinity") {
         return Fix::display(&format!("add {ANTI_AFFINITY} to {field}")).into();
     }
-    let selector = json::at(apart_from, "/spec/selector");
-    let Some(selector) = selector.filter(|selector| selector.get("matchLabels").is_some()) else {
+    let Some(selector) = find_selector(scene, apart_from) else {
         return Fix::display(&format!("add {ANTI_AFFINITY}")).into();
     };
     let at = scene.pod_pointer(&format!("spec{PREFERRED}"));
     // A chart's value would replace the terms that are there.
     let step = match list(scene.pod_spec(), PREFERRED) {
-        [] => Step::Spread { at, selector: selector.clone() },
-        _ => Step::field(at.key("-"), spread_term(selector)),
+        [] => Step::Spread { at, selector },
+        _ => Step::field(at.key("-"), spread_term(&selector)),
     };
     Fix::unsafe_(&format!("add {ANTI_AFFINITY}")).taking(step)
+}
+
+/// Returns a workload's selector without a guessed release name: under another name, that would select nothing.
+fn find_selector(scene: &Scene, workload: &Value) -> Option<Value> {
+    const INSTANCE: [&str; 2] = ["app.kubernetes.io/instance", "release"];
+    let mut selector = json::at(workload, "/spec/selector")?.clone();
+    let labels = selector.get_mut("matchLabels")?.as_object_mut()?;
+    let Some(name) = scene.rendering().and_then(|facts| facts.guessed_name.as_deref()) else { return Some(selector) };
+    // The guess is the chart's name, which other labels hold in their own right.
+    let has_instance = INSTANCE.iter().any(|key| labels.contains_key(*key));
+    labels.retain(|key, value| match value.as_str().unwrap_or_default() {
+        _ if INSTANCE.contains(&key.as_str()) => false,
+        value if value == name => has_instance || key == "app.kubernetes.io/name",
+        value => !value.contains(name),
+    });
+    if labels.is_empty() { None } else { Some(selector) }
 }
 
 #[cfg(test)]

@@ -61,3 +61,21 @@ fn the_exporter_brings_a_service_monitor_only_where_there_are_some() {
         assert_eq!(fixed["metrics"], expected, "{values}");
     }
 }
+
+#[test]
+fn a_selector_holds_the_name_of_a_release_only_if_that_is_known() {
+    let named = format!("{SETTINGS}release-name = 'cart'\n");
+    for (settings, options, instance) in [
+        (SETTINGS, "--suggested", None),
+        (SETTINGS, "--suggested --unsafe", None),
+        (named.as_str(), "--suggested", Some("cart")),
+    ] {
+        let Some(fixed) = fix_values(settings, "other: 1\n", &format!("{options} --rule spread-missing")) else {
+            return;
+        };
+        let term = &fixed["affinity"]["podAntiAffinity"]["preferredDuringSchedulingIgnoredDuringExecution"][0];
+        let labels = &term["podAffinityTerm"]["labelSelector"]["matchLabels"];
+        assert_eq!(labels["app.kubernetes.io/name"], "redis", "{options}: {fixed}");
+        assert_eq!(labels["app.kubernetes.io/instance"].as_str(), instance, "{options}: {fixed}");
+    }
+}

@@ -276,6 +276,8 @@ impl<'a> Renderer<'a> {
         }
         caveats.add_to(&mut set, &job.title, &job.location);
         set.facts.undefined_variables.clone_from(&job.release.undefined_variables);
+        let is_guessed = job.release.installer.is_none() && invocation.release == invocation.chart.name();
+        set.facts.guessed_name = is_guessed.then(|| invocation.release.clone());
         set.facts.has_hidden_variables = job.release.has_hidden_variables;
         if let Some(installer) = &job.release.installer
             && may_have_random_password(&installer.value, &set)
