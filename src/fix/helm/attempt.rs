@@ -5,12 +5,18 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use super::document::parse;
 use super::drafts::{Drafts, SourceFile, SourceFiles};
+use super::state::RenderedFix;
 use super::tree::Assignment;
 use super::unwritable::Unwritable;
 use super::values::{Placement, ReleaseValues, list_leaves};
 use crate::fix::selection::Selection;
 use crate::manifests::ChartFolder;
+use crate::rules::Edit;
+
+/// The fields of a Chart.yaml that are written for other people.
+const PUBLISHED_FIELDS: [&str; 4] = ["home", "sources", "maintainers", "icon"];
 
 /// An edit of the drafts.
 #[derive(Clone, Default)]
@@ -53,6 +59,15 @@ pub(super) struct Sources<'a> {
 impl Sources<'_> {
     pub(super) fn open(&self, path: &str) -> Option<Rc<SourceFile>> {
         self.files.open(&self.chart.as_ref()?.find(path)?)
+    }
+
+    /// Returns the reason to keep a directive that suits one limit out of the defaults of a published chart.
+    pub(super) fn veto_fixed_size(&self, fix: &RenderedFix) -> Option<Unwritable> {
+        let [Edit::Directive { name, derived: Some(_), .. }] = fix.edits() else { return None };
+        let fields = parse(&self.open("Chart.yaml").filter(|_| self.owns_chart)?.text)?;
+        let is_published = PUBLISHED_FIELDS.iter().any(|field| !fields[field].is_null())
+            || fields["annotations"].to_string().contains("artifacthub.io/");
+        is_published.then(|| Unwritable::FixedSize(name.clone()))
     }
 
     /// Adds the attempts that write these values: beside their like, and where they override all others.

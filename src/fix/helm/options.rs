@@ -45,7 +45,7 @@ impl Sources<'_> {
         // An umbrella's defaults are given to its dependency.
         let given = if step.template.is_some() { self.values.given(drafts) } else { merged.clone() };
         for assignments in [keys.find_named(&given), keys.find_in_table(&changes)].into_iter().flatten() {
-            self.add_values(&mut known, &start, &merged, &assignments, None);
+            self.add_values(&mut known, &start, &merged, &assignments, self.veto_fixed_size(step).as_ref());
         }
         let Some(number) = number.checked_sub(known.len()) else { return known.into_iter().nth(number) };
         let (mut attempt, mut most) = (Some(start), 0);

@@ -73,6 +73,8 @@ impl<'a> ChartEdit<'a> {
             _ if selection.allows_unsafe => None,
             hazard => hazard.map(Hazard::explain),
         };
+        let is_size = matches!(self.hazard, Some(Hazard::Size { .. })) || self.keys.step.template.is_none();
+        let veto = self.sources.veto_fixed_size(self.keys.step).filter(|_| is_size).or(veto);
         self.sources.add_values(options, self.so_far, self.keys.merged, &[assignment], veto.as_ref());
     }
 

@@ -4,6 +4,7 @@ use std::fs;
 
 use serde_json::{Value, json};
 
+use super::values;
 use crate::support::repository::Repository;
 
 const SETTINGS: &str =
@@ -77,5 +78,31 @@ fn a_selector_holds_the_name_of_a_release_only_if_that_is_known() {
         let labels = &term["podAffinityTerm"]["labelSelector"]["matchLabels"];
         assert_eq!(labels["app.kubernetes.io/name"], "redis", "{options}: {fixed}");
         assert_eq!(labels["app.kubernetes.io/instance"].as_str(), instance, "{options}: {fixed}");
+    }
+}
+
+#[test]
+fn the_defaults_of_a_published_chart_get_no_fixed_maxmemory() {
+    for (fields, is_published) in
+        [("", false), ("home: https://shop.example\n", true), ("maintainers: [{name: shop}]\n", true)]
+    {
+        let chart = format!(
+            "apiVersion: v2\nname: shop\nversion: 1.0.0\n{fields}dependencies: [{{name: redis, version: 20.3.0}}]\n"
+        );
+        let files = [
+            ("Chart.yaml", chart.as_str()),
+            ("values.yaml", "redis:\n  architecture: standalone\n"),
+            ("charts/redis/Chart.yaml", values::CHART),
+            ("charts/redis/values.yaml", values::DEFAULTS),
+            ("charts/redis/templates/all.yaml", values::TEMPLATE),
+        ];
+        let Some(repository) = Repository::with_tools("fix::installs", &files) else { return };
+        for options in ["", "--unsafe", "--suggested --new --ruleset 0.4 --profile resilient"] {
+            let answer = repository.plimsoll(&format!("fix . {options}"));
+            let defaults = fs::read_to_string(repository.root().join("values.yaml")).unwrap();
+            assert_eq!(defaults.contains("maxmemory "), !is_published, "{options}: {defaults}{}", answer.out);
+            let said = answer.out + &answer.err;
+            assert!(!is_published || said.contains("values can change the memory limit"), "{options}: {said}");
+        }
     }
 }
