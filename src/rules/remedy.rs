@@ -21,6 +21,8 @@ pub(crate) struct Suggestion {
     pub(crate) precautions: Vec<Precaution>,
     /// A fact that must hold, and that only the user knows. `fix` applies no suggestion that has one.
     pub(crate) condition: Option<String>,
+    /// True if it is sound advice, but no change that `fix` should make unasked.
+    pub(crate) is_left_to_user: bool,
     /// A reason or a cost.
     pub(super) note: Option<String>,
     audience: Audience,

@@ -48,10 +48,11 @@ pub(crate) struct Alternative {
 
 impl Alternative {
     fn of(suggestion: &Suggestion, part: &Part) -> Self {
+        let is_conditional = suggestion.condition.is_some() || suggestion.is_left_to_user;
         Self {
             words: suggestion.word_steps(part.component()),
             precautions: suggestion.precautions.clone(),
-            trust: if suggestion.condition.is_some() { FixTrust::Conditional } else { FixTrust::Suggested },
+            trust: if is_conditional { FixTrust::Conditional } else { FixTrust::Suggested },
             ..Self::default()
         }
     }

@@ -10,6 +10,7 @@ use crate::rules::parameters::CpuParam;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::proposal::Proposal;
 use crate::rules::registry::rule;
+use crate::rules::remedy::Suggestion;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Millicores, Scene};
 use crate::rules::step::Step;
@@ -61,7 +62,7 @@ rule! {
     ///
     /// ## Fix safety
     /// Unsafe: a higher request counts against quotas, and the Pod may no longer fit its node. If the CPU limit is below
-    /// the minimum, raise both by hand.
+    /// the minimum, raise both by hand. `fix --suggested` writes only a first request, for a server with a memory limit.
     ///
     /// ## Sources
     /// The guide, statement 16. Kubernetes, "Resource Management for Pods and Containers".
@@ -97,7 +98,10 @@ impl SceneRule for CpuRequestLow {
             let low_limit = cpu.limit.filter(|limit| *limit < minimum);
             let mut steps = vec![Step::CpuRequest(minimum.to_string())];
             steps.extend(low_limit.map(|_| Step::CpuLimit(minimum.0.div_ceil(1000))));
-            let mut proposal = Proposal::from(steps);
+            let mut suggestion = Suggestion::new(steps);
+            // The owner's own request stands, and a memory limit comes first.
+            suggestion.is_left_to_user = at.find(scene.object()).is_some() || server.memory.most_bytes().is_none();
+            let mut proposal = Proposal::from(suggestion);
             if low_limit.is_none() {
                 proposal.fix = Fix::unsafe_(&proposal.fix.description).replace(at.clone(), minimum.to_string());
             }

@@ -176,3 +176,18 @@ fn the_command_that_check_prints_repairs_as_many_findings_as_it_says() {
     }
     assert!(kept >= 3);
 }
+
+#[test]
+fn only_a_server_with_a_memory_limit_gets_a_first_cpu_request() {
+    for (resources, is_written) in [
+        ("limits: {memory: 1Gi}", true),
+        ("limits: {memory: 1Gi}\n            requests: {cpu: 5m}", false),
+        ("requests: {ephemeral-storage: 1Gi}", false),
+    ] {
+        let queue = QUEUE.replace("limits: {memory: 1Gi, cpu: 200m}", resources);
+        let repository = Repository::new(&[("plimsoll.toml", SETTINGS), ("jobs.yaml", &queue)]);
+        let said = repository.plimsoll("fix . --suggested --new --rule cpu-request-low").out;
+        assert_eq!(read(&repository, "jobs.yaml").contains("250m"), is_written, "{resources}: {said}");
+        assert_eq!(said.contains("Left for you to decide"), !is_written, "{resources}: {said}");
+    }
+}
