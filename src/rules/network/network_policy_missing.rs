@@ -122,7 +122,7 @@ fn find_open_port(scene: &Scene, policies: &[&Value]) -> Option<(Place, u16)> {
 
 /// Names the values of a chart that fix it.
 fn in_values(chart: &ChartFix) -> Option<Advice> {
-    let section = chart.keys.section.network_policy?;
+    let Some(section) = chart.keys.section.network_policy else { return admit_namespace(chart) };
     let name = &chart.workload.object.name;
     let endings = ["-master", "-primary", "-replicas", "-replica", "-slave", "-node"];
     let release = endings.iter().find_map(|ending| name.strip_suffix(ending)).unwrap_or(name);
@@ -136,6 +136,20 @@ fn in_values(chart: &ChartFix) -> Option<Advice> {
     chart.advise(
         Suggestion::new(steps).only_if(format!("its clients' Pods have the label `{release}-client: \"true\"`")),
     )
+}
+
+/// Names the values of a first policy that admits the release's namespace.
+fn admit_namespace(chart: &ChartFix) -> Option<Advice> {
+    let mut steps = Vec::new();
+    for setting in chart.keys.chart.namespace_policy {
+        // Another key, such as a list of extra objects, may hold values of the user's.
+        let (key, value) = setting.fill(&Value::Null).filter(|(key, _)| key.starts_with("networkPolicy."))?;
+        steps.push(chart.set(key, value));
+    }
+    if steps.is_empty() || chart.finding.at.object.kind == "NetworkPolicy" {
+        return None;
+    }
+    chart.advise(Suggestion::new(steps).only_if("all its clients run in its namespace"))
 }
 
 #[cfg(test)]

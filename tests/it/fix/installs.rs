@@ -106,3 +106,17 @@ fn the_defaults_of_a_published_chart_get_no_fixed_maxmemory() {
         }
     }
 }
+
+#[test]
+fn the_advice_names_the_charts_own_network_policy() {
+    let Some(repository) = super::suggested::release("fix::installs", "deployment", "other: 1\n") else { return };
+    let advice = |repository: &Repository| {
+        let report = repository.check(". -o json").json();
+        let finding = report["findings"].as_array().unwrap().iter().find(|it| it["rule"] == "network-policy-missing");
+        finding.map(|finding| finding["fix"]["description"].as_str().unwrap().to_owned())
+    };
+    let said = advice(&repository).unwrap();
+    let ingress = said.split_once("set networkPolicy.ingress to `").unwrap().1.split('`').next().unwrap();
+    repository.write("values.yaml", &format!("networkPolicy: {{ingress: {ingress}}}\n"));
+    assert_eq!(advice(&repository), None, "{said}");
+}

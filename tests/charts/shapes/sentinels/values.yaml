@@ -10,3 +10,4 @@ redis:
   podAnnotations: {}
   terminationGracePeriodSeconds: 60
 sentinel: {quorum: 2, resources: {}}
+networkPolicy: {enabled: false}

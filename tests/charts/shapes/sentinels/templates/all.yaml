@@ -61,3 +61,15 @@ kind: PodDisruptionBudget
 metadata: {name: {{ $name }}}
 spec: {maxUnavailable: {{ . }}, selector: {matchLabels: {app: {{ $name }}}}}
 {{- end }}
+{{- if .Values.networkPolicy.enabled }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {name: {{ $name }}}
+spec:
+  podSelector: {matchLabels: {app: {{ $name }}}}
+  ingress:
+    {{- range .Values.networkPolicy.ingressRules }}
+    - {from: {{ toJson .selectors }}, ports: {{ .ports | default list | toJson }}}
+    {{- end }}
+{{- end }}
