@@ -106,8 +106,8 @@ releases:
     - {<<: *harbor, persistence.enabled: false}
   apache-airflow-1.15.1:
     # The copy in lislema/ecdp-helm-charts has an image of its own, and writes the requests as limits too.
-    - {images.redis: &official {repository: redis, tag: 7.2-bookworm}, redis: {resources: *small, persistence.size: 100Mi}}
-    - {images.redis: *official, redis: {resources: *gib, persistence.enabled: false}}
+    - {images.redis: &official {repository: redis, tag: 7.2-bookworm}, redis: {resources: &core {requests: {memory: 256Mi, cpu: 1}}, persistence.size: 100Mi}}
+    - {images.redis: *official, redis: {resources: *core, persistence.enabled: false}}
   falcosidekick-0.14.0:
     - {webui: {enabled: true, redis: {resources: *small, storageSize: 100Mi}}}
     - {webui: {enabled: true, redis: {resources: *gib, storageEnabled: false, storageSize: 4Gi}}}
@@ -128,4 +128,38 @@ shapes:
     - {redis: {resources: *gib, config.maxmemory: 2gb}, persistentVolume.enabled: false, replicas: 2}
 
 # Keys of docs/reference/helm-values.md that no advice sets. `charts` are the starts of their titles.
-without proof: []
+without proof:
+  - why: the advice leaves the password to the user; the test of `size` on the public charts sets one
+    charts: [Bitnami, redis-ha, CloudPirates, valkey-helm]
+    keys: [auth.enabled, usePassword, auth, existingSecret, auth.aclUsers.default.permissions, auth.usersExistingSecret]
+  - why: the password then comes with lines or arguments in a Secret, so the configuration becomes unknown
+    charts: [groundhog2k, Falcosidekick]
+    keys: [extraSecretRedisConfigs, extraSecretValkeyConfigs, webui.redis.password, webui.redis.existingSecret]
+  - why: the advice leaves the topology to the user; the releases above select theirs with these keys
+    charts: [Bitnami, CloudPirates, groundhog2k]
+    keys: [architecture, sentinel.enabled, haMode.enabled, cluster.nodes, cluster.replicas]
+  - why: the advice leaves the choice of images to the user
+    charts: [Bitnami]
+    keys: [sentinel.image, volumePermissions.image]
+  - why: the quorum is unknown in these versions, so no finding rests on it
+    charts: ["Bitnami redis, 14", "Bitnami valkey, up to"]
+    keys: [sentinel.quorum]
+  - why: no release of 2.0 to 2.2 is tried; the keys are proved on 4.0.2
+    charts: ["Bitnami valkey, up to"]
+    keys: [primary.configuration, primary.resources, primary.livenessProbe, primary.extraFlags, primary.persistence.enabled,
+      primary.persistence.size, primary.pdb.create]
+  - why: the advice names them only for a line that the user has put there
+    charts: [Bitnami keydb]
+    keys: [master.configuration, replica.configuration]
+  - why: its configuration is in a Secret, so no finding rests on it
+    charts: [Enapter]
+    keys: [configExtraArgs, persistentVolume.enabled, persistentVolume.size, podDisruptionBudget.enabled]
+  - why: a queue's claim comes with `appendonly yes`, for which these charts have no key
+    charts: [Harbor, Apache Airflow]
+    keys: [persistence.enabled, redis.persistence.enabled]
+  - why: the copy that is tried writes the requests as limits too, so no advice on a limit can hold
+    charts: [Apache Airflow]
+    keys: [redis.resources]
+  - why: its image hides the server, so no finding has advice; only `size` writes the keys
+    charts: [Sourcegraph]
+    keys: [redisCache.resources, redisCache.storageSize, redisStore.resources, redisStore.storageSize]
