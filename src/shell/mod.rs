@@ -16,7 +16,7 @@ mod tools;
 
 pub(crate) use self::dialect::Dialect;
 pub(crate) use self::invocation::{Effects, Invocation, RunMode};
-pub(crate) use self::outline::{Link, OutlineStep, outline};
+pub(crate) use self::outline::{Link, Stmt, outline};
 pub(crate) use self::parse::find_commands;
 pub(crate) use self::run::clients::{WITH_VALUE as CLIENT_OPTIONS_WITH_VALUE, is_unrelated};
 pub(crate) use self::run::content::Content;

@@ -12,7 +12,7 @@ const MAX_TREE_BYTES: usize = 256 << 10;
 /// A parameter reads `$NAME`, a substitution `$(program)`. Assignments are a step of the program `=`, patterns of a `case` one of
 /// `case`, and a function's definition one of `function` followed by its body.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct OutlineStep {
+pub(crate) struct Stmt {
     pub(crate) words: Vec<String>,
     pub(crate) link: Link,
     /// True inside `$(…)`; such a step precedes the one that uses its output.
@@ -29,12 +29,12 @@ pub(crate) enum Link {
 }
 
 /// Lists the steps of a script; `None` if it can't be parsed to its end.
-pub(crate) fn outline(script: &str) -> Option<Vec<OutlineStep>> {
+pub(crate) fn outline(script: &str) -> Option<Vec<Stmt>> {
     // Most probes are one plain command, and the rules read them often.
     let is_plain = script.bytes().all(|byte| byte.is_ascii_alphanumeric() || b" -_./".contains(&byte));
     if is_plain && (script.starts_with('/') || script.starts_with("redis-cli ")) {
         let words = script.split_whitespace().map(str::to_owned).collect();
-        return Some(vec![OutlineStep { words, link: Link::Sequence, is_substituted: false }]);
+        return Some(vec![Stmt { words, link: Link::Sequence, is_substituted: false }]);
     }
     let parsed = parse_within(MAX_TREE_BYTES, script, Dialect::Bash);
     if parsed.broken.is_some() {
@@ -47,7 +47,7 @@ pub(crate) fn outline(script: &str) -> Option<Vec<OutlineStep>> {
 
 #[derive(Default)]
 struct Outline {
-    steps: Vec<OutlineStep>,
+    steps: Vec<Stmt>,
     is_substituted: bool,
 }
 
@@ -132,7 +132,7 @@ impl Outline {
     }
 
     fn push(&mut self, words: Vec<String>, link: Link) {
-        self.steps.push(OutlineStep { words, link, is_substituted: self.is_substituted });
+        self.steps.push(Stmt { words, link, is_substituted: self.is_substituted });
     }
 
     /// Returns the text of a word, and adds the steps of its substitutions.

@@ -10,21 +10,21 @@ const NAMED_LISTS: [&str; 4] = ["containers", "initContainers", "env", "volumes"
 const INDEPENDENT: [&str; 5] = ["livenessProbe", "readinessProbe", "cpu", "affinity", "replicas"];
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum PathSegment {
+pub(super) enum PathKey {
     Key(String),
     Item { name: String, index: usize },
 }
 
 #[derive(Debug, Clone)]
 pub(super) struct Difference {
-    pub(super) path: Vec<PathSegment>,
+    pub(super) path: Vec<PathKey>,
     /// Null if there was no value.
     pub(super) old: Value,
     /// Null if the value is removed.
     pub(super) new: Value,
 }
 
-impl PathSegment {
+impl PathKey {
     pub(super) fn key(&self) -> String {
         match self {
             Self::Key(key) => key.clone(),
@@ -67,14 +67,14 @@ impl Difference {
         let Some(members) = self.new.as_object().filter(|_| is_new) else { return vec![self] };
         let mut parts = Vec::new();
         for (key, new) in members {
-            let path = [self.path.as_slice(), &[PathSegment::Key(key.clone())]].concat();
+            let path = [self.path.as_slice(), &[PathKey::Key(key.clone())]].concat();
             parts.extend(Self { path, old: Value::Null, new: new.clone() }.split());
         }
         parts
     }
 }
 
-pub(super) fn to_pointer(path: &[PathSegment]) -> Pointer {
+pub(super) fn to_pointer(path: &[PathKey]) -> Pointer {
     path.iter().fold(Pointer::root(), |at, step| at.key(step.key()))
 }
 
@@ -90,20 +90,20 @@ pub(super) fn compare(old: &Value, new: &Value) -> Vec<Difference> {
     differences
 }
 
-fn add_differences(differences: &mut Vec<Difference>, path: &mut Vec<PathSegment>, old: &Value, new: &Value) {
+fn add_differences(differences: &mut Vec<Difference>, path: &mut Vec<PathKey>, old: &Value, new: &Value) {
     if old == new {
         return;
     }
     let is_named = path.last().is_some_and(|last| NAMED_LISTS.iter().any(|list| last.is(list)));
-    let steps: Vec<(PathSegment, &Value, &Value)> = match (old, new) {
+    let steps: Vec<(PathKey, &Value, &Value)> = match (old, new) {
         (Value::Object(old_fields), Value::Object(new_fields)) => {
             let keys = new_fields.keys().chain(old_fields.keys().filter(|key| !new_fields.contains_key(*key)));
-            keys.map(|key| (PathSegment::Key(key.clone()), &old[key], &new[key])).collect()
+            keys.map(|key| (PathKey::Key(key.clone()), &old[key], &new[key])).collect()
         }
         (Value::Array(old), Value::Array(new)) if is_named && old.iter().map(name_of).eq(new.iter().map(name_of)) => {
             let pairs = old.iter().zip(new).enumerate();
             pairs
-                .map(|(index, (old, new))| (PathSegment::Item { name: name_of(old).to_owned(), index }, old, new))
+                .map(|(index, (old, new))| (PathKey::Item { name: name_of(old).to_owned(), index }, old, new))
                 .collect()
         }
         _ => return differences.push(Difference { path: path.clone(), old: old.clone(), new: new.clone() }),

@@ -5,7 +5,7 @@
 
 use serde_json::Value;
 
-use super::difference::{Difference, PathSegment, name_of};
+use super::difference::{Difference, PathKey, name_of};
 use super::locks::Locks;
 use crate::kubernetes::{Pointer, plain, text};
 use crate::manifests::{Address, Form, Piece, Pieces};
@@ -55,20 +55,20 @@ pub(super) fn find_place(pieces: &Pieces, locks: &Locks, object: &Value, differe
 }
 
 /// Follows a path of the rendered object in a piece; `None` if it has no such list item, or is about another place.
-fn reach<'a>(piece: &'a Piece, path: &[PathSegment]) -> Option<Reached<'a>> {
+fn reach<'a>(piece: &'a Piece, path: &[PathKey]) -> Option<Reached<'a>> {
     let (mut keys, mut written, mut rest) = (Vec::new(), &*piece.value, path);
     if piece.form == Form::Operation {
         let own: Vec<String> = read_path(piece)?;
         let (start, end) = path.split_at_checked(own.len())?;
-        if !start.iter().map(PathSegment::key).eq(own) {
+        if !start.iter().map(PathKey::key).eq(own) {
             return None;
         }
         (keys, written, rest) = (vec!["value".to_owned()], &written["value"], end);
     }
     for step in rest {
         let (key, below) = match step {
-            PathSegment::Key(key) => (key.clone(), &written[key]),
-            PathSegment::Item { name, .. } => {
+            PathKey::Key(key) => (key.clone(), &written[key]),
+            PathKey::Item { name, .. } => {
                 let (index, item) = written.as_array()?.iter().enumerate().find(|(_, item)| name_of(item) == name)?;
                 (index.to_string(), item)
             }
@@ -91,7 +91,7 @@ fn write_item(piece: &Piece, difference: &Difference) -> Option<Write> {
     let mut changed = old.iter().zip(new).filter(|(old, new)| old != new);
     let (item, value) = changed.next().filter(|_| changed.next().is_none() && old.len() == new.len())?;
     let path = read_path(piece)?;
-    let is_in_list = difference.path.iter().map(PathSegment::key).eq(path.split_last()?.1.iter().cloned());
+    let is_in_list = difference.path.iter().map(PathKey::key).eq(path.split_last()?.1.iter().cloned());
     (is_in_list && piece.value["value"] == *item)
         .then(|| Write { address: piece.address.below(&["value"]), value: value.clone() })
 }

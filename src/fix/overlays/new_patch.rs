@@ -4,7 +4,7 @@
 
 use serde_json::{Value, json};
 
-use super::difference::{Difference, PathSegment, to_pointer};
+use super::difference::{Difference, PathKey, to_pointer};
 use crate::kubernetes::{Kind, ObjectRef};
 use crate::yaml::print_block;
 
@@ -46,23 +46,23 @@ impl NewPatch {
 
 /// Kustomize moves the items that a merge patch names to the front, and replaces the lists of custom resources.
 fn can_merge(difference: &Difference, is_custom: bool) -> bool {
-    let keeps_order = |step: &PathSegment| !matches!(step, PathSegment::Item { index, .. } if *index > 0 || is_custom);
+    let keeps_order = |step: &PathKey| !matches!(step, PathKey::Item { index, .. } if *index > 0 || is_custom);
     let is_command = difference.path.last().is_some_and(|last| last.is("args") || last.is("command"));
     difference.path.iter().all(keeps_order)
         && (!difference.old.is_array() || is_command && difference.appended().is_none())
 }
 
-fn merge(patch: &mut Value, path: &[PathSegment], new: &Value) {
+fn merge(patch: &mut Value, path: &[PathKey], new: &Value) {
     let Some((step, rest)) = path.split_first() else { return patch.clone_from(new) };
     if patch.is_null() {
         *patch = match step {
-            PathSegment::Key(_) => json!({}),
-            PathSegment::Item { name, .. } => json!([{"name": name}]),
+            PathKey::Key(_) => json!({}),
+            PathKey::Item { name, .. } => json!([{"name": name}]),
         };
     }
     let below = match (step, patch) {
-        (PathSegment::Key(key), Value::Object(fields)) => Some(fields.entry(key).or_insert(Value::Null)),
-        (PathSegment::Item { .. }, Value::Array(items)) => items.first_mut(),
+        (PathKey::Key(key), Value::Object(fields)) => Some(fields.entry(key).or_insert(Value::Null)),
+        (PathKey::Item { .. }, Value::Array(items)) => items.first_mut(),
         _ => None,
     };
     if let Some(below) = below {
@@ -75,7 +75,7 @@ fn list_operations(differences: &[Difference]) -> Vec<Value> {
     for difference in differences {
         // If the base's order changes, the build fails instead of patching another container.
         for (depth, step) in difference.path.iter().enumerate() {
-            let (PathSegment::Item { name, .. }, Some(path)) = (step, difference.path.get(..=depth)) else { continue };
+            let (PathKey::Item { name, .. }, Some(path)) = (step, difference.path.get(..=depth)) else { continue };
             let test = json!({"op": "test", "path": to_pointer(path).key("name"), "value": name});
             if !operations.contains(&test) {
                 operations.push(test);

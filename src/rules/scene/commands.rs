@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::lists::Scene;
 use crate::kubernetes::said;
-use crate::shell::{Link, OutlineStep, base_name, outline};
+use crate::shell::{Link, Stmt, base_name, outline};
 use crate::workload::{Container, Probe};
 
 /// Scripts that are read for one command, with those that they call.
@@ -27,22 +27,17 @@ const BITNAMI_SCRIPTS: [(&[&str], &str); 4] = [
     ),
 ];
 
-static BITNAMI_STEPS: LazyLock<[Option<Vec<OutlineStep>>; 4]> =
+static BITNAMI_STEPS: LazyLock<[Option<Vec<Stmt>>; 4]> =
     LazyLock::new(|| BITNAMI_SCRIPTS.map(|(_, script)| outline(script)));
 
 impl Scene<'_> {
     /// Lists the steps of a command, with the steps of its scripts in their place. A script that can't be read stays one step,
     /// and so does a mounted script without the text `wanted`.
-    pub(super) fn steps_of(
-        &self,
-        container: &Container,
-        command: Vec<String>,
-        wanted: &'static str,
-    ) -> Vec<OutlineStep> {
+    pub(super) fn steps_of(&self, container: &Container, command: Vec<String>, wanted: &'static str) -> Vec<Stmt> {
         let mut reader =
             StepReader { scene: self, container: self.container(container), wanted, scripts_left: MAX_SCRIPTS };
         let mut steps = Vec::new();
-        reader.add(&mut steps, OutlineStep { words: command, link: Link::Sequence, is_substituted: false }, "");
+        reader.add(&mut steps, Stmt { words: command, link: Link::Sequence, is_substituted: false }, "");
         steps
     }
 }
@@ -62,7 +57,7 @@ struct StepReader<'s, 'a> {
 
 impl StepReader<'_, '_> {
     /// Adds a step of a script in `folder`.
-    fn add(&mut self, steps: &mut Vec<OutlineStep>, mut step: OutlineStep, folder: &str) {
+    fn add(&mut self, steps: &mut Vec<Stmt>, mut step: Stmt, folder: &str) {
         step.words.drain(..count_wrapper_words(&step.words));
         let Some((inner, folder)) = self.read_script(&step.words, folder) else {
             steps.push(step);
@@ -79,7 +74,7 @@ impl StepReader<'_, '_> {
     }
 
     /// Returns the steps of the script that a command runs, and the script's folder.
-    fn read_script(&mut self, words: &[String], folder: &str) -> Option<(Vec<OutlineStep>, String)> {
+    fn read_script(&mut self, words: &[String], folder: &str) -> Option<(Vec<Stmt>, String)> {
         let (program, arguments) = words.split_first()?;
         let mut path = program;
         if matches!(base_name(program), "sh" | "bash" | "dash" | "ash" | "." | "source") {
@@ -103,7 +98,7 @@ impl StepReader<'_, '_> {
         Some((self.parse(script)?, directory.to_owned()))
     }
 
-    fn parse(&mut self, script: &str) -> Option<Vec<OutlineStep>> {
+    fn parse(&mut self, script: &str) -> Option<Vec<Stmt>> {
         self.scripts_left = self.scripts_left.checked_sub(1)?;
         if script.len() > MAX_SCRIPT_BYTES { None } else { outline(script) }
     }

@@ -12,7 +12,7 @@ use super::login::{Caller, DEFAULT_USER};
 use super::variables::Variable;
 use crate::kubernetes::{json, words};
 use crate::redis::Job;
-use crate::shell::{CLIENT_OPTIONS_WITH_VALUE, Link, OutlineStep, base_name};
+use crate::shell::{CLIENT_OPTIONS_WITH_VALUE, Link, Stmt, base_name};
 use crate::workload::{Container, Probe};
 
 const CLIENTS: [&str; 3] = ["redis-cli", "valkey-cli", "keydb-cli"];
@@ -26,7 +26,7 @@ const PLAIN_TOOLS: [&str; 21] = [
 
 /// The command of an exec probe; empty for other probes.
 pub(crate) struct ProbeScript {
-    steps: Vec<OutlineStep>,
+    steps: Vec<Stmt>,
     /// Its runs of `redis-cli` that send a command.
     pub(crate) calls: Vec<ClientCall>,
 }
@@ -265,28 +265,28 @@ impl ProbeScript {
     }
 }
 
-fn program(step: &OutlineStep) -> &str {
+fn program(step: &Stmt) -> &str {
     step.words.first().map_or("", |word| base_name(word))
 }
 
-fn step_mentions(step: &OutlineStep, text: &str) -> bool {
+fn step_mentions(step: &Stmt, text: &str) -> bool {
     step.words
         .iter()
         .any(|word| word.as_bytes().windows(text.len()).any(|part| part.eq_ignore_ascii_case(text.as_bytes())))
 }
 
-fn is_test(step: &OutlineStep) -> bool {
+fn is_test(step: &Stmt) -> bool {
     TESTS.contains(&program(step))
 }
 
-fn is_inverted_grep(step: &OutlineStep) -> bool {
+fn is_inverted_grep(step: &Stmt) -> bool {
     program(step).ends_with("grep") && step.words.iter().any(|word| word.starts_with('-') && word.contains('v'))
 }
 
-fn is_failure(step: &OutlineStep) -> bool {
+fn is_failure(step: &Stmt) -> bool {
     program(step) == "false" || (program(step) == "exit" && step.words.get(1).is_none_or(|status| status != "0"))
 }
 
-fn is_success(step: &OutlineStep) -> bool {
+fn is_success(step: &Stmt) -> bool {
     matches!(program(step), "true" | ":" | "echo" | "exit") && !is_failure(step)
 }
