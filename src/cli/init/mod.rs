@@ -197,7 +197,8 @@ impl Init {
         }
         if images.has_open() {
             say_below(
-                "It has each unconfirmed image as a comment. In a script, confirm one with --image-like IMAGE=PUBLIC.",
+                "It has each unconfirmed image as a comment, and such a server is judged only in part. Remove the comment \
+                 signs to confirm one, or give a first `init` --image-like IMAGE=PUBLIC.",
             )?;
         }
         if let Some(refused) = refusals::describe(&survey.project, &survey.boundary, &input.load_settings()?)? {

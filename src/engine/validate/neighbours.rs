@@ -20,8 +20,8 @@ use crate::engine::verdict::Operation;
 use crate::kubernetes::{Kind, Layered, Lookup, ObjectRef, plain};
 use crate::patch::{Key, ownership};
 use crate::policy::{Policies, Target};
-use crate::rules::Lifecycle;
 use crate::rules::maxmemory::size::MAXMEMORY;
+use crate::rules::{Fix, Lifecycle};
 use crate::workload::Workload;
 
 /// The findings on the workloads around a ConfigMap, Service or claim, with it as it will be and as it was.
@@ -64,6 +64,12 @@ pub(super) fn neighbour_findings<'a>(policies: &'a Policies, review: &Review) ->
             findings.before.found.extend(found.into_iter().map(Assessment::into_finding));
         }
         ChartWording::rewrite_all(&assessor, resource, &mut seen);
+        for one in seen.iter_mut().filter(|one| is_in_config_map(review, one)) {
+            // The rule would add an argument, which this request can't do.
+            if one.violation.when_loaded.is_some() && one.added_directive() == Some(MAXMEMORY) {
+                one.replace_fix(Fix::display("correct the line").into());
+            }
+        }
         findings.now.extend(seen);
         let earlier = Vec::from_iter(before.read_workload(object).map(Part::plain));
         let found = Assessor { surroundings: before, ..assessor }.assess(Resource { object, parts: &earlier });
