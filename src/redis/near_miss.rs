@@ -10,7 +10,8 @@ pub(crate) fn find_meant_directive(name: &str) -> Option<&'static str> {
     if is_directive(name) {
         return None;
     }
-    find_meant(name, &Vec::from_iter(all_directives().iter().map(|directive| directive.spelling)))
+    let known: Vec<&str> = all_directives().iter().map(|directive| directive.spelling).collect();
+    find_meant(name, &known)
 }
 
 fn find_meant<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {

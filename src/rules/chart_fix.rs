@@ -74,12 +74,13 @@ impl<'a> ChartFix<'a> {
         let mut words = String::new();
         for (index, setting) in settings.iter().enumerate() {
             let before = if index + 1 == settings.len() { " and " } else { ", " };
-            words += &match setting {
+            let setting = match setting {
                 ValueSetting::To(key, value) | ValueSetting::Chosen(key, value) => {
                     format!("{}{} to {value}", if index == 0 { "" } else { before }, self.keys.key(key))
                 }
                 ValueSetting::With(before, key) => format!("{before}{}", self.keys.key(key)),
             };
+            words.push_str(&setting);
         }
         words
     }

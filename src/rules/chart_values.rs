@@ -151,6 +151,7 @@ mod tests {
     use crate::workload::{Chart, ValueEdit};
 
     /// Translates a step for the first server of a subchart `db`, into a map from its keys to their values.
+    #[expect(clippy::unwrap_in_result, reason = "a missing chart must fail the test")]
     fn translate(id: &str, topology: Topology, step: &Step) -> Option<Value> {
         let chart = Chart::list().into_iter().find(|chart| chart.id == id).unwrap();
         let section = chart.sections_of(topology).next().unwrap();

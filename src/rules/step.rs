@@ -80,7 +80,7 @@ pub(crate) enum Step {
     Exporter {
         /// True if the server's image is one of Bitnami's that are gone. The exporter's default is then gone too.
         is_image_gone: bool,
-        /// True if ServiceMonitors are known to be in use. Without their definition, Helm installs nothing.
+        /// True if the kind `ServiceMonitor` is known to be in use. Without its definition, Helm installs nothing.
         has_monitors: bool,
     },
     /// A password from the key `password` of a Secret; `None` if the user has to name one.

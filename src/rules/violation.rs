@@ -22,6 +22,7 @@ use crate::purpose::{KnownPurpose, PurposeSource};
 /// It dereferences to its [`Finding`] for the identity, the places and the edits. The texts there are only the rule's own
 /// part: show those of [`Violation::into_finding`].
 #[derive(Debug, Clone, PartialEq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct Violation {
     finding: Finding,
     /// The ruleset that brought this case, if it came later than its rule.

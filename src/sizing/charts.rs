@@ -131,7 +131,7 @@ impl NewRelease<'_> {
     fn add_sentinels(&mut self, sentinel: &'static Section) {
         let pods = self.sizes.load.pods();
         self.set(sentinel.resources, sentinel_resources());
-        self.take(sentinel, &Step::replicas(pods.into()));
+        self.take(sentinel, &Step::replicas(pods));
         self.set(self.chart.quorum, pods / 2 + 1);
     }
 

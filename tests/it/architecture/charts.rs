@@ -52,7 +52,7 @@ fn no_code_compares_the_name_of_a_known_chart() {
         r#"matches!(self.chart.name, "keydb")"#,
     ];
     assert_absent(&pattern, &examples, &[]);
-    let plain = Regex::new(r#"\bchart\.name\s*([=!]=|\.(starts|ends)_with)"#).unwrap();
+    let plain = Regex::new(r"\bchart\.name\s*([=!]=|\.(starts|ends)_with)").unwrap();
     for (module, text) in list_other_files().iter().filter(|(module, _)| !module.starts_with("manifests")) {
         assert!(!plain.is_match(text), "{module}: give the chart a field in src/workload/charts/ instead");
     }
