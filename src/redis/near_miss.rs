@@ -4,6 +4,8 @@ use super::versions::{all_directives, is_directive};
 
 /// Shorter names may have one slip, and others two.
 const LONG_NAME: usize = 10;
+/// Two slips make another word of one that is no longer than this.
+const SHORT_WORD: usize = 4;
 
 /// Returns the directive of which a name, in lower case, is a misspelling.
 pub(crate) fn find_meant_directive(name: &str) -> Option<&'static str> {
@@ -28,15 +30,25 @@ fn find_meant<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {
         }
     }
     let (_, directive) = nearest?;
-    // New directives are often made of known words: `set-max-listpack-value` came after `zset-max-listpack-value`.
-    let is_known_word = |word: &str| known.iter().any(|other| other.split('-').any(|known| known == word));
-    let may_be_new = name.split('-').all(is_known_word) && strip_marks(name) != strip_marks(directive);
-    if may_be_new { None } else { Some(directive) }
+    let is_slip = strip_marks(name) == strip_marks(directive) || !may_be_new(name, directive, known);
+    is_slip.then_some(directive)
 }
 
-/// Removes the hyphens, and the `s` at the end of each word.
+/// Removes the hyphens, and the endings `s` and `ed` of each word.
 fn strip_marks(name: &str) -> String {
-    name.split('-').map(|word| word.trim_end_matches('s')).collect()
+    name.split('-').map(|word| word.trim_end_matches("ed").trim_end_matches('s')).collect()
+}
+
+/// Returns true if a name differs from a directive as real ones do: it is made of known words, as `set-max-listpack-value`
+/// beside `zset-max-listpack-value`, or it has another short word, such as `bus` for `tls`.
+fn may_be_new(name: &str, directive: &str, known: &[&str]) -> bool {
+    let is_known = |word: &str| known.iter().any(|other| other.split('-').any(|known| known == word));
+    if name.split('-').all(is_known) {
+        return true;
+    }
+    let mut pairs = name.split('-').zip(directive.split('-'));
+    name.matches('-').count() == directive.matches('-').count()
+        && pairs.any(|(word, real)| real.len() <= SHORT_WORD && strsim::osa_distance(word, real) > 1)
 }
 
 #[cfg(test)]
