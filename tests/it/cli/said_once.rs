@@ -61,7 +61,7 @@ fn unknown_facts_are_merged_over_overlays_and_come_with_advice() {
         "{start}          args: [/conf/redis.conf]\n          volumeMounts: [{{name: conf, mountPath: /conf}}]\n      \
          volumes: [{{name: conf, configMap: {{name: conf}}}}]\n"
     );
-    for (base, advice) in [(private, "like: redis"), (unmounted, "Add a missing object")] {
+    for (base, advice) in [(private, "like = \"redis\""), (unmounted, "Add a missing object")] {
         let Some(repository) = with_overlays("unknown_facts_are_merged", &base) else { return };
         let out = repository.check(".").out;
         let section = out.split("Not determined").nth(1).unwrap();

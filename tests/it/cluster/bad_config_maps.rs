@@ -107,7 +107,7 @@ fn an_empty_annotations_key_beside_a_plan_is_warned_of() {
 fn a_mark_that_is_copied_from_another_namespace_passes_for_no_mutation() {
     let Some(cluster) = super::webhook::with_controllers("a copied mark") else { return };
     let webhook = Webhook::start(cluster, "copied-mark", &["--profile=baseline"]);
-    let [first, second] = ["copied-from", "copied-to"].map(|name| webhook.namespace(name));
+    let [first, second] = ["mark-from", "mark-to"].map(|name| webhook.namespace(name));
     let mut objects = release("");
     for namespace in [&first, &second] {
         send(cluster, Tool::ServerSide, namespace, &objects).done();
