@@ -6,6 +6,8 @@
 
 use std::sync::Arc;
 
+use serde_json::Value;
+
 use super::overridden::warn_of_overridden;
 use super::patched::{Mutation, patched};
 use super::template::patch_template;
@@ -18,8 +20,9 @@ use crate::engine::message::warning::{Applied, warn_briefly, warn_of_fixed, warn
 use crate::engine::operator::rollout::FieldChanges;
 use crate::engine::request::review::{Earlier, Review};
 use crate::engine::verdict::{Hook, Judged, Request, Verdict};
+use crate::patch::ownership::receipt::has_receipt;
 use crate::patch::ownership::{self, Record, Update};
-use crate::patch::{self, resource};
+use crate::patch::{self, Entry, Mark, resource};
 use crate::policy::{Action, Mode, Policies};
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{self, Cost, MAXMEMORY_POLICY, Remark, Violation};
@@ -40,6 +43,7 @@ fn answer_again(policies: &Policies, review: &Review) -> Option<Verdict> {
     let (request, stored) = (review.request, review.past.object.as_deref()?);
     let before = match review.operator {
         Some(operator) => resource::take_out_resubmitted(operator, &request.object, stored)?,
+        None if is_taken_over_copy(stored, &request.object) => return None,
         None => ownership::take_out_resubmitted(&request.object, stored)?,
     };
     let object = Arc::new(before.object);
@@ -59,6 +63,17 @@ fn answer_again(policies: &Policies, review: &Review) -> Option<Verdict> {
     let is_applied_again = keeps_pods && Record::revision_returned_to(stored, &request.object).is_none();
     (is_owned || is_applied_again)
         .then(|| Verdict { patch: patch::diff(&request.object, &patched), ..Verdict::default() })
+}
+
+/// Returns true for a copied manifest whose first apply made its directives the user's. Our own answer would have a receipt.
+fn is_taken_over_copy(stored: &Value, received: &Value) -> bool {
+    let (marked, claimed) = (Mark::of(stored), ownership::still_owned(received));
+    let is_taken_over = claimed.entries.iter().any(|(key, entry)| {
+        entry.is_directive()
+            && marked.entries.get(key) == Some(&Entry::awaited())
+            && ownership::holds(stored, &claimed, key)
+    });
+    is_taken_over && !has_receipt(stored, received)
 }
 
 fn patch_workload(policies: &Policies, review: Review) -> Verdict {

@@ -203,7 +203,9 @@ impl Walk {
             // Only a removed line, or another tool's ConfigMap, may wait for the rollout that judges it.
             let may_wait = !rolled_out && (!is_kubectl || maxmemory.is_none());
             assert!(fits || may_wait, "{name}: {maxmemory:?} under {limit}Mi in {workload:#}");
-            assert!(change != Change::Export || maxmemory > Some(limit / 3), "{name}: it stays {maxmemory:?}");
+            // No request of Helm 3 shows that its manifest has the stored mark, so there a copy takes the values over.
+            let follows_limit = change == Change::Export && self.tool != Tool::Helm3;
+            assert!(!follows_limit || maxmemory > Some(limit / 3), "{name}: it stays {maxmemory:?}");
         }
 
         let second = request();
