@@ -258,6 +258,11 @@ fn walk(tool: Tool, write_to: &str) {
         changes.extend(sequences.swap_remove(random.below(sequences.len())));
         changes.dedup();
     }
+    // After a copy that took the request over, the plain manifest lowers it, which is denied while a Pod has no node.
+    if tool == Tool::Helm3 {
+        changes.retain(|change| *change != Change::Export);
+        changes.extend([Change::Release(Maxmemory::Unset), Change::Export]);
+    }
     for (step, change) in changes.into_iter().enumerate() {
         walk.take(change, step);
     }
