@@ -115,12 +115,13 @@ fn lacks_master(nodes: &[&Member]) -> bool {
     nodes.iter().all(|node| number(node, "cluster_size") > masters)
 }
 
-/// Finds a master that came back as a new node. At its old address, Redis never marks the old one as failed.
+/// Finds a master that came back as a new node. At its old address, Redis never marks the old one as failed, and Valkey does at once.
 fn check_replaced_master(set: &ServerSet, nodes: &[&Member], outside: &[&Member]) -> Option<Diagnosis> {
     let (node, servers) = (nodes.first()?, u64::try_from(set.servers.len()).ok()?);
     // A workload with one master may be one shard of several, with new replicas.
     let is_whole = count_masters(nodes) > 1 && nodes.iter().all(|it| number(it, "cluster_known_nodes") <= servers);
-    let is_settled = set.have_all_answered() && outside.iter().any(|it| !it.answers.is_fresh());
+    let is_late = |it: &&Member| !it.answers.is_fresh() || count_unreached(node) > 0;
+    let is_settled = set.have_all_answered() && outside.iter().any(is_late);
     if !is_whole || !is_settled || !lacks_master(nodes) {
         return None;
     }

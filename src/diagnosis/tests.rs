@@ -287,3 +287,17 @@ fn a_silent_server_may_be_down_unless_a_master_answers() {
         assert_eq!((diagnosis.state, diagnosis.may_be_down), (ServingState::Unknown, may_be_down));
     }
 }
+
+#[test]
+fn a_fresh_node_gets_its_slots_back_once_the_cluster_marks_its_old_self_as_failed() {
+    let cart = shape("cart", Topology::Cluster, 3);
+    let mut members = ["a", "b", "c"].map(|host| server(&cart, host, "cluster_enabled:1"));
+    for peer in &mut members[..2] {
+        peer.answers.cluster =
+            fields("cluster_known_nodes:3 cluster_size:3 cluster_slots_assigned:16384 cluster_slots_fail:5461");
+    }
+    members[2].answers.info = fields("role:master uptime_in_seconds:1 run_id:c cluster_enabled:1");
+    members[2].answers.cluster = fields("cluster_known_nodes:1 cluster_slots_assigned:0");
+    let commands = list_commands(&members);
+    assert!(commands[0].starts_with("ReturnSlots"), "{commands:?}");
+}
