@@ -17,7 +17,8 @@ pub fn at<'a>(tree: &'a Value, pointer: &str) -> Option<&'a Value> {
     let mut here = tree;
     let mut rest = pointer;
     while !rest.is_empty() {
-        let behind = rest.strip_prefix('/')?;
+        // `strip_prefix` calls `memcmp` in the build of `cargo install`.
+        let ("/", behind) = rest.split_at_checked(1)? else { return None };
         let (end, escaped) = measure_key(behind);
         let (key, next) = behind.split_at_checked(end)?;
         here = match here {

@@ -146,7 +146,7 @@ impl Document {
 
     /// Frees the tree of a packed object.
     pub(super) fn forget_tree(&mut self) {
-        if matches!(*self.source, Source::Packed(_)) {
+        if self.value.get().is_some() && matches!(*self.source, Source::Packed(_)) {
             self.value.take();
         }
     }
