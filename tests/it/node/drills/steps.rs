@@ -82,8 +82,17 @@ fn risks(site: &Site) {
 }
 
 fn missing_image(site: &Site) {
-    site.apply(&cart(&[]).image("redis:Not A Tag").build());
+    let set = site.with_claim(cart(&[]));
+    site.start_with_keys(&set, "");
+    let mut broken = set.clone();
+    broken["spec"]["template"]["spec"]["containers"][0]["image"] = json!("redis:Not A Tag");
+    site.apply(&broken);
     site.follow("kubectl describe pod/cart-0", "InvalidImageName");
+    site.apply(&set);
+    // A StatefulSet does not replace a Pod that never became ready.
+    site.kubectl("delete pod cart-0");
+    site.node.await_pod_ready(&site.namespace, "cart-0");
+    site.restart_and_count(&["cart-0"], "", KEYS);
 }
 
 fn cut_off_replica(site: &Site) {
@@ -107,11 +116,12 @@ fn bare_pods(site: &Site) {
     let audit = site.is_silent().to_string();
     assert!(audit.contains("`port 0`") && !audit.contains("may be down"), "{audit}");
 
-    let line = format!(
-        "exec redis-cli -h {} -r -1 -i 1 config set maxclients 1",
-        site.find_ip(pods.split(' ').next().unwrap())
-    );
+    let pod = pods.split(' ').next().unwrap();
+    site.seed(pod, "");
+    let line = format!("exec redis-cli -h {} -r -1 -i 1 config set maxclients 1", site.find_ip(pod));
     let mut command = site.node.cluster.place.command("busybox");
-    let _leak = Server::start("bare-leak", command.args(["sh", "-c", &line]), site.node.cluster.folder()).unwrap();
+    let leak = Server::start("bare-leak", command.args(["sh", "-c", &line]), site.node.cluster.folder()).unwrap();
     assert!(site.await_advice("no-free-connection").contains("nothing creates this Pod again"));
+    drop(leak);
+    site.await_keys(pod, "", KEYS);
 }
