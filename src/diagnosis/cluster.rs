@@ -149,12 +149,11 @@ fn check_unassigned(set: &ServerSet, nodes: &[&Member]) -> Option<Diagnosis> {
     if nodes.iter().all(|node| node.count("keys") == 0) && nodes.iter().any(|node| is_young(node)) {
         return Some(Diagnosis::unknown("the Cluster is forming"));
     }
-    let node = nodes.iter().max_by_key(|node| (!is_outside(node), count_unassigned(node)))?;
-    let cure = if is_outside(node) || !set.have_all_answered() {
-        Cure::new(
-            "start all nodes, and join them with `redis-cli --cluster create` if they are new",
-            vec![show_nodes(node)],
-        )
+    let node = nodes.iter().max_by_key(|node| (!is_alone(node), count_unassigned(node)))?;
+    // A lone node may have lost its nodes.conf. With all slots it would become a second Cluster.
+    let cure = if is_alone(node) || !set.have_all_answered() {
+        let advice = "start all nodes with their nodes.conf, or join new ones with `redis-cli --cluster create`";
+        Cure::new(advice, vec![show_nodes(node)])
     } else {
         Cure::new("give each of those slots to a master", vec![Action::AssignSlots { node: node.target.clone() }])
             .losing("a slot whose keys are on none of these nodes starts empty")

@@ -143,7 +143,7 @@ pub(super) fn unite(set: &ServerSet) -> Option<Cure> {
         }
     }
     if watches.is_empty() {
-        advice.push_str("; a restart brings back the roles of the configuration");
+        advice.push_str("; configure these roles too, or a restart undoes them and can lose keys");
     } else {
         advice.push_str(", and point the Sentinels at it; set their auth-user and scripts again if they had any");
     }

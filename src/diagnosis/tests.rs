@@ -301,3 +301,10 @@ fn a_fresh_node_gets_its_slots_back_once_the_cluster_marks_its_old_self_as_faile
     let commands = list_commands(&members);
     assert!(commands[0].starts_with("ReturnSlots"), "{commands:?}");
 }
+
+#[test]
+fn a_node_that_knows_no_other_is_not_given_all_slots() {
+    let mut node = server(&shape("cart", Topology::Cluster, 1), "c", "cluster_enabled:1 db0:keys=37");
+    node.answers.cluster = fields("cluster_known_nodes:1 cluster_slots_assigned:37");
+    assert_eq!(list_commands(&[node]), ["c CLUSTER NODES"]);
+}
