@@ -69,13 +69,14 @@ fn main() -> io::Result<()> {
     let objects = Objects::read()?;
     let mut hooks = vec![Hook { namespace: cluster.namespace("without-hook"), process: None }];
     let mut webhooks = Vec::new();
-    for build in Build::all() {
-        let webhook = Webhook::start_program(cluster, &build.name, build.program.clone(), &options(&build));
-        hooks.push(Hook { namespace: webhook.namespace(&build.name), process: Some(find_process(&build)) });
+    let builds = Build::all();
+    for build in &builds {
+        let webhook = Webhook::start_program(cluster, &build.name, build.program.clone(), &options(build));
+        hooks.push(Hook { namespace: webhook.namespace(&build.name), process: Some(find_process(build)) });
         webhook.await_index();
         webhooks.push(webhook);
     }
-    let empty = EmptyHook::start(cluster, &Build::current().name);
+    let empty = EmptyHook::start(cluster, &builds[0].name);
     empty.cover(cluster, hook::NAME, &objects.scripted);
     hooks.insert(1, Hook { namespace: hook::NAME.to_owned(), process: Process::child(hook::NAME) });
     for hook in &hooks {
@@ -191,7 +192,7 @@ fn measure_memory(output: &mut impl Write, plimsoll: &mut Webhook, load: &Load, 
         load.store(&namespace, &objects.scripted, 200);
         load.store(&namespace, &stranger(&objects.scripted), 704);
     }
-    let build = Build::current();
+    let build = Build::all().pop().ok_or(io::ErrorKind::NotFound)?;
     let followed = find_process(&build).peak_memory() >> 20;
     let began = Instant::now();
     plimsoll.restart(&options(&build), &build.name);
