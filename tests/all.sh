@@ -17,29 +17,24 @@ on_kubernetes() {
     KUBEBUILDER_ASSETS=$folder cargo test --test it -- --include-ignored cluster:: node::proof::through_plimsoll_a_full_redis
 }
 
-# Runs the tests that the other arguments select in their long form, with the Kubernetes in the folder $1.
+# Runs the selected tests in their long form on the newest Kubernetes, or without Go on that of `make test`.
 long_tests() {
-    KUBEBUILDER_ASSETS=${1:-${KUBEBUILDER_ASSETS:-}} PLIMSOLL_TEST_ALL=1 \
-        cargo test --no-fail-fast -- --include-ignored "${@:2}"
+    local folder image='' binary=''
+    folder=$(tests/programs/install.sh kubernetes-newest) || return
+    if [ "$(uname -s)" = Linux ]; then
+        make image || return
+        image=$(realpath "${CARGO_TARGET_DIR:-target}/dist/plimsoll-image.tar")
+        binary=$(realpath "$(deploy/dist/static.sh)")
+    fi
+    KUBEBUILDER_ASSETS=${folder:-${KUBEBUILDER_ASSETS:-}} PLIMSOLL_TEST_ALL=1 PLIMSOLL_TEST_IMAGE=$image PLIMSOLL_TEST_BINARY=$binary \
+        cargo test --no-fail-fast -- --include-ignored "$@"
 }
 
 stage() {
-    local folder code=0
     case $1 in
-        newest)
-            # Without Go, this stage runs on the Kubernetes of `make test`.
-            folder=$(tests/programs/install.sh kubernetes-newest) || return
-            if [ "$(uname -s)" = Linux ]; then
-                make image || return
-                PLIMSOLL_TEST_IMAGE=$(realpath "${CARGO_TARGET_DIR:-target}/dist/plimsoll-image.tar")
-                export PLIMSOLL_TEST_IMAGE
-            fi
-            # Shared servers run until their process ends, so the node gets a process of its own.
-            long_tests "$folder" --skip node:: || code=1
-            # Its tests keep the processors busy, so no more of them run at once than there are processors.
-            (unset RUST_TEST_THREADS && long_tests "$folder" node::) || code=1
-            return $code
-            ;;
+        newest) long_tests --skip node:: ;;
+        # These tests keep the processors busy, so no more of them run at once than there are processors.
+        node) (unset RUST_TEST_THREADS && long_tests node::) ;;
         pinned) on_kubernetes kubernetes ;;
         oldest) on_kubernetes kubernetes-oldest ;;
         oracles)
@@ -62,7 +57,7 @@ stage() {
     esac
 }
 
-stages=(newest pinned oldest oracles survival fuzz)
+stages=(newest node pinned oldest oracles survival fuzz)
 [ $# -gt 0 ] || set -- "${stages[@]}"
 failed=()
 for name in "$@"; do

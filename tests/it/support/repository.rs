@@ -75,9 +75,11 @@ impl Repository {
         self.plimsoll(&format!("check {arguments}"))
     }
 
-    /// Runs any command in the same way.
+    /// Runs any command in the same way. `make test-all` names the shipped binary, since its sweeps take hours with a debug build.
     pub(crate) fn plimsoll(&self, arguments: &str) -> Answer {
-        answer(self.command(env!("CARGO_BIN_EXE_plimsoll")).args(arguments.split_whitespace()))
+        let shipped = std::env::var_os("PLIMSOLL_TEST_BINARY").filter(|path| !path.is_empty());
+        let program = shipped.unwrap_or_else(|| env!("CARGO_BIN_EXE_plimsoll").into());
+        answer(self.command(program).args(arguments.split_whitespace()))
     }
 
     /// Returns the findings of one rule that count, each as `namespace/name file:line`.
