@@ -192,6 +192,7 @@ fn a_set_without_running_sentinels_does_not_serve_their_clients() {
 fn a_sentinel_alone_proves_a_dead_master_and_its_text_is_not_trusted() {
     let verdicts = judge(&[sentinel(&["name:main ip:$(reboot) port:6379 flags:s_down,o_down,master"])]);
     assert_eq!(verdicts[0].diagnosis.message, "Sentinel on watch-0 names the master ?:6379, which is down");
+    assert!(verdicts[0].diagnosis.cure.as_ref().unwrap().advice.starts_with("start that server again"));
     assert_eq!(states(&[sentinel(&["name:main ip:a port:6379 flags:master"])]), [ServingState::Unknown]);
 }
 
