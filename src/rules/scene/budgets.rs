@@ -14,16 +14,6 @@ pub(crate) struct DisruptionBudget<'a> {
 }
 
 impl DisruptionBudget<'_> {
-    /// Lets a drain evict one Pod at a time.
-    pub(crate) fn allow_one_eviction(self) -> Remedy {
-        let name = ObjectRef::of(self.object);
-        let mut steps = vec![Step::field_of(&name, Pointer::new("/spec/maxUnavailable"), 1)];
-        if !self.object["spec"]["minAvailable"].is_null() {
-            steps.push(Step::field_of(&name, Pointer::new("/spec/minAvailable"), Value::Null));
-        }
-        steps.into()
-    }
-
     pub(crate) fn name(&self) -> &str {
         text(self.object, "/metadata/name")
     }
@@ -42,11 +32,6 @@ impl DisruptionBudget<'_> {
             (None, Some(fewest)) => Some(pods.saturating_sub(scale(fewest, pods)?)),
             _ => None,
         }
-    }
-
-    /// Returns true if it allows the same number of evictions however many Pods it selects.
-    fn is_absolute(self) -> bool {
-        self.field("maxUnavailable").is_some_and(Value::is_u64)
     }
 
     fn field(&self, name: &str) -> Option<&Value> {
@@ -95,6 +80,18 @@ impl<'a> Scene<'a> {
         budgets.into_iter().map(|object| DisruptionBudget { object }).collect()
     }
 
+    /// Lets a drain evict one Pod at a time. The budget keeps its field, because a server-side apply can leave the old field
+    /// beside a new one, and the API server refuses that.
+    pub(crate) fn allow_one_eviction(&self, budget: DisruptionBudget) -> Remedy {
+        let set =
+            |field, number: u64| Step::field_of(&ObjectRef::of(budget.object), Pointer::new(field), number).into();
+        match (budget.field("minAvailable"), self.counted_pods(budget)) {
+            (None, _) => set("/spec/maxUnavailable", 1),
+            (_, Some(pods)) if !pods.may_be_more => set("/spec/minAvailable", pods.all.saturating_sub(1)),
+            _ => Remedy::decision("narrow the budget's selector to Redis, and let it allow one eviction"),
+        }
+    }
+
     /// Returns true for a budget whose numbers the user can't write: OpsTree's resources have a `pdb` block, others have none.
     fn is_decided_by_operator(&self, budget: &Value) -> bool {
         let Some(component) = self.component else {
@@ -109,7 +106,8 @@ impl<'a> Scene<'a> {
         let workload = self.workload();
         let declared = if workload.object.kind == "Pod" { 1 } else { *workload.replicas.value()? };
         let own = self.horizontal_autoscaler().filter(|_| declared > 0).map_or(declared, |(_, fewest)| fewest);
-        if budget.is_absolute() {
+        // This number allows the same evictions however many Pods the budget selects.
+        if budget.field("maxUnavailable").is_some_and(Value::is_u64) {
             return Some(CountedPods { own, all: own, may_be_more: false });
         }
         let mut all = own;

@@ -50,7 +50,7 @@ rule! {
     ///
     /// ## Fix safety
     /// No automatic fix, but `fix --suggested` can write the advice.
-    /// Change the budget; drains then take longer.
+    /// Change the budget; drains then take longer. A `minAvailable` must follow the number of replicas.
     ///
     /// ## Sources
     /// Kubernetes, "Specifying a Disruption Budget for your Application". Redis, "High availability with Redis Sentinel" and
@@ -86,7 +86,7 @@ impl SceneRule for PdbAllowsQuorumLoss {
             budget.name(),
             pods.own
         );
-        let fix = budget.allow_one_eviction();
+        let fix = scene.allow_one_eviction(budget);
         findings.push(Self::finding(workload, "budget", budget.place(), message).fix(fix));
     }
 }
@@ -127,7 +127,7 @@ fn in_values(chart: &ChartFix) -> Option<Advice> {
 #[cfg(test)]
 mod tests {
     use super::PdbAllowsQuorumLoss as Rule;
-    use crate::rules::testing::{finds, passes};
+    use crate::rules::testing::{advises, finds, passes};
 
     const SENTINEL: &str = "command: [redis-sentinel, /etc/sentinel.conf]";
 
@@ -154,6 +154,7 @@ mod tests {
     fn a_cluster_may_lose_one_pod() {
         let cluster = "args: [--cluster-enabled, 'yes']";
         finds::<Rule>(&set(cluster, 6, "minAvailable: 4"), "two masters");
+        advises::<Rule>(&set(cluster, 6, "minAvailable: 4"), "set minAvailable to 5 in");
         passes::<Rule>(&set(cluster, 6, "minAvailable: 5"));
     }
 

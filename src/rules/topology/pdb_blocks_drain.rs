@@ -38,7 +38,7 @@ rule! {
     /// apiVersion: policy/v1
     /// kind: PodDisruptionBudget
     /// metadata: {name: cache, namespace: shop}
-    /// spec: {maxUnavailable: 1, selector: {matchLabels: {app: cache}}}
+    /// spec: {minAvailable: 0, selector: {matchLabels: {app: cache}}}
     /// ```
     ///
     /// ## Parameters
@@ -46,7 +46,7 @@ rule! {
     ///
     /// ## Fix safety
     /// No automatic fix, but `fix --suggested` can write the advice.
-    /// The budget may be meant to make somebody move the Pod by hand.
+    /// The budget may be meant to make somebody move the Pod by hand. A `minAvailable` must follow the number of replicas.
     ///
     /// ## Sources
     /// Kubernetes, "Specifying a Disruption Budget for your Application" and "API-initiated Eviction".
@@ -81,7 +81,7 @@ impl SceneRule for PdbBlocksDrain {
             [only] if allows_none(scene, *only) => (
                 *only,
                 format!("PodDisruptionBudget {} allows no eviction even while all Pods are healthy", only.name()),
-                only.allow_one_eviction(),
+                scene.allow_one_eviction(*only),
             ),
             _ => return,
         };
@@ -100,7 +100,7 @@ fn allows_none(scene: &Scene, budget: DisruptionBudget) -> bool {
 #[cfg(test)]
 mod tests {
     use super::PdbBlocksDrain as Rule;
-    use crate::rules::testing::{finds, passes};
+    use crate::rules::testing::{advises, finds, passes};
 
     fn budget(name: &str, spec: &str) -> String {
         format!(
@@ -126,6 +126,15 @@ mod tests {
             passes::<Rule>(&set(replicas, spec));
         }
         passes::<Rule>(&set(3, "minAvailable: '${MIN}'"));
+    }
+
+    #[test]
+    fn the_advice_keeps_the_field_of_the_budget() {
+        advises::<Rule>(&set(1, "minAvailable: 1"), "set minAvailable to 0 in");
+        advises::<Rule>(&set(3, "minAvailable: 100%"), "set minAvailable to 2 in");
+        advises::<Rule>(&set(3, "maxUnavailable: 0%"), "set maxUnavailable to 1 in");
+        // A number would leave the Pods of other applications without protection.
+        advises::<Rule>(&set(3, "minAvailable: 100%").replace("{matchLabels: {app: cache}}", "{}"), "narrow");
     }
 
     #[test]
