@@ -108,10 +108,10 @@ fn has_false_sync(set: &ServerSet, replica: &Member) -> bool {
 
 /// Makes one server the master of all servers and Sentinels that answered, or says why the user has to.
 pub(super) fn unite(set: &ServerSet) -> Option<Cure> {
-    let data = describe_data(&set.servers, set);
-    if data.is_empty() {
+    if set.masters().is_empty() && set.replicas().is_empty() {
         return None; // No server has answered, so there is none to choose.
     }
+    let data = describe_data(&set.servers, set);
     let Some(master) = choose_master(set) else {
         return Some(Cure::without_command(format!(
             "{data}. Only you can tell which data is right: back up each server, then make the others replicas of the one whose data you keep"
