@@ -329,8 +329,9 @@ impl Page<'_> {
         writeln!(self.out, "{}", self.width.map(|width| fill(&summary, width, "")).unwrap_or(summary))?;
         if report.is_of_fleet() && report.chosen_rules().is_empty() {
             self.wrapped(&Totals::of_audit(report).describe(), 0)?;
-            for caveat in list_caveats(report.settings.as_ref(), report.unknown()) {
-                self.wrapped(caveat, 0)?;
+            let caveats = list_caveats(report.settings.as_ref(), report.unknown());
+            if !caveats.is_empty() {
+                self.wrapped(&caveats.join(" "), 0)?;
             }
         }
         for line in report.comparison.iter().flat_map(Comparison::closing_lines) {
@@ -346,7 +347,7 @@ impl Page<'_> {
             writeln!(self.out, "{DIM}`-n NAMESPACE` audits another namespace, `-A` all of them.{DIM:#}")?;
         }
         self.fixable(report)?;
-        if report.counted().any(|found| !found.is_unknown()) {
+        if report.counted().any(|found| !found.is_unknown()) && !(text.is_folded && report.is_of_fleet()) {
             let offer = if text.is_brief {
                 "how to fix or silence one; `--details` shows more"
             } else {

@@ -100,9 +100,9 @@ impl Page<'_> {
         }
         self.without_maxmemory(report)?;
         write_memory(self, namespaces)?;
-        if let Some(nodes) = nodes {
-            let added = namespaces.iter().fold(0, |sum: i64, namespace| sum.saturating_add(namespace.added.bytes));
-            writeln!(self.out, "  {}", describe_nodes(*nodes, added))?;
+        let added = namespaces.iter().fold(0, |sum: i64, namespace| sum.saturating_add(namespace.added.bytes));
+        if let Some(nodes) = nodes.filter(|nodes| added != 0 || nodes.left_after(0) < 0 || !report.is_of_fleet()) {
+            writeln!(self.out, "  {}", describe_nodes(nodes, added))?;
         }
         writeln!(self.out)
     }

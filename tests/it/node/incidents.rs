@@ -104,9 +104,14 @@ fn the_audit_of_a_fleet_begins_with_its_dying_servers() {
     assert!(all.contains("shop/votes: serving: ") && all.contains("its log: kubectl logs pod/typo-0"), "{all}");
     let will_die = text.lines().find(|line| line.starts_with("will die")).unwrap();
     assert!(will_die.contains("sts/votes") && will_die.contains("% full"), "{text}");
-    for command in ["plimsoll adopt sts/wiki -n shop", "kubectl edit service/public -n shop", "plimsoll adopt -A"] {
-        assert!(text.rsplit_once("Next steps").unwrap().1.contains(command), "{text}");
+    // Three outages come before wiki, which has started again.
+    let outages =
+        ["shop/probed: killed by a probe", "shop/typo: crashes", "shop/watch: not serving; start that server"];
+    for step in outages.iter().chain(&["kubectl edit service/public -n shop", "plimsoll adopt -A"]) {
+        assert!(text.rsplit_once("Next steps").unwrap().1.contains(step), "{text}");
     }
+    let wiki = plimsoll(&node, &["audit", "sts/wiki", "-n", "shop", "--live"]);
+    assert!(wiki.rsplit_once("Next steps").unwrap().1.contains("plimsoll adopt sts/wiki -n shop"), "{wiki}");
     let probed = plimsoll(&node, &["audit", "sts/probed", "-n", "shop", "--rule", "probe-cannot-pass"]);
     assert!(probed.contains("port 6380"), "{probed}");
     let events =
