@@ -221,12 +221,14 @@ fn is_serving(verdict: &Verdict) -> bool {
     verdict.diagnosis.state == ServingState::Serving
 }
 
-/// Returns true for an incident that adds little to an outage: the verdict that a crashed server is down, or the risk of
-/// Sentinels on one node.
+/// Returns true for an incident that adds little to another: the verdict that a crashed server is down, or the placement of
+/// Sentinels whose set has a fault already.
 fn is_secondary(incident: &Incident, all: &[Incident]) -> bool {
-    let mut outages = all.iter().filter(|other| other.kind != incident.kind && other.is_down);
     let is_verdict = incident.kind == IncidentKind::NotServing && incident.fault == Some(Fault::ServerDown);
-    outages.any(|it| incident.kind == IncidentKind::SentinelsOnOneNode || (is_verdict && it.container.is_some()))
+    all.iter().filter(|other| other.kind != incident.kind).any(|other| match incident.kind {
+        IncidentKind::SentinelsOnOneNode => other.is_down || other.kind == IncidentKind::Degraded,
+        _ => is_verdict && other.is_down && other.container.is_some(),
+    })
 }
 
 /// Breaks the message of a step, which follows its number.

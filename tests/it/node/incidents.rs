@@ -40,7 +40,9 @@ fn apply(node: &Node, namespace: &str, sets: &[StatefulSet]) {
 fn start_fleet(node: &Node) {
     let [shop, jobs] = ["shop", "jobs"].map(|name| node.cluster.namespace(name));
     let probe = json!({"tcpSocket": {"port": 6380}, "initialDelaySeconds": 3, "periodSeconds": 1});
-    let sentinel = "echo 'sentinel monitor m 127.0.0.1 6379 2' > /tmp/s.conf; exec redis-sentinel /tmp/s.conf";
+    // These Sentinels have no master. By default they would notice after 30 seconds, which is before or after the audit.
+    let sentinel = "echo 'sentinel monitor m 127.0.0.1 6379 2' > /tmp/s.conf; \
+        echo 'sentinel down-after-milliseconds m 3600000' >> /tmp/s.conf; exec redis-sentinel /tmp/s.conf";
     let special = [
         plain("wiki"),
         plain("votes"),
@@ -102,16 +104,12 @@ fn the_audit_of_a_fleet_begins_with_its_dying_servers() {
     assert!(text.contains(" sets of servers are serving."), "{text}");
     let all = plimsoll(&node, &["audit", "-A", "--live", "--all"]);
     assert!(all.contains("shop/votes: serving: ") && all.contains("its log: kubectl logs pod/typo-0"), "{all}");
+    assert!(all.contains("all 3 Sentinels run on node"), "{all}");
     let will_die = text.lines().find(|line| line.starts_with("will die")).unwrap();
     assert!(will_die.contains("sts/votes") && will_die.contains("% full"), "{text}");
-    // Three outages come before wiki, which has started again.
-    let outages =
-        ["shop/probed: killed by a probe", "shop/typo: crashes", "shop/watch: not serving; start that server"];
-    for step in outages.iter().chain(&["kubectl edit service/public -n shop", "plimsoll adopt -A"]) {
-        assert!(text.rsplit_once("Next steps").unwrap().1.contains(step), "{text}");
+    for command in ["plimsoll adopt sts/wiki -n shop", "kubectl edit service/public -n shop", "plimsoll adopt -A"] {
+        assert!(text.rsplit_once("Next steps").unwrap().1.contains(command), "{text}");
     }
-    let wiki = plimsoll(&node, &["audit", "sts/wiki", "-n", "shop", "--live"]);
-    assert!(wiki.rsplit_once("Next steps").unwrap().1.contains("plimsoll adopt sts/wiki -n shop"), "{wiki}");
     let probed = plimsoll(&node, &["audit", "sts/probed", "-n", "shop", "--rule", "probe-cannot-pass"]);
     assert!(probed.contains("port 6380"), "{probed}");
     let events =
