@@ -81,14 +81,18 @@ impl<'a> Scene<'a> {
     }
 
     /// Lets a drain evict one Pod at a time. The budget keeps its field, because a server-side apply can leave the old field
-    /// beside a new one, and the API server refuses that.
+    /// beside a new one, and the API server refuses that. A `minAvailable` lets a drain evict more Pods after a scale-up, so
+    /// it has a condition, and `fix` leaves it to the user.
     pub(crate) fn allow_one_eviction(&self, budget: DisruptionBudget) -> Remedy {
-        let set =
-            |field, number: u64| Step::field_of(&ObjectRef::of(budget.object), Pointer::new(field), number).into();
-        match (budget.field("minAvailable"), self.counted_pods(budget)) {
-            (None, _) => set("/spec/maxUnavailable", 1),
-            (_, Some(pods)) if !pods.may_be_more => set("/spec/minAvailable", pods.all.saturating_sub(1)),
-            _ => Remedy::decision("narrow the budget's selector to Redis, and let it allow one eviction"),
+        let set = |field, number: u64| Step::field_of(&ObjectRef::of(budget.object), Pointer::new(field), number);
+        let condition = "you raise the number whenever you add Pods";
+        let is_autoscaled = self.horizontal_autoscaler().is_some();
+        match (budget.field("minAvailable"), self.counted_pods(budget).filter(|pods| !pods.may_be_more)) {
+            (None, _) => set("/spec/maxUnavailable", 1).into(),
+            (_, None) => Remedy::decision("narrow the budget's selector to Redis, and let it allow one eviction"),
+            // No minAvailable fits every number of Pods.
+            _ if is_autoscaled => Remedy::decision("delete the budget, and create one with maxUnavailable: 1"),
+            (_, Some(pods)) => set("/spec/minAvailable", pods.all.saturating_sub(1)).only_if(condition).into(),
         }
     }
 

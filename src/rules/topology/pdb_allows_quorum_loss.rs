@@ -49,7 +49,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// No automatic fix, but `fix --suggested` can write the advice.
+    /// No automatic fix, but `fix --suggested` can write the advice for a `maxUnavailable`.
     /// Change the budget; drains then take longer. A `minAvailable` must follow the number of replicas.
     ///
     /// ## Sources

@@ -45,7 +45,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// No automatic fix, but `fix --suggested` can write the advice.
+    /// No automatic fix, but `fix --suggested` can write the advice for a `maxUnavailable`.
     /// The budget may be meant to make somebody move the Pod by hand. A `minAvailable` must follow the number of replicas.
     ///
     /// ## Sources
@@ -132,6 +132,7 @@ mod tests {
     fn the_advice_keeps_the_field_of_the_budget() {
         advises::<Rule>(&set(1, "minAvailable: 1"), "set minAvailable to 0 in");
         advises::<Rule>(&set(3, "minAvailable: 100%"), "set minAvailable to 2 in");
+        advises::<Rule>(&set(3, "minAvailable: 100%"), "if you raise the number whenever you add Pods, set");
         advises::<Rule>(&set(3, "maxUnavailable: 0%"), "set maxUnavailable to 1 in");
         // A number would leave the Pods of other applications without protection.
         advises::<Rule>(&set(3, "minAvailable: 100%").replace("{matchLabels: {app: cache}}", "{}"), "narrow");
@@ -156,5 +157,6 @@ mod tests {
         let autoscaler = "\n---\n{apiVersion: autoscaling/v2, kind: HorizontalPodAutoscaler, metadata: {name: a, namespace: shop}, \
             spec: {scaleTargetRef: {kind: StatefulSet, name: cache}, minReplicas: 2}}";
         passes::<Rule>(&(set(1, "minAvailable: 1") + autoscaler));
+        advises::<Rule>(&(set(1, "minAvailable: 2") + autoscaler), "create one with maxUnavailable: 1");
     }
 }
