@@ -80,7 +80,7 @@ impl Page<'_> {
         if unchanged > 0 {
             writeln!(self.out, "  {}: nothing changes", counted(unchanged, "workload"))?;
         }
-        self.after_rollouts(report)
+        self.after_rollouts(report, naming)
     }
 
     /// Writes the workloads that could not be created anew, by rule.
@@ -93,7 +93,7 @@ impl Page<'_> {
     }
 
     /// Writes what is left after all rollouts, and the memory that they add.
-    fn after_rollouts(&mut self, report: &RunReport) -> io::Result<()> {
+    fn after_rollouts(&mut self, report: &RunReport, naming: Naming) -> io::Result<()> {
         let RunReport { namespaces, nodes, .. } = report;
         for (namespace, why) in &report.excluded {
             self.wrapped(&format!("namespace {namespace}: nothing changes, as {why}"), 2)?;
@@ -101,7 +101,7 @@ impl Page<'_> {
         self.without_maxmemory(report)?;
         write_memory(self, namespaces)?;
         let added = namespaces.iter().fold(0, |sum: i64, namespace| sum.saturating_add(namespace.added.bytes));
-        if let Some(nodes) = nodes.filter(|nodes| added != 0 || nodes.left_after(0) < 0 || !report.is_of_fleet()) {
+        if let Some(nodes) = nodes.filter(|nodes| added != 0 || nodes.left_after(0) < 0 || naming == Naming::All) {
             writeln!(self.out, "  {}", describe_nodes(nodes, added))?;
         }
         writeln!(self.out)
@@ -133,19 +133,15 @@ impl Page<'_> {
 
 /// What the nodes have, and what is left of it once these bytes are requested too.
 fn describe_nodes(nodes: NodeMemory, added: i64) -> String {
-    let (has, asked) = (rounded_down(nodes.allocatable), size::rounded_up(nodes.requested));
+    let (has, asked) = (nodes.allocatable >> 20, size::rounded_up(nodes.requested));
     let left = nodes.left_after(added);
     let then = match u64::try_from(left) {
         Err(_) if nodes.left_after(0) < 0 => {
             let missing = format!("{} are missing already", size::rounded_up(nodes.left_after(0).unsigned_abs()));
             if added == 0 { missing } else { format!("{missing}, and {} then", size::rounded_up(left.unsigned_abs())) }
         }
-        Ok(left) => format!("{} will be left", rounded_down(left)),
+        Ok(left) => format!("{}Mi will be left", left >> 20),
         Err(_) => format!("{} will be missing", size::rounded_up(left.unsigned_abs())),
     };
-    format!("nodes that take Pods have {has}; {asked} requested now, {then}")
-}
-
-fn rounded_down(bytes: u64) -> String {
-    format!("{}Mi", bytes >> 20)
+    format!("nodes that take Pods have {has}Mi; {asked} requested now, {then}")
 }

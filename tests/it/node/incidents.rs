@@ -104,7 +104,7 @@ fn the_audit_of_a_fleet_begins_with_its_dying_servers() {
     assert!(text.contains(" sets of servers are serving."), "{text}");
     let all = plimsoll(&node, &["audit", "-A", "--live", "--all"]);
     assert!(all.contains("shop/votes: serving: ") && all.contains("its log: kubectl logs pod/typo-0"), "{all}");
-    assert!(all.contains("all 3 Sentinels run on node"), "{all}");
+    assert!(all.contains("all 3 Sentinels run on node") && all.contains("nodes that take Pods have"), "{all}");
     let will_die = text.lines().find(|line| line.starts_with("will die")).unwrap();
     assert!(will_die.contains("sts/votes") && will_die.contains("% full"), "{text}");
     for command in ["plimsoll adopt sts/wiki -n shop", "kubectl edit service/public -n shop", "plimsoll adopt -A"] {
