@@ -14,7 +14,7 @@ on_kubernetes() {
     local folder
     folder=$(KUBEBUILDER_ASSETS='' tests/programs/install.sh "$1") || return
     [ -n "$folder" ] || return 0
-    KUBEBUILDER_ASSETS=$folder cargo test --test it -- --include-ignored cluster:: node::proof::through_plimsoll_a_full_redis
+    KUBEBUILDER_ASSETS=$folder cargo test --profile long --test it -- --include-ignored cluster:: node::proof::through_plimsoll_a_full_redis
 }
 
 # Runs the selected tests in their long form on the newest Kubernetes, or without Go on that of `make test`.
@@ -27,7 +27,7 @@ long_tests() {
         binary=$(realpath "$(deploy/dist/static.sh)")
     fi
     KUBEBUILDER_ASSETS=${folder:-${KUBEBUILDER_ASSETS:-}} PLIMSOLL_TEST_ALL=1 PLIMSOLL_TEST_IMAGE=$image PLIMSOLL_TEST_BINARY=$binary \
-        cargo test --no-fail-fast -- --include-ignored "$@"
+        cargo test --profile long --no-fail-fast -- --include-ignored "$@"
 }
 
 stage() {
@@ -38,10 +38,11 @@ stage() {
         pinned) on_kubernetes kubernetes ;;
         oldest) on_kubernetes kubernetes-oldest ;;
         oracles)
-            PROPTEST_CASES=1000 ORACLE_CASES=480 cargo test --lib shell::
+            PROPTEST_CASES=1000 ORACLE_CASES=480 cargo test --profile long --lib shell::
             ;;
         survival)
-            cargo build --bins --examples && benches/survival/table.py --short "${CARGO_TARGET_DIR:-target}/debug/plimsoll"
+            cargo build --profile long --bins --examples &&
+                benches/survival/table.py --short "${CARGO_TARGET_DIR:-target}/long/plimsoll"
             ;;
         fuzz)
             if command -v c++ >/dev/null; then
