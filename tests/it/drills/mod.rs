@@ -97,12 +97,24 @@ pub(crate) trait Stage {
     /// Runs the first step of an outage, and returns the audit that gave it.
     #[track_caller]
     fn drill(&self, reason: &str, error: &str, client: impl Fn() -> Attempt) -> Value {
+        self.drill_with(reason, error, client, || self.await_reason(reason))
+    }
+
+    /// Runs the first step of the audit that `await_audit` returns.
+    #[track_caller]
+    fn drill_with(
+        &self,
+        reason: &str,
+        error: &str,
+        client: impl Fn() -> Attempt,
+        await_audit: impl FnOnce() -> Value,
+    ) -> Value {
         let fails = || match client() {
             Err(got) => expect(got.contains(error), &got),
             Ok(()) => Err("it succeeds".to_owned()),
         };
         wait_until(&format!("the client of {reason} to fail"), PATIENCE, fails);
-        let audit = self.await_reason(reason);
+        let audit = await_audit();
         assert_eq!((&audit["risks"][0]["risk"], fails()), (&"dying".into(), Ok(())), "{audit:#}");
         let step = &audit["nextSteps"][0];
         assert_ne!(step["command"], "", "{step}");

@@ -60,11 +60,15 @@ fn killed_while_loading(site: &Site) {
     site.start_with_keys(&set, "");
     site.ask("cart", "eval \"for i=1,1000 do redis.call('set',i,i) end\" 0").unwrap();
     site.kubectl("delete pod cart-0");
-    wait_until("a kill", PATIENCE, || {
-        let step = site.report()["audit"]["nextSteps"][0].to_string();
-        expect(step.contains("killed by a probe") && step.contains("kubectl patch"), &step)
-    });
-    let audit = site.drill("loading", "", || site.write("cart", ""));
+    // While the Pod is ready and the server does not answer LOADING, the step only shows the log. A later audit may see that.
+    let await_kill = || {
+        wait_until("a kill", PATIENCE, || {
+            let audit = site.await_reason("loading");
+            let step = audit["nextSteps"][0].to_string();
+            expect(step.contains("killed by a probe") && step.contains("kubectl patch"), &step).map(|()| audit)
+        })
+    };
+    let audit = site.drill_with("loading", "", || site.write("cart", ""), await_kill);
     set["spec"]["template"]["spec"]["containers"][0]["livenessProbe"]["initialDelaySeconds"] = json!(600);
     site.deploy_after(&audit, &set);
     site.kubectl("rollout status sts/cart");
