@@ -315,7 +315,10 @@ pub(crate) fn find_client_role(container: &Value) -> ClientRole {
     let image = text(container, "/image");
     let command = command_line(container);
     let name = text(container, "/name");
-    if image.contains("exporter") {
+    // An application may be called `invoice-exporter`, so the image or redis_exporter's option must name the server too.
+    let names_server = ["redis", "valkey", "keydb", "sentinel"].iter().any(|word| image.contains(word));
+    let has_variable = list(container, "/env").iter().any(|variable| variable["name"] == "REDIS_ADDR");
+    if image.contains("exporter") && (names_server || has_variable || command.contains("redis.addr")) {
         ClientRole::Exporter
     } else if only_saves(container) {
         ClientRole::Tool
@@ -332,8 +335,7 @@ pub(crate) fn find_client_role(container: &Value) -> ClientRole {
 
 /// Returns true for a Pod that only `helm test` starts.
 fn is_chart_test(object: &Value) -> bool {
-    let hooks = object["metadata"]["annotations"]["helm.sh/hook"].as_str().unwrap_or_default();
-    hooks.split(',').all(|hook| hook.trim().starts_with("test"))
+    text(object, "/metadata/annotations/helm.sh~1hook").split(',').all(|hook| hook.trim().starts_with("test"))
 }
 
 fn only_saves(container: &Value) -> bool {

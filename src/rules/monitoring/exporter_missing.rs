@@ -224,4 +224,14 @@ mod tests {
         passes::<ExporterMissing>(&all);
         finds::<ExporterMissing>(&all.replace("//cache", "//other"), "no redis_exporter");
     }
+
+    #[test]
+    fn an_exporter_of_something_else_does_not_count() {
+        let beside = |container: &str| in_cluster(&format!("{{}}{CACHE_SERVICE}{}", client(container)));
+        let url = "env: [{name: REDIS_URL, value: 'redis://cache:6379'}]";
+        finds::<ExporterMissing>(&beside(&format!("image: shop/invoice-exporter, {url}")), "no redis_exporter");
+        passes::<ExporterMissing>(&beside(&format!("image: mirror/valkey-exporter, {url}")));
+        passes::<ExporterMissing>(&beside("image: mirror/exporter, args: ['--redis.addr=redis://cache:6379']"));
+        passes::<ExporterMissing>(&beside(&format!("image: mirror/exporter, {}", url.replace("URL", "ADDR"))));
+    }
 }

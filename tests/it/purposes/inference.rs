@@ -41,6 +41,8 @@ fn a_client_tells_the_purpose_of_the_server_that_it_names() {
         ("ghcr.io/berriai/litellm-non_root", "", "REDIS_HOST=redis", "store client"),
         ("project-zot/zot-linux-amd64", "", "URL=redis://redis", "store client"),
         ("shop/not-nextcloud", "", "REDIS_HOST=redis", "none"),
+        ("shop/invoice-exporter", "", "CELERY_BROKER_URL=redis://redis/0", "queue client"),
+        ("exporters/shop", "sidekiq", "REDIS_HOST=redis", "queue client"),
         ("oauth2-proxy/oauth2-proxy", "--redis-connection-url=redis://redis", "", "store client"),
     ] {
         let pairs = variables.split(' ').filter_map(|pair| pair.split_once('='));
