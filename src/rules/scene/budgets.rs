@@ -86,12 +86,12 @@ impl<'a> Scene<'a> {
     pub(crate) fn allow_one_eviction(&self, budget: DisruptionBudget) -> Remedy {
         let set = |field, number: u64| Step::field_of(&ObjectRef::of(budget.object), Pointer::new(field), number);
         let condition = "you raise the number whenever you add Pods";
-        let is_autoscaled = self.horizontal_autoscaler().is_some();
+        let replacement = "create a second budget with maxUnavailable: 1, and only then delete this one";
         match (budget.field("minAvailable"), self.counted_pods(budget).filter(|pods| !pods.may_be_more)) {
             (None, _) => set("/spec/maxUnavailable", 1).into(),
             (_, None) => Remedy::decision("narrow the budget's selector to Redis, and let it allow one eviction"),
-            // No minAvailable fits every number of Pods.
-            _ if is_autoscaled => Remedy::decision("delete the budget, and create one with maxUnavailable: 1"),
+            // No minAvailable fits every number of Pods. A Pod with two budgets is not evicted, but one with none is.
+            _ if self.horizontal_autoscaler().is_some() => Remedy::decision(replacement),
             (_, Some(pods)) => set("/spec/minAvailable", pods.all.saturating_sub(1)).only_if(condition).into(),
         }
     }

@@ -47,6 +47,8 @@ rule! {
     /// ## Fix safety
     /// No automatic fix, but `fix --suggested` can write the advice for a `maxUnavailable`.
     /// The budget may be meant to make somebody move the Pod by hand. A `minAvailable` must follow the number of replicas.
+    /// No number fits beside an autoscaler, so replace the budget: a server-side apply can refuse a change of the field.
+    /// Create the new budget first. Drains then wait until you delete the old one, and the Pods are never unprotected.
     ///
     /// ## Sources
     /// Kubernetes, "Specifying a Disruption Budget for your Application" and "API-initiated Eviction".
@@ -157,6 +159,6 @@ mod tests {
         let autoscaler = "\n---\n{apiVersion: autoscaling/v2, kind: HorizontalPodAutoscaler, metadata: {name: a, namespace: shop}, \
             spec: {scaleTargetRef: {kind: StatefulSet, name: cache}, minReplicas: 2}}";
         passes::<Rule>(&(set(1, "minAvailable: 1") + autoscaler));
-        advises::<Rule>(&(set(1, "minAvailable: 2") + autoscaler), "create one with maxUnavailable: 1");
+        advises::<Rule>(&(set(1, "minAvailable: 2") + autoscaler), "create a second budget with maxUnavailable: 1");
     }
 }
