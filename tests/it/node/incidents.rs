@@ -17,6 +17,14 @@ fn plimsoll(node: &Node, arguments: &[&str]) -> String {
     ran.stdout
 }
 
+/// Repeats a live audit until each set has a verdict. New Sentinels have none yet, and neither has a server while it restarts.
+fn audit_when_settled(node: &Node, arguments: &[&str]) -> String {
+    wait_until("a verdict on each set", PATIENCE, || {
+        let text = plimsoll(node, arguments);
+        if text.contains(": unknown: ") { Err(text) } else { Ok(text) }
+    })
+}
+
 fn plain(name: &str) -> StatefulSet {
     statefulset(name).limit("64Mi").args(&["--save", ""])
 }
@@ -97,12 +105,12 @@ fn the_audit_of_a_fleet_begins_with_its_dying_servers() {
     });
     conforms(&report, "check.schema.json");
 
-    let text = plimsoll(&node, &["audit", "-A", "--live"]);
+    let text = audit_when_settled(&node, &["audit", "-A", "--live"]);
     let first_screen = text.lines().take(24).collect::<Vec<_>>().join("\n");
     assert!(first_screen.contains("shop/wiki\n    container redis was OOMKilled"), "{text}");
     assert!(text.lines().count() < 80, "{text}");
     assert!(text.contains(" sets of servers are serving."), "{text}");
-    let all = plimsoll(&node, &["audit", "-A", "--live", "--all"]);
+    let all = audit_when_settled(&node, &["audit", "-A", "--live", "--all"]);
     assert!(all.contains("shop/votes: serving: ") && all.contains("its log: kubectl logs pod/typo-0"), "{all}");
     assert!(all.contains("all 3 Sentinels run on node") && all.contains("nodes that take Pods have"), "{all}");
     let will_die = text.lines().find(|line| line.starts_with("will die")).unwrap();
