@@ -335,7 +335,8 @@ pub(crate) fn find_client_role(container: &Value) -> ClientRole {
 
 /// Returns true for a Pod that only `helm test` starts.
 fn is_chart_test(object: &Value) -> bool {
-    text(object, "/metadata/annotations/helm.sh~1hook").split(',').all(|hook| hook.trim().starts_with("test"))
+    let hooks = object["metadata"]["annotations"]["helm.sh/hook"].as_str().unwrap_or_default();
+    hooks.split(',').all(|hook| hook.trim().starts_with("test"))
 }
 
 fn only_saves(container: &Value) -> bool {
