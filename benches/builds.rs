@@ -3,7 +3,7 @@
 
 use std::path::PathBuf;
 
-const NEWEST: &str = "0.6";
+const NEWEST: &str = "0.7";
 /// The newest ruleset of the last release. Both builds run under it, so that they do the same work.
 const RELEASED: &str = "0.4";
 

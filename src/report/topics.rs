@@ -42,6 +42,11 @@ const RULESETS: [(Ruleset, &str); Ruleset::AFTER_FIRST.len() + 1] = [
         "A ConfigMap that would break its server is refused. The profile resilient only warns of your own maxmemory up to \
          75% of the limit. There is no ruleset 0.5.",
     ),
+    (
+        Ruleset::V0_7,
+        "A new server is bounded or refused in whatever order its objects come, if the profile demands a maxmemory. A \
+         harmful ConfigMap no longer passes as an old problem.",
+    ),
 ];
 
 const ABOUT_RULESETS: &str = "A ruleset keeps an upgrade from refusing or changing your workloads: a new rule is enforced \

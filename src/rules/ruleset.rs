@@ -23,8 +23,9 @@ impl Ruleset {
     pub(crate) const V0_4: Self = Self((0, 4));
     /// There is no ruleset 0.5: that version brought none.
     pub(crate) const V0_6: Self = Self((0, 6));
+    pub(crate) const V0_7: Self = Self((0, 7));
     /// The rules of this version. No behaviour may depend on it, or a release would change what an older ruleset does.
-    pub(crate) const CURRENT: Self = Self::V0_6;
+    pub(crate) const CURRENT: Self = Self::V0_7;
     /// The default of the Helm chart.
     pub(crate) const CHART: Self = Self::V0_2;
     /// The ruleset that `check --before` counts as naming.
@@ -33,7 +34,7 @@ impl Ruleset {
     pub(crate) const LAST_COUNTED: Self = Self::V0_2;
 
     /// The rulesets that have to be named before their rules deny or patch, oldest first.
-    pub(crate) const AFTER_FIRST: [Self; 4] = [Self::V0_2, Self::V0_3, Self::V0_4, Self::V0_6];
+    pub(crate) const AFTER_FIRST: [Self; 5] = [Self::V0_2, Self::V0_3, Self::V0_4, Self::V0_6, Self::V0_7];
 
     /// Reads the `since` of a dated fact. A misspelt one counts as the newest, so that it denies nothing by surprise.
     pub(crate) fn of_dated_fact(since: &str) -> Self {

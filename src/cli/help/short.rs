@@ -6,7 +6,7 @@ use clap::{Arg, Command};
 type Line = (&'static str, &'static str);
 
 const PROFILE: Line = ("profile", "baseline, production, cache or resilient");
-const RULESET: Line = ("ruleset", "The version of the rules, such as 0.6");
+const RULESET: Line = ("ruleset", "The version of the rules, such as 0.7");
 const VALUES: Line = ("values", "A values file for Helm charts");
 const DOWNLOAD: Line = ("allow-download", "Download remote charts and bases");
 const NAMESPACE: Line = ("namespace", "The namespace to read");

@@ -154,7 +154,7 @@ fn the_list_and_the_pages_say_what_waits_for_a_ruleset() {
 #[test]
 fn the_name_of_a_resource_does_not_change_its_verdict() {
     let file = "tests/fixtures/rulesets/named-conflict.yaml";
-    for ruleset in ["0.1", "0.2", "0.3", "0.4", "0.6"] {
+    for ruleset in ["0.1", "0.2", "0.3", "0.4", "0.6", "0.7"] {
         let report = plimsoll(&["check", file, "--ruleset", ruleset, "-o", "json"]).json();
         let mut denied = Vec::new();
         for finding in report["findings"].as_array().unwrap() {

@@ -40,7 +40,7 @@ fn each_quoted_command_runs() {
             ("RULE", "maxmemory-missing"),
             ("PATH", "."),
             ("FILE", "out.json"),
-            ("{newest}", "0.6"),
+            ("{newest}", "0.7"),
             ("--apply", "--apply --yes"), // There is no terminal to ask at.
             ("generate values", "generate values -"),
         ] {
