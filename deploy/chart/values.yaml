@@ -6,8 +6,11 @@ mode: observe
 # Enforce only in the namespaces with this label, such as plimsoll.dev/mode=enforce. The others keep the mode above, which must be
 # observe or warn, and nothing in them is refused while no replica answers.
 enforceLabel: ""
-# The profile for workloads that no RedisPolicy matches: baseline, production, cache or resilient.
+# The profile for workloads that no RedisPolicy matches: baseline, bounded, production, resilient or cache.
+# bounded suits a new installation.
 profile: baseline
+# The memory limit of a new server that names no memory, such as 512Mi. Without it, bounded refuses such a server.
+defaultMemory: ""
 # The version whose rules the profile enforces; newer rules only audit. The newest is "0.7", which suits a new installation.
 # With "", rules newer than 0.1 warn at most. `latest` is refused, since an upgrade would then start to deny.
 ruleset: "0.2"

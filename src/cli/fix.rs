@@ -1,7 +1,6 @@
 //! `plimsoll fix`: applies the fixes that `check` names to the manifests themselves.
 
 use std::io::{self, BufWriter, IsTerminal as _, Write as _};
-use std::ops::RangeInclusive;
 use std::process::ExitCode;
 
 use clap::Args;
@@ -21,15 +20,12 @@ use crate::fix::{
     Outcome, Selection, Suggestions, Tense, find_waiting, fix_manifests, fix_project, write_diff, write_short_summary,
     write_summary,
 };
-use crate::kubernetes::Quantity;
 use crate::manifests::{ManifestSet, MessageLevel, STDIN, complete_policies, read_stdin};
+use crate::policy::MemorySize;
 use crate::policy::Policies;
 use crate::report::Page;
 use crate::rules;
 use crate::yaml;
-
-/// The bytes that `--memory` takes. Below them no maxmemory is derived.
-const MEMORY_SIZES: RangeInclusive<u64> = (32 << 20)..=(64 << 40);
 
 #[derive(Debug, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
@@ -63,8 +59,8 @@ pub(crate) struct Fix {
     ///
     /// A server gets more if its own request or maxmemory needs it. In files, it also allows any request to grow up to
     /// this size.
-    #[arg(long, value_name = "SIZE", value_parser = parse_memory)]
-    memory: Option<u64>,
+    #[arg(long, value_name = "SIZE")]
+    memory: Option<MemorySize>,
     #[command(flatten)]
     policies: PolicyArgs,
 }
@@ -78,7 +74,7 @@ impl Fix {
             rules,
             allows_unsafe: self.allows_unsafe,
             suggestions,
-            memory: self.memory,
+            memory: self.memory.map(MemorySize::bytes),
             ..Selection::default()
         };
         // A folder without settings may be somebody's home, with many repositories below it.
@@ -88,8 +84,8 @@ impl Fix {
         }
         settings.excludes.skips_test_data = true;
         let mut policies = self.policies.with_settings(&settings)?.load()?.with_ignore_entries(&settings.file.ignored);
-        if let Some(bytes) = self.memory {
-            policies = policies.with_first_limit(bytes);
+        if let Some(size) = self.memory {
+            policies = policies.with_first_limit(size.bytes());
         }
         let mut input = self.input.resolve(&settings)?;
         let ruleset = policies.newest_ruleset();
@@ -180,13 +176,6 @@ fn fix_paths(
     let has_unread = project.unjudged.has_level(MessageLevel::Error) || project.sets().any(|set| set.unread_redis > 0);
     progress::stage("Finding fixes");
     Ok((fix_project(&mut project, &editable, &policies, selection), has_unread))
-}
-
-/// Reads a memory limit in bytes.
-fn parse_memory(text: &str) -> Result<u64, String> {
-    let quantity = Quantity::parse(text).map_err(|_| "write it as Kubernetes does, such as 512Mi or 2Gi")?;
-    let bytes = quantity.bytes().filter(|bytes| MEMORY_SIZES.contains(bytes));
-    bytes.ok_or_else(|| "a server takes from 32Mi to 64Ti; write it with its unit, such as 512Mi".to_owned())
 }
 
 /// Returns the present id of a rule that has a fix.

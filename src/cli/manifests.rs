@@ -14,7 +14,7 @@ use super::args::ruleset_notes::warn_of_unknown;
 use super::args::text_file;
 use super::failure::Failure;
 use crate::kubernetes::{is_label, text};
-use crate::policy::{ALL_PROFILE_NAMES, EnforceLabel, ImageAlias, Policies};
+use crate::policy::{ALL_PROFILE_NAMES, EnforceLabel, ImageAlias, MemorySize, Policies};
 use crate::rules::Ruleset;
 
 const NAMESPACE: &str = include_str!("../../deploy/manifests/namespace.yaml");
@@ -80,6 +80,9 @@ pub(crate) struct Installation {
     /// Where the profile writes its fixes; without it, into the workload.
     #[arg(long, value_name = "PLACE", value_parser = ["workload", "pods"])]
     write_to: Option<String>,
+    /// The memory limit of a new server that names no memory, such as 512Mi.
+    #[arg(long, value_name = "SIZE")]
+    default_memory: Option<MemorySize>,
     /// A private image and the public one that it is a copy of, as in registry.example.com/redis=redis; may be repeated.
     #[arg(long, value_name = "IMAGE=PUBLIC", value_delimiter = ',', hide_short_help = true)]
     image_like: Vec<ImageAlias>,
@@ -223,6 +226,9 @@ impl Installation {
         }
         for alias in self.image_like.iter().rev() {
             insert_option(deployment, &format!("--image-like={alias}"));
+        }
+        if let Some(size) = self.default_memory {
+            insert_option(deployment, &format!("--default-memory={size}"));
         }
         if let Some(place) = &self.write_to {
             insert_option(deployment, &format!("--write-to={place}"));

@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use super::api::images::ImageAlias;
 use super::api::schema::WriteTo;
+use super::memory_size::MemorySize;
 use crate::rules::ruleset::{Ruleset, policies_inherit};
 use crate::yaml::{Diagnostic, Path};
 
@@ -23,6 +24,8 @@ pub(crate) struct Defaults {
     pub(crate) images: Vec<ImageAlias>,
     /// The namespace whose exceptions count under every policy.
     pub(crate) exceptions_in: Option<String>,
+    /// The memory limit of a new server that names no memory, which counts under every policy.
+    pub(crate) default_memory: Option<MemorySize>,
 }
 
 impl Default for Defaults {
@@ -33,6 +36,7 @@ impl Default for Defaults {
             write_to: WriteTo::Workload,
             images: Vec::new(),
             exceptions_in: None,
+            default_memory: None,
         }
     }
 }
@@ -56,6 +60,7 @@ impl Defaults {
         if self.write_to == WriteTo::Pods {
             options.push("--write-to pods".to_owned());
         }
+        options.extend(self.default_memory.map(|size| format!("--default-memory {size}")));
         options.extend(self.images.iter().map(ImageAlias::to_option));
         options.extend(self.exceptions_in.iter().map(|namespace| format!("--exceptions-in {namespace}")));
         options.join(" ")
@@ -149,7 +154,7 @@ pub(super) fn warn_of_unknown_ruleset(policy: &Value) -> Option<Diagnostic> {
 
 /// Orders the profiles by how much they do.
 fn strictness(profile: &str) -> Option<usize> {
-    [BASELINE, CACHE, "production", "resilient"].iter().position(|name| *name == profile)
+    [BASELINE, CACHE, "bounded", "production", "resilient"].iter().position(|name| *name == profile)
 }
 
 fn is_unset(spec: &Value, field: &str) -> bool {

@@ -45,6 +45,9 @@ impl Installed {
         if let Some(write_to) = option(container, "write-to") {
             installed.defaults.write_to = parse_variant(write_to)?;
         }
+        if let Some(size) = option(container, "default-memory") {
+            installed.defaults.default_memory = Some(size.parse().ok()?);
+        }
         for alias in options(container, "image-like").into_iter().flat_map(|aliases| aliases.split(',')) {
             installed.defaults.images.push(alias.parse().ok()?);
         }

@@ -6,8 +6,9 @@ use std::sync::Arc;
 use super::action::{Action, Mode};
 use super::api::images::ImageAlias;
 use super::api::matching::RawMatch;
-use super::api::schema::{DeliveryMode, OnBudget, OnError, RawExceptions, Replaces, WriteTo};
+use super::api::schema::{DeliveryMode, OnBudget, OnError, OnRecovery, RawExceptions, Replaces, WriteTo};
 use super::custom_rules::CustomRule;
+use super::memory_size::MemorySize;
 use crate::purpose::{Purpose, PurposeSource};
 use crate::rules::{self, Buffer, ConfiguredRule, Derivation, Door, RuleInfo, Ruleset, Severity, Violation, Writes};
 
@@ -31,6 +32,9 @@ pub struct Policy {
     pub(crate) replaces: Replaces,
     pub(crate) on_error: OnError,
     pub(crate) on_budget: OnBudget,
+    pub(crate) on_recovery: OnRecovery,
+    /// The installation's memory limit for a new server that names no memory.
+    pub(crate) default_memory: Option<MemorySize>,
     pub(crate) rules: BTreeMap<&'static str, RuleSetting>,
     /// The ruleset that it names.
     pub(crate) ruleset: Option<Ruleset>,
@@ -49,6 +53,8 @@ pub(crate) struct RuleSetting {
     pub(crate) check: Arc<dyn ConfiguredRule>,
     pub(super) response: Response,
     pub(super) severities: BTreeMap<Severity, Response>,
+    /// True if the rule is off for any server but a cache.
+    pub(crate) is_only_for_caches: bool,
 }
 
 /// What is done about a finding: `otherwise` is for what `mutate` can't fix.
@@ -70,6 +76,11 @@ impl RuleSetting {
             return is_like(self.response);
         }
         Severity::ALL.into_iter().any(|severity| is_like(self.response(severity)))
+    }
+
+    /// Returns true if some findings are denied, at least where they can't be fixed.
+    pub(crate) fn may_deny(&self) -> bool {
+        self.may_respond(|response| response.otherwise == Action::Deny)
     }
 
     /// Whether findings may be fixed in the workload itself.
@@ -162,6 +173,7 @@ impl Policy {
     pub(super) fn cap_new_rules(&mut self, ruleset: Option<Ruleset>, named: &[String]) {
         self.ruleset = ruleset;
         self.drop_subscriber_limit(named);
+        self.turn_off_snapshots_of_caches(named);
         let is_resilient = self.derivation.is_resilient();
         for setting in self.rules.values_mut().filter(|setting| !(is_resilient && setting.sizes_buffer())) {
             let is_named = named.iter().any(|id| id == setting.info.id);
@@ -189,6 +201,20 @@ impl Policy {
         for setting in self.rules.values_mut() {
             if setting.adds(Buffer::Subscriber.directive()) && !named.iter().any(|id| id == setting.info.id) {
                 setting.response = Response { action: Action::Off, otherwise: Action::Off };
+            }
+        }
+    }
+
+    /// Lets a profile that demands a volume write `save ""` for a cache, which needs none.
+    fn turn_off_snapshots_of_caches(&mut self, named: &[String]) {
+        if !rules::ruleset::spares_caches_denials(self.ruleset) {
+            return;
+        }
+        for setting in self.rules.values_mut() {
+            let is_named = named.iter().any(|id| id == setting.info.id);
+            if setting.info.adds_directive == Some(rules::SAVE) && setting.is_off() && !is_named {
+                setting.response = Response { action: Action::Mutate, otherwise: Action::Warn };
+                setting.is_only_for_caches = true;
             }
         }
     }
@@ -249,6 +275,8 @@ impl Policy {
             replaces: Replaces::Mutate,
             on_error: OnError::Allow,
             on_budget: OnBudget::Warn,
+            on_recovery: OnRecovery::Deny,
+            default_memory: None,
             rules: BTreeMap::new(),
             ruleset: None,
             uncapped: BTreeMap::new(),

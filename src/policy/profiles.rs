@@ -1,17 +1,19 @@
 //! The shipped profiles. The head of each file is written by hand; what is below its marker is written from the rules,
 //! each of which knows its own line in every profile.
 
-pub(crate) const PROFILES: [(&str, &str); 4] = [
+pub(crate) const PROFILES: [(&str, &str); 5] = [
     ("baseline", include_str!("../../policies/baseline.yaml")),
     ("production", include_str!("../../policies/production.yaml")),
     ("cache", include_str!("../../policies/cache.yaml")),
     ("resilient", include_str!("../../policies/resilient.yaml")),
+    ("bounded", include_str!("../../policies/bounded.yaml")),
 ];
 
 /// The names of all shipped profiles.
-pub(crate) const ALL_PROFILE_NAMES: [&str; 4] = ["baseline", "production", "cache", "resilient"];
+pub(crate) const ALL_PROFILE_NAMES: [&str; 5] = ["baseline", "production", "cache", "resilient", "bounded"];
 
-/// The names of the shipped profiles that have actions of their own. `resilient` is `production` with another derivation.
+/// The names of the shipped profiles for which each rule declares its action. `resilient` is `production` with another
+/// derivation, and `bounded` is `resilient` with fewer denials.
 pub const PROFILE_NAMES: [&str; 3] = ["baseline", "production", "cache"];
 
 #[cfg(test)]
@@ -68,7 +70,24 @@ mod tests {
         line + "}"
     }
 
+    /// Returns the lines of `bounded`: each denial of `production` becomes a warning, unless its rule is essential.
+    fn list_lowered_rules() -> String {
+        let mut text = "  rules:\n".to_owned();
+        for entry in rules::entries().filter(|entry| !entry.traits.is_essential) {
+            // A policy inherits the parameters.
+            let strict = line(&entry.info.profiles.production.params(&[]));
+            if strict.contains("deny") {
+                writeln!(text, "    {}: {}", entry.info.id, strict.replace("deny", "warn")).unwrap();
+            }
+        }
+        text.replace("{action: warn, severities: {high: warn}}", "warn")
+            .replace("{action: warn, severities: {low: warn}}", "warn")
+    }
+
     fn rules_of(profile: &str) -> String {
+        if profile == "bounded" {
+            return list_lowered_rules();
+        }
         let mut text = "  rules:\n".to_owned();
         for info in rules::all() {
             if let Some(setting) = setting(&info.profiles, profile) {
@@ -80,7 +99,7 @@ mod tests {
 
     #[test]
     fn profiles_have_the_lines_of_the_rules() {
-        for (name, text) in PROFILES.into_iter().filter(|(name, _)| PROFILE_NAMES.contains(name)) {
+        for (name, text) in PROFILES.into_iter().filter(|(name, _)| *name != "resilient") {
             let (head, _) = text.split_once(MARKER).unwrap_or_else(|| panic!("{name} has no line {MARKER}"));
             let expected = format!("{head}{MARKER}{}", rules_of(name));
             if std::env::var_os("PLIMSOLL_BLESS").is_some() {
@@ -97,6 +116,13 @@ mod tests {
         for (name, text) in PROFILES {
             let parsed = crate::policy::Policies::parse(&[(name.to_owned(), text.to_owned())]);
             assert_eq!(parsed.err().map(|errors| errors.to_string()), None);
+        }
+    }
+
+    #[test]
+    fn bounded_denies_all_that_baseline_denies() {
+        for entry in rules::entries().filter(|entry| line(&entry.info.profiles.baseline).contains("deny")) {
+            assert!(entry.traits.is_essential, "{}", entry.info.id);
         }
     }
 

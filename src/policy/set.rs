@@ -66,6 +66,7 @@ impl Policies {
             write_to: self.fallback.write_to,
             images: self.fallback.images.clone(),
             exceptions_in: self.fallback.exceptions.namespaces.first().cloned(),
+            default_memory: self.fallback.default_memory,
         }
     }
 
@@ -133,6 +134,7 @@ impl Policies {
         policies.sort_by_key(|policy| std::cmp::Reverse(policy.priority));
         for policy in &mut policies {
             policy.exceptions.namespaces.extend_from_slice(&self.fallback.exceptions.namespaces);
+            policy.default_memory = self.fallback.default_memory;
         }
         self.ranked = policies.into();
         self.exceptions = exceptions.into();
@@ -159,6 +161,7 @@ impl Policies {
         fallback.write_to = defaults.write_to;
         fallback.images.clone_from(&defaults.images);
         fallback.exceptions.namespaces = Vec::from_iter(defaults.exceptions_in.clone());
+        fallback.default_memory = defaults.default_memory;
         self
     }
 

@@ -24,7 +24,7 @@ pub struct Refused {
 }
 
 impl Policies {
-    /// A shipped profile: `baseline`, `production`, `cache` or `resilient`.
+    /// A shipped profile: `baseline`, `production`, `cache`, `resilient` or `bounded`.
     ///
     /// # Errors
     /// When there is no profile of that name; the text lists them.

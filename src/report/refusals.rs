@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::page::counted;
 use crate::kubernetes::ObjectRef;
+use crate::rules;
 
 /// The most workloads that the line of a rule names.
 const MAX_NAMED: usize = 30;
@@ -20,6 +21,22 @@ pub(crate) struct Refusal {
 
 pub(super) fn describe_total(refusals: &[Refusal], workloads: usize) -> String {
     format!("Of {}, {} would be refused if created today", counted(workloads, "workload"), refusals.len())
+}
+
+/// Names the profile `bounded`, if it only warns of a rule that refuses workloads.
+pub(super) fn offer_bounded(refusals: &[Refusal]) -> Option<String> {
+    let is_lowered = |rule: &String| rules::entry(rule).is_some_and(|entry| !entry.traits.is_essential);
+    if !refusals.iter().flat_map(|refusal| &refusal.rules).any(is_lowered) {
+        return None;
+    }
+    let left = match refusals.iter().filter(|refusal| !refusal.rules.iter().all(is_lowered)).count() {
+        0 => "none of them".to_owned(),
+        left => format!("at most {left} of them"),
+    };
+    Some(format!(
+        "The profile bounded is the step between: it writes the values of resilient, only warns of a missing password or \
+         volume, and would refuse {left}. Try `--profile bounded --default-memory 512Mi`."
+    ))
 }
 
 /// Returns a line for each rule with its workloads, the most common rule first.

@@ -3,7 +3,7 @@
 use crate::policy::{Action, Policies, Target};
 use crate::rules::{self, Ruleset, Severity};
 
-const PROFILES: [(&str, &str); 4] = [
+const PROFILES: [(&str, &str); 5] = [
     (
         "baseline",
         "The default. It fixes what is safe to fix, refuses only what can't work, and warns of other risks. A limit of 1Gi \
@@ -22,6 +22,12 @@ const PROFILES: [(&str, &str); 4] = [
         "resilient",
         "Like production, with room for a save under heavy writes and for slow readers. That costs memory: where the \
          server saves, a limit of 1Gi gets a maxmemory of 481mb.",
+    ),
+    (
+        "bounded",
+        "For a first installation, and the choice of `init`. It has the values and findings of resilient, but refuses only a \
+         server that can't work or can't be bounded, and a governing Service with a cluster IP where Pods' names are used. \
+         It never refuses a server that is created again over its own claim.",
     ),
 ];
 
@@ -51,8 +57,8 @@ const RULESETS: [(Ruleset, &str); Ruleset::AFTER_FIRST.len() + 1] = [
 
 const ABOUT_RULESETS: &str = "A ruleset keeps an upgrade from refusing or changing your workloads: a new rule is enforced \
     once you name its ruleset or a later one. Name it with `--ruleset`, or with `ruleset` in plimsoll.toml, the chart's values \
-    or a policy.\n\nThere are two exceptions. A policy without a ruleset enforces the rules that it names, and the profile \
-    resilient limits output buffers under any ruleset (docs/rulesets.md).";
+    or a policy.\n\nThere are two exceptions. A policy without a ruleset enforces the rules that it names, and the profiles \
+    bounded and resilient limit output buffers under any ruleset (docs/rulesets.md).";
 
 /// A page in Markdown.
 pub(crate) struct Topic(pub(super) String);

@@ -19,7 +19,7 @@ pub struct Trial {
 /// A trial with the settings that its text names.
 pub(crate) struct TrialStory<'a> {
     pub(crate) trial: &'a Trial,
-    /// The ruleset under which the built-in release meets the profile `production`.
+    /// The ruleset under which the built-in release meets a stricter profile.
     pub(crate) demo_ruleset: Ruleset,
     /// The options that give a suggested command the same rules. Each starts with a space.
     pub(crate) options: &'a str,
@@ -73,7 +73,7 @@ pub enum TrialStage {
     Manifests(String),
     /// The built-in release is applied, under the policies of this name.
     Release(String),
-    /// It is applied under the profile `production`.
+    /// It is applied under a stricter profile.
     Production,
     /// A person edits it as the refusal says.
     Edited,

@@ -27,6 +27,13 @@ pub(crate) enum Cost {
     WakesRiskyEviction(&'static str),
     /// A server that could grow beyond its request gets a memory limit.
     Ceiling,
+    /// A server that names no memory gets a default limit, which holds so much data. Both are in bytes.
+    DefaultLimit {
+        limit: u64,
+        holds: u64,
+    },
+    /// A Service is made headless.
+    NoClusterIp,
     NoSnapshots,
     DropsSubscribers,
     /// An operator sends the value late. The text is that operator's.
@@ -84,7 +91,10 @@ impl Cost {
             Self::Ceiling => "the server can't grow beyond its new limit".to_owned(),
             Self::DropsSubscribers => "a slow subscriber is disconnected and loses messages".to_owned(),
             Self::RestartsSync { bytes_per_second, .. } => {
-                format!("a replica can't sync above about {} of writes a second", size::about(*bytes_per_second))
+                format!(
+                    "a replica can't finish its sync while clients write over about {} a second",
+                    size::about(*bytes_per_second)
+                )
             }
             _ => self.to_string(),
         }
@@ -113,6 +123,15 @@ impl fmt::Display for Cost {
             Self::WakesRiskyEviction(risk) => write!(formatter, "it then evicts keys: {risk}"),
             Self::Ceiling => {
                 formatter.write_str("the request was no ceiling, but the server can't grow beyond this limit")
+            }
+            Self::DefaultLimit { limit, holds } => write!(
+                formatter,
+                "it names no memory, and the default limit {} holds {} of data (set resources.limits.memory for more)",
+                size::quantity(*limit),
+                size::directive(*holds)
+            ),
+            Self::NoClusterIp => {
+                formatter.write_str("clients need its DNS name, since it sets no *_SERVICE_HOST variable")
             }
             Self::NoSnapshots => formatter.write_str("no snapshots are made"),
             Self::GapAtStart(gap) => formatter.write_str(gap),

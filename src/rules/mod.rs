@@ -103,7 +103,7 @@ pub(crate) use self::proposal::Proposal;
 pub use self::public_rule::{Check, Rule};
 pub use self::registry::{Entry, ParamError};
 pub(crate) use self::remark::Remark;
-pub(crate) use self::remedy::{Remedy, Suggestion, word_remedies};
+pub(crate) use self::remedy::{Decision, Remedy, Suggestion, word_remedies};
 pub(crate) use self::resource_fix::ResourceFix;
 pub(crate) use self::rule::ConfiguredRule;
 pub use self::rule::Described;

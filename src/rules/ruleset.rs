@@ -185,6 +185,36 @@ pub(crate) fn keeps_gate(named: Option<Ruleset>) -> bool {
     named >= Some(Ruleset::V0_6)
 }
 
+/// Returns true if a new server is refused while its ConfigMap is missing, or if its volume only may hold data.
+pub(crate) fn bounds_every_new_server(named: Option<Ruleset>) -> bool {
+    named >= Some(Ruleset::V0_7)
+}
+
+/// Returns true if the webhook refuses every edit of a ConfigMap after which a server would start unbounded or not at all.
+pub(crate) fn refuses_harmful_edits(named: Option<Ruleset>) -> bool {
+    named >= Some(Ruleset::V0_7)
+}
+
+/// Returns true if the mark records the denied findings of each rollout, so that a ConfigMap can't add old problems.
+pub(crate) fn records_findings(named: Option<Ruleset>) -> bool {
+    named >= Some(Ruleset::V0_7)
+}
+
+/// Returns true if a denial comes without warnings, and with the lines to write.
+pub(crate) fn denies_alone(named: Option<Ruleset>) -> bool {
+    named >= Some(Ruleset::V0_7)
+}
+
+/// Returns true if a cache gets `save ""` under every profile, and no denial for losing its data.
+pub(crate) fn spares_caches_denials(named: Option<Ruleset>) -> bool {
+    named >= Some(Ruleset::V0_7)
+}
+
+/// Returns true if the story of `try` goes on under the profile `bounded`, and not under `production`.
+pub(crate) fn shows_bounded(named: Option<Ruleset>) -> bool {
+    named >= Some(Ruleset::V0_7)
+}
+
 /// A text that is no number of a ruleset.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum BadRuleset {

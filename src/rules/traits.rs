@@ -36,6 +36,8 @@ pub(crate) struct RuleTraits {
     pub(crate) feature: Option<Feature>,
     /// The function that configures it with the bytes of `fix --memory`.
     pub(crate) with_first_limit: Option<fn(u64) -> Arc<dyn ConfiguredRule>>,
+    /// True if its findings say that a server can't work or has no bound. The profile `bounded` denies only these.
+    pub(crate) is_essential: bool,
     /// True if admission lists the namespace's Services for it, where a server has no password.
     pub(crate) lists_services: bool,
     /// True if its advice is about the container's requests and limits, or derived from them.
@@ -62,6 +64,7 @@ impl RuleTraits {
         chart_topic: None,
         feature: None,
         with_first_limit: None,
+        is_essential: false,
         lists_services: false,
         follows_resources: false,
         is_about_durability: false,

@@ -151,7 +151,9 @@ impl Violation {
     /// Begins each suggestion with the steps that make it safe. `workload` is `None` if an operator or a controller updates it.
     pub(crate) fn add_precautions(&mut self, context: &Context, workload: Option<&ObjectRef>, is_name_guessed: bool) {
         // A warning of the webhook has no room for it.
-        if let Some(risk) = self.risk.take().filter(|_| context.door != Door::Admission) {
+        if context.door != Door::Admission
+            && let Some(risk) = self.risk.take()
+        {
             self.remarks.push(Remark::Risk(risk.into_owned()));
         }
         let mut is_changed = false;
@@ -168,6 +170,11 @@ impl Violation {
         if is_changed && let Some(fix) = &mut self.finding.fix {
             fix.description = word_remedies(&self.remedies, None);
         }
+    }
+
+    /// Returns the harm that its advice can do, unless a remark says it already.
+    pub(crate) fn untold_risk(&self) -> Option<&str> {
+        self.risk.as_deref()
     }
 
     /// Lists the rules whose findings may follow its advice.

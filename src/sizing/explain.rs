@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::load::{Load, PersistenceKind, Profile, TopologyKind, name_of};
+use super::load::{Load, PersistenceKind, TopologyKind, name_of};
 use super::sizes::{SENTINEL_CPU, Sizes, copies_on_disk, quantity, round_up, sentinel_resources};
 use crate::purpose::{PURPOSE, Purpose};
 use crate::rules::Ratio;
@@ -96,7 +96,7 @@ fn list_terms(sizes: &Sizes) -> Vec<(&'static str, u64, String)> {
         ("maxmemory", sizes.maxmemory, format!("{share} + {}% to grow; at least 64Mi", load.growth_percent)),
         ("+ overhead", beside.overhead, "10% for the allocator, 12Mi for the server".to_owned()),
     ];
-    if load.profile() == Profile::Resilient {
+    if load.profile().is_resilient() {
         let reason = if beside.fork > 0 { "a fork that copies every page" } else { "fragmentation and buffers" };
         terms.push(("+ reserve", beside.fork + beside.replica_buffer, format!("resilient's room for {reason}")));
         terms.push(("= peak", sizes.peak, String::new()));
@@ -171,7 +171,7 @@ pub(super) fn list_notes(sizes: &Sizes) -> Vec<String> {
     let load = &sizes.load;
     let mut notes = load.notes.clone();
     notes.extend(sizes.borne_rate.map(|borne| format!("At these sizes {borne} on each server.")));
-    if load.profile() == Profile::Resilient {
+    if load.profile().is_resilient() {
         notes.push(format!("These sizes need `client-output-buffer-limit {}`.", sizes.buffer_limits()));
     } else {
         notes.push(

@@ -49,6 +49,14 @@ pub(crate) enum Profile {
     Cache,
     /// Room for a fork that copies every page, and limits on output buffers.
     Resilient,
+    /// The same sizes as resilient.
+    Bounded,
+}
+
+impl Profile {
+    pub(super) fn is_resilient(self) -> bool {
+        matches!(self, Self::Resilient | Self::Bounded)
+    }
 }
 
 /// Returns the name of a choice as the command line takes it.
@@ -212,7 +220,7 @@ impl Load {
 
 fn choose_persistence(given: &Given, topology: TopologyKind) -> Result<PersistenceKind, LoadError> {
     let purpose = given.purpose_or_default();
-    let must_persist = matches!(given.profile, Some(Profile::Production | Profile::Resilient))
+    let must_persist = matches!(given.profile, Some(Profile::Production | Profile::Resilient | Profile::Bounded))
         && matches!(topology, TopologyKind::Replication | TopologyKind::Sentinel);
     match (given.persistence, purpose) {
         (Some(persistence), Some(purpose)) if !fits_persistence(purpose, persistence) => {

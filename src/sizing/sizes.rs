@@ -1,6 +1,6 @@
 //! The sum: from a load to the sizes of one Pod.
 
-use super::load::{Load, PersistenceKind, Profile, TopologyKind};
+use super::load::{Load, PersistenceKind, TopologyKind};
 use crate::kubernetes::Quantity;
 use crate::rules::SENTINEL_MEMORY;
 use crate::rules::maxmemory::disk::{self, Speed};
@@ -52,7 +52,7 @@ impl Sizes {
         let mut beside = demand.parts(maxmemory);
         let mut peak = demand.peak(maxmemory);
         let mut limit = round_up(demand.limit_for(maxmemory, Ratio::GUIDE));
-        if load.profile() == Profile::Resilient {
+        if load.profile().is_resilient() {
             let forks = if beside.fork > 0 { Forks::Maybe } else { Forks::Never };
             peak = u64::try_from(forks.limit_for(maxmemory)).unwrap_or(peak);
             limit = round_up(peak);
@@ -121,7 +121,7 @@ impl Sizes {
     pub(super) fn buffer_limits(&self) -> String {
         let mut limits = Vec::new();
         for (class, buffer) in [("replica", Buffer::Replica), ("pubsub", Buffer::Subscriber)] {
-            if self.load.profile() == Profile::Resilient && buffer.is_sized_under(self.limit) {
+            if self.load.profile().is_resilient() && buffer.is_sized_under(self.limit) {
                 limits.push(format!("{class} {}", buffer.value(self.limit)));
             }
         }

@@ -105,6 +105,9 @@ securityContext:
 {{- with .Values.ruleset }}
 - --ruleset={{ . }}
 {{- end }}
+{{- with .Values.defaultMemory }}
+- --default-memory={{ . }}
+{{- end }}
 {{- if eq (.Values.writeTo | default "workload") "pods" }}
 - --write-to=pods
 {{- end }}

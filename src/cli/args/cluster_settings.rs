@@ -43,6 +43,7 @@ impl ClusterSettingsArgs {
             let file = settings.file;
             defaults.profile = file.profile.unwrap_or(defaults.profile);
             defaults.ruleset = file.ruleset;
+            defaults.default_memory = file.default_memory.or(defaults.default_memory);
             if !file.images.is_empty() {
                 defaults.images = file.images;
             }
@@ -98,6 +99,7 @@ impl LocalPolicies {
             if lends {
                 used.profile = if own.profile_from.is_some() { used.profile } else { webhook.profile.clone() };
                 used.ruleset = used.ruleset.or(webhook.ruleset);
+                used.default_memory = used.default_memory.or(webhook.default_memory);
                 used.images = if used.images.is_empty() { webhook.images.clone() } else { used.images };
             }
             // plimsoll.toml has no key for these two.

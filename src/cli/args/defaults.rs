@@ -4,7 +4,7 @@ use clap::Args;
 
 use super::policies::WriteTo;
 use super::ruleset_notes::warn_of_unknown;
-use crate::policy::{ALL_PROFILE_NAMES, Defaults};
+use crate::policy::{ALL_PROFILE_NAMES, Defaults, MemorySize};
 use crate::rules::Ruleset;
 
 /// The settings of the webhook that the policies are for.
@@ -19,12 +19,16 @@ pub(crate) struct DefaultsArgs {
     /// Where that installation writes its fixes.
     #[arg(long, value_name = "PLACE", value_enum)]
     write_to: Option<WriteTo>,
+    /// The memory limit that this installation gives a new server that names no memory.
+    #[arg(long, value_name = "SIZE")]
+    default_memory: Option<MemorySize>,
 }
 
 impl DefaultsArgs {
     /// Returns the settings; `None` if no flag is given.
     pub(crate) fn given(&self) -> Option<Defaults> {
-        if self.profile.is_none() && self.ruleset.is_none() && self.write_to.is_none() {
+        if self.profile.is_none() && self.ruleset.is_none() && self.write_to.is_none() && self.default_memory.is_none()
+        {
             return None;
         }
         Some(self.over(Defaults::default()))
@@ -37,6 +41,7 @@ impl DefaultsArgs {
             profile: self.profile.clone().unwrap_or(defaults.profile),
             ruleset: self.ruleset.or(defaults.ruleset),
             write_to: self.write_to.map_or(defaults.write_to, Into::into),
+            default_memory: self.default_memory.or(defaults.default_memory),
             ..defaults
         }
     }

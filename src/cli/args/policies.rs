@@ -12,7 +12,7 @@ use super::settings::{Given, Settings};
 use super::text_file::{self, POLICIES};
 use crate::cli::failure::Failure;
 use crate::kubernetes::{is_label, shell_word};
-use crate::policy::{self, Defaults, EnforceLabel, ImageAlias, Policies};
+use crate::policy::{self, Defaults, EnforceLabel, ImageAlias, MemorySize, Policies};
 use crate::rules::Ruleset;
 use crate::rules::ruleset::policies_inherit;
 
@@ -20,7 +20,7 @@ use crate::rules::ruleset::policies_inherit;
 #[derive(Debug, Clone, Args, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct PolicyArgs {
-    /// The built-in profile to check against: baseline, production, cache or resilient.
+    /// The built-in profile to check against: baseline, bounded, production, resilient or cache.
     ///
     /// `serve` uses it where no RedisPolicy of the cluster matches.
     #[arg(long, env = "PLIMSOLL_PROFILE", value_name = "NAME", default_value = "baseline")]
@@ -43,6 +43,12 @@ pub(crate) struct PolicyArgs {
     #[arg(long, env = "PLIMSOLL_WRITE_TO", value_name = "PLACE", value_enum)]
     #[serde(skip_serializing_if = "Option::is_none")]
     write_to: Option<WriteTo>,
+    /// The memory limit of a new server that names no memory, such as 512Mi.
+    ///
+    /// It counts under every policy. A LimitRange comes first, and a server over existing data gets no default.
+    #[arg(long, env = "PLIMSOLL_DEFAULT_MEMORY", value_name = "SIZE")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    default_memory: Option<MemorySize>,
     /// A private image and the public one that it is a copy of, as in registry.example.com/redis=redis; may be repeated.
     #[arg(long, env = "PLIMSOLL_IMAGE_LIKE", value_name = "IMAGE=PUBLIC", value_delimiter = ',')]
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -121,6 +127,7 @@ impl PolicyArgs {
         if matches!(self.write_to, Some(WriteTo::Pods)) {
             options.push(" --write-to pods".to_owned());
         }
+        options.extend(self.default_memory.map(|size| format!(" --default-memory {size}")));
         options.extend(self.policy.iter().map(|file| format!(" --policy {}", shell_word(&file.display().to_string()))));
         options.extend(self.image_like.iter().map(|alias| format!(" {}", alias.to_option())));
         options.extend(self.exceptions_in.iter().map(|namespace| format!(" --exceptions-in {namespace}")));
@@ -153,6 +160,7 @@ impl PolicyArgs {
             }
             merged.ruleset = self.ruleset.or(settings.file.ruleset);
         }
+        merged.default_memory = self.default_memory.or(settings.file.default_memory);
         merged.image_like = self.add_images(&settings.file.images);
         merged.policy = merged.policy.iter().map(|file| settings.source_of(file)).collect();
         refuse_links_out(&merged.policy)?;
@@ -193,13 +201,14 @@ impl PolicyArgs {
         self.image_like.iter().chain(others.iter().filter(|other| !self.image_like.contains(other))).cloned().collect()
     }
 
-    /// Replaces the ruleset and `writeTo` of these settings where a flag gives them, and adds the flags' images.
+    /// Replaces each of these settings but the profile where a flag gives it, and adds the flags' images.
     pub(crate) fn over(&self, defaults: Defaults) -> Defaults {
         Defaults {
             ruleset: self.ruleset.or(defaults.ruleset),
             write_to: self.write_to.map_or(defaults.write_to, Into::into),
             images: self.add_images(&defaults.images),
             exceptions_in: self.exceptions_in.clone().or(defaults.exceptions_in),
+            default_memory: self.default_memory.or(defaults.default_memory),
             profile: defaults.profile,
         }
     }

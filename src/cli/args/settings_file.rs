@@ -14,7 +14,7 @@ use super::text_file;
 use crate::cli::failure::Failure;
 use crate::engine;
 use crate::manifests::{BaseCheckout, Boundary, Capabilities, ChartValues, Excludes, normalize};
-use crate::policy::{Declaration, Defaults, Ignored, ImageAlias, Policies};
+use crate::policy::{Declaration, Defaults, Ignored, ImageAlias, MemorySize, Policies};
 use crate::purpose::{KnownPurpose, Purpose, PurposeSource};
 use crate::rules;
 use crate::rules::Ruleset;
@@ -29,6 +29,7 @@ pub(crate) struct SettingsFile {
     pub(crate) profile: Option<String>,
     pub(crate) policy: Vec<PathBuf>,
     pub(crate) ruleset: Option<Ruleset>,
+    pub(crate) default_memory: Option<MemorySize>,
     pub(crate) threshold: Option<Level>,
     pub(crate) fail_on: Option<FailOn>,
     pub(crate) strict: bool,
@@ -75,6 +76,7 @@ struct Written {
     profile: Option<Spanned<String>>,
     policy: Vec<Spanned<String>>,
     ruleset: Option<Spanned<toml::Value>>,
+    default_memory: Option<Spanned<String>>,
     threshold: Option<Level>,
     fail_on: Option<Spanned<FailOn>>,
     strict: bool,
@@ -91,8 +93,10 @@ struct Written {
 }
 
 #[derive(Deserialize)]
+#[serde(rename_all = "kebab-case")]
 struct WrittenRules {
     profile: Option<String>,
+    default_memory: Option<Spanned<String>>,
     ruleset: Option<Spanned<toml::Value>>,
     #[serde(default)]
     image: Vec<Spanned<ImageAlias>>,
@@ -157,21 +161,23 @@ impl SettingsFile {
         checked.map_err(|mistake| locate(&name, &text, mistake))
     }
 
-    /// Reads the profile, the ruleset and the images alone, so that an outdated path in the file stops no audit.
+    /// Reads only the settings that a webhook has too, so that an outdated path in the file stops no audit.
     pub(super) fn read_rules(path: &Path) -> Result<Self, Failure> {
         let (name, text) = text_file::read(path, "a TOML file with settings")?;
         let located = |mistake| locate(&name, &text, mistake);
         let written: WrittenRules = parse(&text).map_err(located)?;
         let ruleset = written.ruleset.map(|ruleset| parse_ruleset(&ruleset, &text)).transpose().map_err(located)?;
         let images = check_images(written.image).map_err(located)?;
-        Ok(Self { profile: written.profile, ruleset, images, ..Self::default() })
+        let default_memory = check_default_memory(written.default_memory).map_err(located)?;
+        Ok(Self { profile: written.profile, ruleset, default_memory, images, ..Self::default() })
     }
 
     /// Returns the settings of a webhook that agrees with this file.
     pub(crate) fn defaults(&self) -> Defaults {
         let unset = Defaults::default();
         let profile = self.profile.clone().unwrap_or(unset.profile);
-        Defaults { profile, ruleset: self.ruleset, images: self.images.clone(), ..unset }
+        let images = self.images.clone();
+        Defaults { profile, ruleset: self.ruleset, default_memory: self.default_memory, images, ..unset }
     }
 
     fn check(written: Written, text: &str, reach: &Reach, excludes: &mut Excludes) -> Result<Self, Mistake> {
@@ -214,6 +220,7 @@ impl SettingsFile {
             profile: written.profile.map(Spanned::into_inner),
             policy: reach.resolve_all(&written.policy, reach.base)?,
             ruleset,
+            default_memory: check_default_memory(written.default_memory)?,
             threshold: written.threshold,
             fail_on: written.fail_on.map(Spanned::into_inner),
             strict: written.strict,
@@ -255,6 +262,14 @@ fn parse<T: DeserializeOwned>(text: &str) -> Result<T, Mistake> {
         };
         (error.span().unwrap_or_default(), message.replace("expected a sequence", "expected a list in [brackets]"))
     })
+}
+
+fn check_default_memory(written: Option<Spanned<String>>) -> Result<Option<MemorySize>, Mistake> {
+    let Some(written) = written else { return Ok(None) };
+    match written.get_ref().parse() {
+        Ok(size) => Ok(Some(size)),
+        Err(advice) => Err((written.span(), format!("`default-memory`: {advice}"))),
+    }
 }
 
 fn check_ignore(written: &WrittenIgnore, reach: &Reach) -> Result<Ignored, Mistake> {

@@ -5,7 +5,7 @@ use clap::{Arg, Command};
 /// The long name of an option, and its line.
 type Line = (&'static str, &'static str);
 
-const PROFILE: Line = ("profile", "baseline, production, cache or resilient");
+const PROFILE: Line = ("profile", "baseline, bounded, production, resilient, cache");
 const RULESET: Line = ("ruleset", "The version of the rules, such as 0.7");
 const VALUES: Line = ("values", "A values file for Helm charts");
 const DOWNLOAD: Line = ("allow-download", "Download remote charts and bases");

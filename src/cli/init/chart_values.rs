@@ -6,6 +6,7 @@ use regex::Regex;
 
 use super::new_file::NewFile;
 use super::questions::say_below;
+use super::settings_text::OFFERED_MEMORY;
 use crate::cli::args::ruleset_notes::warn_of_unknown;
 use crate::cli::args::settings::Settings;
 use crate::cli::failure::Failure;
@@ -31,6 +32,10 @@ pub(super) fn write(file: &NewFile, settings: &Settings, top: &Path) -> Result<(
     if !images.is_empty() {
         images.insert(0, "\n# The copies of public images, as in plimsoll.toml.\nimages:\n".to_owned());
     }
+    let default_memory = match settings.file.default_memory {
+        Some(size) => format!("defaultMemory: {size}"),
+        None => format!("# defaultMemory: {OFFERED_MEMORY}"),
+    };
     let text = format!(
         "\
 # Values for Plimsoll's Helm chart.
@@ -38,9 +43,10 @@ pub(super) fn write(file: &NewFile, settings: &Settings, top: &Path) -> Result<(
 # observe only logs. Change it to enforce once you agree with the forecast of `plimsoll audit -A`.
 mode: observe
 
-# Keep these two as in plimsoll.toml, so that the webhook and `plimsoll check` agree.
+# Keep these as in plimsoll.toml, so that the webhook and `plimsoll check` agree.
 ruleset: \"{}\"
 profile: {profile}
+{default_memory}
 
 # workload or pods. Argo CD takes a patched workload for drift, so it needs pods.
 writeTo: {write_to}

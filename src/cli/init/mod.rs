@@ -33,10 +33,10 @@ use super::output::print;
 use super::purposes::note_older_ruleset;
 use crate::kubernetes::shell_word;
 use crate::manifests::{Project, find_repository, folder_of};
-use crate::policy::{ALL_PROFILE_NAMES, Defaults, ImageAlias};
+use crate::policy::{ALL_PROFILE_NAMES, Defaults, ImageAlias, MemorySize};
 use crate::rules::ruleset::{BadRuleset, Ruleset, follows_purposes, shares_settings};
 
-const DEFAULT_PROFILE: &str = "resilient";
+const DEFAULT_PROFILE: &str = "bounded";
 
 /// The arguments.
 #[derive(Debug, Args)]
@@ -51,9 +51,12 @@ pub(crate) struct Init {
     /// Also write a GitHub workflow, or a GitLab job.
     #[arg(long)]
     workflow: bool,
-    /// baseline, production, cache or resilient (the default).
+    /// baseline, bounded (the default), production, resilient or cache.
     #[arg(long, value_name = "NAME", value_parser = ALL_PROFILE_NAMES, hide_possible_values = true)]
     profile: Option<String>,
+    /// The memory limit of a new server that names none, such as 512Mi.
+    #[arg(long, value_name = "SIZE")]
+    default_memory: Option<MemorySize>,
     /// Declare a cache, queue or store, as in jobs/redis=queue.
     ///
     /// It may be repeated. A purpose alone is for each server whose purpose is neither declared nor inferred.
@@ -153,6 +156,8 @@ impl Init {
             "profile"
         } else if self.ruleset.is_some() && self.ruleset != written.ruleset {
             "ruleset"
+        } else if self.default_memory.is_some() && self.default_memory != written.default_memory {
+            "default-memory"
         } else if !self.purpose.is_empty() {
             "purpose"
         } else {
@@ -192,16 +197,22 @@ impl Init {
         } else if !self.purpose.is_empty() {
             note_older_ruleset();
         }
-        if self.profile.as_deref().is_none_or(|profile| profile == DEFAULT_PROFILE) {
+        let offered = self.profile.as_deref().unwrap_or(DEFAULT_PROFILE);
+        if [DEFAULT_PROFILE, "resilient"].contains(&offered) {
             say("")?;
-            say(&describe_cost(&survey.servers))?;
+            say(&describe_cost(offered, &survey.servers))?;
         }
         let profile = match &self.profile {
             Some(profile) => profile.as_str(),
             None => questions.ask_profile(DEFAULT_PROFILE)?,
         };
+        let default_memory = match self.default_memory {
+            Some(size) => Some(size),
+            None => questions.ask_default_memory()?,
+        };
         say("")?;
-        let text = settings_text::format(ruleset, profile, charts, &exclusions, &pairing, &images, &survey.servers);
+        let rules = settings_text::Rules { ruleset, profile, default_memory };
+        let text = settings_text::format(&rules, charts, &exclusions, &pairing, &images, &survey.servers);
         file.write(&text, &format!("ruleset {ruleset}, profile {profile}"))?;
         if guessed > 0 {
             say_below("Its [[chart]] entries pair charts with values files; correct them if you deploy others.")?;
@@ -218,8 +229,8 @@ impl Init {
                  signs to confirm one, or give a first `init` --image-like IMAGE=PUBLIC.",
             )?;
         }
-        if let Some(refused) = refusals::describe(&survey.project, &survey.boundary, &input.load_settings()?)? {
-            say_below(&refused)?;
+        for paragraph in refusals::describe(&survey.project, &survey.boundary, &input.load_settings()?)? {
+            say_below(&paragraph)?;
         }
         steps.append(&mut pairing.commands);
         Ok((survey.project, exclusions))

@@ -6,7 +6,7 @@ use super::servers::Server;
 use crate::cli::failure::Failure;
 use crate::cli::output::{print, print_bytes};
 use crate::kubernetes::printable;
-use crate::policy::ALL_PROFILE_NAMES;
+use crate::policy::{ALL_PROFILE_NAMES, MemorySize};
 
 const PURPOSES: &str = "
 A cache evicts keys when it is full. A store (sessions, locks, data) drops
@@ -15,8 +15,9 @@ Enter leaves a purpose undeclared; Ctrl-D skips all remaining questions.
 ";
 
 const PROFILES: &str = "  baseline    repairs what is safe, and mostly warns of the rest
+  bounded     bounds every new server's memory, or refuses it; warns of the rest
   production  also refuses what risks data, or leaves a server open
-  resilient   like production, but reserves memory for snapshots
+  resilient   refuses like production, and reserves memory like bounded
   cache       makes servers evict keys, unless they are known to need them
 ";
 
@@ -50,6 +51,17 @@ impl Questions {
             print_bytes(PROFILES.as_bytes())?;
         }
         Ok(self.ask(&format!("Which profile? [{default}]"), &ALL_PROFILE_NAMES)?.unwrap_or(default))
+    }
+
+    pub(super) fn ask_default_memory(&mut self) -> Result<Option<MemorySize>, Failure> {
+        let question = "Which memory limit does a new server get if it names none, such as 512Mi? [no default]";
+        while let Some(answer) = self.read_answer(question)? {
+            match answer.parse() {
+                Ok(size) => return Ok(Some(size)),
+                Err(advice) => say(&format!("That is no limit: {advice}. Or press Enter."))?,
+            }
+        }
+        Ok(None)
     }
 
     /// Asks until the answer is a choice or empty. There are no abbreviations: `q` may mean quit, and `s` skip.

@@ -2,21 +2,61 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::settings_text::OFFERED_MEMORY;
 use crate::cli::args::settings::Settings;
 use crate::cli::failure::Failure;
 use crate::kubernetes::ObjectRef;
 use crate::manifests::{Boundary, Project, complete_policies, judge_workloads};
-use crate::policy::{Action, Policies};
+use crate::policy::{Action, Defaults, Policies};
 use crate::report::counted;
 
-/// Says how many workloads are refused when they are created, and by which rules. Returns `None` if there is no workload.
-pub(super) fn describe(project: &Project, boundary: &Boundary, settings: &Settings) -> Result<Option<String>, Failure> {
+/// The rules that deny each workload, by its name and its file.
+type Denials = BTreeMap<(ObjectRef, String), BTreeSet<String>>;
+
+/// Says how many workloads are refused when they are created, by which rules, and how many a default memory would admit.
+pub(super) fn describe(project: &Project, boundary: &Boundary, settings: &Settings) -> Result<Vec<String>, Failure> {
     let defaults = settings.file.defaults();
-    let policies = Policies::of_defaults(&defaults).map_err(|error| Failure::Run(error.to_string()))?;
+    let denials = find_denials(project, boundary, settings, &defaults)?;
+    if denials.is_empty() {
+        return Ok(Vec::new());
+    }
+    let mut by_rule: BTreeMap<&str, usize> = BTreeMap::new();
+    for rule in denials.values().flatten() {
+        *by_rule.entry(rule).or_default() += 1;
+    }
+    let rules: Vec<String> = by_rule.iter().map(|(rule, count)| format!("{rule} ({count})")).collect();
+    let reasons = if rules.is_empty() { String::new() } else { format!(": {}", rules.join(", ")) };
+    let (profile, refused, all) = (&defaults.profile, count_refused(&denials), counted(denials.len(), "workload"));
+    let mut paragraphs =
+        vec![format!("The profile {profile} would refuse {refused} of {all} in a new installation{reasons}.")];
+
+    if refused > 0 && defaults.default_memory.is_none() {
+        let with_default = Defaults { default_memory: OFFERED_MEMORY.parse().ok(), ..defaults };
+        let admitted =
+            refused.saturating_sub(count_refused(&find_denials(project, boundary, settings, &with_default)?));
+        if admitted > 0 {
+            paragraphs.push(format!(
+                "With `default-memory = \"{OFFERED_MEMORY}\"`, which the file has as a comment, it would admit {admitted} of them."
+            ));
+        }
+    }
+    Ok(paragraphs)
+}
+
+fn count_refused(denials: &Denials) -> usize {
+    denials.values().filter(|rules| !rules.is_empty()).count()
+}
+
+fn find_denials(
+    project: &Project,
+    boundary: &Boundary,
+    settings: &Settings,
+    defaults: &Defaults,
+) -> Result<Denials, Failure> {
+    let policies = Policies::of_defaults(defaults).map_err(|error| Failure::Run(error.to_string()))?;
     // The first reading has printed the mistakes.
     let (policies, _) = complete_policies(policies, project.sets(), &settings.file.purposes, boundary);
-    let mut found = BTreeSet::new();
-    let mut by_rule: BTreeMap<String, BTreeSet<(ObjectRef, String)>> = BTreeMap::new();
+    let mut denials = Denials::new();
     for set in project.sets() {
         let workloads = set.workloads_under(Some(&policies));
         for (workload, findings) in workloads.iter().zip(judge_workloads(&policies, &workloads)) {
@@ -24,19 +64,11 @@ pub(super) fn describe(project: &Project, boundary: &Boundary, settings: &Settin
             if workload.workload.servers().next().is_none() && !workload.workload.is_dragonfly() {
                 continue;
             }
-            let key = (workload.name().clone(), workload.file().to_owned());
+            let rules = denials.entry((workload.name().clone(), workload.file().to_owned())).or_default();
             for denied in findings.iter().filter(|one| one.judged.action == Action::Deny) {
-                by_rule.entry(denied.judged.finding.rule.to_string()).or_default().insert(key.clone());
+                rules.insert(denied.judged.finding.rule.to_string());
             }
-            found.insert(key);
         }
     }
-    if found.is_empty() {
-        return Ok(None);
-    }
-    let refused: BTreeSet<_> = by_rule.values().flatten().collect();
-    let rules: Vec<String> = by_rule.iter().map(|(rule, workloads)| format!("{rule} ({})", workloads.len())).collect();
-    let reasons = if rules.is_empty() { String::new() } else { format!(": {}", rules.join(", ")) };
-    let (profile, all) = (defaults.profile, counted(found.len(), "workload"));
-    Ok(Some(format!("The profile {profile} would refuse {} of {all} in a new installation{reasons}.", refused.len())))
+    Ok(denials)
 }

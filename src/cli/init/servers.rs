@@ -225,19 +225,19 @@ impl fmt::Display for Server {
     }
 }
 
-/// Says what the profile `resilient` costs the server with the highest memory limit, or else an example.
-pub(super) fn describe_cost(servers: &[Server]) -> String {
-    const GAIN: &str = "The profile resilient leaves room for snapshots and slow clients, which costs memory";
+/// Says what a profile with the values of `resilient` costs the server with the highest memory limit, or else an example.
+pub(super) fn describe_cost(profile: &str, servers: &[Server]) -> String {
+    let gain = format!("The profile {profile} leaves room for snapshots and slow clients, which costs memory");
     let sized = servers.iter().filter_map(|server| Some((server.full_name(), server.capacity.as_ref()?)));
     let largest = sized.max_by_key(|(_, capacity)| capacity.limit);
     let example = Capacity::derive(EXAMPLE_LIMIT, "1Gi".to_owned(), |derivation| derivation.maxmemory(EXAMPLE_LIMIT));
     let Some((name, capacity)) =
         largest.or(example.as_ref().map(|capacity| ("a server that saves".to_owned(), capacity)))
     else {
-        return format!("{GAIN}.");
+        return format!("{gain}.");
     };
     format!(
-        "{GAIN}: with a limit of {}, {name} may hold {} of data instead of {}.",
+        "{gain}: with a limit of {}, {name} may hold {} of data instead of {}.",
         capacity.limit_text,
         size::directive(capacity.resilient),
         size::directive(capacity.usual)

@@ -8,26 +8,41 @@ use super::images::Images;
 use super::servers::Server;
 use crate::kubernetes::printable;
 use crate::manifests::{ChartEntry, quote};
+use crate::policy::MemorySize;
 use crate::purpose::Purpose;
 use crate::rules::Ruleset;
 
+/// The default memory that a new file offers as a comment.
+pub(super) const OFFERED_MEMORY: &str = "512Mi";
+
+/// The settings that the webhook has too.
+pub(super) struct Rules<'a> {
+    pub(super) ruleset: Ruleset,
+    pub(super) profile: &'a str,
+    pub(super) default_memory: Option<MemorySize>,
+}
+
 pub(super) fn format(
-    ruleset: Ruleset,
-    profile: &str,
+    rules: &Rules,
     charts: &[&Path],
     exclusions: &Exclusions,
     pairing: &Pairing,
     images: &Images,
     servers: &[Server],
 ) -> String {
+    let Rules { ruleset, profile, default_memory } = rules;
+    let default_memory = match default_memory {
+        Some(size) => format!("default-memory = \"{size}\""),
+        None => format!("# default-memory = \"{OFFERED_MEMORY}\""),
+    };
     let mut sections = vec![
         format!(
             "# The rules in force. An upgrade of Plimsoll enforces no new ones until you raise this.\nruleset = \"{ruleset}\""
         ),
         format!(
-            "# baseline, production, cache or resilient. The last is production with a lower maxmemory,\n\
-             # which leaves room for snapshots and slow clients.\nprofile = \"{profile}\""
+            "# baseline, bounded, production, resilient or cache. `plimsoll explain profiles` compares them.\nprofile = \"{profile}\""
         ),
+        format!("# The memory limit of a new server that names no memory.\n{default_memory}"),
     ];
     if !charts.is_empty() {
         let folders: Vec<String> = charts.iter().map(|folder| quote(&folder.to_string_lossy())).collect();

@@ -29,7 +29,7 @@ const NOTHING: u8 = 3;
 /// The arguments of `policy impact`.
 #[derive(Debug, Args)]
 pub(crate) struct ImpactCommand {
-    /// The new policy: a file with RedisPolicy objects, or a profile: baseline, production, cache or resilient.
+    /// The new policy: a file with RedisPolicy objects, or a profile: baseline, bounded, production, resilient or cache.
     #[arg(value_name = "NEW")]
     new: String,
     /// Manifests: files and folders, or `-` for standard input.

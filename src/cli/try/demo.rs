@@ -1,4 +1,4 @@
-//! The built-in release in three acts: as it is, where data must survive, and fixed.
+//! The built-in release in three acts: as it is, under a stricter profile, and fixed.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use crate::policy::Policies;
 use crate::report::{
     ApplyResult, ObjectChange, Remark, Trial, TrialEvent, TrialInput, TrialStage, TriedObject, counted,
 };
-use crate::rules::ruleset::{Ruleset, answers_briefly, covers_whole_demo};
+use crate::rules::ruleset::{Ruleset, answers_briefly, covers_whole_demo, shows_bounded};
 use crate::sandbox::{AppliedObject, Cluster, SandboxError, helm_order};
 
 const RELEASE: &str = include_str!("release.yaml");
@@ -34,8 +34,10 @@ pub(super) fn choose_ruleset(policies: &Policies) -> Ruleset {
 pub(crate) async fn try_release(trial: &mut Trial, policies: Policies, by: &str) -> Result<(), SandboxError> {
     let (release, mut tally) = (read_objects(RELEASE), Tally::default());
     let is_brief = answers_briefly(policies.newest_ruleset());
-    let production = Policies::pinned_profile("production", Some(choose_ruleset(&policies)))
-        .map_err(|_| SandboxError::NotLoaded("the profile production"))?;
+    let ruleset = Some(choose_ruleset(&policies));
+    let profile = if shows_bounded(ruleset) { "bounded" } else { "production" };
+    let stricter =
+        Policies::pinned_profile(profile, ruleset).map_err(|_| SandboxError::NotLoaded("the second profile"))?;
     let mut cluster = Cluster::start(policies, BTreeMap::new()).await?;
     trial.add(TrialEvent::WebhookStarted(cluster.address()));
     trial.add(TrialEvent::Stage(TrialStage::Release(by.to_owned())));
@@ -59,11 +61,11 @@ pub(crate) async fn try_release(trial: &mut Trial, policies: Policies, by: &str)
     }
 
     trial.add(TrialEvent::Stage(TrialStage::Production));
-    let mut cluster = Cluster::start(production.clone(), BTreeMap::new()).await?;
+    let mut cluster = Cluster::start(stricter.clone(), BTreeMap::new()).await?;
     let second = apply_all(&mut cluster, &mut tally, &release).await?;
     add_later_objects(trial, &second, &first, is_brief);
 
-    try_fixed_release(trial, &mut tally, production, &release, &first).await?;
+    try_fixed_release(trial, &mut tally, stricter, &release, &first).await?;
     trial.add(tally.end(TrialInput::Release));
     Ok(())
 }
@@ -72,19 +74,19 @@ pub(crate) async fn try_release(trial: &mut Trial, policies: Policies, by: &str)
 async fn try_fixed_release(
     trial: &mut Trial,
     tally: &mut Tally,
-    production: Policies,
+    stricter: Policies,
     release: &[Value],
     earlier: &[AppliedObject],
 ) -> Result<(), SandboxError> {
     trial.add(TrialEvent::Stage(TrialStage::Edited));
-    let is_brief = answers_briefly(production.newest_ruleset());
-    let fixed = fix_release(release);
+    let is_brief = answers_briefly(stricter.newest_ruleset());
+    let fixed = fix_release(release, shows_bounded(stricter.newest_ruleset()));
     for (before, after) in release.iter().zip(&fixed) {
         if let Some(change) = ObjectChange::between(before, after) {
             trial.object(describe_edit(&ObjectRef::of(after), change));
         }
     }
-    let mut cluster = Cluster::start(production, BTreeMap::new()).await?;
+    let mut cluster = Cluster::start(stricter, BTreeMap::new()).await?;
     for stage in [TrialStage::Applied, TrialStage::AppliedAgain] {
         trial.add(TrialEvent::Stage(stage));
         let applied = apply_all(&mut cluster, tally, &fixed).await?;
@@ -117,7 +119,9 @@ fn add_later_objects(trial: &mut Trial, all: &[AppliedObject], earlier: &[Applie
         let mut object = verdict::describe_without_repeats(FILE, applied, earlier);
         if is_brief {
             object.remark.take_if(|remark| matches!(remark, Remark::Repeated { .. }));
-            object.notes.push(format!("({} not shown here)", counted(applied.warnings.len(), "warning")));
+            if !applied.warnings.is_empty() {
+                object.notes.push(format!("({} not shown here)", counted(applied.warnings.len(), "warning")));
+            }
         } else if !object.warnings.is_empty() {
             object.notes.push(format!("({} not shown here)", counted(object.warnings.len(), "other warning")));
         }
@@ -135,13 +139,13 @@ fn read_objects(text: &str) -> Vec<Value> {
     objects
 }
 
-/// What a person does about the refusal: a third Sentinel, and names for the Pods.
-fn fix_release(release: &[Value]) -> Vec<Value> {
+/// Follows the refusal: it asks for a headless Service, and under `production` also for a third Sentinel.
+fn fix_release(release: &[Value], is_bounded: bool) -> Vec<Value> {
     let mut fixed = release.to_vec();
     for object in &mut fixed {
         let (field, value) = match object.get("kind").and_then(Value::as_str) {
             Some("Service") => ("clusterIP", Value::from("None")),
-            Some("StatefulSet") => ("replicas", Value::from(3)),
+            Some("StatefulSet") if !is_bounded => ("replicas", Value::from(3)),
             _ => continue,
         };
         if let Some(spec) = object.get_mut("spec").and_then(Value::as_object_mut) {

@@ -17,7 +17,7 @@ pub(crate) fn describe(file: &str, applied: &AppliedObject) -> TriedObject {
     object.denial = describe_denial(file, applied);
     if object.denial.is_none() {
         object.change = ObjectChange::between(&applied.received, &applied.patched);
-    } else if applied.is_fixed {
+    } else if applied.is_fixed && !applied.warnings.is_empty() {
         object.remark = Some(Remark::FixNotStored);
     }
     object

@@ -102,6 +102,8 @@ fn build(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diagnostic>
         replaces: spec.replaces.unwrap_or(base.replaces),
         on_error: spec.on_error.unwrap_or(base.on_error),
         on_budget: spec.on_budget.unwrap_or(base.on_budget),
+        on_recovery: spec.on_recovery.unwrap_or(base.on_recovery),
+        default_memory: None,
         rules: base.rules,
         ruleset: None,
         uncapped: BTreeMap::new(),
@@ -226,7 +228,7 @@ fn set_rule(policy: &mut Policy, entry: &rules::Entry, rule: RawRule, at: &Path)
     };
     match check {
         Ok(check) => {
-            let setting = RuleSetting { info: entry.info, check, response, severities };
+            let setting = RuleSetting { info: entry.info, check, response, severities, is_only_for_caches: false };
             policy.rules.insert(entry.info.id, setting);
         }
         Err(error) => diagnostics.push(Diagnostic::new(at.key("params"), error.to_string())),

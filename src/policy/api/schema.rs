@@ -71,6 +71,9 @@ pub(crate) struct RawSpec {
     pub(crate) on_error: Option<OnError>,
     /// What happens to a request whose object takes more memory or time than one review may.
     pub(crate) on_budget: Option<OnBudget>,
+    /// The strongest answer to a workload that is created again over its own claim or Pods. Unset: the profile's, which is
+    /// `warn` for bounded.
+    pub(crate) on_recovery: Option<OnRecovery>,
     /// What is done about the findings of each rule, by the rule's id: an action (`deny`), or an action with more
     /// (`{action: mutate, otherwise: warn, severities: {high: deny}, params: {…}}`). `plimsoll rules` lists them all.
     #[schemars(schema_with = "rules_schema")]
@@ -100,6 +103,8 @@ pub(crate) enum Profile {
     Cache,
     /// As production, with `derive: resilient`.
     Resilient,
+    /// As resilient, but it refuses only a server that can't work or can't be bounded.
+    Bounded,
 }
 
 impl Profile {
@@ -109,6 +114,7 @@ impl Profile {
             Self::Production => "production",
             Self::Cache => "cache",
             Self::Resilient => "resilient",
+            Self::Bounded => "bounded",
         }
     }
 }
@@ -196,6 +202,16 @@ pub enum OnBudget {
     /// It passes unchecked, with a warning.
     Warn,
     /// It is refused, unless what is stored takes too much as well or the Pods stay as they are.
+    Deny,
+}
+
+/// The strongest answer to a workload that is created again.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum OnRecovery {
+    /// It is never refused.
+    Warn,
+    /// It is refused like a new one, except for a fix that is held back to protect its data.
     Deny,
 }
 

@@ -8,7 +8,7 @@ use crate::kubernetes::capacity::NodeMemory;
 use crate::kubernetes::printable;
 use crate::report::RunReport;
 use crate::report::page::{BOLD, Page, counted};
-use crate::report::refusals::{Refusal, describe_by_rule, describe_total};
+use crate::report::refusals::{Refusal, describe_by_rule, describe_total, offer_bounded};
 use crate::report::rollout::LOWERED;
 use crate::report::triage::adds_maxmemory;
 use crate::rules::maxmemory::size;
@@ -88,6 +88,9 @@ impl Page<'_> {
         writeln!(self.out, "{BOLD}{}{BOLD:#}", describe_total(refusals, workloads))?;
         for line in describe_by_rule(refusals) {
             self.wrapped(&line, 2)?;
+        }
+        if let Some(offer) = offer_bounded(refusals) {
+            self.wrapped(&offer, 2)?;
         }
         writeln!(self.out)
     }

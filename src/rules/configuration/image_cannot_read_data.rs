@@ -97,6 +97,7 @@ rule! {
     RuleTraits {
         harm: Some(Harm::FailedStart),
         change_harm: Some(ChangeHarm::NotLoaded),
+        is_essential: true,
     }
 }
 

@@ -57,6 +57,7 @@ rule! {
     RuleTraits {
         explains: &[Fault::SentinelFileUnwritable],
         harm: Some(Harm::FailedStart),
+        is_essential: true,
     }
 }
 

@@ -54,6 +54,7 @@ rule! {
     }
     RuleTraits {
         harm: Some(Harm::FailedStart),
+        is_essential: true,
     }
 }
 

@@ -55,6 +55,7 @@ rule! {
     }
     RuleTraits {
         harm: Some(Harm::OomKill),
+        is_essential: true,
     }
 }
 

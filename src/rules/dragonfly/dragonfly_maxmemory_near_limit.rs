@@ -60,6 +60,7 @@ rule! {
     }
     RuleTraits {
         harm: Some(Harm::OomKill),
+        is_essential: true,
     }
 }
 

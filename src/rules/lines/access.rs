@@ -7,6 +7,8 @@ use super::login::{CLI_PASSWORD, DEFAULT_PORT, find_password_source, name_passwo
 use super::parts::{list_ingress_rules, make_exporter, make_secret_command, refer_to_password};
 use super::replication::find_master_name;
 use crate::kubernetes::{ObjectRef, said, shell_word};
+use crate::rules::info::Door;
+use crate::rules::ruleset::denies_alone;
 use crate::rules::scene::{Answer, Scene, StartsAs, Variable};
 use crate::shell::{base_name, is_server};
 use crate::workload::{Container, Role, Topology, tag_numbers};
@@ -28,10 +30,21 @@ fn is_started_by_script(scene: &Scene, redis: &Container) -> bool {
     false
 }
 
+/// Returns true for a create whose lines need no other workload: admission sees neither a master nor Sentinels elsewhere.
+fn is_new_and_alone(scene: &Scene) -> bool {
+    let context = scene.context();
+    context.door == Door::Admission
+        && context.old.is_none()
+        && denies_alone(scene.ruleset())
+        && scene.operator_kind().is_none()
+        && scene.workload().topology != Topology::Sentinel
+        && !scene.workload().servers().any(|server| scene.workload().is_plain_replica(server))
+}
+
 /// Gives a password to a server that takes options, and to all that connect to it.
 pub(crate) fn add_password(scene: &Scene, server: &Container) -> Vec<Lines> {
     let is_written_out = |name: &&str| matches!(scene.variable(scene.container(server), name), Variable::Text(_));
-    if !is_editable(scene) || [PASSWORD, CLI_PASSWORD].iter().any(is_written_out) {
+    if !(is_editable(scene) || is_new_and_alone(scene)) || [PASSWORD, CLI_PASSWORD].iter().any(is_written_out) {
         return Vec::new();
     }
     let mut lines = warn_of_restart(scene, server);

@@ -68,7 +68,12 @@ pub(crate) fn replace_by_values(mut lines: Vec<Lines>, edits: Vec<ValueEdit>) ->
 /// Begins lines that restart a single server whose keys would not come back.
 pub(super) fn warn_of_restart(scene: &Scene, server: &Container) -> Vec<Lines> {
     let is_single = scene.workload().replicas.value().is_none_or(|pods| *pods <= 1);
-    if is_single && (scene.loses_files(server) || keeps_nothing(server)) && scene.rescue_keys(server).is_some() {
+    let may_run = scene.context().door != Door::Admission;
+    if may_run
+        && is_single
+        && (scene.loses_files(server) || keeps_nothing(server))
+        && scene.rescue_keys(server).is_some()
+    {
         return vec![Lines::elsewhere(
             "If it is deployed",
             "First keep its keys, or the restart loses them (docs/moving-data.md).",

@@ -79,9 +79,9 @@ impl Derivation {
         self.limit_if(Forks::of(workload, server), maxmemory)
     }
 
-    /// Says how much a limit needs beyond the data set, as in `a third more`.
-    pub(crate) fn describe_margin(&self) -> &'static str {
-        if self.is_resilient() { "120% more" } else { "a third more" }
+    /// Says how large a limit has to be.
+    pub(crate) fn describe_limit(&self) -> &'static str {
+        if self.is_resilient() { "2.2 times your data" } else { "a third more than your data" }
     }
 
     fn limit_if(&self, forks: Forks, maxmemory: u64) -> u64 {

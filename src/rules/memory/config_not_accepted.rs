@@ -78,6 +78,7 @@ rule! {
         harm: Some(Harm::FailedStart),
         input: Some(Input::Configuration),
         in_values: Some(in_values),
+        is_essential: true,
     }
 }
 

@@ -68,6 +68,7 @@ rule! {
         harm: Some(Harm::OomKill),
         input: Some(Input::Fact(FactName::MaxmemoryBytes)),
         follows_resources: true,
+        is_essential: true,
     }
 }
 
@@ -121,7 +122,7 @@ impl MaxmemoryAboveRatio {
             let whose = if written.is_some() && written == pod { " of the Pod" } else { "" };
             let fault = match resilient {
                 Some(bytes) if line == Line::ResilientAdvised => format!(
-                    "too high for the limit {text}{whose}: resilient advises {}, and allows {}",
+                    "too high for the limit {text}{whose}: the profile advises {}, and allows {}",
                     size::directive(bytes),
                     size::directive(by_ratio)
                 ),

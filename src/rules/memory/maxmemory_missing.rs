@@ -76,6 +76,7 @@ rule! {
         same_cause: Some(SameCause::AsInContainer(MemoryLimitMissing::INFO.id)),
         in_values: Some(in_values),
         follows_resources: true,
+        is_essential: true,
     }
 }
 

@@ -92,6 +92,7 @@ rule! {
     }
     RuleTraits {
         change_harm: Some(ChangeHarm::NotLoaded),
+        is_essential: true,
     }
 }
 

@@ -7,7 +7,7 @@ use serde::Deserialize;
 
 use crate::kubernetes::Quantity;
 use crate::rules::chart_fix::ChartTopic;
-use crate::rules::context::Context;
+use crate::rules::context::{Context, Lifecycle};
 use crate::rules::cost::Cost;
 use crate::rules::finding::{Applicability, Fix, Severity};
 use crate::rules::harm::Harm;
@@ -21,6 +21,7 @@ use crate::rules::registry::rule;
 use crate::rules::remark::Remark;
 use crate::rules::remedy::Decision;
 use crate::rules::rule::{ConfiguredRule, ModelRule};
+use crate::rules::scene::Scene;
 use crate::rules::step::Step;
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Persistence, Storage, Workload};
@@ -63,8 +64,8 @@ rule! {
     /// ```
     ///
     /// ## Parameters
-    /// `default`: the limit for a server that has no request either, such as `512Mi`. Unset by default: then the fix is
-    /// manual.
+    /// `default`: the limit for a server that has no request either, such as `512Mi`. Where it is unset, a new server gets the
+    /// installation's `--default-memory`, and keeps that limit if the option changes. Without either, the fix is manual.
     ///
     /// ## Fix safety
     /// Safe on CREATE: the limit becomes the request, or `default`, and never less than what the server's own maxmemory needs:
@@ -89,11 +90,22 @@ rule! {
         chart_topic: Some(ChartTopic::Resources),
         with_first_limit: Some(with_first_limit),
         follows_resources: true,
+        is_essential: true,
     }
 }
 
 impl ModelRule for MemoryLimitMissing {
     fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+        self.find(context, findings, workload, None);
+    }
+
+    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+        self.find(scene.context(), findings, scene.workload(), Some(scene));
+    }
+}
+
+impl MemoryLimitMissing {
+    fn find(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload, scene: Option<&Scene>) {
         if workload.pod_memory.malformed.iter().any(|malformed| malformed.is_limit) {
             return; // A limit is written there, if wrong.
         }
@@ -106,7 +118,8 @@ impl ModelRule for MemoryLimitMissing {
             }
             let message = Message::of_container(&server.name, "runs a Redis server without a memory limit");
             let place = workload.place(server.at.join("resources"));
-            let fix = self.first_limit(context, workload, server);
+            let default = scene.and_then(|scene| choose_default(scene, server));
+            let fix = self.first_limit(context, workload, server, default);
             findings.push(
                 Self::finding(workload, &server.name, place, message)
                     .effect("it can use up the memory of its node")
@@ -119,9 +132,27 @@ impl ModelRule for MemoryLimitMissing {
 
 /// The place of a limit in a container, as the mark names it.
 const LIMIT: &str = "resources.limits.memory";
+const REQUEST: &str = "resources.requests.memory";
 
 /// Limits from here on are not written by us: 1Ei is more than any machine has.
 const ABSURD: u64 = 1 << 60;
+
+/// Returns the installation's limit for a server that names no memory, in bytes. Only a new server gets today's default. Any
+/// other keeps the limit that it ran with, since its data may not fit into another.
+fn choose_default(scene: &Scene, server: &Container) -> Option<u64> {
+    let context = scene.context();
+    if context.lifecycle == Lifecycle::Creating {
+        return scene.default_memory();
+    }
+    if context.owned.contains(&server.name, LIMIT) || context.owned.is_waiting(&server.name, LIMIT) {
+        let before = scene.predecessor(server)?;
+        // A limit that came from the user's request goes with that request.
+        let had_own_request = before.memory.request.is_some() && !context.owned.contains(&server.name, REQUEST);
+        return if had_own_request && scene.default_memory().is_none() { None } else { before.memory.limit_bytes() };
+    }
+    scene.default_memory()?;
+    scene.last_run_of(server)?.memory.limit_bytes()
+}
 
 /// Trusts a first limit also if the user removes one that was taken over from Plimsoll, and the new one is no lower.
 fn trust_limit(context: &Context, server: &Container, limit: u64) -> Applicability {
@@ -147,12 +178,17 @@ fn limit_before(context: &Context, server: &Container) -> Option<u64> {
 
 impl MemoryLimitMissing {
     /// What gives the server its first limit. One below what its configuration may use would kill it.
-    fn first_limit(&self, context: &Context, workload: &Workload, server: &Container) -> Proposal {
-        let margin = context.derivation.describe_margin();
+    fn first_limit(
+        &self,
+        context: &Context,
+        workload: &Workload,
+        server: &Container,
+        default: Option<u64>,
+    ) -> Proposal {
+        let enough = context.derivation.describe_limit();
         let maxmemory = server.config.as_ref().map(|config| &config.maxmemory);
         if let Some(needs) = maxmemory.and_then(|maxmemory| maxmemory.needs()) {
-            let mut proposal =
-                choose_limit(format!("at least {margin} than maxmemory, which is unknown: {}", needs.reason()));
+            let mut proposal = choose_limit(format!("{enough}, and above any maxmemory that it has"));
             proposal.fix.needs = Some(needs.clone());
             return proposal;
         }
@@ -164,7 +200,7 @@ impl MemoryLimitMissing {
             Some(measured) if maxmemory == 0 => (measured.bytes, measured.reason),
             _ => (needed, needs),
         };
-        let Some((bytes, text)) = self.number(server).filter(|_| needed < ABSURD) else {
+        let Some((bytes, text)) = self.number(server, default).filter(|_| needed < ABSURD) else {
             return match needed {
                 0 => ask_for_limit(context),
                 1..ABSURD if maxmemory > 0 => suggest_limit(context, workload, server, maxmemory),
@@ -173,8 +209,9 @@ impl MemoryLimitMissing {
         };
         if needed == 0 && context.derivation.maxmemory(bytes).is_none() {
             return Fix::display(&format!(
-                "set the memory limit and the request to what the data set needs and {margin}: {text} is too small for a server"
-            )).into();
+                "set the memory limit and the request to {enough}: {text} is too small for a server"
+            ))
+            .into();
         }
         let needed = if is_limit_of_maxmemory(context, workload, server, bytes) { bytes } else { needed };
         let is_short = needed > bytes;
@@ -208,11 +245,17 @@ impl MemoryLimitMissing {
         if server.memory.request.is_some() && !context.owned.contains(&server.name, LIMIT) {
             proposal = proposal.remark(Remark::Cost(Cost::Ceiling));
         }
+        let is_default = server.memory.request.is_none() && self.given.is_none() && !is_short;
+        if is_default && context.lifecycle == Lifecycle::Creating {
+            let derived = context.derivation.maxmemory_for(workload, server, bytes).unwrap_or_default();
+            let holds = if maxmemory > 0 { maxmemory } else { derived };
+            proposal = proposal.remark(Remark::Cost(Cost::DefaultLimit { limit: bytes, holds }));
+        }
         proposal
     }
 
-    /// What the user gives as a number, in bytes and as it is written: the request, else the parameter; or `given`, if more.
-    fn number(&self, server: &Container) -> Option<(u64, String)> {
+    /// Returns the user's number, in bytes and as it is written: the request, else a default; or `given`, if more.
+    fn number(&self, server: &Container, default: Option<u64>) -> Option<(u64, String)> {
         if server.memory.malformed_request().is_some() {
             return None;
         }
@@ -221,7 +264,7 @@ impl MemoryLimitMissing {
             Some(request) => Some((request.bytes, request.text.clone())),
             None => match self.given {
                 Some(bytes) => Some((bytes, Quantity::of_bytes(bytes).to_string())),
-                None => self.default.as_ref().map(|default| (default.bytes(), size::quantity(default.bytes()))),
+                None => self.default.map(QuantityParam::bytes).or(default).map(|bytes| (bytes, size::quantity(bytes))),
             },
         }
     }
@@ -229,7 +272,7 @@ impl MemoryLimitMissing {
 
 fn ask_for_limit(context: &Context) -> Proposal {
     let derivation = context.derivation;
-    let amount = format!("what the data set needs and {}: {}", derivation.describe_margin(), derivation.example());
+    let amount = format!("{}: {}", derivation.describe_limit(), derivation.example());
     Decision::ChooseLimit { amount, is_first: true }.into()
 }
 

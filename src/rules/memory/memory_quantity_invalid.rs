@@ -59,6 +59,7 @@ rule! {
         harm: Some(Harm::FailedStart),
         chart_topic: Some(ChartTopic::Field),
         follows_resources: true,
+        is_essential: true,
     }
 }
 

@@ -65,6 +65,7 @@ rule! {
     }
     RuleTraits {
         follows_resources: true,
+        is_essential: true,
     }
 }
 

@@ -103,6 +103,10 @@ impl ModelRule for GoverningServiceMissing {
             let fix = Step::HeadlessService(governing.name.clone()).only_if("no other file or chart has it");
             severity = Severity::Low;
             (message, fix)
+        } else if governing.service.is_unset() && context.door == Door::Admission {
+            // It may be the next object of the same file.
+            let message = format!("serviceName names Service {}, which does not exist yet", governing.name);
+            (message, Step::HeadlessService(governing.name.clone()).note("if your files have it, apply it first"))
         } else if governing.service.is_unset() {
             let message = format!("serviceName names Service {}, which is not in the namespace", governing.name);
             (message, Suggestion::new(vec![Step::HeadlessService(governing.name.clone())]))

@@ -65,6 +65,7 @@ rule! {
     }
     RuleTraits {
         harm: Some(Harm::Unreachable),
+        is_essential: true,
     }
 }
 

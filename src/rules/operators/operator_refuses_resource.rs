@@ -68,6 +68,7 @@ rule! {
     }
     RuleTraits {
         harm: Some(Harm::FailedStart),
+        is_essential: true,
     }
 }
 

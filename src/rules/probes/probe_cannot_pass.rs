@@ -66,6 +66,7 @@ rule! {
     }
     RuleTraits {
         harm: Some(Harm::ProbeKill),
+        is_essential: true,
     }
 }
 

@@ -5,7 +5,7 @@ use super::replication::keeps_nothing;
 use crate::kubernetes::Pointer;
 use crate::purpose::{KnownPurpose, Purpose};
 use crate::redis::EMPTY_WORD;
-use crate::rules::context::Lifecycle;
+use crate::rules::context::{Context, Lifecycle};
 use crate::rules::cost::MAXMEMORY_POLICY;
 use crate::rules::directive::{SAVE, is_on_no_volume};
 use crate::rules::info::Door;
@@ -13,7 +13,7 @@ use crate::rules::maxmemory::size;
 use crate::rules::precaution::Precaution;
 use crate::rules::proposal::Proposal;
 use crate::rules::remedy::{Remedy, Suggestion};
-use crate::rules::ruleset::follows_purposes;
+use crate::rules::ruleset::{follows_purposes, spares_caches_denials};
 use crate::rules::step::Step;
 use crate::workload::{Container, Persistence, Strategy, Topology, VolumeSource};
 
@@ -128,6 +128,11 @@ impl Scene<'_> {
         let mut steps = Vec::new();
         if follows_purposes(self.ruleset()) && !self.purpose().is_some_and(KnownPurpose::is_declared) {
             steps.push(Step::Purpose(Purpose::Cache));
+            // The webhook writes the directives of a new cache itself.
+            let Context { door, lifecycle, .. } = self.context();
+            if *door == Door::Admission && *lifecycle == Lifecycle::Creating && spares_caches_denials(self.ruleset()) {
+                return Some(Suggestion::new(steps));
+            }
             if server.config.as_ref()?.directive(MAXMEMORY_POLICY).is_unset() && self.purpose().is_none() {
                 steps.push(Step::directive(MAXMEMORY_POLICY, Purpose::Cache.eviction_policy()));
             }

@@ -29,9 +29,14 @@ impl<'a> Scene<'a> {
         self
     }
 
+    /// Returns the server as it ran before its workload was deleted.
+    pub(crate) fn last_run_of(&self, server: &Container) -> Option<&'a Container> {
+        self.find_in(self.last_run?, server)
+    }
+
     /// Returns the server that left its files before the workload was deleted.
     pub(crate) fn deleted_predecessor(&self, server: &Container) -> Option<&'a Container> {
-        let before = self.find_in(self.last_run?, server)?;
+        let before = self.last_run_of(server)?;
         (*before.config.as_ref()?.persistence.value()? != Persistence::None).then_some(before)
     }
 

@@ -31,6 +31,8 @@ pub struct Scene<'a> {
     /// The objects of the repository's other files and releases that concern the workload.
     pub(super) repository: Option<&'a RepositoryEvidence>,
     writes: Option<Writes>,
+    /// The limit for a new server that names no memory, in bytes.
+    default_memory: Option<u64>,
     may_go_back: bool,
     /// The ruleset that the policy names.
     ruleset: Option<Ruleset>,
@@ -64,6 +66,7 @@ impl<'a> Scene<'a> {
             rendering: None,
             repository: None,
             writes: None,
+            default_memory: None,
             may_go_back: false,
             ruleset: None,
             purpose: None,
@@ -126,6 +129,14 @@ impl<'a> Scene<'a> {
     /// Returns the writes that the policy expects during a snapshot; `None` if it says nothing of them.
     pub(crate) fn writes(&self) -> Option<Writes> {
         self.writes
+    }
+
+    pub(crate) fn with_default_memory(self, default_memory: Option<u64>) -> Self {
+        Self { default_memory, ..self }
+    }
+
+    pub(crate) fn default_memory(&self) -> Option<u64> {
+        self.default_memory
     }
 
     pub(crate) fn under_ruleset(self, ruleset: Option<Ruleset>) -> Self {

@@ -25,7 +25,7 @@ rule! {
     /// A Pod that has a lasting volume elsewhere, or names an `.rdb` file, passes: it may copy its snapshot.
     ///
     /// The rule is off until ruleset 0.3 or the rule is named. Under `production`, `storage-ephemeral` denies such a server
-    /// instead.
+    /// instead; from ruleset 0.7, a declared cache gets the fix there too.
     ///
     /// ## Why it matters
     /// A busy server forks for a snapshot every minute, and copies each page that is written meanwhile. That can kill a full

@@ -41,7 +41,8 @@ rule! {
     /// Unless `evenByDefault` says that all data must last, it is also low for a cache (an `allkeys` eviction policy, or Argo
     /// CD's), for a name or namespace with the word `dev` or `development`, and for a Bitnami release with its persistence
     /// disabled. The emptyDir of any other chart is medium, since its values may have chosen it.
-    /// Under ruleset 0.4 a declared cache or queue gets this finding only where the policy denies it.
+    /// A declared cache does not get this finding, and a declared queue gets `queue-not-durable` instead. Before ruleset 0.7,
+    /// both get it where the policy denies it.
     ///
     /// ## Why it matters
     /// The server saves its data set so that it survives a restart, and the first Pod that is evicted, moved or rolled

@@ -62,6 +62,7 @@ rule! {
     }
     RuleTraits {
         explains: &[Fault::TooFewReplicas],
+        is_essential: true,
     }
 }
 

@@ -92,6 +92,7 @@ rule! {
     RuleTraits {
         input: Some(Input::Fact(FactName::Quorum)),
         same_cause: Some(SameCause::AsInWorkload(TooFewSentinels::INFO.id)),
+        is_essential: true,
     }
 }
 

@@ -6,7 +6,7 @@ use super::audit::render_step_link;
 use super::filters::link_to;
 use super::row::Row;
 use crate::report::page::counted;
-use crate::report::refusals::{describe_by_rule, describe_total};
+use crate::report::refusals::{describe_by_rule, describe_total, offer_bounded};
 use crate::report::saved::{Headroom, SavedFinding, SavedReport, describe_unread_redis, format_time};
 use crate::report::summary::{Concern, Progress, Standing, TaskSubject, Totals, choose_tasks, list_caveats};
 use crate::report::triage::Risk;
@@ -104,6 +104,7 @@ fn render_refusals(report: &SavedReport) -> Markup {
     html! {
         p { strong { (describe_total(refusals, report.workloads.len())) } " with the policies enforced." }
         ul.facts.refusals { @for line in describe_by_rule(refusals) { li { bdi { (line) } } } }
+        @if let Some(offer) = offer_bounded(refusals) { p.refusals { (offer) } }
     }
 }
 

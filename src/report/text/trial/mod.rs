@@ -13,7 +13,7 @@ use super::wrapping::write_wrapped;
 use crate::report::format::ToText;
 use crate::report::page::{BOLD, Page};
 use crate::report::trial::{Trial, TrialCounts, TrialEvent, TrialInput, TrialStage, TrialStory};
-use crate::rules::Ruleset;
+use crate::rules::ruleset::{Ruleset, shows_bounded};
 
 impl ToText for Trial {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
@@ -57,6 +57,7 @@ fn write_heading(page: &mut Page<'_>, text: &str) -> io::Result<()> {
 
 fn write_stage(page: &mut Page<'_>, stage: &TrialStage, ruleset: Ruleset) -> io::Result<()> {
     let production = format!("profile production, ruleset {ruleset}");
+    let bounded = shows_bounded(Some(ruleset)).then(|| format!("profile bounded, ruleset {ruleset}"));
     match stage {
         TrialStage::Manifests(by) => {
             write_heading(page, &format!("Your manifests, in the order that Helm uses ({by})"))
@@ -70,10 +71,18 @@ fn write_stage(page: &mut Page<'_>, stage: &TrialStage, ruleset: Ruleset) -> io:
             )
         }
         TrialStage::Production => {
-            write_heading(page, &format!("2. The same release where data must survive ({production})"))?;
+            match bounded {
+                Some(by) => {
+                    write_heading(page, &format!("2. The same release under the profile that `init` chooses ({by})"))?
+                }
+                None => write_heading(page, &format!("2. The same release where data must survive ({production})"))?,
+            }
             write_text(page, "What the webhook can't fix safely, this profile refuses. kubectl prints:")
         }
-        TrialStage::Edited => write_heading(page, &format!("3. Two lines changed, as the refusal says ({production})")),
+        TrialStage::Edited => match bounded {
+            Some(by) => write_heading(page, &format!("3. One line changed, as the refusal says ({by})")),
+            None => write_heading(page, &format!("3. Two lines changed, as the refusal says ({production})")),
+        },
         TrialStage::Applied => {
             writeln!(page.out)?;
             write_text(page, "Applied:")

@@ -16,6 +16,8 @@ const NOTE: Style = AnsiColor::Yellow.on_default();
 
 /// How far what belongs to an object is moved in.
 const INDENT: usize = 4;
+/// The indentation of the lines that a denial gives to copy. Wrapping would break them.
+const CODE_DEPTH: usize = 6;
 
 pub(super) fn write_object(page: &mut Page<'_>, object: &TriedObject) -> io::Result<()> {
     let (style, result) = describe_result(&object.result);
@@ -87,7 +89,15 @@ fn write_denial(page: &mut Page<'_>, denial: &Denial) -> io::Result<()> {
     let first = lines.next().unwrap_or_default();
     let said = format!("error when creating \"{file}\": admission webhook \"{webhook}\" denied the request: {first}");
     write_led(page, BAD, "Error from server (Forbidden):", &said)?;
-    lines.try_for_each(|line| write_wrapped(page, INDENT, BAD, line))
+    for line in lines {
+        let depth = line.len() - line.trim_start().len();
+        if depth >= CODE_DEPTH {
+            writeln!(page.out, "{:INDENT$}{BAD}{}{BAD:#}", "", printable(line))?;
+        } else {
+            write_wrapped(page, INDENT + depth, BAD, line)?;
+        }
+    }
+    Ok(())
 }
 
 /// Writes a text about an object behind a lead in a style of its own.

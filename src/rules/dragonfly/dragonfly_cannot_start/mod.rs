@@ -82,6 +82,7 @@ rule! {
     }
     RuleTraits {
         harm: Some(Harm::FailedStart),
+        is_essential: true,
     }
 }
 

@@ -32,7 +32,24 @@ pub(super) fn is_meant_to_be_headless(service: &Value) -> bool {
         && selects_redis(service)
         && !selects_one_pod(service)
         && ports.iter().any(is_redis_port)
-        && ports.iter().all(|port| is_straight(port) || port.get("targetPort").is_some_and(Value::is_string))
+        && ports.iter().all(may_be_straight)
+}
+
+/// True for a Service with the bus port of a Redis Cluster that can be headless. A Cluster's clients connect to each Pod, so
+/// they need no cluster IP either.
+pub(super) fn is_for_cluster(service: &Value) -> bool {
+    let ports = list(service, "/spec/ports");
+    can_be_headless(service)
+        && json::at(service, "/spec/selector").and_then(Value::as_object).is_some_and(|selector| !selector.is_empty())
+        && !selects_one_pod(service)
+        // Alone and with a named target, 16379 may be the clients' port of a single server.
+        && ports.iter().any(|port| is_bus(port) && (ports.len() > 1 || is_straight(port)))
+        && ports.iter().all(may_be_straight)
+}
+
+/// True if a port equals its target, or names it.
+fn may_be_straight(port: &Value) -> bool {
+    is_straight(port) || port.get("targetPort").is_some_and(Value::is_string)
 }
 
 fn has_headless_name(service: &Value) -> bool {
@@ -141,6 +158,31 @@ mod tests {
         assert!(detect_peer_service("cart", &json!({"app.kubernetes.io/component": "headless"}), &redis).is_some());
         let bus = json!({"selector": {"app": "carts"}, "ports": [{"port": 6379}, {"port": 16379}]});
         assert!(detect_peer_service("carts", &none, &bus).unwrap().contains("port 16379"));
+    }
+
+    #[test]
+    fn a_service_with_the_bus_port_is_for_a_cluster_unless_somebody_needs_its_address() {
+        let is_for_cluster_with = |change: Value| {
+            let mut service =
+                json!({"spec": {"selector": {"app": "carts"}, "ports": [{"port": 6379}, {"port": 16379}]}});
+            json_patch::merge(&mut service["spec"], &change);
+            is_for_cluster(&service)
+        };
+        assert!(is_for_cluster_with(json!({})));
+        assert!(is_for_cluster_with(json!({"ports": [{"port": 16379, "targetPort": "gossip"}, {"port": 6379}]})));
+        for change in [
+            json!({"type": "NodePort"}),
+            json!({"externalIPs": ["192.0.2.1"]}),
+            json!({"clusterIP": "10.0.0.9"}),
+            json!({"selector": null}),
+            json!({"selector": {"statefulset.kubernetes.io/pod-name": "carts-0"}}),
+            json!({"ports": [{"port": 6379}]}),
+            json!({"ports": [{"port": 16379, "targetPort": 6379}]}),
+            json!({"ports": [{"port": 16379, "targetPort": "redis"}]}),
+            json!({"ports": [{"port": 80, "targetPort": 6379}, {"port": 16379}]}),
+        ] {
+            assert!(!is_for_cluster_with(change.clone()), "{change}");
+        }
     }
 
     #[test]

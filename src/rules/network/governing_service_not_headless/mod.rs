@@ -6,13 +6,16 @@ use serde_json::Value;
 
 use crate::kubernetes::{ClientRole, ObjectRef, Place, Pointer, json};
 use crate::rules::context::Context;
+use crate::rules::cost::Cost;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Door, FixSafety, Stage};
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::proposal::Proposal;
 use crate::rules::registry::rule;
+use crate::rules::remark::Remark;
 use crate::rules::remedy::Remedy;
 use crate::rules::rule::ModelRule;
+use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::Scene;
 use crate::rules::step::Step;
 use crate::rules::violation::Violation;
@@ -81,10 +84,11 @@ rule! {
     ///
     /// Helm and `kubectl apply -f` send a Service before its StatefulSet. Admission then makes it headless if its name ends
     /// in `-headless` or `-hl`, it selects the Pods of a Redis, Valkey or KeyDB release, and it has port 6379, 26379 or
-    /// 16379. A `targetPort` that is a name is assumed to lead to the same number. The same manifest can be applied again.
+    /// 16379. From ruleset 0.7 it does so for any Service with port 16379, the Redis Cluster bus, that can be headless.
+    /// A `targetPort` that is a name is assumed to lead to the same number. The same manifest can be applied again.
     ///
     /// Any other such Service may be one for clients. Admission leaves it as it is, and warns if it has the word `headless`
-    /// in its name or labels, a name that ends in `-hl`, or port 16379, the Redis Cluster bus.
+    /// in its name or labels, a name that ends in `-hl`, or port 16379.
     ///
     /// ## Sources
     /// Kubernetes, "Headless Services".
@@ -98,6 +102,9 @@ rule! {
         stage: Some(Stage::Network),
         fixes_kind: Some("Service"),
         needs: &["Service"],
+    }
+    RuleTraits {
+        is_essential: true,
     }
 }
 
@@ -153,6 +160,12 @@ impl ModelRule for GoverningServiceNotHeadless {
             let fix = Fix::safe(MAKE_HEADLESS).taking(Step::field(at.clone(), "None"));
             findings
                 .push(find(format!("Service {name} is named as a headless one, but would get a cluster IP")).fix(fix));
+        } else if before_set::is_for_cluster(service) {
+            let fix = Fix::safe(MAKE_HEADLESS)
+                .taking(Step::field(at.clone(), "None"))
+                .remark(Remark::Cost(Cost::NoClusterIp));
+            let message = format!("Service {name} has the Redis Cluster's bus port 16379, but would get a cluster IP");
+            findings.push(find(message).since(Ruleset::V0_7).fix(fix));
         }
         if let Some(why) = before_set::why_for_peers(service) {
             let fix = Fix::display("if a StatefulSet is to name it, write clusterIP: None: it can't be changed later");
