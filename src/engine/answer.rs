@@ -2,17 +2,22 @@
 
 use std::sync::Arc;
 
+use jiff::Timestamp;
 use serde_json::Value;
 
-use super::planned;
+use super::findings::evaluate::Scope;
 use super::request::kind::RequestKind;
-use super::request::review::Review;
-use super::verdict::{Answer, Hook};
+use super::request::review::{Earlier, Review};
+use super::validate::is_refused;
+use super::verdict::{Answer, FIXED, Hook, Request, Verdict};
+use super::{message, planned};
 use crate::kubernetes::field;
 use crate::patch::ownership::receipt::{issue_receipt, keep_receipt, keeps_ownership};
 use crate::patch::resource::{exposes_mark, hide_mark};
 use crate::patch::{self, MARK_ANNOTATION, plan};
 use crate::policy::Policies;
+use crate::rules::ruleset;
+use crate::workload::Surroundings;
 
 /// Decides a review. Each patch of a marked workload passes here and gets its receipt, whichever way it was made.
 pub(super) fn answer_review(policies: &Policies, review: Review, sent: &Arc<Value>) -> Answer {
@@ -24,7 +29,16 @@ pub(super) fn answer_review(policies: &Policies, review: Review, sent: &Arc<Valu
     let runs_redis = !review.new.is_empty();
     let operator = review.operator;
     let stored = review.past.object.clone();
+    let is_alone = ruleset::denies_alone(review.answering_policy(policies).ruleset);
+    let next = (is_alone && review.kind == RequestKind::Workload).then(|| Validation::after(&review));
     let mut verdict = planned::decide(policies, review, sent);
+    // A refused object is not stored, so its sender must not read that it was changed.
+    if !verdict.warnings.is_empty() && next.is_some_and(|next| next.refuses(policies, sent, &verdict)) {
+        verdict.warnings.clear();
+    }
+    if is_alone && (!verdict.audit_annotations.contains_key(FIXED) || !runs_redis) {
+        message::sign(&mut verdict.warnings); // The list of changes names Plimsoll itself.
+    }
     let Some(stored) = stored else { return verdict.into() };
     if !is_guarded || verdict.patch.is_empty() || field(&stored, "/metadata/annotations", MARK_ANNOTATION).is_none() {
         return verdict.into();
@@ -47,6 +61,35 @@ pub(super) fn answer_review(policies: &Policies, review: Review, sent: &Arc<Valu
     verdict.into()
 }
 
+/// The validation that follows a mutation.
+struct Validation<'a> {
+    request: &'a Request,
+    surroundings: Surroundings<'a>,
+    now: Option<Timestamp>,
+    is_dry_run: bool,
+}
+
+impl<'a> Validation<'a> {
+    fn after(mutation: &Review<'a>) -> Self {
+        let Review { request, surroundings, now, is_dry_run, .. } = *mutation;
+        Self { request, surroundings, now, is_dry_run }
+    }
+
+    /// Returns true if it denies the object with the mutation's patch.
+    fn refuses(&self, policies: &Policies, sent: &Value, mutation: &Verdict) -> bool {
+        let mut patched = sent.clone();
+        if json_patch::patch(&mut patched, &mutation.patch).is_err() {
+            return false;
+        }
+        let request = Request { object: plan::unfolded(&Arc::new(patched)), ..self.request.clone() };
+        let earlier = Earlier { now: self.now, ..Earlier::default() };
+        let mut review = Review::read(Hook::Validate, &request, self.surroundings, earlier);
+        review.is_dry_run = self.is_dry_run;
+        review.scope = Scope::Denying;
+        is_refused(policies, &review)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;
@@ -55,7 +98,6 @@ mod tests {
     use crate::engine::request::sender::Sender;
     use crate::engine::resolve::Resolution;
     use crate::engine::testing::request;
-    use crate::engine::verdict::Verdict;
     use crate::kubernetes::{Inventory as _, Snapshot};
 
     /// Returns a manifest in which each bit of `own` takes over one of the values that Plimsoll writes.

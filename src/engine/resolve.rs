@@ -180,7 +180,7 @@ impl Resolution {
             Earlier { candidates, update, intent: Some(intent), now: self.policies.now, ..Earlier::default() };
         let mut review = Review::read(self.hook, &self.request, surroundings, earlier);
         review.is_dry_run = self.is_dry_run;
-        review.is_by_kubectl = self.sender.as_ref().is_some_and(|sender| sender.is_kubectl(&self.request));
+        review.is_lone_edit = self.sender.as_ref().is_some_and(|sender| sender.edits_one_object());
         review.scope = self.scope;
         let missing = self.rounds.begin(review.missing(&self.policies), &self.seen);
         if missing.is_empty() {

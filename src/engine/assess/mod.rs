@@ -16,7 +16,7 @@ use serde_json::Value;
 use self::assessment::Assessment;
 use self::assessor::Assessor;
 use self::next_findings::announce_next_findings;
-use self::purpose::{drop_waived, keep_data_if_misspelt, name_eviction_risk};
+use self::purpose::{drop_unless_cache, drop_waived, keep_data_if_misspelt, name_eviction_risk};
 use super::findings::evaluate::{Scope, evaluate};
 use super::resource::{Part, Resource};
 use crate::engine::request::maker::maker_kind;
@@ -98,6 +98,7 @@ impl<'p> Assessor<'p, '_> {
             .going_back(self.may_go_back());
         let mut found = evaluate(policy, &scene, self.scope);
         name_eviction_risk(&mut found, &scene);
+        drop_unless_cache(&mut found, policy, purpose.as_ref());
         if let Some(purpose) = purpose {
             drop_waived(&mut found, policy, purpose);
         }

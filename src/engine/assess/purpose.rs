@@ -122,13 +122,36 @@ fn is_first_bound(edit: &Edit, context: &Context, server: &Container) -> bool {
     }
 }
 
-/// Drops the findings that a purpose makes pointless. Those that the policy denies stay: anybody can write an annotation.
+/// Drops the findings of the rules that are on only for caches, unless the server is one.
+pub(super) fn drop_unless_cache(assessments: &mut Vec<Assessment>, policy: &Policy, purpose: Option<&KnownPurpose>) {
+    if purpose.is_some_and(KnownPurpose::may_lose_keys) {
+        // They are on only for their fixes.
+        assessments.retain(|assessment| !is_only_for_caches(policy, assessment) || assessment.is_safe());
+    } else {
+        assessments.retain(|assessment| !is_only_for_caches(policy, assessment));
+    }
+}
+
+fn is_only_for_caches(policy: &Policy, assessment: &Assessment) -> bool {
+    policy.rules.get(assessment.violation.rule.as_str()).is_some_and(|setting| setting.is_only_for_caches)
+}
+
+/// Drops the findings that a purpose makes pointless. Anybody can write an annotation, so one that the policy denies stays,
+/// unless it only asks a cache to keep its data, or the purpose brings a denial of its own.
 pub(super) fn drop_waived(assessments: &mut Vec<Assessment>, policy: &Policy, purpose: &KnownPurpose) {
     let is_cache = purpose.may_lose_keys() && ruleset::follows_purposes(policy.ruleset);
+    let lifts_denials = ruleset::spares_caches_denials(policy.ruleset);
+    let has_own_denial = assessments
+        .iter()
+        .any(|Assessment { violation, .. }| violation.purpose_source.is_some() && policy.may_deny(violation));
     assessments.retain(|Assessment { violation, .. }| {
-        let is_needless =
-            is_cache && rules::entry(&violation.rule).is_some_and(|entry| entry.traits.is_about_durability);
-        !(violation.is_waived || is_needless) || policy.may_deny(violation)
+        let is_about_durability = rules::entry(&violation.rule).is_some_and(|entry| entry.traits.is_about_durability);
+        let is_needless = is_cache && is_about_durability;
+        if !violation.is_waived && !is_needless {
+            return true;
+        }
+        let is_lifted = lifts_denials && (is_needless || (is_about_durability && has_own_denial));
+        policy.may_deny(violation) && !is_lifted
     });
     // An eviction policy that the policy adds itself wins over the usual one of a cache.
     let adds_eviction = |assessment: &Assessment| assessment.added_directive() == Some(MAXMEMORY_POLICY);

@@ -8,10 +8,10 @@ use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::hold::Hold;
 use crate::engine::message::describe_unseen;
 use crate::kubernetes::{Place, text};
-use crate::policy::{Action, Facts, Policies, Policy, RuleSetting, Target};
+use crate::policy::{Action, Facts, MemorySize, Policies, Policy, RuleSetting, Target};
 use crate::purpose::KnownPurpose;
 use crate::rules::{
-    Door, Edit, Identity, Message, Remark, Scene, Severity, Stage, UNKNOWN_FACT, Urgency, Violation, ruleset,
+    Door, Edit, Harm, Identity, Message, Remark, Scene, Severity, Stage, UNKNOWN_FACT, Urgency, Violation, ruleset,
 };
 use crate::workload::{Container, FactName, Needs, Workload};
 
@@ -28,6 +28,10 @@ pub(crate) enum Scope<'a> {
     Patching,
     /// Those that decide whether a request is patched or denied, and those with these ids. The answer is not worded.
     Outcome(&'a [&'a str]),
+    /// Those whose findings may be denied.
+    Denying,
+    /// Those on a failed start that admission leaves out, since another webhook may still complete the Pod.
+    FailedStart,
     /// Those that compare two states of the files.
     Changes,
 }
@@ -35,7 +39,7 @@ pub(crate) enum Scope<'a> {
 impl Scope<'_> {
     /// Returns true if the findings get an action, so that custom rules count too.
     pub(crate) fn is_judged(self) -> bool {
-        matches!(self, Self::All | Self::Outcome(_))
+        matches!(self, Self::All | Self::Outcome(_) | Self::Denying)
     }
 
     fn runs(self, setting: &RuleSetting) -> bool {
@@ -43,6 +47,11 @@ impl Scope<'_> {
         match self {
             Self::All | Self::Builtin | Self::Changes => true,
             Self::Staged => rule.stage.is_some(),
+            Self::Denying => setting.may_deny(),
+            Self::FailedStart => {
+                let harm = crate::rules::entry(rule.id).and_then(|entry| entry.traits.harm);
+                harm == Some(Harm::FailedStart) && !rule.doors.include(Door::Admission)
+            }
             Self::Patching => {
                 rule.reported_with.is_some() || setting.may_respond(|response| response.action == Action::Mutate)
             }
@@ -69,6 +78,7 @@ pub(crate) fn evaluate<'p>(policy: &'p Policy, scene: &Scene, scope: Scope) -> V
     let (workload, door) = (followed.as_ref().unwrap_or(scene.workload()), scene.context().door);
     let mut found = mark_assumed(policy, workload, |workload| {
         let scene = scene.with_model(workload).with_writes(policy.writes).under_ruleset(policy.ruleset);
+        let scene = scene.with_default_memory(policy.default_memory.map(MemorySize::bytes));
         let mut findings = Vec::new();
         if scope == Scope::Changes {
             for setting in policy.active_on_changes() {

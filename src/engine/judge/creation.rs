@@ -9,7 +9,7 @@ use crate::engine::assess::assessor::Assessor;
 use crate::engine::findings::evaluate::Scope;
 use crate::engine::mutate::mutate;
 use crate::engine::request::maker::usual_user;
-use crate::engine::request::past::{Past, has_orphan};
+use crate::engine::request::past::{Past, describe_used_claim, has_orphan};
 use crate::engine::request::review::{Earlier, Review};
 use crate::engine::resource::Part;
 use crate::engine::validate::validate;
@@ -58,6 +58,8 @@ impl Creation {
         // Only the old claims beside a manifest count, as they will when it is applied.
         if json::at(object, "/metadata/uid").is_none() && part.model.live.is_empty() {
             review.past.lifecycle = lifecycle;
+            let inventory = surroundings.inventory;
+            review.past.recovery = describe_used_claim(&part.model.object, part.object(object), inventory, None);
         }
         review.scope = Scope::Outcome(&ids);
         let validated = validate(policies, &review).verdict;

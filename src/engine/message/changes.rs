@@ -17,7 +17,12 @@ struct Change<'a> {
 }
 
 /// Sums up the applied fixes. `gitops` is the tool that tracks the object.
-pub(crate) fn sum_up_fixes(fixed: &[Violation], target: &ObjectRef, gitops: Option<&str>) -> Vec<String> {
+pub(crate) fn sum_up_fixes(
+    opening: &str,
+    fixed: &[Violation],
+    target: &ObjectRef,
+    gitops: Option<&str>,
+) -> Vec<String> {
     let mut items = Vec::new();
     for violation in fixed {
         let changes = list_changes(fixed, &violation.rule);
@@ -30,7 +35,7 @@ pub(crate) fn sum_up_fixes(fixed: &[Violation], target: &ObjectRef, gitops: Opti
         costs.push(format!("{tool} may see drift until Git has what `plimsoll generate values` prints"));
     }
     let name = name_object(target);
-    let mut warnings = pack_list(&format!("changed: {name}"), items, ", ", "");
+    let mut warnings = pack_list(&format!("{opening} {name}"), items, ", ", "");
     warnings.extend(pack_list(&format!("cost: {name}"), costs, "; ", ""));
     warnings
 }
@@ -51,11 +56,9 @@ fn list_changes<'a>(fixed: &'a [Violation], rule: &str) -> Vec<Change<'a>> {
 }
 
 fn describe_directive(name: &str, value: &str) -> Change<'static> {
-    if Buffer::of_directive(name).is_some() {
-        let hard_limit = value.split(' ').next().unwrap_or(value);
-        return Change { setting: "buffer".to_owned(), value: hard_limit.to_owned(), container: None };
-    }
-    Change { setting: name.to_owned(), value: value.to_owned(), container: None }
+    // The first word of a buffer's limits is the hard one.
+    let shown = if Buffer::of_directive(name).is_some() { value.split(' ').next().unwrap_or(value) } else { value };
+    Change { setting: name.to_owned(), value: shown.to_owned(), container: None }
 }
 
 fn describe_field(at: &Pointer, value: &Value) -> Change<'static> {
@@ -65,9 +68,9 @@ fn describe_field(at: &Pointer, value: &Value) -> Change<'static> {
     let (setting, value) = match (parent, key) {
         ("requests", _) => (format!("{key} request"), plain(value)),
         ("limits", _) => (format!("{key} limit"), plain(value)),
-        (_, "timeoutSeconds") => ("timeout".to_owned(), format!("{value}s")),
-        (_, "initialDelaySeconds") => ("delay".to_owned(), format!("{value}s")),
-        ("command", _) => ("probe command".to_owned(), String::new()),
+        (probe, "timeoutSeconds") => (format!("{probe} timeout"), format!("{value}s")),
+        (probe, "initialDelaySeconds") => (format!("{probe} initial delay"), format!("{value}s")),
+        ("command", _) => (format!("{} command", keys.nth(1).unwrap_or("probe")), String::new()),
         _ if value.is_number() || value.is_boolean() => (key.to_owned(), value.to_string()),
         _ => (key.replace("~1", "/"), String::new()),
     };
@@ -112,8 +115,8 @@ fn list_costs(fixed: &[Violation]) -> Vec<String> {
             Remark::MoreToSchedule { bytes, pods } => {
                 to_schedule = to_schedule.saturating_add(bytes.saturating_mul(pods.unwrap_or(1)));
             }
-            Remark::Assumption(text) | Remark::FixAssumption(text) => {
-                push_once(&mut assumptions, format!("changed {text}"));
+            Remark::Assumption(_) | Remark::FixAssumption(_) => {
+                push_once(&mut assumptions, "these values rest on assumptions about how it starts".to_owned());
             }
             Remark::Condition { field, condition } => {
                 push_once(&mut assumptions, format!("{field} was changed, but {condition}"));
@@ -122,7 +125,7 @@ fn list_costs(fixed: &[Violation]) -> Vec<String> {
         }
     }
     if to_schedule > 0 {
-        costs.push(format!("{} more to schedule", size::rounded_up(to_schedule)));
+        costs.push(format!("its Pods request {} more memory", size::rounded_up(to_schedule)));
     }
     costs.extend(assumptions);
     costs
@@ -158,6 +161,6 @@ mod tests {
     fn a_command_line_is_never_shown() {
         let word = set("a", "/readinessProbe/exec/command/2", &json!("redis-cli -a secret ping"));
         let probe = set("a", "/startupProbe", &json!({"exec": {"command": ["secret"]}}));
-        assert_eq!(word_changes(&[word, probe]), "probe command and startupProbe");
+        assert_eq!(word_changes(&[word, probe]), "readinessProbe command and startupProbe");
     }
 }

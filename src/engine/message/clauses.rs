@@ -4,7 +4,7 @@ use crate::kubernetes::ObjectRef;
 use crate::rules::{ADOPT, Finding, Withheld};
 
 /// Says what is wrong, and where.
-fn describe_fault(finding: &Finding, target: &ObjectRef) -> String {
+pub(crate) fn describe_fault(finding: &Finding, target: &ObjectRef) -> String {
     format!("{}{}{}", describe_workload(finding, target), describe_line(finding, target), finding.message)
 }
 
@@ -17,6 +17,19 @@ fn list_fix_clauses(finding: &Finding) -> Vec<String> {
     let Some(Withheld { why, is_adoptable }) = &fix.withheld else { return vec![fix.description.clone()] };
     let adopt = if *is_adoptable { format!(", or annotate {ADOPT}=true") } else { String::new() };
     vec![format!("{}{adopt}", fix.description), format!("not applied: {why}")]
+}
+
+/// Says the same in a denial, which has room for whole sentences.
+pub(crate) fn describe_advice(finding: &Finding) -> Option<String> {
+    let fix = finding.fix.as_ref()?;
+    let mut advice = fix.description.clone();
+    if fix.withheld.as_ref().is_some_and(|withheld| withheld.is_adoptable) {
+        advice = format!("{advice}, or annotate it with `{ADOPT}: \"true\"`");
+    }
+    match fix.no_room.as_ref().or(fix.withheld.as_ref().map(|withheld| &withheld.why)) {
+        Some(why) => Some(format!("{advice}. Plimsoll leaves this to you, because {why}")),
+        None => Some(advice),
+    }
 }
 
 /// Lists the clauses on a finding that is left as it is.

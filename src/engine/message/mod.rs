@@ -4,9 +4,11 @@
 pub(super) mod changes;
 mod clauses;
 pub(super) mod quotes;
+pub(super) mod snippet;
 pub(super) mod warning;
 
 use self::clauses::list_clauses;
+pub(super) use self::clauses::{describe_advice, describe_fault};
 use self::warning::WARNING_LENGTH;
 use crate::kubernetes::{ObjectRef, printable};
 use crate::rules::Finding;
@@ -55,6 +57,16 @@ pub fn group_findings<'f>(findings: &[&'f Finding]) -> Vec<ReportedFinding<'f>> 
 pub(crate) fn describe_unseen(facts: &[FactName], needs: &Needs) -> String {
     let facts: Vec<&str> = facts.iter().map(|fact| fact.words()).collect();
     format!("cannot determine {}: {}", facts.join(", "), needs.reason())
+}
+
+/// Begins warnings with Plimsoll's name, which kubectl and Helm don't print.
+pub(crate) fn sign(warnings: &mut Vec<String>) {
+    const NAME: &str = "Plimsoll: ";
+    match warnings.first_mut() {
+        Some(first) if NAME.len() + first.len() <= WARNING_LENGTH => first.insert_str(0, NAME),
+        Some(_) => warnings.insert(0, format!("{NAME}the next warnings are about a Redis")),
+        None => {}
+    }
 }
 
 /// Warnings as the API server passes them on: on one line each, cut where long, most severe first, no repeats.

@@ -116,6 +116,11 @@ pub(crate) fn warn_briefly(
 ) -> Vec<String> {
     let mut violation = violation.clone();
     violation.remarks.retain(|remark| !matches!(remark, Remark::WriteRate(_) | Remark::Reason(_)));
+    for remark in &mut violation.remarks {
+        if let Remark::Assumption(text) = remark {
+            "assumed from how it starts, not proved".clone_into(text);
+        }
+    }
     let mut finding = violation.into_finding();
     hide(&mut finding);
     let name = name_object(target);

@@ -204,7 +204,7 @@ fn is_lower(line: &Line, other: &Line) -> bool {
 }
 
 /// Whether any Pod of a stored workload serves, and so may hold data.
-pub(crate) fn is_ready(workload: &Value) -> bool {
+fn is_ready(workload: &Value) -> bool {
     let counts =
         ["/status/readyReplicas", "/status/numberReady"].iter().filter_map(|at| json::at(workload, at)?.as_u64());
     counts.sum::<u64>() > 0

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use crate::patch::Key;
-use crate::patch::ownership::{self, Record};
+use crate::patch::ownership::{self, Record, RolloutFindings};
 use crate::workload::{Surroundings, Workload};
 
 /// Writes the record of a rollout into `object`, of which this is the model. `stored` is what was there before; what the
@@ -15,6 +15,7 @@ pub(crate) fn record_rollout(
     workload: &Workload,
     stored: Option<&Arc<Value>>,
     surroundings: Surroundings,
+    findings: Option<RolloutFindings>,
 ) {
     if workload.object.kind == "Pod" {
         return; // It never rolls out again.
@@ -31,7 +32,7 @@ pub(crate) fn record_rollout(
     let mut facts = workload.outside_facts();
     // Owned values are in the template for as long as it lasts.
     facts.retain(|fact| !owned.entries.contains_key(&Key::directive(&fact.container, &fact.name)));
-    let record = Record::of_rollout(object, &owned, facts, earlier);
+    let record = Record::of_rollout(object, &owned, facts, earlier).with_findings(findings);
     match stored {
         Some(stored) => record.replacing(stored).write(object),
         None => record.write(object),

@@ -21,6 +21,7 @@ use crate::engine::request::intent::is_opted_out;
 use crate::engine::request::review::Review;
 use crate::engine::resource::{Part, Resource};
 use crate::engine::validate::ratchet::part_at_last_rollout;
+use crate::engine::validate::recorded_findings::record_findings;
 use crate::kubernetes::{Inventory, KindRole, Lookup, field, is_updated_in_place, json};
 use crate::patch::ownership::{self, ObjectStates, PastRevision, REQUEST, Record, Rollout, Update};
 use crate::patch::{self, Entry, Key, MARK_ANNOTATION, Mark};
@@ -108,7 +109,7 @@ fn patch_rollout<'p>(
         warnings.clear();
     }
     if only_keeps {
-        return Some(Mutation { warnings, ..keep_without_rules(review, mode, bounds, rollout)? });
+        return Some(Mutation { warnings, ..keep_without_rules(policies, review, mode, bounds, rollout)? });
     }
 
     // These steps change the object and what is owned in it, so the model is read after them.
@@ -153,6 +154,7 @@ fn follow_way_back(rollout: &mut Rollout, review: &Review, revision: Option<&Pas
 
 /// Writes the owned values again, except those that the user gives up, and adds none.
 fn keep_without_rules<'p>(
+    policies: &Policies,
     review: &Review,
     mode: Mode,
     mut bounds: Bounds,
@@ -166,7 +168,7 @@ fn keep_without_rules<'p>(
         bounds.revision = None;
     }
     let model = keep_owned(&mut rollout, &bounds, &states_of(review), review.surroundings);
-    write_mark(&mut rollout, model.as_deref(), review)?;
+    write_mark(policies, &mut rollout, model.as_ref(), review)?;
     Some(Mutation::storing(rollout.object))
 }
 
@@ -209,7 +211,7 @@ fn apply_fixes<'p>(
         let parts = Vec::from_iter(model.clone().map(Part::plain));
         ChartWording::rewrite_all(assessor, Resource { object: &rollout.object, parts: &parts }, &mut left);
     }
-    let mark = write_mark(&mut rollout, model.as_deref(), review)?;
+    let mark = write_mark(assessor.policies, &mut rollout, model.as_ref(), review)?;
     fixed.retain(|finding| !restores_previous(finding, &rollout.object, &rollout.carried, &mark));
     let warnings = assessor.warn_of_unmeasured(&fixed, &review.request.object);
     Some(Mutation { fixed, left, warnings, ..Mutation::storing(rollout.object) })
@@ -232,8 +234,13 @@ fn model_after_fixes(
 
 /// Writes the mark and the record of a rollout into its object, and returns the mark. `None` if it is too large to be read
 /// again: the next update would take our values away.
-fn write_mark(rollout: &mut Rollout, model: Option<&Workload>, review: &Review) -> Option<Mark> {
-    let mark = rollout.mark_to_store(&|key| may_be_set(model, key));
+fn write_mark(
+    policies: &Policies,
+    rollout: &mut Rollout,
+    model: Option<&Arc<Workload>>,
+    review: &Review,
+) -> Option<Mark> {
+    let mark = rollout.mark_to_store(&|key| may_be_set(model.map(Arc::as_ref), key));
     let object = &mut rollout.object;
     if mark != Mark::of(object) {
         mark.write(object);
@@ -242,7 +249,8 @@ fn write_mark(rollout: &mut Rollout, model: Option<&Workload>, review: &Review) 
     if let Some(model) = model
         && review.is_worded()
     {
-        record_rollout(object, model, review.past.object.as_ref(), review.surroundings);
+        let findings = record_findings(policies, review, object, model);
+        record_rollout(object, model, review.past.object.as_ref(), review.surroundings, findings);
     }
     (Mark::of(object).entries.len() >= mark.entries.len()).then_some(mark)
 }

@@ -24,8 +24,9 @@ use crate::patch::ownership::receipt::has_receipt;
 use crate::patch::ownership::{self, Record, Update};
 use crate::patch::{self, Entry, Mark, resource};
 use crate::policy::{Action, Mode, Policies};
-use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{self, Cost, MAXMEMORY_POLICY, Remark, Violation};
+use crate::rules::maxmemory::size::{self, MAXMEMORY};
+use crate::rules::ruleset::denies_alone;
+use crate::rules::{self, Cost, Edit, MAXMEMORY_POLICY, Remark, Violation};
 
 /// The patch of a workload, which may hold that patch already.
 pub(crate) fn patch_once(policies: &Policies, review: Review) -> Verdict {
@@ -83,6 +84,7 @@ fn patch_workload(policies: &Policies, review: Review) -> Verdict {
         if review.writes_to_pods(policies) { None } else { review.new.first().and_then(|part| part.model.gitops) };
     let may_warn = review.policy(policies).is_some_and(|policy| policies.mode(policy) != Mode::Observe);
     let is_brief = review.answers_briefly(policies);
+    let opening = if denies_alone(review.answering_policy(policies).ruleset) { "Plimsoll changed" } else { "changed:" };
     let intent = review.intent.clone();
     let is_worded = review.is_worded();
     let mutation = match operator {
@@ -102,9 +104,10 @@ fn patch_workload(policies: &Policies, review: Review) -> Verdict {
         left.retain(|assessment| is_reported(policies, assessment, &fixed));
     }
     drop_repeated_cost(policies, &mut fixed, &left, is_brief);
+    correct_default_capacity(&mut fixed);
     let mut verdict = patched(patch::diff(&request.object, &object), &fixed);
     if is_worded && is_brief {
-        verdict.warnings = sum_up_fixes(&fixed, &request.target, gitops);
+        verdict.warnings = sum_up_fixes(opening, &fixed, &request.target, gitops);
     } else if is_worded {
         for violation in &fixed {
             let leaves_finding =
@@ -147,6 +150,27 @@ fn drop_repeated_cost(policies: &Policies, fixed: &mut [Violation], left: &[Asse
     for violation in fixed.iter_mut().filter(|violation| told.contains(&violation.subject)) {
         if adds(violation, MAXMEMORY) || adds(violation, MAXMEMORY_POLICY) {
             violation.remarks.retain(|remark| *remark != Remark::Cost(Cost::RefusesWrites));
+        }
+    }
+}
+
+/// Makes the cost of a default limit name the maxmemory that was written. A later fix, such as `save ""`, may have raised it.
+fn correct_default_capacity(fixed: &mut [Violation]) {
+    let mut written = Vec::new();
+    for edit in fixed.iter().flat_map(|violation| &violation.fix).flat_map(|fix| &fix.edits) {
+        if let Edit::Directive { container, name, value, .. } = edit
+            && name == MAXMEMORY
+        {
+            written.extend(size::of_directive(value).map(|bytes| (container.clone(), bytes)));
+        }
+    }
+    for (container, bytes) in written {
+        for violation in fixed.iter_mut().filter(|violation| violation.subject == container) {
+            for remark in &mut violation.remarks {
+                if let Remark::Cost(Cost::DefaultLimit { holds, .. }) = remark {
+                    *holds = bytes;
+                }
+            }
         }
     }
 }

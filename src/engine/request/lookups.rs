@@ -7,6 +7,7 @@ use super::needs::{self, LookupNeeds};
 use super::past::{has_seen_claims, last_run_lookups, past_lookups, pending_lookups, request_for};
 use super::related::{self, RelatedWorkload};
 use super::review::Review;
+use super::sentinels::OtherWorkloads;
 use crate::engine::capacity::lookups::{capacity_lookups, scheduling_lookups, shortage_lookup};
 use crate::engine::capacity::namespace::namespace_lookups;
 use crate::engine::mutate::pod::resize_lookup;
@@ -85,7 +86,8 @@ impl Review<'_> {
             }
             return;
         }
-        let reads_old = self.hook == Hook::Validate || self.depends_on_old(policy, &needs);
+        let is_judged = self.hook == Hook::Validate || needs::judges_at_mutation(policy);
+        let reads_old = is_judged || self.depends_on_old(policy, &needs);
         let old = if reads_old { find_part(&self.old, part.name()) } else { None };
         for part in old.into_iter().chain([part]) {
             wanted.extend(part.lookups(inventory, |lookup| needs.include(lookup)));
@@ -97,6 +99,9 @@ impl Review<'_> {
         wanted.extend(past_lookups(&request, inventory, &needs));
         if needs.services && self.has_open_server(part) {
             wanted.insert(Lookup::All(&Kind::SERVICE, request.target.namespace.clone()));
+        }
+        if self.hook == Hook::Mutate && is_judged && part.model.needs_more_sentinels() {
+            wanted.extend(OtherWorkloads::read(&part.model.object, self.surroundings).unseen);
         }
         if self.intent.lowers_request {
             wanted.extend(pending_lookups(&request, inventory));

@@ -6,7 +6,7 @@ use crate::engine::verdict::{Hook, Operation, Request};
 use crate::kubernetes::{Kind, KindRole, Lookup};
 use crate::patch::{self, ownership};
 use crate::policy::{Action, Mode, Policies, Policy, Replaces, custom_rules};
-use crate::rules::{self, Door, FixSafety, Stage};
+use crate::rules::{self, Door, FixSafety, Stage, ruleset};
 use crate::workload;
 
 /// What the active rules of a policy need beyond a workload and its configuration.
@@ -29,7 +29,13 @@ impl LookupNeeds {
     /// What a hook needs under a policy for a workload, or for one that the object under review belongs to.
     pub(crate) fn of_hook(hook: Hook, policies: &Policies, policy: &Policy, request: &Request) -> Self {
         match hook {
-            Hook::Mutate => Self::of_fixes(policy, request),
+            Hook::Mutate => {
+                let mut needs = Self::of_fixes(policy, request);
+                if judges_at_mutation(policy) {
+                    needs.add_denials(policy);
+                }
+                needs
+            }
             Hook::Validate => {
                 let mut needs = Self::of_findings(policy, policies.mode(policy));
                 // Not at an update: Argo itself scales down the Deployment whose template a Rollout takes over.
@@ -53,6 +59,15 @@ impl LookupNeeds {
         // A mark's claims count only on a new workload.
         needs.claims = needs.claims || !ownership::still_owned(&request.object).entries.is_empty();
         needs
+    }
+
+    /// Adds the needs of the rules that may deny.
+    fn add_denials(&mut self, policy: &Policy) {
+        for setting in policy.active_at(Door::Admission).filter(|setting| setting.may_deny()) {
+            self.kinds.extend(setting.info.needs);
+            self.services |= rules::entry(setting.info.id).is_some_and(|entry| entry.traits.lists_services);
+        }
+        self.custom_rules = policy.custom.iter().any(|rule| rule.action() == Action::Deny);
     }
 
     /// For a validation: what the findings need. Whether Pods run matters to denials, and what claims hold to those who ask why
@@ -107,6 +122,11 @@ impl LookupNeeds {
         let is_asked = self.custom_rules && custom_rules::can_read(kind);
         is_asked || kind.role == KindRole::Configuration || self.kinds.contains(&kind.name)
     }
+}
+
+/// Returns true if a mutation runs the rules that may deny, to record their findings and to keep quiet before a denial.
+pub(crate) fn judges_at_mutation(policy: &Policy) -> bool {
+    ruleset::records_findings(policy.ruleset) || ruleset::denies_alone(policy.ruleset)
 }
 
 /// Whether a mutation may change the object under review at all: else nothing is looked up for it.

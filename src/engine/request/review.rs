@@ -61,8 +61,8 @@ pub(crate) struct Review<'a> {
     pub(super) sentinel_lookups: Vec<Lookup>,
     /// Whether it is a dry run of an apply, which may change other objects too.
     pub(crate) is_dry_run: bool,
-    /// Whether kubectl sends it, and no tool that deploys whole releases.
-    pub(crate) is_by_kubectl: bool,
+    /// True if a person edits this one object, so that no other object of a release follows it.
+    pub(crate) is_lone_edit: bool,
     /// The rules that a validation runs. A simulation needs fewer than a user does.
     pub(crate) scope: Scope<'a>,
     /// Whether nothing that could be seen changes the verdict: it passes.
@@ -147,7 +147,7 @@ impl<'a> Review<'a> {
             undecided: Vec::new(),
             sentinel_lookups: Vec::new(),
             is_dry_run: false,
-            is_by_kubectl: false,
+            is_lone_edit: false,
             scope: Scope::All,
             passes: is_kept || is_part_of_deletion(request) || (operator.is_some() && is_bookkeeping(request)),
         }
@@ -160,9 +160,12 @@ impl<'a> Review<'a> {
 
     /// Returns true if the answer is the short one.
     pub(crate) fn answers_briefly(&self, policies: &Policies) -> bool {
-        let policy =
-            self.policy(policies).unwrap_or_else(|| policies.of(&Target::namespace(&self.request.target.namespace)));
-        ruleset::answers_briefly(policy.ruleset)
+        ruleset::answers_briefly(self.answering_policy(policies).ruleset)
+    }
+
+    /// Returns the policy whose ruleset decides the form of the answer.
+    pub(crate) fn answering_policy<'p>(&self, policies: &'p Policies) -> &'p Policy {
+        self.policy(policies).unwrap_or_else(|| policies.of(&Target::namespace(&self.request.target.namespace)))
     }
 
     /// Whether something has to be seen before it is known what the objects run.
@@ -249,6 +252,9 @@ impl<'a> Review<'a> {
             let ran = find_last_run(&request_for(part, self.request), self.surroundings.inventory);
             let model = ran.and_then(|ran| self.surroundings.read_workload(&ran));
             self.last_runs.extend(model.map(|model| LastRun { part: part.name().to_owned(), model }));
+        }
+        if !self.last_runs.is_empty() {
+            self.past.recovery.get_or_insert_with(|| "it ran before".to_owned());
         }
     }
 

@@ -33,10 +33,9 @@ impl Sender {
         stored.contains(MARK_ANNOTATION)
     }
 
-    /// Returns true for kubectl. It knows no releases, so nothing says that another object follows this one.
-    pub(crate) fn is_kubectl(&self, request: &Request) -> bool {
-        // Argo CD uses kubectl's name when it migrates an object to server-side apply.
-        self.manager.starts_with("kubectl") && !request.user.contains(":argocd-")
+    /// Returns true for `kubectl edit` and `kubectl patch`. An apply, a create or a replace may be part of a whole release.
+    pub(crate) fn edits_one_object(&self) -> bool {
+        matches!(self.manager.as_str(), "kubectl-edit" | "kubectl-patch")
     }
 
     /// Returns true if a person changes the stored object, as opposed to applying a manifest again.

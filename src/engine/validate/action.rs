@@ -1,6 +1,6 @@
 //! What comes of a finding: the action of the policy, capped by the door, then by the ratchet.
 
-use super::bad_config_map::{is_in_config_map, may_be_refused};
+use super::bad_config_map::{is_edit_that_stops_start, is_in_config_map, may_be_refused};
 use super::caps::strongest_action;
 use super::ratchet::Before;
 use crate::engine::assess::assessment::Assessment;
@@ -10,7 +10,7 @@ use crate::engine::request::kind::RequestKind;
 use crate::engine::request::related::is_in_unnamed_service;
 use crate::engine::request::review::Review;
 use crate::engine::verdict::Operation;
-use crate::policy::{Action, Replaces};
+use crate::policy::{Action, OnRecovery, Replaces};
 
 /// The policy's action, capped by the door and by the ratchet. Off for what is not this request's doing.
 pub(super) fn action_at_admission(review: &Review, one: &Assessment, before: &Before) -> Action {
@@ -23,13 +23,18 @@ pub(super) fn action_at_admission(review: &Review, one: &Assessment, before: &Be
         return Action::Warn;
     }
     let action = action_when_new(review, one);
-    let may_have_run = is_old || review.past.is_unseen || BroughtBack::of_request(review.request).is_some();
+    let is_spared = one.policy.on_recovery == OnRecovery::Warn && review.past.recovery.is_some();
+    let may_have_run =
+        is_old || is_spared || review.past.is_unseen || BroughtBack::of_request(review.request).is_some();
     if may_have_run { action.min(Action::Warn) } else { action }
 }
 
 /// The policy's action, capped by the door: what a finding gets if nothing of its workload ran yet.
 pub(super) fn action_when_new(review: &Review, one: &Assessment) -> Action {
     let mut action = action_without_fix(one);
+    if action == Action::Warn && is_edit_that_stops_start(review, one) {
+        return Action::Deny;
+    }
     if !may_be_refused(review, one) {
         action = action.min(strongest_action(review.kind, review.request, &one.violation));
     }

@@ -3,33 +3,51 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::bad_config_map::explain_refusal;
+use super::denial::Denial;
 use super::stored_config::{explain_half_applied, explain_stored_config};
 use crate::engine::message;
 use crate::engine::message::quotes::Quotes;
 use crate::engine::message::warning::{warn_of_unfixed, warn_of_worded};
+use crate::engine::notices::new_values;
 use crate::engine::request::review::Review;
 use crate::engine::verdict::{Judged, Verdict};
-use crate::kubernetes::{ObjectRef, printable, shell_word};
+use crate::kubernetes::{printable, shell_word};
 use crate::operators::operator_of;
 use crate::policy::{Action, Policies, Target};
+use crate::rules::ruleset::denies_alone;
 use crate::rules::{self, Finding, SameCause, UNKNOWN_FACT, Violation};
 
 /// Findings that one denial lists.
 const MAX_DENIAL_LINES: usize = 50;
 
-/// The verdict on a request.
+/// The verdict on a request. `violations` holds the denied findings.
 pub(super) fn build_verdict(
     judged: Vec<Judged>,
-    warnings: Vec<String>,
-    review: &Review,
+    violations: &[Violation],
+    mut warnings: Vec<String>,
+    denial: &Denial,
     policies: &Policies,
 ) -> Verdict {
+    let review = denial.review;
     let is_brief = review.answers_briefly(policies);
+    let is_alone = denies_alone(review.answering_policy(policies).ruleset);
     let denied = select_findings(&judged, Action::Deny, review);
-    let mut lines = list_denials(&denied, &review.request.target, is_brief);
+    let mut lines = list_denials(&denied, is_brief, &|finding, others| {
+        if is_alone {
+            denial.list_lines(finding, find_violation(violations, finding), others).join("\n")
+        } else {
+            message::denial_line(finding, &review.request.target) + others
+        }
+    });
+    if is_alone && !lines.is_empty() {
+        lines.insert(0, denial.write_opening());
+        warnings.clear();
+    } else if is_alone && new_values(review.request).entries.is_empty() {
+        message::sign(&mut warnings); // Otherwise the mutation has begun the answer.
+    }
     if !lines.is_empty() {
         lines.extend(explain_refusal(review, &denied));
-        let stored_config = explain_stored_config(review, &judged);
+        let stored_config = explain_stored_config(policies, review, &judged);
         if is_brief {
             lines.extend(stored_config.or_else(|| explain_half_applied(review, &judged)));
             lines.extend(offer_exception(&judged, review, policies));
@@ -123,7 +141,8 @@ fn is_repeated(one: &Finding, other: &Finding) -> bool {
         == (&other.rule, &other.at, other.gap.to_bits(), other.fact, other_advice)
 }
 
-fn list_denials(denied: &[&Finding], target: &ObjectRef, is_brief: bool) -> Vec<String> {
+/// Words each cause once. `word` gets a finding, and the words on the other workloads that have it too.
+fn list_denials(denied: &[&Finding], is_brief: bool, word: &dyn Fn(&Finding, &str) -> String) -> Vec<String> {
     let mut lines = Vec::new();
     let mut rest = denied.to_vec();
     // The exception's line names their rules.
@@ -136,12 +155,12 @@ fn list_denials(denied: &[&Finding], target: &ObjectRef, is_brief: bool) -> Vec<
         rest.retain(|other| {
             !(is_same_in_another_workload(first, other) || (is_brief && is_same_in_another_component(first, other)))
         });
-        let line = message::denial_line(first, target);
-        lines.push(match before - rest.len() {
-            0 => line,
-            1 => format!("{line}; the same for 1 more workload"),
-            others => format!("{line}; the same for {others} more workloads"),
-        });
+        let others = match before - rest.len() {
+            0 => String::new(),
+            1 => "; the same for 1 more workload".to_owned(),
+            count => format!("; the same for {count} more workloads"),
+        };
+        lines.push(word(first, &others));
     }
     if !rest.is_empty() {
         lines.push(format!("and {} more", rest.len()));

@@ -3,32 +3,52 @@
 use serde_json::Value;
 
 use crate::engine::assess::assessment::Assessment;
-use crate::engine::mutate::config_map::is_ready;
 use crate::engine::request::kind::{RequestKind, is_by_operator};
 use crate::engine::request::related::RelatedWorkload;
 use crate::engine::request::review::Review;
 use crate::kubernetes::{ObjectRef, json, printable};
-use crate::patch::ownership::Record;
-use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{self, Finding, Stage, WhenLoaded, ruleset};
+use crate::patch::stages::stage_of;
+use crate::rules::{self, Door, Finding, Harm, Severity, Stage, WhenLoaded, ruleset};
 
 /// Words in the names of the annotations by which charts restart Pods when a ConfigMap changes.
 const CHECKSUM_WORDS: [&str; 4] = ["checksum", "hash", "sha", "digest"];
 
+const FIT_THE_LIMIT: &str = "Set one that fits the limit, or raise the limit first and then edit this ConfigMap";
+
 /// Returns true if the ConfigMap under review may be denied for a finding, although the rule's own cap is a warning.
 pub(super) fn may_be_refused(review: &Review, one: &Assessment) -> bool {
-    if !is_in_config_map(review, one) || is_by_operator(review.request) {
+    if review.kind != RequestKind::ConfigMap || is_by_operator(review.request) {
         return false;
     }
-    match one.violation.when_loaded {
-        Some(WhenLoaded::Exits) => true,
-        Some(WhenLoaded::OutgrowsLimit) => {
-            // A release may raise the limit with its next object, and an operator may set maxmemory itself.
-            let is_plain = find_reader(review, &one.violation).is_some_and(|it| it.workload.operator.is_none());
-            review.is_by_kubectl && is_plain && !is_put_back(review, &one.violation)
-        }
-        None => false,
+    let when_loaded = if is_in_config_map(review, one) { one.violation.when_loaded } else { None };
+    if when_loaded == Some(WhenLoaded::Exits) {
+        return true;
     }
+    // A release may raise the limit with its next object, and an operator may set maxmemory itself.
+    let is_plain = find_reader(review, &one.violation).is_some_and(|reader| reader.workload.operator.is_none());
+    if !review.is_lone_edit || !is_plain {
+        return false;
+    }
+    when_loaded == Some(WhenLoaded::OutgrowsLimit)
+        || (ruleset::refuses_harmful_edits(one.policy.ruleset)
+            && (is_on_maxmemory(&one.violation) || stops_start(&one.violation)))
+}
+
+/// Returns true if an edit of the ConfigMap is proved to keep a server from starting. Profiles only warn of a missing file in a
+/// workload, since another webhook may add it. A stored workload has all that it will get.
+pub(super) fn is_edit_that_stops_start(review: &Review, one: &Assessment) -> bool {
+    let is_checked_at_admission =
+        rules::entry(&one.violation.rule).is_none_or(|entry| entry.info.doors.include(Door::Admission));
+    !is_checked_at_admission && one.assumed.is_none() && stops_start(&one.violation) && may_be_refused(review, one)
+}
+
+fn is_on_maxmemory(finding: &Finding) -> bool {
+    stage_of(finding) == Some(Stage::Maxmemory)
+}
+
+fn stops_start(finding: &Finding) -> bool {
+    let harm = rules::entry(&finding.rule).and_then(|entry| entry.traits.harm);
+    harm == Some(Harm::FailedStart) && finding.severity == Severity::High
 }
 
 /// Returns true for a finding on a line of the ConfigMap under review, under a ruleset that refuses bad ones.
@@ -38,21 +58,6 @@ pub(super) fn is_in_config_map(review: &Review, one: &Assessment) -> bool {
         && ruleset::refuses_bad_config_maps(one.policy.ruleset)
         && object.kind == "ConfigMap"
         && object.name == review.request.target.name
-}
-
-/// Returns true if a deleted ConfigMap comes back with the maxmemory that the Pods run with, or may run with. Without it
-/// they could not start again.
-fn is_put_back(review: &Review, finding: &Finding) -> bool {
-    let Some(RelatedWorkload { workload, object }) = find_reader(review, finding) else { return false };
-    if review.request.old.is_some() {
-        return false;
-    }
-    let record = Record::of(object);
-    let mut at_rollout = record.as_ref().and_then(|record| record.facts_of_stored(object)).into_iter().flatten();
-    match at_rollout.find(|setting| setting.container == finding.subject && setting.name == MAXMEMORY) {
-        Some(setting) => workload.outside_facts().contains(setting),
-        None => is_ready(object),
-    }
 }
 
 fn find_reader<'r>(review: &'r Review, finding: &Finding) -> Option<&'r RelatedWorkload> {
@@ -65,19 +70,18 @@ pub(super) fn explain_refusal(review: &Review, denied: &[&Finding]) -> Vec<Strin
     if review.kind != RequestKind::ConfigMap {
         return lines;
     }
-    let on_maxmemory = denied
-        .iter()
-        .find(|finding| rules::entry(&finding.rule).is_some_and(|entry| entry.info.stage == Some(Stage::Maxmemory)));
-    if let Some(finding) = on_maxmemory {
+    if let Some(finding) = denied.iter().find(|finding| is_on_maxmemory(finding)) {
         let ObjectRef { kind, name, .. } = &finding.workload;
-        let risk = if is_overridden(review, finding) {
-            format!("Only Plimsoll's argument would keep {kind}/{name} from loading this maxmemory")
+        lines.push(if finding.at.object.kind != "ConfigMap" {
+            format!("Any Pod of {kind}/{name} that restarts would run without a maxmemory, even without a rollout")
+        } else if is_overridden(review, finding) {
+            format!("Only Plimsoll's argument would keep {kind}/{name} from loading this maxmemory. {FIT_THE_LIMIT}")
         } else {
-            format!("Any Pod of {kind}/{name} that restarts would load this maxmemory, even without a rollout")
-        };
-        lines.push(format!(
-            "{risk}. Set one that fits the limit, or raise the limit first and then apply this ConfigMap"
-        ));
+            format!("Any Pod of {kind}/{name} that restarts would load this maxmemory, even without a rollout. {FIT_THE_LIMIT}")
+        });
+    }
+    if review.is_lone_edit {
+        return lines.iter().map(|line| printable(line)).collect();
     }
     if let Some(reader) = review.related.iter().find(|related| has_checksum(&related.object)) {
         let ObjectRef { kind, name, .. } = &reader.workload.object;

@@ -12,6 +12,7 @@ use crate::engine::verdict::Judged;
 use crate::kubernetes::shell_word;
 use crate::policy::{Action, Policies};
 use crate::rules::maxmemory::size::MAXMEMORY;
+use crate::rules::ruleset::denies_alone;
 use crate::rules::{self, Finding, SameCause, UNKNOWN_FACT, Violation};
 
 /// The usual length of an answer: the warnings of both hooks together.
@@ -35,6 +36,9 @@ pub(super) fn warn_of_worst(
     let written = new_values(review.request).entries;
     let gets_maxmemory = written.keys().any(|key| key.path == MAXMEMORY);
     let command = name_command(policies, review, denied.is_empty() && !review.is_dry_run);
+
+    // Most readers don't have the command.
+    let is_whole = denies_alone(review.answering_policy(policies).ruleset);
 
     let mut unseen = Vec::new();
     let mut causes: Vec<&Finding> = Vec::new();
@@ -61,7 +65,7 @@ pub(super) fn warn_of_worst(
             others.push(finding);
             continue;
         }
-        let command = if is_needed { None } else { Some(command.as_str()) };
+        let command = if is_needed || is_whole { None } else { Some(command.as_str()) };
         warnings.extend(match find_violation(violations, finding) {
             Some(violation) => warn_briefly(violation, target, command, &|finding| quotes.hide(finding)),
             None => warn_briefly(&finding.clone().into(), target, command, &|_| {}),

@@ -6,13 +6,16 @@ mod bad_config_map;
 mod brief;
 mod caps;
 mod copied_images;
+mod denial;
 mod dry_run;
 mod lower_maxmemory;
 mod missed_mutation;
 mod missed_update;
+mod missing_config_map;
 mod neighbours;
 pub(super) mod next_rollout;
 pub(super) mod ratchet;
+pub(super) mod recorded_findings;
 mod stored_config;
 mod withheld;
 
@@ -24,13 +27,16 @@ use self::action::{action_at_admission, action_when_new, action_without_fix};
 use self::answer::{build_verdict, warn_of_findings};
 use self::brief::warn_of_worst;
 use self::copied_images::warn_of_copied_images;
+use self::denial::Denial;
 use self::dry_run::{defer_denials, is_denied};
 use self::lower_maxmemory::warn_of_lower_maxmemory;
 use self::missed_mutation::explain_unmutated;
 use self::missed_update::{MissedUpdate, check_missed_update};
+use self::missing_config_map::find_missing_config_maps;
 use self::neighbours::{hidden_directives, neighbour_findings};
 use self::next_rollout::warn_of_next_rollouts;
 use self::ratchet::{Before, Findings, RolloutHistory, part_at_last_rollout};
+use self::recorded_findings::ConfigMapChange;
 use self::withheld::mark_withheld;
 use super::assess::assessment::Assessment;
 use super::assess::assessor::{Assessor, Room};
@@ -91,7 +97,8 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Answer {
         warn_of_findings(review, &quotes, &judged, &violations)
     };
 
-    let mut verdict = build_verdict(judged, [first, of_findings, last].concat(), review, policies);
+    let denial = Denial { review, quotes: &quotes };
+    let mut verdict = build_verdict(judged, &violations, [first, of_findings, last].concat(), &denial, policies);
     verdict.audit_annotations.extend(existing.map(|leftover| ("existing".to_owned(), leftover)));
     if review.has_unread {
         verdict.audit_annotations.insert("unchecked".to_owned(), "workloads".to_owned());
@@ -99,7 +106,15 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Answer {
     Answer { verdict, all_warnings }
 }
 
-/// The findings that are not off, each with its action. `violations` gets those whose warnings can be shortened.
+/// Returns true if the validation of a workload would deny it.
+pub(crate) fn is_refused(policies: &Policies, review: &Review) -> bool {
+    let mut judged = judge_findings(policies, review, workload_findings(policies, review), &mut Vec::new());
+    defer_denials(policies, review, &mut judged);
+    judged.iter().any(is_denied)
+}
+
+/// The findings that are not off, each with its action. `violations` gets those that are denied, or whose warnings can be
+/// shortened.
 fn judge_findings(
     policies: &Policies,
     review: &Review,
@@ -118,7 +133,7 @@ fn judge_findings(
         }
         let suppressed_by = one.exception(policies);
         let violation = one.into_violation();
-        if review.is_worded() && action >= Action::Warn && !violation.remarks.is_empty() {
+        if review.is_worded() && action >= Action::Warn && (action == Action::Deny || !violation.remarks.is_empty()) {
             violations.push(violation.clone());
         }
         judged.push(Judged::new(violation.into_finding(), action, suppressed_by));
@@ -128,7 +143,7 @@ fn judge_findings(
 
 /// The warning for a create that would be denied if no Pods or claims were left of the workload.
 fn explain_waived_denial(policies: &Policies, review: &Review, findings: &Findings) -> Option<String> {
-    let leftover = review.past.leftover.as_ref()?;
+    let leftover = review.past.leftover.as_ref().or(review.past.recovery.as_ref())?;
     let is_waived = findings.now.iter().any(|one| {
         policies.mode(one.policy).cap() == Action::Deny
             && action_when_new(review, one) == Action::Deny
@@ -194,6 +209,12 @@ fn workload_findings<'p>(policies: &'p Policies, review: &Review) -> Findings<'p
         unseen.is_none_or(|it| LookupNeeds::of_hook(Hook::Validate, policies, one.policy, request).include_unseen(it))
     });
     ChartWording::rewrite_all(&assessor, review.resource(), &mut now);
+    let waiting = find_missing_config_maps(policies, review);
+    if !waiting.is_empty() {
+        // The advice on a limit depends on the ConfigMap too, and the next apply may need none.
+        now.retain(|one| one.violation.fix.as_ref().is_none_or(|fix| fix.needs.is_none()));
+        now.splice(..0, waiting);
+    }
     mark_withheld(policies, review, &mut now);
     let before = find_before(policies, review, &now);
     explain_unmutated(policies, review, &mut now);
@@ -236,9 +257,17 @@ fn find_before(policies: &Policies, review: &Review, now: &[Assessment]) -> Befo
     }
     let (Some(rollout), Some(old)) = (RolloutHistory::of(review), old.first()) else { return before };
     before.at_rollout = rollout.part_at_rollout(&old.model).map(|part| find(&assessor, stored, &[part]));
+    // Today's ConfigMaps make the stored object look as bad as the update.
+    let change = ConfigMapChange::since_last_rollout(policies, review);
+    if let Some(change) = &change {
+        before.found.retain(|finding| !change.has_brought(finding));
+    }
     if denied.iter().any(|one| !before.holds(&one.violation)) {
+        let change = change.filter(|_| rollout.is_restart());
         for (object, part) in rollout.returned_parts() {
-            before.returned.extend(find(&assessor, &object, &[part]));
+            let mut found = find(&assessor, &object, &[part]);
+            found.retain(|finding| change.as_ref().is_none_or(|change| !change.has_brought(finding)));
+            before.returned.extend(found);
         }
     }
     before

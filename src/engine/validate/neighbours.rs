@@ -21,7 +21,7 @@ use crate::kubernetes::{Kind, Layered, Lookup, ObjectRef, plain};
 use crate::patch::{Key, ownership};
 use crate::policy::{Policies, Target};
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{Fix, Lifecycle};
+use crate::rules::{Door, Fix, Lifecycle};
 use crate::workload::Workload;
 
 /// The findings on the workloads around a ConfigMap, Service or claim, with it as it will be and as it was.
@@ -64,16 +64,25 @@ pub(super) fn neighbour_findings<'a>(policies: &'a Policies, review: &Review) ->
             findings.before.found.extend(found.into_iter().map(Assessment::into_finding));
         }
         ChartWording::rewrite_all(&assessor, resource, &mut seen);
-        for one in seen.iter_mut().filter(|one| is_in_config_map(review, one)) {
-            // The rule would add an argument, which this request can't do.
-            if one.violation.when_loaded.is_some() && one.added_directive() == Some(MAXMEMORY) {
+        // The rule would add an argument, which this request can't do.
+        for one in seen.iter_mut().filter(|one| one.added_directive() == Some(MAXMEMORY)) {
+            if is_in_config_map(review, one) && one.violation.when_loaded.is_some() {
                 one.replace_fix(Fix::display("correct the line").into());
+            } else if review.kind == RequestKind::ConfigMap && review.is_lone_edit {
+                one.replace_fix(Fix::display("keep the maxmemory line").into());
             }
         }
         findings.now.extend(seen);
         let earlier = Vec::from_iter(before.read_workload(object).map(Part::plain));
         let found = Assessor { surroundings: before, ..assessor }.assess(Resource { object, parts: &earlier });
         findings.before.found.extend(found.into_iter().map(Assessment::into_finding));
+        if review.kind == RequestKind::ConfigMap && workload.operator.is_none() {
+            // An edit may take away a file or a key that the Pods need.
+            let assessor = Assessor { door: Door::Files, scope: Scope::FailedStart, ..assessor };
+            findings.now.extend(assessor.assess(resource));
+            let found = Assessor { surroundings: before, ..assessor }.assess(Resource { object, parts: &earlier });
+            findings.before.found.extend(found.into_iter().map(Assessment::into_finding));
+        }
     }
     for name in exposed_resources(review.request, &review.related) {
         let Some(object) = review.surroundings.inventory.object(&name).found() else { continue };

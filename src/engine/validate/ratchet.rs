@@ -65,6 +65,11 @@ impl<'a> RolloutHistory<'a> {
         rolls_out.then_some(Self { review, stored, record })
     }
 
+    /// Returns true if the update changes only labels or annotations of the Pods, and goes back to no revision.
+    pub(crate) fn is_restart(&self) -> bool {
+        Record::is_restart(self.stored, &self.review.request.object)
+    }
+
     /// The stored workload with what held when it rolled out.
     pub(crate) fn part_at_rollout(&self, old: &Workload) -> Option<Part> {
         let mut settings = self.record.settings_of_stored(self.stored);

@@ -3,12 +3,13 @@
 
 use std::collections::BTreeSet;
 
+use super::recorded_findings::ConfigMapChange;
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
 use crate::engine::verdict::Judged;
 use crate::kubernetes::{Inventory as _, Lookup, ObjectRef, printable, shell_word};
 use crate::patch::ownership::Record;
-use crate::policy::Action;
+use crate::policy::{Action, Policies};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::workload::{ExternalSetting, Workload};
 
@@ -16,7 +17,7 @@ use crate::workload::{ExternalSetting, Workload};
 const MAX_NAMES: usize = 3;
 
 /// Returns the last line of a denial, where the running Pods may load a ConfigMap that has changed since their rollout.
-pub(super) fn explain_stored_config(review: &Review, judged: &[Judged]) -> Option<String> {
+pub(super) fn explain_stored_config(policies: &Policies, review: &Review, judged: &[Judged]) -> Option<String> {
     let (stored, old) = (review.past.object.as_ref()?, &*review.old.first()?.model);
     if review.kind != RequestKind::Workload {
         return None;
@@ -29,7 +30,8 @@ pub(super) fn explain_stored_config(review: &Review, judged: &[Judged]) -> Optio
     let at_rollout = record.as_ref().and_then(|record| record.facts_of_stored(stored));
     let changed = at_rollout.map(|settings| changed_directives(settings, old));
     // Without a record nobody knows whether it has changed: it is named where a denial points into it.
-    if changed.as_ref().map_or(blamed.is_empty(), Vec::is_empty) {
+    let is_unchanged = changed.as_ref().map_or(blamed.is_empty(), Vec::is_empty);
+    if is_unchanged && ConfigMapChange::since_last_rollout(policies, review).is_none() {
         return None;
     }
     let names = if blamed.is_empty() { configuration_files(old, read) } else { blamed };

@@ -1,5 +1,6 @@
 //! A workload that is created over old data gets fewer fixes than a new one. Denying it for their lack would leave no Redis
-//! at all after `kubectl replace --force`.
+//! at all after `kubectl replace --force`. A volume that only may hold data excuses nothing, or a new server on a `hostPath`
+//! would run unbounded.
 
 use super::action::action_without_fix;
 use crate::engine::assess::assessment::Assessment;
@@ -9,7 +10,7 @@ use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::{Earlier, Review};
 use crate::engine::verdict::{Hook, Operation};
 use crate::policy::{Action, Policies};
-use crate::rules::Lifecycle;
+use crate::rules::{Lifecycle, ruleset};
 
 /// Marks the findings that would have been fixed if nothing of the workload were left.
 pub(super) fn mark_withheld(policies: &Policies, review: &Review, found: &mut [Assessment]) {
@@ -17,6 +18,9 @@ pub(super) fn mark_withheld(policies: &Policies, review: &Review, found: &mut [A
         && review.request.operation == Operation::Create
         && review.past.lifecycle == Lifecycle::MayHoldData;
     if !is_over_old_data || !found.iter().any(|one| one.is_asked_for() && action_without_fix(one) == Action::Deny) {
+        return;
+    }
+    if review.past.recovery.is_none() && ruleset::bounds_every_new_server(review.answering_policy(policies).ruleset) {
         return;
     }
     let earlier = Earlier { now: review.now, is_new: true, ..Earlier::default() };

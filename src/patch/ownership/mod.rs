@@ -20,11 +20,13 @@ mod template;
 mod update;
 
 pub use self::chart_values::{ChartValues, chart_values};
+pub(crate) use self::digests::digest;
 pub use self::follow::follow_limits;
 pub(crate) use self::kept::{OverwrittenRequest, overwritten_requests};
 pub(crate) use self::owned::holds;
 pub use self::owned::{owned_values, still_owned};
 pub(crate) use self::past_revision::PastRevision;
+pub(crate) use self::record::RolloutFindings;
 pub use self::record::{Record, forget_record};
 pub use self::resubmitted::take_out_resubmitted;
 pub(crate) use self::resubmitted::{WithoutResubmitted, take_out};

@@ -6,8 +6,9 @@
 //! "redis/maxmemory":"100mb","redis/maxmemory-policy":null}]}`. `template` tells whether the stored Pod template is
 //! still that of the newest, `pod` knows a revision again to which somebody goes back. Both leave out owned values, and
 //! there are facts only where other objects decide: the template says the rest. The optional member `ran` lists the
-//! [earlier revisions](PastRevision), the newest first.
+//! [earlier revisions](PastRevision), the newest first, and `found` has the [findings](RolloutFindings) of the newest.
 
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::digests::Digests;
@@ -20,6 +21,7 @@ use crate::workload::ExternalSetting;
 
 /// As many as Kubernetes keeps of a workload (`revisionHistoryLimit`, where unset).
 const MAX_REVISIONS: usize = 10;
+const MAX_FINDINGS: usize = 16;
 /// What the record may take of an object, in bytes.
 const MAX_BYTES: usize = 4096;
 
@@ -32,6 +34,17 @@ pub struct Record {
     revisions: Vec<Revision>,
     /// The revisions that a rollout has replaced, the newest first, as JSON.
     ran: Vec<Value>,
+    findings: Option<RolloutFindings>,
+}
+
+/// The denied findings of a rollout, with digests of all besides the Pod template that they depend on.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct RolloutFindings {
+    pub(crate) denied: Vec<String>,
+    pub(crate) config_maps: String,
+    pub(crate) services: String,
+    pub(crate) settings: String,
 }
 
 /// One revision, with what its servers took from other objects.
@@ -50,7 +63,8 @@ impl Record {
         let seen = member.get("seen")?.as_array()?;
         let revisions = seen.iter().take(MAX_REVISIONS).filter_map(Revision::parse).collect();
         let ran = list(&member, "/ran").iter().take(MAX_REVISIONS).cloned().collect();
-        Some(Self { template: member.get("template")?.as_str()?.to_owned(), revisions, ran })
+        let findings = member.get("found").and_then(|found| RolloutFindings::deserialize(found).ok());
+        Some(Self { template: member.get("template")?.as_str()?.to_owned(), revisions, ran, findings })
     }
 
     /// The record of an object that rolls out, with what its servers take from other objects now. `owned` is what it
@@ -63,7 +77,25 @@ impl Record {
         revisions.retain(|revision| *revision != newest);
         revisions.insert(0, newest);
         revisions.truncate(MAX_REVISIONS);
-        Self { template, revisions, ran }.shortened()
+        Self { template, revisions, ran, findings: None }.shortened()
+    }
+
+    /// Adds the findings of this rollout, unless they are too many.
+    pub(crate) fn with_findings(mut self, findings: Option<RolloutFindings>) -> Self {
+        self.findings = findings.filter(|findings| findings.denied.len() <= MAX_FINDINGS);
+        if self.findings.is_some() { self.shortened() } else { self }
+    }
+
+    /// Returns the findings that the stored object rolled out with; `None` if somebody has rolled it out without us.
+    pub(crate) fn into_findings_of(self, stored: &Value) -> Option<RolloutFindings> {
+        let findings = self.findings?;
+        (Digests::of(stored, &still_owned(stored)).template == self.template).then_some(findings)
+    }
+
+    /// Returns true if an update changes only labels or annotations of the Pods, and has the template of no earlier revision.
+    pub(crate) fn is_restart(stored: &Value, new: &Value) -> bool {
+        let pod = |object| Digests::of(object, &still_owned(object)).pod;
+        pod(stored) == pod(new) && Self::revision_returned_to(stored, new).is_none()
     }
 
     /// Adds the revision that this rollout replaces.
@@ -134,11 +166,10 @@ impl Record {
     pub(crate) fn settings_that_ran(&self, stored: &Value, new: &Value) -> Vec<Vec<ExternalSetting>> {
         let pod = Digests::of(new, &still_owned(new)).pod;
         let running = PastRevision::of(stored);
-        let is_restart = running.pod == pod && Self::revision_returned_to(stored, new).is_none();
         let mut revisions = std::iter::once(running).chain(self.ran.iter().filter_map(PastRevision::parse));
         let owned = revisions.find(|revision| revision.pod == pod && !list_maxmemory(&revision.mark).is_empty());
         let owned = owned.map(|revision| revision.mark).unwrap_or_default();
-        let count = if is_restart { 1 } else { MAX_REVISIONS };
+        let count = if Self::is_restart(stored, new) { 1 } else { MAX_REVISIONS };
         self.facts_of_returned(new).take(count).map(|facts| with_owned_maxmemory(facts, &owned)).collect()
     }
 
@@ -152,6 +183,9 @@ impl Record {
         let mut record = json!({"template": self.template, "seen": seen});
         if !self.ran.is_empty() {
             record["ran"] = json!(self.ran);
+        }
+        if let Some(findings) = &self.findings {
+            record["found"] = json!(findings);
         }
         record
     }

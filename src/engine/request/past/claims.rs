@@ -12,7 +12,7 @@ use serde_json::Value;
 use super::pods::first_ordinal;
 use crate::engine::request::brought_back::BroughtBack;
 use crate::engine::verdict::Request;
-use crate::kubernetes::{Inventory, Lookup, ObjectRef, Seen, field, json, list, text};
+use crate::kubernetes::{Inventory, Lookup, ObjectRef, Seen, field, is_being_deleted, json, list, text};
 use crate::workload::{VolumeSource, Workload};
 
 /// Anything younger than this has not written much yet.
@@ -25,6 +25,10 @@ const RESTORE_LABELS: [&str; 2] = ["velero.io/restore-name", "velero.io/backup-n
 const BOUND_BY_CONTROLLER: &str = "pv.kubernetes.io/bound-by-controller";
 /// The annotation of every claim that is bound.
 const BIND_COMPLETED: &str = "pv.kubernetes.io/bind-completed";
+/// The annotation by which the scheduler notes the node of a claim's first Pod.
+const SELECTED_NODE: &str = "volume.kubernetes.io/selected-node";
+/// The start of the name of a volume that was provisioned for a claim.
+const PROVISIONED_VOLUME: &str = "pvc-";
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
 /// The kinds of volume whose content Kubernetes writes itself.
@@ -35,24 +39,20 @@ pub(super) fn claim_lookups(request: &Request) -> impl Iterator<Item = Lookup> {
     list_claims(&request.target, &request.object).into_iter().map(Lookup::Object)
 }
 
-/// The claim that may hold data, in words; nothing where none does.
-pub(super) fn describe_claims(request: &Request, inventory: &dyn Inventory, now: Option<Timestamp>) -> Option<String> {
-    let (target, object) = (&request.target, &request.object);
-    describe_old_claims((target, object), inventory, now).or_else(|| {
-        let mut claims = list_claims(target, object).into_iter();
-        let unseen = claims.find(|claim| matches!(inventory.object(claim), Seen::Unknown(_)))?;
-        Some(format!("claim {} could not be read", unseen.name))
-    })
+/// Describes a claim that could not be read, and so may hold data.
+pub(super) fn describe_unread_claim(request: &Request, inventory: &dyn Inventory) -> Option<String> {
+    let mut claims = list_claims(&request.target, &request.object).into_iter();
+    let unseen = claims.find(|claim| matches!(inventory.object(claim), Seen::Unknown(_)))?;
+    Some(format!("claim {} could not be read", unseen.name))
 }
 
-/// The same for those claims alone that can be seen.
+/// Describes a claim that can be seen and may hold data.
 pub(crate) fn describe_old_claims(
     (target, object): (&ObjectRef, &Value),
     inventory: &dyn Inventory,
     now: Option<Timestamp>,
 ) -> Option<String> {
-    let ephemeral = list_volumes(target, object).iter().filter_map(|it| json::at(it, "/ephemeral/volumeClaimTemplate"));
-    for template in list(object, "/spec/volumeClaimTemplates").iter().chain(ephemeral) {
+    for template in list_claim_templates(target, object) {
         if is_filled(template) {
             return Some("its claims have a dataSource".to_owned());
         }
@@ -67,6 +67,46 @@ pub(crate) fn describe_old_claims(
         Seen::Found(found) => Some(format!("claim {} {}", claim.name, describe_data(found, now)?)),
         Seen::Absent | Seen::Unknown(_) => None,
     })
+}
+
+/// Describes a claim that proves a recovery: a Pod has used it, or it was filled with earlier data. A volume that a new claim
+/// only selects proves nothing, since many first installations bring their own.
+pub(crate) fn describe_used_claim(
+    target: &ObjectRef,
+    object: &Value,
+    inventory: &dyn Inventory,
+    now: Option<Timestamp>,
+) -> Option<String> {
+    if list_claim_templates(target, object).any(is_filled) {
+        return Some("its claims have a dataSource".to_owned());
+    }
+    let of_templates = name_template_claims(target, object);
+    for name in list_claims(target, object) {
+        let Some(claim) = inventory.object(&name).found() else { continue };
+        if is_being_deleted(claim) {
+            continue;
+        }
+        if of_templates.contains(&name.name) || was_used(claim, now) {
+            return Some(format!("it is created again over its claim {}", name.name));
+        }
+    }
+    None
+}
+
+fn was_used(claim: &Value, now: Option<Timestamp>) -> bool {
+    let had_pod = field(claim, "/metadata/annotations", SELECTED_NODE).is_some();
+    let takes_old_volume = chooses_volume(claim) && text(claim, "/spec/volumeName").starts_with(PROVISIONED_VOLUME);
+    let is_bound_to_data = text(claim, "/status/phase") == "Bound" && describe_data(claim, now).is_some();
+    had_pod || takes_old_volume || is_bound_to_data || is_filled(claim) || is_restored(claim)
+}
+
+fn is_restored(claim: &Value) -> bool {
+    RESTORE_LABELS.iter().any(|label| field(claim, "/metadata/labels", label).is_some())
+}
+
+fn list_claim_templates<'v>(target: &ObjectRef, object: &'v Value) -> impl Iterator<Item = &'v Value> {
+    let ephemeral = list_volumes(target, object).iter().filter_map(|it| json::at(it, "/ephemeral/volumeClaimTemplate"));
+    list(object, "/spec/volumeClaimTemplates").iter().chain(ephemeral)
 }
 
 /// Describes a volume without a claim that outlives the Pod and holds a server's data directory. Nothing tells its age.
@@ -86,8 +126,8 @@ fn list_volumes<'v>(target: &ObjectRef, object: &'v Value) -> &'v [Value] {
     list(object, if target.kind == "Pod" { "/spec/volumes" } else { "/spec/template/spec/volumes" })
 }
 
-/// The claims of the first Pod: those that a set makes for it, and those that its volumes name.
-fn list_claims(target: &ObjectRef, object: &Value) -> BTreeSet<ObjectRef> {
+/// Names the claims that a set makes for its first Pod.
+fn name_template_claims(target: &ObjectRef, object: &Value) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     if !text(object, "/metadata/name").is_empty() {
         for template in list(object, "/spec/volumeClaimTemplates") {
@@ -95,6 +135,12 @@ fn list_claims(target: &ObjectRef, object: &Value) -> BTreeSet<ObjectRef> {
             names.insert(format!("{template}-{}-{}", target.name, first_ordinal(object)));
         }
     }
+    names
+}
+
+/// The claims of the first Pod: those that a set makes for it, and those that its volumes name.
+fn list_claims(target: &ObjectRef, object: &Value) -> BTreeSet<ObjectRef> {
+    let mut names = name_template_claims(target, object);
     for volume in list_volumes(target, object) {
         names.insert(text(volume, "/persistentVolumeClaim/claimName").to_owned());
     }
@@ -110,7 +156,7 @@ fn describe_data(claim: &Value, now: Option<Timestamp>) -> Option<&'static str> 
     if is_filled(claim) {
         return Some("has a dataSource");
     }
-    if RESTORE_LABELS.iter().any(|label| field(claim, "/metadata/labels", label).is_some()) {
+    if is_restored(claim) {
         return Some("was restored");
     }
     let made: Option<Timestamp> = text(claim, "/metadata/creationTimestamp").parse().ok();

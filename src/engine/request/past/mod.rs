@@ -11,8 +11,8 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use serde_json::Value;
 
-pub(crate) use self::claims::describe_old_claims;
-use self::claims::{claim_lookups, describe_claims, describe_inline_volume};
+use self::claims::{claim_lookups, describe_inline_volume, describe_unread_claim};
+pub(crate) use self::claims::{describe_old_claims, describe_used_claim};
 pub(crate) use self::last::{find_last_run, has_pending_pod, last_run_lookups, pending_lookups};
 use self::pods::{Pods, has_replica_sets, pod_lookups, read_pods};
 use super::brought_back::{BroughtBack, is_restored_by_velero};
@@ -32,6 +32,8 @@ pub(crate) struct Past {
     pub(crate) is_forgeable: bool,
     /// On a CREATE what is there already, in the words of messages: `Pod redis-0 runs`.
     pub(crate) leftover: Option<String>,
+    /// On a CREATE, the sign that the workload ran before, in the words of messages. A volume that only may hold data is none.
+    pub(crate) recovery: Option<String>,
     /// Whether Pods may run of which it is unknown what they were made from: then nothing is denied that they may have had.
     pub(crate) is_unseen: bool,
     /// Whether a data set may be running.
@@ -41,7 +43,24 @@ pub(crate) struct Past {
 impl Past {
     /// That of a workload that is new.
     pub(crate) fn nothing() -> Self {
-        Self { object: None, is_forgeable: false, leftover: None, is_unseen: false, lifecycle: Lifecycle::Creating }
+        Self {
+            object: None,
+            is_forgeable: false,
+            leftover: None,
+            recovery: None,
+            is_unseen: false,
+            lifecycle: Lifecycle::Creating,
+        }
+    }
+
+    /// Returns the past of a workload that is created again, for this reason.
+    fn recovered(reason: String) -> Self {
+        Self {
+            leftover: Some(reason.clone()),
+            recovery: Some(reason),
+            lifecycle: Lifecycle::MayHoldData,
+            ..Self::nothing()
+        }
     }
 
     /// Reads what was there, as far as the inventory holds it. Without a time, every claim may be old.
@@ -50,7 +69,9 @@ impl Past {
         let Some(how) = BroughtBack::of_request(request) else { return past };
         let reason = Some(how.reason().to_owned());
         match how {
-            BroughtBack::Restored => Self { leftover: reason, lifecycle: Lifecycle::MayHoldData, ..past },
+            BroughtBack::Restored => {
+                Self { leftover: reason.clone(), recovery: reason, lifecycle: Lifecycle::MayHoldData, ..past }
+            }
             BroughtBack::Synced => Self { leftover: past.leftover.or(reason), ..past },
         }
     }
@@ -62,22 +83,26 @@ impl Past {
         inventory: &dyn Inventory,
         now: Option<Timestamp>,
     ) -> Self {
-        let mut past =
-            Self { lifecycle: Lifecycle::MayHoldData, is_unseen: has_orphan(parts, inventory), ..Self::nothing() };
+        let is_unseen = has_orphan(parts, inventory);
         if is_restored_by_velero(request) {
-            return Self { leftover: Some(BroughtBack::Restored.reason().to_owned()), ..past };
+            return Self { is_unseen, ..Self::recovered(BroughtBack::Restored.reason().to_owned()) };
         }
+        let mut recovery = None;
         for part in parts {
             if find_orphan(part, inventory).is_some() {
-                return Self { leftover: Some(format!("{} {} runs", part.model.object.kind, part.name())), ..past };
+                return Self {
+                    is_unseen,
+                    ..Self::recovered(format!("{} {} runs", part.model.object.kind, part.name()))
+                };
             }
             let own = Self::read(&request_for(part, request), inventory, now);
+            recovery = recovery.or(own.recovery);
             if own.leftover.is_some() {
-                past.is_unseen |= own.is_unseen;
-                return Self { leftover: own.leftover, ..past };
+                let (is_unseen, lifecycle) = (is_unseen || own.is_unseen, Lifecycle::MayHoldData);
+                return Self { leftover: own.leftover, recovery, is_unseen, lifecycle, ..Self::nothing() };
             }
         }
-        Self::nothing()
+        Self { recovery, ..Self::nothing() }
     }
 
     /// Assumes old data behind a new workload if a server writes to a volume such as a `hostPath`. Only its model tells.
@@ -90,9 +115,8 @@ impl Past {
     }
 
     fn read_in_namespace(request: &Request, inventory: &dyn Inventory, now: Option<Timestamp>) -> Self {
-        let past = Self { lifecycle: Lifecycle::MayHoldData, ..Self::nothing() };
         if request.operation == Operation::Update {
-            return Self { object: request.old.clone(), ..past };
+            return Self { object: request.old.clone(), lifecycle: Lifecycle::MayHoldData, ..Self::nothing() };
         }
         if RequestKind::of(request) != RequestKind::Workload {
             return Self::nothing();
@@ -101,14 +125,20 @@ impl Past {
             Pods::Running { name, workload } => {
                 // The role `edit` may write ReplicaSets, and no ControllerRevisions.
                 let is_forgeable = has_replica_sets(&request.target);
-                Self { object: workload, is_forgeable, leftover: Some(format!("Pod {name} runs")), ..past }
+                Self { object: workload, is_forgeable, ..Self::recovered(format!("Pod {name} runs")) }
             }
-            Pods::Unseen => Self { leftover: Some("its Pods could not be read".to_owned()), is_unseen: true, ..past },
-            Pods::None => match describe_claims(request, inventory, now) {
-                Some(claims) => Self { leftover: Some(claims), ..past },
-                None => Self::nothing(),
-            },
+            Pods::Unseen => Self { is_unseen: true, ..Self::recovered("its Pods could not be read".to_owned()) },
+            Pods::None => Self::read_claims(request, inventory, now),
         }
+    }
+
+    fn read_claims(request: &Request, inventory: &dyn Inventory, now: Option<Timestamp>) -> Self {
+        let Request { target, object, .. } = request;
+        let unread = describe_unread_claim(request, inventory);
+        let recovery = describe_used_claim(target, object, inventory, now).or(unread.clone());
+        let leftover = describe_old_claims((target, object), inventory, now).or(unread);
+        let lifecycle = if leftover.is_some() { Lifecycle::MayHoldData } else { Lifecycle::Creating };
+        Self { leftover, recovery, lifecycle, ..Self::nothing() }
     }
 }
 

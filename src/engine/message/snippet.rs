@@ -1,0 +1,176 @@
+//! The edits of a fix as lines of YAML, for a developer who has only the webhook's answer.
+
+use serde_json::{Map, Value, json};
+
+use crate::kubernetes::{Pointer, plain};
+use crate::rules::Edit;
+use crate::workload::{Container, Delivery, Workload};
+
+/// Lines to write, under a heading that says where.
+#[derive(Debug, PartialEq)]
+pub(crate) struct Snippet {
+    pub(crate) heading: String,
+    /// A string is shown as it is, and any other value as YAML.
+    pub(crate) body: Value,
+}
+
+impl Snippet {
+    /// Sorts edits by the places where they go. They must hold no text of another object.
+    pub(crate) fn of_edits(workload: &Workload, edits: &[Edit]) -> Vec<Self> {
+        let mut snippets: Vec<Self> = Vec::new();
+        for edit in edits {
+            let snippet = match edit {
+                Edit::Directive { container, name, value, .. } => {
+                    let Some(server) = workload.containers.iter().find(|it| it.name == *container) else { continue };
+                    let Some(snippet) = Self::of_directive(workload, server, name, value) else { continue };
+                    snippet
+                }
+                Edit::Set { object: Some(_), value, .. } => Self { heading: "Create".to_owned(), body: value.clone() },
+                Edit::Set { object: None, at, value } => Self::of_field(workload, at, value),
+            };
+            snippet.add_to(&mut snippets);
+        }
+        snippets
+    }
+
+    /// Adds it to a list, or to an earlier snippet for the same place.
+    pub(crate) fn add_to(self, snippets: &mut Vec<Self>) {
+        match snippets.iter_mut().find(|earlier| earlier.heading == self.heading) {
+            Some(earlier) => merge(&mut earlier.body, self.body),
+            None => snippets.push(self),
+        }
+    }
+
+    /// Places a directive where the server has it already, or else where it wins; `None` without a configuration.
+    fn of_directive(workload: &Workload, server: &Container, name: &str, value: &str) -> Option<Self> {
+        let config = server.config.as_ref()?;
+        let written = config.directive(name);
+        let line = Value::from(format!("{name} {value}"));
+        if let Some(origin) = written.value().map(|setting| &setting.origin) {
+            let heading = match origin.line {
+                Some(number) if origin.object != workload.object => {
+                    format!("In place of line {number} in {} {}", origin.object.kind, origin.object.name)
+                }
+                _ => format!("In place of the present {name} of container {}", server.name),
+            };
+            return Some(Self { heading, body: line });
+        }
+        if let Some(file) = config.files.first().filter(|file| file.object.kind == "ConfigMap") {
+            let heading = format!("At the end of the configuration in ConfigMap {}", file.object.name);
+            return Some(Self { heading, body: line });
+        }
+        if server.delivery != Delivery::Args || config.image_command.is_some() {
+            let heading = format!("At the end of the last configuration file that container {} reads", server.name);
+            return Some(Self { heading, body: line });
+        }
+        let mut args = vec![format!("--{name}")];
+        args.extend(value.split(' ').map(|word| word.trim_matches('"').to_owned()));
+        Some(Self { heading: format!("Add to container {}", server.name), body: json!({"args": args}) })
+    }
+
+    fn of_field(workload: &Workload, at: &Pointer, value: &Value) -> Self {
+        let object = &workload.object;
+        if value.is_null() {
+            return Self { heading: format!("Remove from {} {}", object.kind, object.name), body: at.as_str().into() };
+        }
+        let is_inside = |container: &&Container| at.is_within(&container.at);
+        let (mut heading, skipped) = match workload.containers.iter().find(is_inside) {
+            Some(container) => (format!("Add to container {}", container.name), container.at.segments().count()),
+            None => (format!("Add to {} {}", object.kind, object.name), 0),
+        };
+        let keys: Vec<String> = at.segments().skip(skipped).collect();
+        let mut body = value.clone();
+        for key in keys.iter().rev() {
+            if key.parse::<usize>().is_ok() {
+                heading = format!("In {} {}, in place of the item of the same name", object.kind, object.name);
+            }
+            body = if key == "-" || key.parse::<usize>().is_ok() { json!([body]) } else { json!({key: body}) };
+        }
+        Self { heading, body }
+    }
+
+    /// Returns the heading, and the body below it.
+    pub(crate) fn list_lines(&self) -> Vec<String> {
+        let mut lines = vec![format!("{}:", self.heading)];
+        match &self.body {
+            Value::Object(fields) => write_fields(&mut lines, fields, "  "),
+            other => lines.extend(plain(other).lines().map(|line| format!("  {line}"))),
+        }
+        lines
+    }
+}
+
+fn merge(into: &mut Value, more: Value) {
+    match (into, more) {
+        (Value::Object(fields), Value::Object(more)) => {
+            for (key, value) in more {
+                merge(fields.entry(key).or_insert(Value::Null), value);
+            }
+        }
+        (Value::Array(items), Value::Array(more)) => items.extend(more),
+        (Value::String(text), Value::String(more)) => *text = format!("{text}\n{more}"),
+        (into, more) => *into = more,
+    }
+}
+
+/// Writes a map as a block. A value without a map inside stays on one line, and so does each item of a list.
+fn write_fields(lines: &mut Vec<String>, fields: &Map<String, Value>, indent: &str) {
+    for (key, value) in fields {
+        match value {
+            Value::Object(inner) if inner.values().any(holds_map) => {
+                lines.push(format!("{indent}{key}:"));
+                write_fields(lines, inner, &format!("{indent}  "));
+            }
+            Value::Array(items) if items.iter().any(holds_map) => {
+                lines.push(format!("{indent}{key}:"));
+                lines.extend(items.iter().map(|item| format!("{indent}  - {}", write_flow(item))));
+            }
+            _ => lines.push(format!("{indent}{key}: {}", write_flow(value))),
+        }
+    }
+}
+
+fn holds_map(value: &Value) -> bool {
+    value.is_object() || value.as_array().is_some_and(|items| items.iter().any(holds_map))
+}
+
+fn write_flow(value: &Value) -> String {
+    match value {
+        Value::Object(fields) => {
+            let fields: Vec<String> =
+                fields.iter().map(|(key, value)| format!("{key}: {}", write_flow(value))).collect();
+            format!("{{{}}}", fields.join(", "))
+        }
+        Value::Array(items) => format!("[{}]", items.iter().map(write_flow).collect::<Vec<_>>().join(", ")),
+        Value::String(text) if is_plain_word(text) => text.clone(),
+        other => other.to_string(),
+    }
+}
+
+/// Returns true if YAML 1.1, which kubectl reads, takes a text without quotes for that text.
+fn is_plain_word(text: &str) -> bool {
+    const KEYWORDS: [&str; 9] = ["y", "n", "yes", "no", "on", "off", "true", "false", "null"];
+    let is_size = ["Mi", "Gi", "mb", "gb"].iter().any(|unit| text.ends_with(unit));
+    let starts_as_word = text.trim_start_matches(['-', '/']).starts_with(|letter: char| letter.is_ascii_alphabetic());
+    (is_size || starts_as_word)
+        && text.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_./".contains(letter))
+        && !KEYWORDS.contains(&text.to_ascii_lowercase().as_str())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_lines_are_yaml_for_the_same_value() {
+        let body = json!({
+            "args": ["--save", "", "--appendonly", "yes", "$(PASSWORD)", "6379", "1e3", "a: b"],
+            "resources": {"requests": {"memory": "512Mi"}, "limits": {"memory": "1024"}},
+            "env": [{"name": "N", "valueFrom": {"secretKeyRef": {"name": "on", "key": "password"}}}],
+        });
+        let lines = Snippet { heading: "Add".to_owned(), body: body.clone() }.list_lines();
+        assert_eq!(lines[3], "    requests: {memory: 512Mi}");
+        assert!(lines[1].contains("\"yes\""), "{lines:?}");
+        assert_eq!(serde_saphyr::from_str::<Value>(&lines.join("\n")).unwrap()["Add"], body);
+    }
+}

@@ -1,0 +1,148 @@
+//! One finding of a denial that a developer can act on alone: what is wrong, each way out, and the lines to write.
+
+use crate::engine::message::quotes::Quotes;
+use crate::engine::message::snippet::Snippet;
+use crate::engine::message::{describe_advice, describe_fault};
+use crate::engine::request::kind::RequestKind;
+use crate::engine::request::review::Review;
+use crate::engine::verdict::Operation;
+use crate::kubernetes::{Pointer, printable};
+use crate::patch::stages::stage_of;
+use crate::rules::{
+    ADOPT, Decision, Finding, Lifecycle, Proposal, Recipient, Remark, Remedy, Stage, Step, Violation, is_unbounded,
+};
+use crate::workload::{ChartRelease, Workload};
+
+/// The limit in the lines for a server whose size only its owner knows.
+const EXAMPLE_LIMIT: &str = "1Gi";
+
+/// The request that is denied.
+pub(super) struct Denial<'a> {
+    pub(super) review: &'a Review<'a>,
+    pub(super) quotes: &'a Quotes<'a>,
+}
+
+impl Denial<'_> {
+    pub(super) fn write_opening(&self) -> String {
+        let target = &self.review.request.target;
+        let object = format!("{} {}", target.kind, target.name);
+        match self.review.request.operation {
+            Operation::Create => printable(&format!("Plimsoll refused {}.", object.trim_end())),
+            _ => printable(&format!("Plimsoll refused this change to {object}.")),
+        }
+    }
+
+    /// Returns the lines on one finding. `others` ends the first of them.
+    pub(super) fn list_lines(&self, finding: &Finding, violation: Option<&Violation>, others: &str) -> Vec<String> {
+        let fault = describe_fault(finding, &self.review.request.target);
+        let mut lines = vec![format!("{}: {fault}{others}", finding.rule)];
+        match violation {
+            Some(violation) => self.add_ways_out(&mut lines, violation),
+            None => lines.extend(describe_advice(finding).map(|advice| format!("  Fix: {advice}"))),
+        }
+        lines.iter().map(|line| printable(line)).collect()
+    }
+
+    fn add_ways_out(&self, lines: &mut Vec<String>, violation: &Violation) {
+        for (index, way) in self.split_into_ways(violation).iter().enumerate() {
+            let mut worded = way.clone().into_finding();
+            self.quotes.hide(&mut worded);
+            let Some(advice) = describe_advice(&worded) else { continue };
+            lines.push(format!("  {}: {advice}", if index == 0 { "Fix" } else { "Or" }));
+            for snippet in self.list_snippets(way) {
+                lines.extend(snippet.list_lines().iter().map(|line| format!("    {line}")));
+            }
+        }
+        if self.find_editable().is_some_and(|workload| self.needs_adoption(violation, workload)) {
+            let leftover = self.review.past.leftover.as_deref().unwrap_or_default();
+            lines.push(format!(
+                "  Note: {leftover}, so Plimsoll adds a maxmemory only with {ADOPT}. Any data there must fit"
+            ));
+        }
+        lines.extend(violation.untold_risk().map(|risk| format!("  Note: {risk}")));
+    }
+
+    /// Returns the finding once for each of its remedies, without the remarks that only explain a value.
+    fn split_into_ways(&self, violation: &Violation) -> Vec<Violation> {
+        let mut whole = violation.clone();
+        whole.remarks.retain(|remark| !matches!(remark, Remark::WriteRate(_) | Remark::Reason(_)));
+        if whole.remedies.is_empty() || self.find_editable().is_none() {
+            return vec![whole];
+        }
+        let mut ways = Vec::new();
+        for mut remedy in whole.remedies.clone() {
+            // The findings that wait for the limit are not shown.
+            if let Remedy::Decision(Decision::ChooseLimit { is_first, .. }) = &mut remedy {
+                *is_first = false;
+            }
+            let mut way = whole.clone();
+            way.set_fix(Proposal::by_hand(vec![remedy]));
+            way.remarks.clone_from(&whole.remarks);
+            ways.push(way);
+        }
+        ways
+    }
+
+    /// Returns the workload, if the user writes its fields. A known chart and an operator's resource have their own words.
+    fn find_editable(&self) -> Option<&Workload> {
+        let review = self.review;
+        let workload = &*review.new.first()?.model;
+        let is_of_chart =
+            workload.servers().any(|server| ChartRelease::of(&review.request.object, &server.name).is_some());
+        (review.kind == RequestKind::Workload && review.operator.is_none() && !is_of_chart).then_some(workload)
+    }
+
+    fn list_snippets(&self, violation: &Violation) -> Vec<Snippet> {
+        if !violation.lines.is_empty() {
+            let mut snippets = Vec::new();
+            for lines in &violation.lines {
+                Snippet { heading: lines.heading.clone(), body: lines.body.clone() }.add_to(&mut snippets);
+            }
+            return snippets;
+        }
+        let Some(workload) = self.find_editable() else { return Vec::new() };
+        let mut steps = match violation.remedies.first() {
+            Some(Remedy::Suggestion(suggestion)) => suggestion.steps.clone(),
+            Some(Remedy::Decision(Decision::ChooseLimit { .. })) => vec![Step::Memory(EXAMPLE_LIMIT.to_owned())],
+            Some(Remedy::Decision(_)) => return Vec::new(),
+            None => violation.steps.clone(),
+        };
+        if !steps.iter().all(has_only_our_text) {
+            return Vec::new();
+        }
+        if self.needs_adoption(violation, workload) {
+            steps.push(Step::field(Pointer::new("/metadata/annotations").key(ADOPT), "true"));
+        }
+        let (object, inventory) = (&self.review.request.object, self.review.surroundings.inventory);
+        let recipient = Recipient::new(workload, object, inventory, violation.container.as_deref());
+        let edits = recipient.and_then(|recipient| recipient.list_edits(&steps)).unwrap_or_default();
+        Snippet::of_edits(workload, &edits)
+    }
+
+    /// Returns true for a first limit that would not bring a maxmemory, because the new server's volume may hold data.
+    fn needs_adoption(&self, violation: &Violation, workload: &Workload) -> bool {
+        let server = workload.servers().find(|server| server.name == violation.subject);
+        self.review.request.operation == Operation::Create
+            && self.review.past.lifecycle == Lifecycle::MayHoldData
+            && stage_of(violation) == Some(Stage::Limit)
+            && server.is_some_and(is_unbounded)
+    }
+}
+
+/// Returns false for a step whose edit may repeat a command line or a ConfigMap, and with it a password.
+fn has_only_our_text(step: &Step) -> bool {
+    match step {
+        Step::Field { object, at, .. } => object.is_none() && at.as_str().contains("/resources/"),
+        _ => matches!(
+            step,
+            Step::Directive { .. }
+                | Step::LowerMaxmemory(_)
+                | Step::RaiseLimit(_)
+                | Step::Memory(_)
+                | Step::Purpose(_)
+                | Step::Claim(_)
+                | Step::Recreate
+                | Step::HeadlessService(_)
+        ),
+    }
+}

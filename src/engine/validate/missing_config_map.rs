@@ -1,0 +1,82 @@
+//! A new workload that comes before its ConfigMap. Admitted, it would start without a maxmemory as soon as the ConfigMap
+//! exists, and no later request could patch it. An argument written now might override the user's own maxmemory. So it is
+//! refused, which costs nothing: its Pods can't start without the ConfigMap anyway.
+
+use serde_json::Value;
+
+use crate::engine::assess::assessment::Assessment;
+use crate::engine::request::kind::RequestKind;
+use crate::engine::request::review::Review;
+use crate::engine::resource::Part;
+use crate::engine::verdict::Operation;
+use crate::kubernetes::{Inventory as _, Lookup, ObjectRef, Place, Pointer, Seen};
+use crate::policy::Policies;
+use crate::rules::maxmemory::size::MAXMEMORY;
+use crate::rules::{self, Fix, Identity, Violation, ruleset};
+use crate::workload::FactName;
+
+/// The fields by which a Pod names a ConfigMap.
+const REFERENCES: [&str; 3] = ["configMap", "configMapRef", "configMapKeyRef"];
+
+/// Lists a finding for each component whose maxmemory waits for a ConfigMap, if its policy demands a maxmemory.
+pub(super) fn find_missing_config_maps<'p>(policies: &'p Policies, review: &Review) -> Vec<Assessment<'p>> {
+    let mut found = Vec::new();
+    let is_new = review.request.operation == Operation::Create && review.past.recovery.is_none();
+    if !is_new || review.kind != RequestKind::Workload {
+        return found;
+    }
+    for (index, part) in review.new.iter().enumerate() {
+        let policy = part.policy(policies, &review.request.object);
+        if !ruleset::bounds_every_new_server(policy.ruleset) || !has_unknown_maxmemory(part) {
+            continue;
+        }
+        let Some(violation) = describe_missing(review, part) else { continue };
+        if policy.may_deny(&violation) {
+            found.push(Assessment { part: index, ..Assessment::new(policy, violation) });
+        }
+    }
+    found
+}
+
+fn has_unknown_maxmemory(part: &Part) -> bool {
+    part.model.unknown.iter().any(|unknown| matches!(unknown.fact, FactName::MaxmemoryBytes | FactName::Role))
+}
+
+fn describe_missing(review: &Review, part: &Part) -> Option<Violation> {
+    let object = part.object(&review.request.object);
+    let mut names = Vec::new();
+    for lookup in &part.model.references {
+        if let Lookup::Object(reference) = lookup
+            && reference.kind == "ConfigMap"
+            && review.surroundings.look(lookup) == Seen::Absent
+            && requires(object, reference)
+        {
+            names.push(reference.name.as_str());
+        }
+    }
+    if names.is_empty() {
+        return None;
+    }
+    let rule = rules::entries().find(|entry| entry.info.adds_directive == Some(MAXMEMORY))?.info;
+    let (target, names) = (&review.request.target, names.join(" and "));
+    let identity = Identity { rule: rule.id.into(), workload: target.clone(), subject: "ConfigMap".to_owned() };
+    let message = format!("ConfigMap {names} does not exist yet, so its maxmemory can't be checked or set");
+    let advice = format!("apply ConfigMap {names} first; if it is among the same files, just apply them again");
+    let place = Place::new(target.clone(), Pointer::root());
+    Some(Violation::new(identity, rule.severity, place, message.into()).fix(Fix::display(&advice)))
+}
+
+/// Returns true if a part of a workload names a ConfigMap without `optional: true`.
+fn requires(value: &Value, config_map: &ObjectRef) -> bool {
+    match value {
+        Value::Array(items) => items.iter().any(|item| requires(item, config_map)),
+        Value::Object(fields) => fields.iter().any(|(key, field)| {
+            if REFERENCES.contains(&key.as_str()) {
+                field["name"] == config_map.name.as_str() && field["optional"] != true
+            } else {
+                requires(field, config_map)
+            }
+        }),
+        _ => false,
+    }
+}

@@ -1,0 +1,129 @@
+//! The denied findings that a rollout had, for a workload that reads ConfigMaps.
+//!
+//! The ratchet judges the stored workload with today's ConfigMaps, so a harmful change to one would look like an old problem.
+//! A finding is blamed on a ConfigMap only if one has changed since the rollout, and nothing else that the finding depends on.
+
+use std::sync::Arc;
+
+use serde_json::{Value, json};
+
+use super::action::action_without_fix;
+use crate::engine::assess::assessor::Assessor;
+use crate::engine::findings::evaluate::Scope;
+use crate::engine::request::review::Review;
+use crate::kubernetes::{Inventory as _, Kind, Lookup, Seen, field};
+use crate::patch::ownership::{Record, RolloutFindings, digest};
+use crate::policy::{Action, Policies, Policy, Target};
+use crate::purpose::PURPOSE;
+use crate::rules::{self, Finding, Lifecycle, exposes, ruleset};
+use crate::workload::{FactName, Workload};
+
+/// The hex digits that are kept of the ConfigMaps' digest. They are too few to confirm a guess at a password in there.
+const CONFIG_MAP_DIGITS: usize = 4;
+
+/// Lists the denied findings of a workload as it rolls out; `None` if it reads no ConfigMap, or one can't be seen.
+pub(crate) fn record_findings(
+    policies: &Policies,
+    review: &Review,
+    object: &Value,
+    model: &Arc<Workload>,
+) -> Option<RolloutFindings> {
+    let policy = policies.of(&Target::workload(model, object));
+    if !ruleset::records_findings(policy.ruleset) {
+        return None;
+    }
+    let config_maps = digest_config_maps(review, model)?;
+    let assessor = Assessor {
+        policy: Some(policy),
+        scope: Scope::Denying,
+        lifecycle: Lifecycle::MayHoldData,
+        ..Assessor::new(policies, review.surroundings)
+    };
+    let mut denied = Vec::new();
+    for assessment in assessor.assess_workload(object, model) {
+        if action_without_fix(&assessment) == Action::Deny {
+            denied.push(name_finding(&assessment.violation));
+        }
+    }
+    let services =
+        digest_exposed_services(review, object, model).unwrap_or_else(|| digest_governing_service(review, model));
+    Some(RolloutFindings { denied, config_maps, services, settings: digest_settings(policy, object, object) })
+}
+
+/// A change to a workload's ConfigMaps since its last rollout.
+pub(super) struct ConfigMapChange {
+    /// The findings that were denied at that rollout.
+    denied: Vec<String>,
+    keeps_services: bool,
+}
+
+impl ConfigMapChange {
+    /// Returns `None` if they are unchanged, or if the recorded findings can't be compared with today's.
+    pub(super) fn since_last_rollout(policies: &Policies, review: &Review) -> Option<Self> {
+        let (stored, model) = review.old_template()?;
+        let recorded = Record::of(stored)?.into_findings_of(stored)?;
+        let settings = digest_settings(review.policy(policies)?, stored, &review.request.object);
+        if settings != recorded.settings || digest_config_maps(review, model)? == recorded.config_maps {
+            return None;
+        }
+        // Services are listed only for a server without a password, so the rollout may have seen just the governing one.
+        let keeps_services = recorded.services == digest_governing_service(review, model)
+            || Some(recorded.services) == digest_exposed_services(review, stored, model);
+        Some(Self { denied: recorded.denied, keeps_services })
+    }
+
+    /// Returns true if a finding on the stored workload came with this change.
+    pub(super) fn has_brought(&self, finding: &Finding) -> bool {
+        // A custom rule may read the governing Service.
+        let reads_services = rules::entry(&finding.rule).is_none_or(|entry| !entry.info.needs.is_empty());
+        (self.keeps_services || !reads_services) && !self.denied.contains(&name_finding(finding))
+    }
+}
+
+/// Names a finding by a digest of its subject, which may be a word from a ConfigMap.
+fn name_finding(finding: &Finding) -> String {
+    format!("{}/{:.4}", finding.rule, digest(&json!(finding.subject)))
+}
+
+fn digest_config_maps(review: &Review, model: &Workload) -> Option<String> {
+    let mut contents = Vec::new();
+    for lookup in model.references.iter().filter(|lookup| lookup.kind().is_some_and(|kind| kind.name == "ConfigMap")) {
+        match review.surroundings.look(lookup) {
+            Seen::Found(found) => contents.extend(found.iter().map(|config_map| digest(&config_map["data"]))),
+            // Without its configuration, a server's findings are unknown. An optional ConfigMap leaves them known.
+            Seen::Absent if !model.unknown.iter().any(|unknown| unknown.fact == FactName::MaxmemoryBytes) => {
+                contents.push(String::new());
+            }
+            Seen::Absent | Seen::Unknown(_) => return None,
+        }
+    }
+    if contents.is_empty() { None } else { Some(format!("{:.CONFIG_MAP_DIGITS$}", digest(&json!(contents)))) }
+}
+
+/// Digests the policy, the replicas of `scaled` and the purpose of `annotated`. Each of them changes findings without a rollout.
+fn digest_settings(policy: &Policy, scaled: &Value, annotated: &Value) -> String {
+    let purposes =
+        ["/metadata/annotations", "/spec/template/metadata/annotations"].map(|at| field(annotated, at, PURPOSE));
+    let replicas = scaled["spec"]["replicas"].as_u64().unwrap_or(1);
+    format!("{:.8}", digest(&json!([policy.name, policy.checksum, policy.ruleset, replicas, purposes])))
+}
+
+fn digest_governing_service(review: &Review, model: &Workload) -> String {
+    let mut services = Vec::new();
+    for lookup in model.references.iter().filter(|lookup| lookup.kind() == Some(&Kind::SERVICE)) {
+        services.extend(review.surroundings.look(lookup).found().into_iter().flatten().map(|service| &service["spec"]));
+    }
+    format!("{:.8}", digest(&json!(services)))
+}
+
+/// Digests the governing Service with those that expose the workload; `None` if the Services were not listed.
+fn digest_exposed_services(review: &Review, object: &Value, model: &Workload) -> Option<String> {
+    let listed = match review.surroundings.look(&Lookup::All(&Kind::SERVICE, model.object.namespace.clone())) {
+        Seen::Found(services) => services,
+        Seen::Absent => &[],
+        Seen::Unknown(_) => return None,
+    };
+    let exposing: Vec<&Value> =
+        listed.iter().filter(|service| exposes(service, object)).map(|service| &service["spec"]).collect();
+    Some(format!("{:.8}", digest(&json!([digest_governing_service(review, model), exposing]))))
+}
