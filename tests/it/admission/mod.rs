@@ -1,5 +1,6 @@
 //! What the engine answers to admission requests, without an API server, and the server that carries the answers.
 
+mod bounded;
 mod bounds;
 mod brief;
 mod brought_back;
@@ -24,6 +25,7 @@ mod plans;
 mod pods;
 mod quotas;
 mod ratchet;
+mod recorded_findings;
 mod resilient;
 mod scheduling;
 mod secrets;

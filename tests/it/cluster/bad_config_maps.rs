@@ -1,4 +1,4 @@
-//! ConfigMaps that ruleset 0.6 refuses or warns of, sent by the real tools.
+//! ConfigMaps that the webhook refuses or warns of, sent by the real tools.
 
 use serde_json::{Value, json};
 
@@ -27,8 +27,14 @@ fn install(webhook: &Webhook, name: &str, tool: Tool, objects: &[Value]) -> Stri
     namespace
 }
 
+/// Changes the stored ConfigMap `cart` as `kubectl patch` and `kubectl edit` do.
+fn patch(webhook: &Webhook, namespace: &str, data: &Value) -> Ran {
+    let patch = json!({"data": data}).to_string();
+    webhook.cluster.kubectl(&["patch", "configmap", "cart", "-n", namespace, "--type=merge", "-p", &patch], "")
+}
+
 #[track_caller]
-fn assert_answer(ran: &Ran, is_admitted: bool, texts: &[&str]) {
+pub(super) fn assert_answer(ran: &Ran, is_admitted: bool, texts: &[&str]) {
     assert_eq!(ran.ok, is_admitted, "{}", ran.stderr);
     assert!(texts.iter().all(|text| ran.stderr.contains(text)), "{texts:?} in {}", ran.stderr);
 }
@@ -43,13 +49,46 @@ fn a_line_that_a_restart_would_not_survive_is_refused() {
         assert_answer(&edit(tool, "maxmemory 900mb\nmaxmemory-polcy noeviction"), false, &["`maxmemory-policy`"]);
     }
     for tool in [Tool::ClientSide, Tool::ServerSide, Tool::Replace] {
-        assert_answer(&edit(tool, "maxmemory 4gb"), false, &["4gb", "2Gi", "raise the limit first"]);
-        assert_answer(&edit(tool, "maxmemory 0"), false, &["0 is unlimited", "raise the limit first"]);
+        assert_answer(&edit(tool, "maxmemory 4gb"), true, &["4gb", "2Gi", "will be denied unless it raises the limit"]);
+        assert_answer(&edit(tool, "maxmemory 0"), true, &["0 is unlimited"]);
+        edit(tool, "maxmemory 900mb").done();
     }
     assert_answer(&edit(Tool::ClientSide, "maxmemory 1800mb"), true, &["will be denied unless it raises the limit"]);
     assert_answer(&edit(Tool::ClientSide, "maxmemory 900mb\nof-tomorrow 1"), true, &["may refuse of-tomorrow"]);
     assert_answer(&edit(Tool::ClientSide, ""), true, &["that restarts loads this ConfigMap"]);
     assert_answer(&edit(Tool::Flux, "maxmemory 4gb"), true, &["4gb", "2Gi"]);
+}
+
+#[test]
+fn an_edit_after_which_the_server_would_start_unbounded_or_not_at_all_is_refused() {
+    let Some(webhook) = resilient("workload") else { return };
+    let namespace = install(webhook, "bad-edits", Tool::ClientSide, &release("maxmemory 900mb"));
+    let edit = |lines| patch(webhook, &namespace, &release(lines)[0]["data"]);
+    assert_answer(&edit("maxmemory 4gb"), false, &["4gb", "2Gi", "raise the limit first"]);
+    assert_answer(&edit("maxmemory 2000mb"), false, &["2000mb", "2Gi", "raise the limit first"]);
+    assert_answer(&edit("maxmemory 0"), false, &["0 is unlimited"]);
+    assert_answer(&edit(""), false, &["maxmemory-missing", "keep the maxmemory line"]);
+    let renamed = json!({"redis.conf": null, "cart.conf": "maxmemory 900mb"});
+    assert_answer(&patch(webhook, &namespace, &renamed), false, &["file-missing"]);
+    assert_answer(&edit("maxmemory 800mb\ntimeout 300"), true, &[]);
+
+    // An apply may go on to name the new key in the workload.
+    let mut applied = release("").remove(0);
+    applied["data"] = json!({"cart.conf": "maxmemory 900mb"});
+    assert_answer(&send(webhook.cluster, Tool::ClientSide, &namespace, &[applied]), true, &["file-missing"]);
+}
+
+#[test]
+fn ruleset_0_6_refuses_only_an_edit_to_a_maxmemory_of_zero_or_the_limit() {
+    let Some(cluster) = super::webhook::with_controllers("edits under ruleset 0.6") else { return };
+    let webhook = Webhook::start(cluster, "edits-0-6", &["--profile=resilient", "--ruleset=0.6"]);
+    let namespace = install(&webhook, "bad-edits-before", Tool::ClientSide, &release("maxmemory 900mb"));
+    for (lines, is_admitted) in
+        [("maxmemory 4gb", false), ("maxmemory 0", false), ("maxmemory 2000mb", true), ("", true)]
+    {
+        assert_answer(&patch(&webhook, &namespace, &release(lines)[0]["data"]), is_admitted, &["maxmemory"]);
+    }
+    assert_answer(&send(cluster, Tool::ClientSide, &namespace, &release("maxmemory 4gb")[..1]), true, &["4gb"]);
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 mod audit;
 mod bad_config_maps;
+mod bounded;
 mod certificates;
 mod claims;
 mod condition_cost;

@@ -1,6 +1,6 @@
 //! A seeded walk through releases: it edits a ConfigMap, restarts, changes checksums and limits, and applies exported
-//! manifests, alone and beside another mutating webhook. After each step the Pods have a maxmemory that fits their limit,
-//! and the same request again stores the same workloads.
+//! manifests, alone and beside another mutating webhook. It shuffles the objects of each release. After each step the Pods
+//! have a maxmemory that fits their limit, and the same request again stores the same workloads.
 
 use std::sync::OnceLock;
 
@@ -54,11 +54,13 @@ enum Change {
     RaiseBoth,
     /// An apply of copies of the stored workloads, with twice the limit.
     Export,
+    /// A release whose ConfigMap has no password.
+    DropPassword,
 }
 
 /// Each sequence ends with a ConfigMap that fits.
-const SEQUENCES: [&[Change]; 5] = {
-    use Change::{Edit, Export, RaiseBoth, Release, Restart};
+const SEQUENCES: [&[Change]; 6] = {
+    use Change::{DropPassword, Edit, Export, RaiseBoth, Release, Restart};
     use Maxmemory::{AboveLimit, Fitting, Unset, Zero};
     [
         &[Release(Unset), Edit(AboveLimit), Restart, Release(AboveLimit), Edit(Fitting)],
@@ -66,15 +68,16 @@ const SEQUENCES: [&[Change]; 5] = {
         &[Release(Fitting), Edit(Zero), Restart, Edit(Unset)],
         &[Release(Unset), Export],
         &[RaiseBoth],
+        &[DropPassword, Release(Fitting)],
     ]
 };
 
-/// Starts a webhook with the whole profile `resilient` and ruleset 0.6, once for each `writeTo`.
+/// Starts a webhook with the whole profile `resilient` and ruleset 0.7, once for each `writeTo`.
 pub(super) fn resilient(write_to: &str) -> Option<&'static Webhook> {
     static WEBHOOKS: [OnceLock<Webhook>; 2] = [OnceLock::new(), OnceLock::new()];
     let cluster = with_controllers("the walk of releases")?;
     Some(WEBHOOKS[usize::from(write_to == "pods")].get_or_init(|| {
-        let arguments = ["--ruleset=0.6", "--profile=resilient", "--write-to", write_to];
+        let arguments = ["--ruleset=0.7", "--profile=resilient", "--write-to", write_to];
         let webhook = Webhook::start(cluster, &format!("releases-{write_to}"), &arguments);
         webhook.await_index();
         webhook
@@ -90,6 +93,8 @@ struct Walk {
     limit: u64,
     maxmemory: Option<u64>,
     checksum: usize,
+    has_password: bool,
+    random: Random,
     /// The workloads after the last step.
     stored: Vec<Value>,
 }
@@ -98,7 +103,8 @@ impl Walk {
     fn config_map(&self) -> Value {
         let mut config_map = without_namespace(BOUNDED).remove(0);
         let line = self.maxmemory.map(|size| format!("maxmemory {size}mb\n")).unwrap_or_default();
-        config_map["data"]["redis.conf"] = json!(format!("save \"\"\n{line}"));
+        let password = if self.has_password { "requirepass only-for-the-walk\n" } else { "" };
+        config_map["data"]["redis.conf"] = json!(format!("save \"\"\n{password}{line}"));
         config_map
     }
 
@@ -113,6 +119,7 @@ impl Walk {
             template["spec"]["nodeName"] = json!("node");
         }
         let server = &mut template["spec"]["containers"][0];
+        server["args"] = json!(["--timeout", "300"]);
         server["resources"]["requests"]["memory"] = json!("256Mi");
         server["resources"]["limits"]["memory"] = json!(format!("{}Mi", self.limit));
         server["volumeMounts"].as_array_mut().unwrap().truncate(1);
@@ -146,9 +153,36 @@ impl Walk {
         exports
     }
 
-    fn release(&self, workloads: &[Value]) -> Ran {
-        let service = without_namespace(BOUNDED).remove(1);
-        send(self.cluster, self.tool, &self.namespace, &[&[self.config_map(), service], workloads].concat())
+    /// Returns the objects of a release in a random order. Helm sorts them again.
+    fn shuffle_release(&mut self, change: Change) -> Vec<Value> {
+        let mut objects = if change == Change::Export { self.exports() } else { self.workloads() };
+        for last in (1..objects.len()).rev() {
+            objects.swap(last, self.random.below(last + 1));
+        }
+        let place = match change {
+            // Each of these faults shows in one order only.
+            _ if self.stored.is_empty() => objects.len(),
+            Change::RaiseBoth | Change::DropPassword => 0,
+            _ => self.random.below(objects.len() + 1),
+        };
+        objects.insert(place, self.config_map());
+        objects.insert(self.random.below(objects.len() + 1), without_namespace(BOUNDED).remove(1));
+        objects
+    }
+
+    /// Checks that no rollout loads a ConfigMap that has lost its password.
+    fn drop_password(&mut self, step: usize) {
+        (self.has_password, self.checksum) = (false, step);
+        let objects = self.shuffle_release(Change::DropPassword);
+        let ran = send(self.cluster, self.tool, &self.namespace, &objects);
+        assert!(!ran.ok && ran.stderr.contains("auth-missing"), "{}: {}", self.namespace, ran.stderr);
+        self.restart(step);
+        let stored = self.read().1;
+        for ((subject, before), after) in self.subjects.iter().zip(&self.stored).zip(&stored) {
+            // A later webhook changes the Pod template, so the record of its rollout no longer fits.
+            assert!(before["spec"] == after["spec"] || subject.name.starts_with("then"), "{after:#}");
+        }
+        (self.has_password, self.stored) = (true, stored);
     }
 
     fn restart(&self, step: usize) -> Ran {
@@ -179,29 +213,35 @@ impl Walk {
             Change::RaiseBoth => (self.limit, self.maxmemory) = (self.limit * 4, Some(self.limit * 3 / 2)),
             Change::Export => self.limit *= 2,
             Change::Restart => {}
+            Change::DropPassword => return self.drop_password(step),
         }
         if matches!(change, Change::Release(_) | Change::RaiseBoth) {
             self.checksum = step;
         }
-        let workloads = if change == Change::Export { self.exports() } else { self.workloads() };
-        let request = || if change == Change::Restart { self.restart(step) } else { self.release(&workloads) };
+        let objects = self.shuffle_release(change);
+        let request = || match change {
+            Change::Restart => self.restart(step),
+            _ => send(self.cluster, self.tool, &self.namespace, &objects),
+        };
         let name = format!("{}, step {step}, {change:?}", self.namespace);
-
-        let first = request();
-        let (config, stored) = self.read();
-        let is_kubectl = matches!(self.tool, Tool::ClientSide | Tool::ServerSide);
+        let is_sorted = change == Change::Restart || matches!(self.tool, Tool::Helm3 | Tool::Helm4);
+        let mut before_config_map = objects.iter().take_while(|object| object["kind"] != "ConfigMap");
+        let is_config_late = !is_sorted && before_config_map.any(|object| object["apiVersion"] == "apps/v1");
         let is_bad = self.maxmemory.is_some_and(|size| size == 0 || size > self.limit);
-        if change == Change::RaiseBoth && is_kubectl {
-            assert!(first.stderr.contains("raise the limit first"), "{name}: {}", first.stderr);
-        } else {
-            assert!(first.ok || is_bad, "{name}: {}", first.stderr);
+
+        // A workload that is sent first is judged with the ConfigMap as it was, or without it.
+        let mut first = request();
+        if !first.ok && is_config_late && !is_bad {
+            first = request();
         }
+        assert!(first.ok || is_bad, "{name}: {}", first.stderr);
+        let (config, stored) = self.read();
         for (index, workload) in stored.iter().enumerate() {
             let rolled_out = self.stored.get(index).is_none_or(|before| before["spec"] != workload["spec"]);
             let (maxmemory, limit) = (find_maxmemory(workload, &config), find_limit(workload));
             let fits = maxmemory.is_some_and(|size| size > 0 && size * 4 <= limit * 3);
-            // Only a removed line, or another tool's ConfigMap, may wait for the rollout that judges it.
-            let may_wait = !rolled_out && (!is_kubectl || maxmemory.is_none());
+            // A ConfigMap waits for the rollout that judges it, but no new server may start without a maxmemory.
+            let may_wait = !self.stored.is_empty() && (!rolled_out || is_config_late);
             assert!(fits || may_wait, "{name}: {maxmemory:?} under {limit}Mi in {workload:#}");
             // No request of Helm 3 shows that its manifest has the stored mark, so there a copy takes the values over.
             let follows_limit = change == Change::Export && self.tool != Tool::Helm3;
@@ -250,12 +290,22 @@ fn walk(tool: Tool, write_to: &str) {
             subject.other_hook.map(|again| OtherHook::setting_request(cluster, &namespace, subject.name, again)),
         );
     }
-    let mut walk =
-        Walk { cluster, namespace, tool, subjects, limit: 1024, maxmemory: None, checksum: 0, stored: Vec::new() };
-    let (mut random, mut sequences) = (Random::for_test(tool as u64), SEQUENCES.to_vec());
+    let mut walk = Walk {
+        cluster,
+        namespace,
+        tool,
+        subjects,
+        limit: 1024,
+        maxmemory: None,
+        checksum: 0,
+        has_password: true,
+        random: Random::for_test(tool as u64),
+        stored: Vec::new(),
+    };
+    let mut sequences = SEQUENCES.to_vec();
     let mut changes = vec![Change::Release(Maxmemory::Unset)];
     while !sequences.is_empty() {
-        changes.extend(sequences.swap_remove(random.below(sequences.len())));
+        changes.extend(sequences.swap_remove(walk.random.below(sequences.len())));
         changes.dedup();
     }
     // After a copy that took the request over, the plain manifest lowers it, which is denied while a Pod has no node.

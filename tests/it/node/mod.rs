@@ -6,6 +6,7 @@
 mod adopt;
 mod budgets;
 mod charts;
+mod deployments;
 mod drills;
 mod gradual;
 mod guard;

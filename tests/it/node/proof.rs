@@ -190,7 +190,7 @@ fn no_config_map_lifts_maxmemory_above_the_limit() {
     shell("redis-cli set first here", "").done();
 
     let update = list(&without_namespace(BOUNDED_UPDATE));
-    let by_hand = cluster.kubectl(&["apply", "-n", &namespace, "-f", "-"], &update);
+    let by_hand = cluster.kubectl(&["apply", "--field-manager=kubectl-edit", "-n", &namespace, "-f", "-"], &update);
     assert!(!by_hand.ok && by_hand.stderr.contains("raise the limit first"), "{}", by_hand.stderr);
     cluster.kubectl(&["apply", "--field-manager=argocd-controller", "-n", &namespace, "-f", "-"], &update).done();
     cluster.kubectl(&["rollout", "restart", "statefulset/cart", "-n", &namespace], "").done();

@@ -90,12 +90,12 @@ fn index() -> String {
                     how to silence the rule.\n\n\
                     The table gives each profile's action under the newest [ruleset](../rulesets.md), for findings of the \
                     severity named.\nA rule after 0.1 neither denies nor patches until you name its ruleset, with two \
-                    exceptions: a policy without a ruleset\nenforces the rules that it names, and `resilient` limits output \
+                    exceptions: a policy without a ruleset\nenforces the rules that it names, and `bounded` and `resilient` limit output \
                     buffers under any ruleset.\n\n\
-                    | rule | ruleset | severity | baseline | production | cache | resilient | what is wrong |\n\
-                    |---|---|---|---|---|---|---|---|\n"
+                    | rule | ruleset | severity | baseline | production | cache | resilient | bounded | what is wrong |\n\
+                    |---|---|---|---|---|---|---|---|---|\n"
         .to_owned();
-    let profiles = ["baseline", "production", "cache", "resilient"].map(profile);
+    let profiles = ["baseline", "production", "cache", "resilient", "bounded"].map(profile);
     for rule in rules::all() {
         let action = |policies: &Policies| {
             let (action, otherwise) = policies.of(&Target::namespace("")).action(rule.id, rule.severity);

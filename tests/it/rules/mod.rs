@@ -1,5 +1,6 @@
 //! What the rules say: each on its own example, all of them on whole releases, and the files that are written from them.
 
+mod answers;
 mod dated_facts;
 pub(crate) mod down;
 mod dragonfly;

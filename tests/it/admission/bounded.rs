@@ -1,0 +1,145 @@
+//! The profile `bounded`: the values and findings of `resilient`, and few denials.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use plimsoll::engine::Verdict;
+use plimsoll::kubernetes::Snapshot;
+use plimsoll::policy::Action;
+use serde_json::{Value, json};
+
+use crate::support::namespace::{Namespace, without_record};
+use crate::support::operators::edited;
+use crate::support::plans::policies_of;
+use crate::support::releases::{Release, documents, own_cases, own_releases, rendered_charts};
+
+/// A server without a password, a volume or a maxmemory.
+const PLAIN: &str = "{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: cart, namespace: shop}, spec: {\
+    selector: {matchLabels: {app: cart}}, template: {metadata: {labels: {app: cart}}, spec: {containers: [\
+    {name: redis, image: 'redis:7.4.11', resources: {limits: {memory: 1Gi}}}]}}}}";
+
+pub(super) fn namespace_with(profile: &str, neighbours: &[Value]) -> Namespace {
+    Namespace {
+        policies: policies_of(&json!({"extends": profile, "ruleset": "0.7"}))
+            .at("2026-06-01T00:00:00Z".parse().unwrap()),
+        snapshot: Snapshot::complete(&neighbours.iter().cloned().map(Arc::new).collect::<Vec<_>>()),
+        ..Namespace::with_all_rules("baseline")
+    }
+}
+
+pub(super) fn list_denied(verdict: &Verdict) -> Vec<&str> {
+    let denied = verdict.judged.iter().filter(|judged| judged.action == Action::Deny);
+    denied.map(|judged| judged.finding.rule.as_str()).collect()
+}
+
+fn with_server(change: &str) -> Value {
+    let mut object = documents(PLAIN).remove(0);
+    let server = &mut object["spec"]["template"]["spec"]["containers"][0];
+    *server = edited(server, change);
+    object
+}
+
+/// Returns a server that names no memory, with its data on this volume.
+fn without_memory_on(volume: &str) -> Value {
+    let object = with_server("{resources: null, volumeMounts: [{name: data, mountPath: /data}]}");
+    edited(&object, &format!("spec: {{template: {{spec: {{volumes: [{{name: data, {volume}}}]}}}}}}"))
+}
+
+fn claim(name: &str, change: &str) -> Value {
+    let metadata = json!({"name": name, "namespace": "shop", "creationTimestamp": "2026-05-31T23:59:00Z"});
+    edited(&json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": metadata, "spec": {}}), change)
+}
+
+fn assert_same_as_resilient(releases: &[Release]) {
+    for release in releases {
+        let objects = release.objects();
+        let (neighbours, workloads): (Vec<Value>, Vec<Value>) =
+            objects.into_iter().partition(|it| it["apiVersion"] == "v1");
+        let [mut bounded, mut resilient] = ["bounded", "resilient"].map(|profile| namespace_with(profile, &neighbours));
+        for workload in &workloads {
+            let found = [&bounded, &resilient].map(|namespace| {
+                let findings = namespace.judge(workload).into_iter().map(|judged| judged.finding);
+                findings.map(|it| (it.rule.to_string(), it.subject, it.severity)).collect::<BTreeSet<_>>()
+            });
+            assert_eq!(found[0], found[1], "{}", release.name);
+            let [(lenient, few), (strict, all)] = [&mut bounded, &mut resilient].map(|it| it.apply(workload, None));
+            assert_eq!(without_record(&lenient), without_record(&strict), "{}", release.name);
+            assert!(list_denied(&few).iter().all(|rule| list_denied(&all).contains(rule)), "{}", release.name);
+        }
+    }
+}
+
+#[test]
+fn it_has_the_values_and_findings_of_resilient() {
+    assert_same_as_resilient(&[own_releases(), own_cases()].concat());
+}
+
+#[test]
+fn public_charts_get_the_values_and_findings_of_resilient() {
+    assert_same_as_resilient(&rendered_charts("public_charts_get_the_values_and_findings_of_resilient"));
+}
+
+#[test]
+fn it_denies_only_a_server_that_has_no_bound_or_can_not_work() {
+    for (change, denied) in [
+        ("{}", &[][..]),
+        ("args: [--appendonly, 'yes']", &[]),
+        ("resources: null", &["maxmemory-missing", "memory-limit-missing"]),
+        ("args: [--maxmemory, 1gb]", &["maxmemory-above-ratio"]),
+        ("args: [--maxmemory, 1Gi]", &["config-not-accepted"]),
+    ] {
+        let verdict = namespace_with("bounded", &[]).apply(&with_server(change), None).1;
+        assert_eq!(list_denied(&verdict), denied, "{change}");
+    }
+    let warnings = namespace_with("bounded", &[]).apply(&with_server("{}"), None).1.warnings.concat();
+    assert!(warnings.contains("auth-missing") && warnings.contains("storage-ephemeral"), "{warnings}");
+}
+
+#[test]
+fn a_recovery_is_never_refused() {
+    let on_claim = without_memory_on("persistentVolumeClaim: {claimName: data}");
+    let mut of_template = with_server("{resources: null, volumeMounts: [{name: data, mountPath: /data}]}");
+    of_template["spec"]["volumeClaimTemplates"] = json!([{"metadata": {"name": "data"}}]);
+    for (workload, claim) in [
+        (&of_template, claim("data-cart-0", "{}")),
+        (&on_claim, claim("data", "{metadata: {creationTimestamp: '2026-01-01T00:00:00Z'}, status: {phase: Bound}}")),
+        (&on_claim, claim("data", "metadata: {annotations: {volume.kubernetes.io/selected-node: one}}")),
+        (&on_claim, claim("data", "metadata: {labels: {velero.io/restore-name: monday}}")),
+        (&on_claim, claim("data", "spec: {dataSource: {kind: VolumeSnapshot, name: monday}}")),
+        (&on_claim, claim("data", "spec: {volumeName: pvc-0b1c}")),
+    ] {
+        let verdict = namespace_with("bounded", std::slice::from_ref(&claim)).apply(workload, None).1;
+        assert_eq!(verdict.denial, None, "{claim}");
+        assert!(verdict.warnings.concat().contains("only warnings"), "{:?}", verdict.warnings);
+        assert!(namespace_with("resilient", &[claim]).apply(workload, None).1.denial.is_some());
+    }
+}
+
+#[test]
+fn a_new_server_whose_volume_only_may_hold_data_is_refused_until_it_is_adopted() {
+    let selecting = claim("data", "spec: {selector: {matchLabels: {app: cart}}}");
+    for volume in ["hostPath: {path: /srv/cart}", "persistentVolumeClaim: {claimName: data}"] {
+        let mut namespace = namespace_with("bounded", std::slice::from_ref(&selecting));
+        let mut workload = without_memory_on(volume);
+        workload["spec"]["template"]["spec"]["containers"][0]["resources"] = json!({"limits": {"memory": "1Gi"}});
+        assert_eq!(list_denied(&namespace.apply(&workload, None).1), ["maxmemory-missing"], "{volume}");
+        let adopted = edited(&workload, "metadata: {annotations: {plimsoll.dev/adopt: 'true'}}");
+        let (stored, verdict) = namespace.apply(&adopted, None);
+        assert!(verdict.denial.is_none() && stored["spec"].to_string().contains("481mb"), "{verdict:?}");
+    }
+}
+
+#[test]
+fn a_declared_cache_is_patched_and_not_denied_for_losing_its_data() {
+    let cache = edited(
+        &with_server("args: [--requirepass, only-an-example]"),
+        "metadata: {annotations: {plimsoll.dev/purpose: cache}}",
+    );
+    for profile in ["production", "resilient", "bounded"] {
+        let (stored, verdict) = namespace_with(profile, &[]).apply(&cache, None);
+        assert_eq!(verdict.denial, None, "{profile}");
+        assert!(stored["spec"].to_string().contains(r#""--save","""#), "{profile}: {stored}");
+    }
+    let (stored, _) = namespace_with("bounded", &[]).apply(&with_server("{}"), None);
+    assert!(!stored["spec"].to_string().contains("--save"), "{stored}");
+}
