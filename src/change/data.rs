@@ -3,7 +3,9 @@
 use crate::engine::WeighedFinding;
 use crate::kubernetes::json;
 use crate::report::{Change, ChangeKind, DataOutcome};
-use crate::rules::{self, ChangeHarm, DataFate, LastingVolume, Readability, Scene, Severity, Succession};
+use crate::rules::{
+    self, BusProtection, ChangeHarm, DataFate, LastingVolume, Readability, Scene, Severity, Succession,
+};
 use crate::workload::Topology;
 
 /// Adds the worst outcome for the data of the workload's servers.
@@ -45,6 +47,9 @@ pub(super) fn add_data(change: &mut Change, scene: &Scene) {
 /// Names the missing proof that a server loads the files which it keeps.
 fn find_doubt(scene: &Scene, succession: &Succession) -> Option<&'static str> {
     let DataFate::Loaded(home) = &succession.fate else { return None };
+    if scene.find_refused_bus(succession.new?).is_some_and(|bus| bus.cause != BusProtection::PerhapsByDefault) {
+        return Some("the new server does not start");
+    }
     if scene.find_readability(succession.new?).is_some_and(|readability| readability != Readability::Readable) {
         return Some("it is unknown whether the new image reads the old one's file format");
     }

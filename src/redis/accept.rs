@@ -1,11 +1,13 @@
 //! What the releases that a server may be make of one directive: some may take it, some refuse it.
 
+use super::additions::Addition;
 use super::line::{Quotes, split_line_as};
 use super::loaded::ProblemKind;
+use super::malformed::{is_keyword, is_malformed};
 use super::refused::Refused;
 use super::server::{Knowledge, ModuleDirective, Server};
 use super::value;
-use super::versions::{Directive, ModuleNames, Releases, directives};
+use super::versions::{Directive, ModuleNames, Releases, directive_name, directives};
 
 /// Who is asked.
 pub(crate) struct TargetServer<'a> {
@@ -32,6 +34,8 @@ pub(crate) enum Accepted {
     Own(&'static Directive, Vec<Vec<u8>>),
     /// One of a module's.
     OfModule(Vec<Vec<u8>>),
+    /// One that a release without a table has added, by the name that we use.
+    Added(&'static str, Vec<Vec<u8>>),
     /// A name that sets nothing.
     Nothing,
 }
@@ -45,6 +49,16 @@ impl Answer {
             _ => format!("{}, unless a newer release takes more", refused.message),
         };
         self.needs_newer_release = true;
+    }
+
+    /// Accepts a line that the server's release has added, or else names the releases that take it.
+    fn allow_for_addition(&mut self, server: &Server, addition: &Addition, words: Vec<Vec<u8>>) {
+        if server.has(addition) {
+            self.accepted = Some(Accepted::Added(addition.name, words));
+            self.refused = None;
+        } else if let Some(refused) = &mut self.refused {
+            refused.message = format!("this line is known only from {addition}");
+        }
     }
 }
 
@@ -68,13 +82,13 @@ impl TargetServer<'_> {
             for (group, splits) in groups {
                 if !group.is_empty() {
                     let read = read_words(directive, &words, splits);
-                    may_be_newer |= read.as_ref().is_err_and(|refused| refused.kind == ProblemKind::Value)
-                        && value::may_be_newer(&directive.kind, &words);
+                    may_be_newer |= read.is_err() && !is_malformed(&directive.kind, &words);
                     answers.add(group, read.map(|words| Accepted::Own(directive, words)));
                 }
             }
         }
-        may_be_newer |= known.is_empty() && !words.is_empty() && value::is_keyword(name.as_bytes());
+        may_be_newer |= known.is_empty() && !words.is_empty() && is_keyword(name.as_bytes());
+        let added = Addition::find(directive_name(name), &words).map(|addition| (addition, words.clone()));
         let unknown = self.among.without(known);
         if !unknown.is_empty() {
             self.ask_those_that_know_no_such(name, words, unknown, &mut answers);
@@ -86,6 +100,9 @@ impl TargetServer<'_> {
         }
         if may_be_newer && !self.server.has_tables {
             answer.allow_for_newer_release();
+        }
+        if let Some((addition, words)) = added {
+            answer.allow_for_addition(self.server, addition, words);
         }
         answer
     }

@@ -1,4 +1,4 @@
-//! Directives that are valid alone, and with which together every version of a server or Sentinel exits at its start.
+//! Directives that are valid alone, and with which together every known version of a server or Sentinel exits at its start.
 //!
 //! A value with a placeholder may be anything, and its line may be absent, so it conflicts with nothing.
 
@@ -15,6 +15,14 @@ pub(crate) struct Conflict<'a> {
     /// The fault, to follow the directive's name.
     pub(crate) reason: &'static str,
     pub(crate) remedy: &'static str,
+    /// True if the lines could work together, so that a newer release may allow them.
+    pub(crate) may_be_lifted: bool,
+}
+
+impl Conflict<'_> {
+    fn liftable(self) -> Self {
+        Self { may_be_lifted: true, ..self }
+    }
 }
 
 /// Finds the first conflict among the lines that were read.
@@ -23,7 +31,7 @@ pub(crate) fn find_conflict(loaded: &Loaded) -> Option<Conflict<'_>> {
 }
 
 fn at<'a>(loaded: &'a Loaded, name: &str, reason: &'static str, remedy: &'static str) -> Option<Conflict<'a>> {
-    Some(Conflict { line: loaded.last(name)?, reason, remedy })
+    Some(Conflict { line: loaded.last(name)?, reason, remedy, may_be_lifted: false })
 }
 
 /// Returns the first word of the line that wins; empty if there is none.
@@ -69,13 +77,14 @@ fn in_tls(loaded: &Loaded) -> Option<Conflict<'_>> {
         return None;
     }
     if for_peers.is_some() {
-        return at(loaded, switch, "needs a CA to verify peers", "set tls-ca-cert-file");
+        return at(loaded, switch, "needs a CA to verify peers", "set tls-ca-cert-file").map(Conflict::liftable);
     }
     let clients = first(loaded, "tls-auth-clients");
     if clients.eq_ignore_ascii_case(b"no") || has_placeholder(clients) {
         return None;
     }
     at(loaded, switch, "needs a CA to verify clients", "set tls-ca-cert-file, or `tls-auth-clients no`")
+        .map(Conflict::liftable)
 }
 
 fn in_users(loaded: &Loaded) -> Option<Conflict<'_>> {
@@ -84,7 +93,7 @@ fn in_users(loaded: &Loaded) -> Option<Conflict<'_>> {
     if file.is_empty() || has_placeholder(file) || names.all(|name| has_placeholder(name.bytes())) {
         return None;
     }
-    at(loaded, "aclfile", "excludes `user` lines", "move the `user` lines into the ACL file")
+    at(loaded, "aclfile", "excludes `user` lines", "move the `user` lines into the ACL file").map(Conflict::liftable)
 }
 
 fn in_cluster(loaded: &Loaded) -> Option<Conflict<'_>> {
@@ -93,7 +102,8 @@ fn in_cluster(loaded: &Loaded) -> Option<Conflict<'_>> {
     }
     let master = first(loaded, "replicaof");
     if !master.is_empty() && !master.eq_ignore_ascii_case(b"no") && !has_placeholder(master) {
-        return at(loaded, "replicaof", "is not allowed in a Cluster", "remove it, and use CLUSTER REPLICATE");
+        return at(loaded, "replicaof", "is not allowed in a Cluster", "remove it, and use CLUSTER REPLICATE")
+            .map(Conflict::liftable);
     }
     let name = if is_yes(loaded, "tls-cluster") { "tls-port" } else { "port" };
     match (port(loaded, name)?, port(loaded, "cluster-port")?) {

@@ -1,7 +1,8 @@
 //! Which server an image holds, by its name and tag: only names that are known to be their makers' say so.
 
+use super::refused::has_placeholder;
 use super::server::{Numbers, Server};
-use super::versions::Product;
+use super::versions::{Product, Releases, Version};
 
 /// Folders of Docker Hub's own images, in whose place a mirror may put its own.
 const HUB: [&str; 8] = [
@@ -52,18 +53,60 @@ impl Server {
     /// The server of an image, as a container names it.
     #[must_use]
     pub fn of_image(image: &str) -> Self {
+        Self::of_image_among(image, Releases::all())
+    }
+
+    /// The same, if only the `known` releases had a table.
+    pub(super) fn of_image_among(image: &str, known: Releases) -> Self {
         let image = read_image(image);
-        let Some((product, maker)) = maker(&image) else { return Self::unknown() };
-        let numbers = image.tag.and_then(read_numbers);
-        match (maker, numbers) {
-            (Maker::Private, _) => Self::unknown(),
-            (_, None) => Self::of_product(product),
-            (Maker::Stack, Some(numbers)) => Self::of_version(product, Numbers { patch: None, ..numbers }),
+        let Some((product, maker)) = maker(&image).filter(|(_, maker)| *maker != Maker::Private) else {
+            let mut server = Self::unknown();
+            server.releases = known;
+            return server;
+        };
+        let own = known.and(Releases::which(|release| release.product == product));
+        match (maker, image.tag.and_then(read_numbers)) {
+            (_, None) => Self::of_product(own),
+            (Maker::Stack, Some(numbers)) => Self::of_version(own, product, Numbers { patch: None, ..numbers }),
             (Maker::Official, Some(numbers)) if product == Product::Redis => {
-                Self::of_version(product, numbers).with_bundled_modules()
+                Self::of_version(own, product, numbers).with_bundled_modules()
             }
-            (_, Some(numbers)) => Self::of_version(product, numbers),
+            (_, Some(numbers)) => Self::of_version(own, product, numbers),
         }
+    }
+}
+
+/// Whether an image holds a given release or a later one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Reaches {
+    Always,
+    /// Its tag can mean earlier and later releases.
+    ByMovingTag,
+    /// It is private, and its tag has the numbers of such a release.
+    IfNumberedAlike,
+    /// It does not, or nothing says so.
+    Never,
+}
+
+/// Tells whether an image holds this release of Redis or a later one.
+pub(crate) fn reaches_redis(name: &str, release: Version) -> Reaches {
+    let image = read_image(name);
+    let Some((Product::Redis, maker)) = maker(&image) else { return Reaches::Never };
+    // Redis Stack ended with 7.4, and Bitnami's archive with 8.2.
+    if maker == Maker::Stack || image.folders.contains(&"bitnamilegacy") || has_placeholder(name.as_bytes()) {
+        return Reaches::Never;
+    }
+    // A release candidate counts as its release.
+    let numbers = image.tag.and_then(|tag| read_numbers(tag.split('-').next()?));
+    let [major, ..] = release;
+    match (maker, numbers.map(Numbers::span)) {
+        (Maker::Private, Some([first, _])) if first >= release && first.starts_with(&[major]) => {
+            Reaches::IfNumberedAlike
+        }
+        (Maker::Private, _) => Reaches::Never,
+        (_, Some([first, _])) if first >= release => Reaches::Always,
+        (_, Some([_, last])) if last < release => Reaches::Never,
+        _ => Reaches::ByMovingTag,
     }
 }
 

@@ -16,12 +16,13 @@ use super::line::{Quotes, split_line, split_line_as};
 use super::loaded::{
     Applied, FileSeen, Files, Loaded, Mode, Origin, Problem, ProblemKind, Stage, Start, Unseen, UnseenPart,
 };
+use super::malformed::is_malformed;
 use super::redacted::is_secret_directive;
 use super::refused::{Line, Refused};
 use super::sentinel;
 use super::server::Knowledge;
 use super::text::{Part, Text};
-use super::versions::{Directive, ModuleNames, Release};
+use super::versions::{Directive, ModuleNames, Release, is_directive};
 use super::word::Word;
 
 /// Bytes that a directive takes beside its words.
@@ -235,7 +236,7 @@ impl Loader<'_> {
         let follows = self.first_word("replicaof").is_some_and(|host| host != b"no");
         if self.first_word("cluster-enabled").is_some_and(|value| value == b"yes") && follows {
             let message = "replicaof is not allowed where cluster-enabled is yes";
-            self.problem(Stage::Config, ProblemKind::Conflict, None, message);
+            self.problem_of_known_releases(Stage::Config, ProblemKind::Conflict, None, message);
         }
     }
 
@@ -275,6 +276,12 @@ impl Loader<'_> {
         let refused = Refused { kind: ProblemKind::Quoting, message: message.to_owned(), certain: true };
         let is_open = |release: &Release| release.quotes == Quotes::Open;
         let words = self.asked.among.any(is_open).then(|| split_line_as(line.text, Quotes::Open).ok()).flatten();
+        if words.is_none() && !self.asked.server.has_tables && split_line_as(line.text, Quotes::Open).is_ok() {
+            // Valkey 9 has begun to take such a line, and others may follow.
+            self.has_newer_value |= self.asked.server.knowledge != Knowledge::Outside && !line.has_placeholder;
+            keep_problem(&mut self.loaded.problems, line.refuse(None, Refused { certain: false, ..refused }));
+            return None;
+        }
         let some_refuse = self.asked.among.any(|release| !is_open(release));
         if words.is_none() || (some_refuse && self.asked.server.knowledge == Knowledge::Version) {
             keep_problem(&mut self.loaded.problems, line.refuse(None, Refused { certain: words.is_none(), ..refused }));
@@ -301,6 +308,16 @@ impl Loader<'_> {
                 Ok(())
             }
             ("sentinel", _) => self.sentinel(words, line),
+            ("include", [_, _, ..]) | ("rename-command", [_, _, _, ..])
+                if !self.asked.server.has_tables && !is_malformed(&ValueKind::Text, &words) =>
+            {
+                self.has_newer_value |= self.asked.server.knowledge != Knowledge::Outside && !line.has_placeholder;
+                if name == "include" {
+                    self.unseen("", UnseenPart::Include, Some(origin));
+                }
+                let refused = Refused::arity("too many arguments, unless a newer release takes more");
+                Err(Refused { certain: false, ..refused })
+            }
             ("include" | "rename-command" | "user" | "loadmodule", _) => {
                 Err(Refused::arity("wrong number of arguments"))
             }
@@ -315,12 +332,14 @@ impl Loader<'_> {
         if answer.needs_newer_release && !line.has_placeholder {
             match &answer.refused {
                 Some(refused) if refused.kind == ProblemKind::UnknownDirective => self.has_newer_name = true,
+                None if !is_directive(name) => self.has_newer_name = true,
                 _ => self.has_newer_value = true,
             }
         }
         match answer.accepted {
             Some(Accepted::Own(directive, words)) => self.take(directive, words, origin)?,
             Some(Accepted::OfModule(words)) => self.apply(Cow::Owned(name.to_owned()), words, origin),
+            Some(Accepted::Added(name, words)) => self.apply(Cow::Borrowed(name), words, origin),
             Some(Accepted::Nothing) | None => {}
         }
         answer.refused.map_or(Ok(()), Err)
@@ -386,7 +405,7 @@ impl Loader<'_> {
         let [command, to] = words.as_slice() else { return Err(Refused::arity("wrong number of arguments")) };
         if command.contains(&b'|') {
             let message = "rename-command of a subcommand crashes redis-server 7.0";
-            self.problem(Stage::Crash, ProblemKind::Value, Some(origin.clone()), message);
+            self.problem_of_known_releases(Stage::Crash, ProblemKind::Value, Some(origin.clone()), message);
             return Ok(());
         }
         self.commands.rename(command, to)?;
@@ -415,7 +434,8 @@ impl Loader<'_> {
         sentinel::check(&words, &self.loaded)?;
         if sentinel::needs_resolving(&words) {
             // Every server of 6.2 and later that was asked ends here; before, host names were resolved.
-            let is_known = self.asked.server.knowledge == Knowledge::Version;
+            let server = self.asked.server;
+            let is_known = server.knowledge == Knowledge::Version && !server.may_be_newer();
             let message = "sentinel monitor: a host name needs the line `sentinel resolve-hostnames yes`".to_owned();
             let refused = Refused { certain: is_known, ..Refused::value(message) };
             self.by_name.push(line.refuse(Some("sentinel monitor"), refused));
@@ -433,19 +453,31 @@ impl Loader<'_> {
     }
 
     fn problem(&mut self, stage: Stage, kind: ProblemKind, origin: Option<Origin>, message: &str) {
-        keep_problem(
-            &mut self.loaded.problems,
-            Problem {
-                stage,
-                kind,
-                origin,
-                line: None,
-                column: None,
-                directive: None,
-                message: message.to_owned(),
-                certain: stage != Stage::Start,
-                placeholder: false,
-            },
-        );
+        keep_problem(&mut self.loaded.problems, new_problem(stage, kind, origin, message));
+    }
+
+    /// Keeps a problem that a release after the newest table may not have.
+    fn problem_of_known_releases(&mut self, stage: Stage, kind: ProblemKind, origin: Option<Origin>, message: &str) {
+        let mut problem = new_problem(stage, kind, origin, message);
+        if self.asked.server.may_be_newer() {
+            problem.certain = false;
+            problem.message.push_str(", unless a newer release allows it");
+            self.has_newer_value |= self.asked.server.knowledge != Knowledge::Outside;
+        }
+        keep_problem(&mut self.loaded.problems, problem);
+    }
+}
+
+fn new_problem(stage: Stage, kind: ProblemKind, origin: Option<Origin>, message: &str) -> Problem {
+    Problem {
+        stage,
+        kind,
+        origin,
+        line: None,
+        column: None,
+        directive: None,
+        message: message.to_owned(),
+        certain: stage != Stage::Start,
+        placeholder: false,
     }
 }

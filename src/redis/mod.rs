@@ -5,6 +5,7 @@
 
 mod accept;
 mod acl;
+mod additions;
 mod args;
 mod budget;
 mod commands;
@@ -19,6 +20,7 @@ mod kind;
 mod line;
 mod load;
 mod loaded;
+mod malformed;
 mod memory;
 mod near_miss;
 #[cfg(test)]
@@ -38,11 +40,12 @@ mod versions;
 mod word;
 mod written;
 
+pub(crate) use self::additions::BUS_PROTECTION;
 pub(crate) use self::config_set::{SetAnswer, config_set, is_start_only};
 pub(crate) use self::conflict::{Conflict, find_conflict};
 pub(crate) use self::dated_facts::{DATED_FACTS, GoneFolder, official_release};
 pub use self::image::is_official_image;
-pub(crate) use self::image::release_of;
+pub(crate) use self::image::{Reaches, reaches_redis, release_of};
 pub use self::line::{Unbalanced, split_line};
 pub use self::load::load;
 pub(crate) use self::load::{Outcome, load_with_doubt};

@@ -1,7 +1,8 @@
 //! Which server is started: the releases that it may be, as far as anybody says.
 
+use super::additions::Addition;
 use super::args::takes_more;
-use super::versions::{ModuleNames, Options, Product, Release, Releases, Version, releases};
+use super::versions::{ModuleNames, Options, Product, Release, Releases, Version};
 
 /// Which server is started, as far as its image tells.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -15,6 +16,8 @@ pub struct Server {
     pub(crate) knowledge: Knowledge,
     /// True if every release that it may be has a table. Any other release may have more names and choices.
     pub(crate) has_tables: bool,
+    /// The product and the numbers of its tag, if it has any.
+    tagged: Option<(Product, Numbers)>,
     pub(crate) modules: Modules,
     /// Its name in messages: `Redis 7.2.4`; nothing where no version is known.
     name: Option<String>,
@@ -65,36 +68,37 @@ impl Server {
             last_patches: Releases::NONE,
             knowledge: Knowledge::Nothing,
             has_tables: false,
+            tagged: None,
             modules: Modules::Hidden,
             name: None,
             may_bake: true,
         }
     }
 
-    /// A product of which no version is known.
-    pub(crate) fn of_product(product: Product) -> Self {
-        let releases = Releases::which(|release| release.product == product);
-        Self { releases, ..Self::unknown() }.without_baked_configuration()
+    /// A product of which no version is known. `own` are its releases that have a table.
+    pub(super) fn of_product(own: Releases) -> Self {
+        Self { releases: own, ..Self::unknown() }.without_baked_configuration()
     }
 
     /// A product by its version.
-    pub(crate) fn of_version(product: Product, numbers: Numbers) -> Self {
-        let found = releases_of(product, numbers);
+    pub(super) fn of_version(own: Releases, product: Product, numbers: Numbers) -> Self {
+        let found = releases_of(own, product, numbers);
         let (knowledge, releases) = match found {
             Some(releases) => (Knowledge::Version, releases),
-            None => (Knowledge::Outside, Releases::which(|release| release.product == product)),
+            None => (Knowledge::Outside, own),
         };
         let line = Releases::which(|release| is_of_line(release, product, numbers)).and(releases);
         let name = Some(format!("{} {numbers}", product.name()));
-        let last_patches = Releases::which(|release| is_last_patch(release, product, numbers));
+        let last_patches = Releases::which(|release| is_last_patch(own, release, product, numbers)).and(own);
         Self {
             releases,
             line,
             last_patches,
             knowledge,
-            has_tables: has_tables(product, numbers),
+            has_tables: has_tables(own, product, numbers),
+            tagged: Some((product, numbers)),
             name,
-            ..Self::of_product(product)
+            ..Self::of_product(own)
         }
     }
 
@@ -124,6 +128,18 @@ impl Server {
     pub(crate) fn newest_takes_more(&self, args: &[Vec<u8>]) -> bool {
         let newest = self.releases.and(Releases::which(|release| release.options == Options::Free));
         !newest.is_empty() && takes_more(args, newest)
+    }
+
+    /// Returns true if it may be a release after the newest one that has a table.
+    pub(crate) fn may_be_newer(&self) -> bool {
+        let Some((product, numbers)) = self.tagged else { return true };
+        let [_, last] = numbers.span();
+        !self.has_tables && !self.releases.any(|release| release.product == product && last <= release.last)
+    }
+
+    /// Returns true if every release that its tag can mean has an addition.
+    pub(super) fn has(&self, addition: &Addition) -> bool {
+        self.tagged.is_some_and(|(product, numbers)| addition.is_in_all(product, numbers.span()))
     }
 
     /// What to call it in a message.
@@ -164,7 +180,7 @@ pub(crate) enum ModuleDirective {
 
 impl Numbers {
     /// Returns the first and the last version that they may stand for.
-    fn span(self) -> [Version; 2] {
+    pub(super) fn span(self) -> [Version; 2] {
         [0, u16::MAX].map(|open| [self.major, self.minor.unwrap_or(open), self.patch.unwrap_or(open)])
     }
 }
@@ -184,22 +200,24 @@ fn is_of_line(release: &Release, product: Product, numbers: Numbers) -> bool {
     release.product == product && major == numbers.major && numbers.minor == Some(minor)
 }
 
-fn is_last_patch(release: &Release, product: Product, numbers: Numbers) -> bool {
+fn is_last_patch(own: Releases, release: &Release, product: Product, numbers: Numbers) -> bool {
     let [major, minor, _] = release.first;
     if release.product != product || major != numbers.major || numbers.minor.is_some() {
         return false;
     }
     let line = Numbers { minor: Some(minor), ..numbers };
-    !releases().iter().any(|other| is_of_line(other, product, line) && other.first > release.first)
+    !own.any(|other| is_of_line(other, product, line) && other.first > release.first)
 }
 
 /// Returns true for a version that was read, and for a line that was read up to its end.
-fn has_tables(product: Product, numbers: Numbers) -> bool {
+fn has_tables(own: Releases, product: Product, numbers: Numbers) -> bool {
     let [first, last] = numbers.span();
-    if releases().iter().any(|release| release.product == product && release.first <= first && last <= release.last) {
+    if own.any(|release| release.first <= first && last <= release.last) {
         return true;
     }
-    let mut ends = ENDED.iter().filter(|(ended, end)| *ended == product && first.get(..2) == end.get(..2));
+    let is_read = |end: &Version| own.any(|release| release.last == *end);
+    let mut ends =
+        ENDED.iter().filter(|(ended, end)| *ended == product && first.get(..2) == end.get(..2) && is_read(end));
     numbers.minor.is_some() && ends.any(|(_, end)| numbers.patch.is_none() || last <= *end)
 }
 
@@ -207,22 +225,21 @@ fn has_tables(product: Product, numbers: Numbers) -> bool {
 ///
 /// A version that was read is one release. Of any other we know the one before it, and that what a patch brings a later
 /// release has as well: it may be either, so only what all of these refuse is refused.
-fn releases_of(product: Product, numbers: Numbers) -> Option<Releases> {
+fn releases_of(own: Releases, product: Product, numbers: Numbers) -> Option<Releases> {
     let [first, last] = numbers.span();
-    let own: Vec<&Release> = releases().iter().filter(|release| release.product == product).collect();
-    let (oldest, newest) = (own.first()?.first, own.last()?.last);
+    let (oldest, newest) = (own.iter().next()?.first, own.iter().last()?.last);
     if last < oldest || first.get(..2) > newest.get(..2) {
         return None;
     }
-    if has_tables(product, numbers) {
-        return Some(Releases::which(|one| one.product == product && one.first <= last && first <= one.last));
+    if has_tables(own, product, numbers) {
+        return Some(own.and(Releases::which(|one| one.first <= last && first <= one.last)));
     }
     let before = own.iter().filter(|release| release.last < first).map(|release| release.last).max();
-    let start = if own.iter().any(|release| release.first == first) { first } else { before.unwrap_or(first) };
+    let start = if own.any(|release| release.first == first) { first } else { before.unwrap_or(first) };
     if before.is_none() && first < oldest && numbers.patch.is_some() {
         return None; // It is older than what we know.
     }
-    Some(Releases::which(|release| release.product == product && release.last >= start))
+    Some(own.and(Releases::which(|release| release.last >= start)))
 }
 
 #[cfg(test)]
@@ -236,14 +253,20 @@ mod tests {
 
     /// The first versions of the releases that these numbers may be.
     fn may_be(product: Product, text: &str) -> Option<Vec<String>> {
-        let found = releases_of(product, numbers(text))?;
-        let mut versions = Vec::new();
-        for (index, release) in releases().iter().enumerate() {
-            if !found.and(Releases::only(index)).is_empty() {
-                versions.push(release.first.map(|number| number.to_string()).join("."));
-            }
+        let found = releases_of(Releases::which(|release| release.product == product), product, numbers(text))?;
+        Some(found.iter().map(|release| release.first.map(|number| number.to_string()).join(".")).collect())
+    }
+
+    #[test]
+    fn only_some_tags_reach_beyond_the_tables() {
+        for image in
+            ["redis", "redis:8", "redis:8.8", "redis:8.8.3", "redis:8.12.0", "valkey/valkey:9", "team/redis:7.2.4"]
+        {
+            assert!(Server::of_image(image).may_be_newer(), "{image}");
         }
-        Some(versions)
+        for image in ["redis:5", "redis:7", "redis:7.4.11", "redis:8.6", "redis:8.8.0", "valkey/valkey:9.0"] {
+            assert!(!Server::of_image(image).may_be_newer(), "{image}");
+        }
     }
 
     #[test]

@@ -44,30 +44,6 @@ pub(crate) fn check(kind: &ValueKind, words: &[Vec<u8>]) -> Result<(), ValueErro
     }
 }
 
-/// Returns true if refused words are well formed, so that a release with more choices or a wider range may take them.
-pub(crate) fn may_be_newer(kind: &ValueKind, words: &[Vec<u8>]) -> bool {
-    const LAST_PORT: i128 = 65535;
-    let Some(first) = words.first() else { return false };
-    match kind {
-        ValueKind::OneOf(_) => is_keyword(first),
-        ValueKind::SomeOf(_) => words.iter().flat_map(|word| word.split(u8::is_ascii_whitespace)).all(is_keyword),
-        ValueKind::Events(_) => first.iter().all(|letter| letter.is_ascii_alphabetic() || *letter == b'$'),
-        ValueKind::Int(_, most) => *most != LAST_PORT && number(first).is_some(),
-        ValueKind::Template => true,
-        ValueKind::OutputBuffer => {
-            let class = first.split(u8::is_ascii_whitespace).next().unwrap_or_default();
-            is_keyword(class) && client_class(class).is_none()
-        }
-        _ => false,
-    }
-}
-
-/// Returns true if a word has the form of a directive's name, or of one of its choices.
-pub(crate) fn is_keyword(word: &[u8]) -> bool {
-    word.first().is_some_and(u8::is_ascii_alphabetic)
-        && word.iter().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(byte))
-}
-
 fn one_of(word: &[u8], names: &[&str]) -> Result<(), ValueError> {
     if names.iter().any(|name| name.as_bytes().eq_ignore_ascii_case(word)) {
         return Ok(());

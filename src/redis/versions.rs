@@ -113,6 +113,12 @@ impl Releases {
         self.0 > other.0
     }
 
+    /// Lists them by product and version.
+    pub(crate) fn iter(self) -> impl Iterator<Item = &'static Release> {
+        let all = releases().iter().enumerate();
+        all.filter(move |(index, _)| !self.and(Self::only(*index)).is_empty()).map(|(_, release)| release)
+    }
+
     pub(crate) fn any(self, condition: impl Fn(&Release) -> bool) -> bool {
         !self.and(Self::which(condition)).is_empty()
     }

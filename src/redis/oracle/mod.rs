@@ -2,4 +2,5 @@
 
 mod answers;
 mod cases;
+mod replay;
 mod tags;

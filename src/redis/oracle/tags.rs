@@ -16,9 +16,9 @@ const WITHOUT_TABLE: [&str; 8] = [
 ];
 
 /// No files but one.
-struct File(Option<&'static str>);
+struct File<'a>(Option<&'a str>);
 
-impl Files for File {
+impl Files for File<'_> {
     fn read(&self, path: &str) -> FileSeen {
         match (path, self.0) {
             ("/redis.conf", Some(text)) => FileSeen::Text(text.as_bytes().to_vec()),
@@ -31,7 +31,7 @@ impl Files for File {
     }
 }
 
-fn start(server: &Server, args: &[&str], text: Option<&'static str>) -> Loaded {
+pub(super) fn start(server: &Server, args: &[&str], text: Option<&str>) -> Loaded {
     let args: Vec<Vec<u8>> = args.iter().map(|word| word.as_bytes().to_vec()).collect();
     load(&Start { server, argv0: "redis-server", args: &args, working_dir: "/", stdin: None, files: &File(text) })
 }
@@ -131,7 +131,12 @@ fn what_every_version_refuses_is_refused_for_any_image() {
 #[test]
 fn a_name_or_choice_is_refused_only_by_a_release_that_has_a_table() {
     for line in [
-        "cluster-bus-port-protected-mode no",
+        "a-directive-of-tomorrow no",
+        "rdbcompression zstd",
+        "appendfsync everysec 2",
+        "maxmemory 75%",
+        "timeout auto",
+        "rename-command GET a b",
         "maxmemory-policy allkeys-newer",
         "shutdown-on-sigterm nosave newer",
         "active-defrag-cycle-max 100",
@@ -159,7 +164,7 @@ fn a_malformed_line_is_refused_by_a_release_without_a_table() {
             "maxmemory-policy \"\"",
             "maxmemory-policy allkeys-lru;",
             "maxmemory-policy allkeys-lru # a cache",
-            "active-defrag-cycle-max four",
+            "active-defrag-cycle-max 1e+01",
             "port 70000",
             "a-newer-name 1\nmaxmemory 512Mi",
         ] {
@@ -167,7 +172,36 @@ fn a_malformed_line_is_refused_by_a_release_without_a_table() {
         }
     }
     // Only some of the releases that it may be know the name.
-    refuses("redis:7", "set-max-listpack-entries many");
+    refuses("redis:7", "set-max-listpack-entries 1Ki");
+}
+
+#[test]
+fn an_addition_is_valid_where_the_tag_proves_it() {
+    const WAIVER: &str = "cluster-bus-port-protected-mode no";
+    for image in ["redis:8.2.10", "redis:8.8.3-alpine", "redis:8.10.2", "redis:8.12", "redis:9"] {
+        accepts(image, WAIVER);
+    }
+    for image in ["redis:8.2.9", "redis:8.4.6", "redis:8.10", "redis:8", "redis", "valkey/valkey:9.2.0"] {
+        doubts(image, WAIVER);
+    }
+    refuses("redis:8.8.0", WAIVER);
+    for line in ["rdbcompression lz4", "cluster-replica-no-failover if-empty", "cluster-slave-no-failover IF-EMPTY"] {
+        accepts("valkey/valkey:9.2", line);
+        refuses("valkey/valkey:9.1.2", line);
+        for image in ["valkey/valkey:9", "valkey/valkey", "bitnami/valkey:latest", "registry.corp/valkey:9.2.2"] {
+            doubts(image, line);
+        }
+    }
+}
+
+#[test]
+fn a_newer_release_may_allow_a_combination() {
+    const LINES: &str = "cluster-enabled yes\nreplicaof 10.0.0.1 6379";
+    refuses("redis:7.4", LINES);
+    refuses("redis:8.8.0", LINES);
+    doubts("redis:8", LINES);
+    refuses("redis:8.8.0", "requirepass \"a\"b");
+    doubts("redis:8", "requirepass \"a\"b");
 }
 
 #[test]

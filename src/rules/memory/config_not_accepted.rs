@@ -1,5 +1,6 @@
 //! A configuration that redis-server refuses.
 
+use crate::redis::{BUS_PROTECTION, Server};
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::fault::Fault;
@@ -11,7 +12,7 @@ use crate::rules::profile::{DENY, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
 use crate::rules::ruleset::Ruleset;
-use crate::rules::scene::{Scene, StartVariant};
+use crate::rules::scene::{BusProtection, Scene, StartVariant};
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Workload};
 
@@ -27,10 +28,10 @@ rule! {
     /// itself: quoting, names, numbers of arguments and values, each by the product and version that the image's name and
     /// tag say.
     ///
-    /// An unknown name or choice, or a number out of range, is refused only for a release whose table Plimsoll has. A moving
-    /// tag, another patch or a private image may know more, so it gets a warning. A malformed line, size or yes/no is
-    /// refused for these too. From ruleset 0.6, so is a near miss of a real directive, such as `maxmemory-polcy`, unless
-    /// the image is private.
+    /// An unknown name or value is refused only for a release whose table Plimsoll has. A moving tag, another patch or a
+    /// private image may take more, so it gets a warning. A mistake that no release could take is refused for these too, such
+    /// as `maxmemory 1Gi`, `appendonly true` or a missing argument. From ruleset 0.6, so is a near miss of a real directive,
+    /// such as `maxmemory-polcy`, unless the image is private.
     ///
     /// From ruleset 0.3, also directives that are fatal together:
     /// - TLS without a certificate and key; or without a CA, unless clients and peers are not verified. Bitnami's
@@ -38,6 +39,12 @@ rule! {
     /// - one number for `tls-port` and `port`, which is 6379 by default; `port 0` with nothing else to listen on;
     /// - `user` lines beside `aclfile`;
     /// - in a Cluster `replicaof`, and a port that leaves none for the bus.
+    ///
+    /// A newer release may allow a missing CA, `user` beside `aclfile`, or `replicaof`. These only warn if the image can hold one.
+    ///
+    /// From ruleset 0.7, also a Cluster without `tls-cluster yes` on Redis 8.12 or later, unless it sets
+    /// `cluster-bus-port-protected-mode no`. On `redis:8`, `latest` or a private image tagged 8.12, this is medium and never
+    /// denied. Operators' resources and Bitnami's entrypoint are not checked for it.
     ///
     /// ## Why it matters
     /// redis-server exits at the first line that it does not understand: the Pod crash-loops, and on an update the old
@@ -65,6 +72,7 @@ rule! {
     ///
     /// ## Sources
     /// Sources or servers of Redis 6.2 to 8.8, Valkey 7.2 to 9.1 and KeyDB 6.3; 692 cases, each with the answers of real servers.
+    /// The Cluster bus of Redis 8.12 is from redis/redis, pull request 15722; that release was not run.
     pub(crate) struct ConfigNotAccepted = RuleInfo {
         id: "config-not-accepted",
         group: "memory",
@@ -112,6 +120,7 @@ impl ModelRule for ConfigNotAccepted {
         if scene.operator_kind().is_none() {
             for redis in scene.workload().redis_containers() {
                 findings.extend(report_conflict(scene, redis).or_else(|| report_missing_variable(scene, redis)));
+                findings.extend(report_refused_bus(scene, redis));
             }
         }
     }
@@ -160,11 +169,50 @@ fn report_conflict(scene: &Scene, redis: &Container) -> Option<Violation> {
     }
     let (way, conflict) = first?;
     let directive = &conflict.line.name;
-    let message =
-        Message::in_container(&redis.name, format!("redis-server exits at its start: {directive} {}", conflict.reason));
+    let is_in_doubt = conflict.may_be_lifted && Server::of_image(&redis.image).may_be_newer();
+    let doubt = if is_in_doubt { ", unless a newer release allows it" } else { "" };
+    let sentence = format!("redis-server exits at its start: {directive} {}{doubt}", conflict.reason);
+    let message = Message::in_container(&redis.name, sentence);
     let subject = format!("{}{CONFLICT}{directive}", redis.name);
     let finding = ConfigNotAccepted::finding(scene.workload(), &subject, way.place(conflict.line), message);
-    Some(finding.since(Ruleset::V0_3).fix(Fix::display(conflict.remedy)))
+    let finding = finding.since(Ruleset::V0_3).fix(Fix::display(conflict.remedy));
+    Some(if is_in_doubt { as_warning(finding) } else { finding })
+}
+
+/// Reports a Cluster node that its release stops for a bus without TLS.
+fn report_refused_bus(scene: &Scene, redis: &Container) -> Option<Violation> {
+    const WITH_TLS: &str = "set `tls-cluster yes` with certificates, which cuts a node off until all nodes have it";
+    let bus = scene.find_refused_bus(redis)?;
+    let sentence = match bus.cause {
+        BusProtection::Written => {
+            "redis-server exits at its start in a Cluster with a protected bus port and no tls-cluster"
+        }
+        BusProtection::ByDefault => "Redis 8.12 and later do not start in a Cluster without tls-cluster",
+        BusProtection::PerhapsByDefault => {
+            "the image can be Redis 8.12 or later, which does not start in a Cluster without tls-cluster"
+        }
+    };
+    let is_in_doubt = bus.cause == BusProtection::PerhapsByDefault;
+    let waiver = format!("set `{BUS_PROTECTION} no` if only trusted Pods can reach the bus port");
+    let advice = if is_in_doubt {
+        format!(
+            "pin the release that runs now; or pin 8.12 and {waiver} (older releases may refuse that line); or {WITH_TLS}"
+        )
+    } else {
+        format!("{waiver}; or {WITH_TLS}")
+    };
+    let subject = format!("{}{CONFLICT}cluster-enabled", redis.name);
+    let message = Message::in_container(&redis.name, sentence);
+    let finding = ConfigNotAccepted::finding(scene.workload(), &subject, bus.place, message)
+        .since(Ruleset::V0_7)
+        .fix(Fix::display(&advice));
+    Some(if is_in_doubt { as_warning(finding) } else { finding })
+}
+
+/// Lowers a finding that holds only for some of the releases that the image can hold.
+fn as_warning(mut finding: Violation) -> Violation {
+    finding.is_never_denied = true;
+    finding.severity(Severity::Medium)
 }
 
 /// Names the value of a chart that holds the line.
@@ -177,8 +225,74 @@ fn in_values(chart: &ChartFix) -> Option<Advice> {
 
 #[cfg(test)]
 mod tests {
+    use crate::rules::finding::Severity;
     use crate::rules::memory::config_not_accepted::ConfigNotAccepted;
-    use crate::rules::testing::{finds, passes};
+    use crate::rules::testing::{Fixture, advises, finds, passes};
+
+    fn severities(fragment: &str) -> Vec<Severity> {
+        let rule = crate::rules::entry("config-not-accepted").unwrap().configure(None).unwrap();
+        Fixture::new(fragment).findings(&*rule).iter().map(|finding| finding.severity).collect()
+    }
+
+    fn node(image: &str, more: &str) -> String {
+        format!("{{image: '{image}', args: [--cluster-enabled, 'yes', {more}]}}")
+    }
+
+    #[test]
+    fn the_tag_decides_on_a_cluster_without_tls() {
+        for image in ["redis:8.12.0", "redis:8.12-alpine", "mirror.example.com/library/redis:8.14.1", "redis:9"] {
+            assert_eq!(severities(&node(image, "")), [Severity::High], "{image}");
+        }
+        for image in ["redis", "redis:latest", "redis:alpine", "redis:8-alpine", "example.com/team/redis:8.12.0"] {
+            assert_eq!(severities(&node(image, "")), [Severity::Medium], "{image}");
+        }
+        for image in [
+            "redis:8.10.2",
+            "redis:8.10",
+            "redis:8.0-rc1",
+            "redis:7",
+            "redis:${TAG}",
+            "valkey/valkey",
+            "valkey/valkey:9.2.2",
+            "redis/redis-stack-server",
+            "example.com/team/redis:2026.1",
+        ] {
+            passes::<ConfigNotAccepted>(&node(image, ""));
+        }
+    }
+
+    #[test]
+    fn each_way_out_lets_a_cluster_start() {
+        const TLS: &str =
+            "--tls-cluster, 'yes', --tls-port, '6380', --tls-cert-file, /c, --tls-key-file, /k, --tls-ca-cert-file, /a";
+        for image in ["redis:8.12.0", "redis:8"] {
+            advises::<ConfigNotAccepted>(&node(image, ""), "`cluster-bus-port-protected-mode no`");
+            advises::<ConfigNotAccepted>(&node(image, ""), "`tls-cluster yes`");
+            passes::<ConfigNotAccepted>(&node(image, "--cluster-bus-port-protected-mode, 'no'"));
+            passes::<ConfigNotAccepted>(&node(image, TLS));
+        }
+        advises::<ConfigNotAccepted>(&node("redis:8", ""), "older releases may refuse that line");
+    }
+
+    #[test]
+    fn the_bus_is_judged_by_its_own_lines() {
+        finds::<ConfigNotAccepted>(&node("redis:8.12.0", "--a-directive-of-tomorrow, '1'"), "without tls-cluster");
+        finds::<ConfigNotAccepted>(
+            &node("redis:8.2.10", "--cluster-bus-port-protected-mode, 'yes'"),
+            "protected bus port",
+        );
+        passes::<ConfigNotAccepted>(&node("redis:8.12.0", "--tls-cluster, '${TLS}'"));
+        passes::<ConfigNotAccepted>("{image: 'redis:8.12.0', args: [/unseen.conf, --cluster-enabled, 'yes']}");
+        passes::<ConfigNotAccepted>("{image: 'redis:8.12.0', args: [--cluster-enabled, 'no']}");
+    }
+
+    #[test]
+    fn a_conflict_that_a_newer_release_may_allow_is_medium() {
+        let users = |image: &str| format!("{{image: '{image}', args: [--aclfile, /users.acl, --user, app, 'on']}}");
+        assert_eq!(severities(&users("redis:7.4")), [Severity::High]);
+        assert_eq!(severities(&users("redis:8")), [Severity::Medium]);
+        assert_eq!(severities("{image: 'redis:8', args: [--port, '0']}"), [Severity::High]);
+    }
 
     #[test]
     fn a_kubernetes_quantity_is_no_size_of_redis() {

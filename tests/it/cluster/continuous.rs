@@ -238,7 +238,7 @@ fn what_is_new_and_severe_is_an_event_once() {
     let _second = audit(cluster, "audit-events-again", &["--policy", &policy]);
     reported(cluster, REPORTS, (&namespace, "cart"), &[REQUEST]);
     let mut refused = Release::new("cart");
-    refused.args = json!(["--maxmemory", "soon"]);
+    refused.args = json!(["--maxmemory", "512Mi"]);
     cluster.apply(&namespace, &refused.manifest());
     expect(&["cart: config-not-accepted", "cart: memory-request-below-limit"]);
 }

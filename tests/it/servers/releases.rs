@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use crate::support::command::{piped, plimsoll};
+use crate::support::repository::Repository;
 
 /// What is found on a release of `tests/fixtures/servers` under a profile.
 fn findings(name: &str, profile: &str) -> Vec<Value> {
@@ -36,7 +37,8 @@ fn a_directive_that_a_newer_release_may_have_is_a_warning() {
     let findings = findings("newer-directive", "baseline");
     assert!(findings.iter().all(|finding| finding["action"] != "deny"), "{findings:#?}");
     let doubts = of_rule(&findings, "unknown-fact");
-    assert_eq!(doubts.len(), 2, "{doubts:#?}");
+    // Redis 8.2.10 is known to have its directive.
+    assert_eq!(doubts.len(), 1, "{doubts:#?}");
     for doubt in doubts {
         assert_eq!(doubt["action"], "warn");
         assert!(doubt["message"].as_str().unwrap().contains("unless a newer release"), "{doubt}");
@@ -96,4 +98,60 @@ fn an_image_of_redis_with_a_module_is_never_passed_over() {
     let findings = findings("rejson", "baseline");
     let is_spoken_of = findings.iter().any(|finding| finding["workload"]["name"] == "rejson");
     assert!(is_spoken_of, "{findings:#?}");
+}
+
+const CLUSTER: &str = include_str!("../../fixtures/servers/cluster-8.12.yaml");
+const LZ4: &str = include_str!("../../fixtures/servers/valkey-lz4.yaml");
+
+/// Checks a manifest under `baseline`. Returns the actions on the findings of one rule.
+fn actions(manifest: &str, ruleset: &str, rule: &str) -> Vec<Value> {
+    let answer = piped(&["check", "-", "--profile", "baseline", "--ruleset", ruleset, "-o", "json"], manifest);
+    let report = answer.json();
+    let found = of_rule(report["findings"].as_array().unwrap(), rule);
+    found.iter().map(|finding| finding["action"].clone()).collect()
+}
+
+#[test]
+fn a_newer_value_is_denied_only_by_its_releases_own_table() {
+    for ruleset in ["0.1", "0.7"] {
+        for image in ["valkey/valkey:9", "valkey/valkey:latest", "bitnami/valkey:latest", "example.com/valkey:9.2.2"] {
+            let manifest = LZ4.replace("valkey/valkey:9", image);
+            assert!(actions(&manifest, ruleset, "config-not-accepted").is_empty(), "{image}");
+            assert!(actions(&manifest, ruleset, "unknown-fact").contains(&"warn".into()), "{image}");
+        }
+        let pinned = LZ4.replace("valkey/valkey:9", "valkey/valkey:9.1.2");
+        assert_eq!(actions(&pinned, ruleset, "config-not-accepted"), ["deny"]);
+    }
+}
+
+/// The post-renderer has written no directive for such a server, and one that it added now would restart it.
+#[test]
+fn the_post_renderer_adds_no_directive_beside_a_newer_value() {
+    let manifest = LZ4.replace("--maxmemory, 512mb, ", "");
+    let answer = piped(&["fix", "-", "--profile", "cache", "--ruleset", "0.6"], manifest.as_str());
+    assert_eq!(answer.out, manifest);
+}
+
+#[test]
+fn a_cluster_without_tls_is_denied_on_8_12_from_its_ruleset() {
+    const RULE: &str = "config-not-accepted";
+    assert_eq!(actions(CLUSTER, "0.7", RULE), ["deny"]);
+    assert_eq!(actions(CLUSTER, "0.6", RULE), ["warn"]);
+    for image in ["redis:8", "redis:latest", "redis"] {
+        assert_eq!(actions(&CLUSTER.replace("redis:8.12.0", image), "0.7", RULE), ["warn"], "{image}");
+    }
+    let waived = CLUSTER.replace("args: [", "args: [--cluster-bus-port-protected-mode, 'no', ");
+    assert!(actions(&waived, "0.7", RULE).is_empty() && actions(&waived, "0.7", "unknown-fact").is_empty());
+}
+
+#[test]
+fn the_upgrade_of_a_cluster_without_tls_to_8_12_fails_the_gate() {
+    for old_image in ["redis:8.10.2", "redis:8"] {
+        let old = CLUSTER.replace("redis:8.12.0", old_image);
+        let repository = Repository::new(&[("old/redis.yaml", &old), ("new/redis.yaml", CLUSTER)]);
+        let answer = repository.check("new --before old --ruleset 0.7");
+        assert_eq!(answer.code, 14, "{}", answer.out);
+        assert!(answer.out.contains("does not start") && !answer.out.contains("comes back"), "{}", answer.out);
+        assert_eq!(repository.check("new --before old --ruleset 0.6").code, 0);
+    }
 }

@@ -1,0 +1,202 @@
+//! Values that no release could take. Any other refused value may be valid in a release without a table.
+//!
+//! Releases have turned yes/no into choices, one word into several, and numbers into sizes, and have widened ranges. So this
+//! lists known mistakes, and not the ways in which a directive may grow.
+
+use super::kind::ValueKind;
+use super::memory::Bytes;
+use super::value::number;
+use super::versions::is_directive;
+
+const LAST_PORT: i128 = 65535;
+/// The units of redis.conf and of Kubernetes.
+const UNITS: [&str; 11] = ["b", "k", "kb", "m", "mb", "g", "gb", "ki", "mi", "gi", "ti"];
+
+/// Returns true if the words of a refused value are a mistake in any release.
+pub(super) fn is_malformed(kind: &ValueKind, words: &[Vec<u8>]) -> bool {
+    if !kind.is_multi() && !is_text(kind) && words.iter().any(|word| word.trim_ascii() != word.as_slice()) {
+        return true;
+    }
+    // One argument may hold several words.
+    let words = words.iter().flat_map(|word| word.split(u8::is_ascii_whitespace));
+    let words: Vec<&[u8]> = words.filter(|word| !word.is_empty()).collect();
+    if lacks_argument(kind, &words) {
+        return true;
+    }
+    for (index, word) in words.iter().enumerate() {
+        if is_stray(word) || (index > 0 && is_misplaced(kind, word)) {
+            return true;
+        }
+        if !is_text(kind) && !(*kind == ValueKind::Replicaof && index == 0) && is_bad_word(kind, word) {
+            return true;
+        }
+    }
+    // A name with a slash would leave `dir`.
+    matches!(kind, ValueKind::FileName | ValueKind::SetFileName) && words.iter().any(|word| word.contains(&b'/'))
+}
+
+/// Returns true for the kinds whose words may hold any character.
+fn is_text(kind: &ValueKind) -> bool {
+    matches!(
+        kind,
+        ValueKind::Text
+            | ValueKind::SetText
+            | ValueKind::FileName
+            | ValueKind::SetFileName
+            | ValueKind::Dir
+            | ValueKind::Template
+            | ValueKind::HostName
+            | ValueKind::Address
+            | ValueKind::Ignored
+            | ValueKind::Lax
+    )
+}
+
+fn lacks_argument(kind: &ValueKind, words: &[&[u8]]) -> bool {
+    match kind {
+        ValueKind::Save => words.len() % 2 == 1 && words.iter().all(|word| number(word).is_some()),
+        ValueKind::Replicaof => words.len() < 2,
+        ValueKind::OomScores => words.len() < 3,
+        ValueKind::OutputBuffer | ValueKind::LaxOutputBuffer => words.len() < 4,
+        _ => words.is_empty(),
+    }
+}
+
+/// Returns true for a comment, an option, or the syntax of a shell or of another file format.
+fn is_stray(word: &[u8]) -> bool {
+    word.starts_with(b"#") || word.starts_with(b"--") || is_one_of(word, &["=", ":", ";", "\\", "&", "&&", "|", "||"])
+}
+
+/// Returns true if a word after the first is a detached unit, a configuration file, or the start of the next line.
+fn is_misplaced(kind: &ValueKind, word: &[u8]) -> bool {
+    // Choices such as `save` are directives too.
+    let is_name = !matches!(kind, ValueKind::SomeOf(_)) && std::str::from_utf8(word).is_ok_and(is_directive);
+    is_name || word.ends_with(b".conf") || (is_size(kind) && is_one_of(word, &UNITS))
+}
+
+fn is_bad_word(kind: &ValueKind, word: &[u8]) -> bool {
+    let has_odd_byte = word.iter().any(|byte| !byte.is_ascii_graphic() || b"\"'`".contains(byte));
+    if has_odd_byte || matches!(word.last(), Some(b';' | b',')) || is_one_of(word, &["true", "false"]) {
+        return true;
+    }
+    let digits = word.strip_prefix(b"-").unwrap_or(word);
+    let is_numeric = digits.first().is_some_and(u8::is_ascii_digit);
+    match kind {
+        ValueKind::Bool => is_one_of(word, &["on", "off", "1", "0"]),
+        ValueKind::Int(_, LAST_PORT) => !is_port(word),
+        ValueKind::Replicaof => !is_port(word) && !is_keyword(word),
+        // Helm writes a large number as `1e+06`.
+        ValueKind::Int(..) => is_numeric && (word.contains(&b'+') || word.ends_with(b"i")),
+        _ if is_size(kind) && is_numeric => {
+            let amount = word.strip_suffix(b"%").unwrap_or(word);
+            number(amount).is_none() && Bytes::parse(word).is_err()
+        }
+        _ => false,
+    }
+}
+
+/// A negative number may get a meaning, such as "none".
+fn is_port(word: &[u8]) -> bool {
+    number(word).is_some_and(|port| i128::from(port) <= LAST_PORT)
+}
+
+fn is_size(kind: &ValueKind) -> bool {
+    matches!(
+        kind,
+        ValueKind::Memory(..)
+            | ValueKind::LaxMemory(..)
+            | ValueKind::MemoryOrPercent
+            | ValueKind::SignedMemory(_)
+            | ValueKind::OutputBuffer
+    )
+}
+
+fn is_one_of(word: &[u8], texts: &[&str]) -> bool {
+    texts.iter().any(|text| text.as_bytes().eq_ignore_ascii_case(word))
+}
+
+/// Returns true if a word has the form of a directive's name, or of one of its choices.
+pub(super) fn is_keyword(word: &[u8]) -> bool {
+    word.first().is_some_and(u8::is_ascii_alphabetic)
+        && word.iter().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(byte))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::redis::split_line;
+    use crate::redis::versions::directives;
+
+    /// Judges a line by the directive's last row among the releases since Redis 7.
+    fn is_mistake(line: &str) -> bool {
+        let mut words = split_line(line.as_bytes()).unwrap();
+        let name = String::from_utf8(words.remove(0)).unwrap();
+        let mut rows = directives(&name).iter().filter(|row| row.releases.any(|release| release.splits));
+        is_malformed(&rows.next_back().unwrap().kind, &words)
+    }
+
+    #[test]
+    fn known_mistakes_are_malformed() {
+        for line in [
+            "maxmemory",
+            "maxmemory ''",
+            "maxmemory 1Gi",
+            "maxmemory 1.5gb",
+            "maxmemory 1 gb",
+            "maxmemory '1gb '",
+            "maxmemory -1gb",
+            "maxmemory = 1gb",
+            "maxmemory 1gb # of 2",
+            "maxmemory 1gb appendonly yes",
+            "maxmemory '1gb --appendonly yes'",
+            "maxmemory-policy allkeys-lru;",
+            "maxmemory-policy '\"allkeys-lru\"'",
+            "appendonly true",
+            "appendonly ON",
+            "appendonly yes /etc/redis.conf",
+            "appendfsync false",
+            "maxclients 1e+06",
+            "port 70000",
+            "port none",
+            "port tcp://10.0.0.1:6379",
+            "save 900",
+            "save '\"\"'",
+            "replicaof cache:6379",
+            "client-output-buffer-limit replica 1Gi 0 0",
+            "client-output-buffer-limit replica 0 0",
+            "dbfilename /data/dump.rdb",
+            "requirepass a && b",
+        ] {
+            assert!(is_mistake(line), "{line}");
+        }
+    }
+
+    #[test]
+    fn a_directive_may_grow_in_any_other_way() {
+        for line in [
+            "rdbcompression lz4",
+            "rdbcompression zstd:3",
+            "rdbcompression zstd 3",
+            "rdbcompression 'lz4 zstd'",
+            "maxmemory-policy allkeys-2q",
+            "shutdown-on-sigterm newer save",
+            "io-threads auto",
+            "io-threads 1024",
+            "timeout 5m",
+            "set-max-listpack-value 1kb",
+            "maxmemory 75%",
+            "maxmemory -1",
+            "proto-max-bulk-len 1kb",
+            "cluster-port -1",
+            "requirepass old new",
+            "tls-cert-file /tls/rsa.crt /tls/ec.crt",
+            "replicaof ::1 6379 tls",
+            "save 0 1",
+            "oom-score-adj-values 0 200 800 900",
+            "client-output-buffer-limit replica 10% 5% 60",
+            "cluster-announce-hostname a_b",
+        ] {
+            assert!(!is_mistake(line), "{line}");
+        }
+    }
+}

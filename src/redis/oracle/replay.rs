@@ -1,0 +1,94 @@
+//! Replays the day on which each release came out: its table and all later ones are hidden, and its valid lines must pass.
+
+use super::tags::start;
+use crate::redis::Server;
+use crate::redis::kind::ValueKind;
+use crate::redis::versions::{Directive, Product, Release, Releases, all_directives, releases};
+
+/// Values for the kinds that list none. Each counts only where the release's own table takes it.
+const SAMPLES: [&str; 16] = [
+    "yes",
+    "no",
+    "1",
+    "-1",
+    "700",
+    "64mb",
+    "10%",
+    "name",
+    "/a/path",
+    "10.0.0.1",
+    "cache-0.example.com",
+    "900 1 300 10",
+    "0 200 800",
+    "50 99.9",
+    "cache 6379",
+    "normal 0 0 0 replica 256mb 64mb 60",
+];
+
+fn list_values(directive: &Directive) -> Vec<String> {
+    let mut values: Vec<String> = match &directive.kind {
+        ValueKind::OneOf(names) => names.iter().map(ToString::to_string).collect(),
+        ValueKind::SomeOf(names) => names.iter().map(ToString::to_string).chain([names.join(" ")]).collect(),
+        ValueKind::Int(least, most) => vec![least.to_string(), most.to_string()],
+        ValueKind::Memory(least, most) | ValueKind::LaxMemory(least, most) => vec![least.to_string(), most.to_string()],
+        ValueKind::Events(letters) => vec![(*letters).to_owned()],
+        ValueKind::Bool => vec!["yes".to_owned(), "no".to_owned()],
+        // Their tables take anything, which their servers do not.
+        ValueKind::Unsure | ValueKind::Lax => Vec::new(),
+        ValueKind::Ignored => vec!["yes".to_owned(), "1000".to_owned()],
+        _ => SAMPLES.map(str::to_owned).to_vec(),
+    };
+    values.extend(directive.default.clone().filter(|default| !default.is_empty()));
+    values
+}
+
+/// Lists the images that can hold a release, its own tag first.
+fn list_images(release: &Release) -> Vec<String> {
+    let [major, minor, patch] = release.first;
+    let (official, name) = match release.product {
+        Product::Redis => ("redis", "redis"),
+        Product::Valkey => ("valkey/valkey", "valkey"),
+        Product::KeyDb => ("eqalpha/keydb", "keydb"),
+    };
+    vec![
+        format!("{official}:{major}.{minor}.{patch}"),
+        format!("{official}:{major}.{minor}"),
+        format!("{official}:{major}"),
+        format!("{official}:latest"),
+        format!("bitnami/{name}:latest"),
+        format!("registry.example.com/team/{name}:{major}.{minor}.{patch}"),
+    ]
+}
+
+#[test]
+fn no_line_of_a_release_was_denied_before_it_had_a_table() {
+    let mut denied = Vec::new();
+    for (index, release) in releases().iter().enumerate() {
+        let hidden = Releases::which(|other| other.product == release.product && other.first >= release.first);
+        let known = Releases::all().without(hidden);
+        if !known.any(|other| other.product == release.product) {
+            continue;
+        }
+        let images = list_images(release);
+        let own = Server::of_image(&images[0]);
+        let earlier: Vec<Server> = images.iter().map(|image| Server::of_image_among(image, known)).collect();
+        assert!(earlier.iter().all(|server| server.releases.and(hidden).is_empty()), "{}", images[0]);
+        let mut replayed = 0;
+        for directive in all_directives().iter().filter(|row| !row.releases.and(Releases::only(index)).is_empty()) {
+            for value in list_values(directive) {
+                let line = format!("{} {value}", directive.spelling);
+                if !start(&own, &["/redis.conf"], Some(&line)).problems.is_empty() {
+                    continue;
+                }
+                replayed += 1;
+                for (server, image) in earlier.iter().zip(&images) {
+                    if start(server, &["/redis.conf"], Some(&line)).problems.iter().any(|problem| problem.certain) {
+                        denied.push(format!("{line}, of {}, on {image}", images[0]));
+                    }
+                }
+            }
+        }
+        assert!(replayed > 500, "{}: only {replayed} lines", images[0]);
+    }
+    assert!(denied.is_empty(), "{} denied:\n{}", denied.len(), denied.join("\n"));
+}
