@@ -8,6 +8,7 @@ use crate::rules::info::{Door, Doors, FixSafety};
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
+use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{Readability, Scene};
 use crate::rules::violation::{Message, Violation};
 
@@ -24,16 +25,18 @@ rule! {
     /// | Redis 7.0 | 10 | up to 10 |
     /// | Redis 7.2, Valkey 7.2 to 8.1 | 11 | up to 11 |
     /// | Redis 7.4 to 8.4 | 12 | up to 12 |
-    /// | Redis 8.6, 8.8, 8.10 | 13, 14, 15 | up to its own |
-    /// | Valkey 9 | 80 | up to 11, and 80 |
+    /// | Redis 8.6, 8.8, 8.10, 8.12 | 13, 14, 15, 17 | up to its own |
+    /// | Valkey 9.0 and 9.1 | 80 | up to 11, and 80 |
+    /// | Valkey 9.2 | 81 | up to 11, 80 and 81 |
     ///
     /// A tag such as `7` counts as the last release of a finished major version, else as any release that it may mean. Digests,
     /// unknown tags and `rdb-version-check relaxed` pass. While the old image's rollout is unfinished the finding is medium and
     /// never denied: that image may not have written anything, and a rollback has to pass. `check --before` believes the
     /// tag beside a digest.
     ///
-    /// Only `check --before` reports the steps from 8.6 to 8.4 and from 8.10 or later to 8.8, and lost modules. Leaving Redis Stack for a
+    /// Only `check --before` reports the steps from 8.6 to 8.4, those back to 8.8 or 8.10, and lost modules. Leaving Redis Stack for a
     /// server without modules is high. Medium are Stack to Redis 8, Stack 6 to 7, leaving Valkey's bundle, and fewer `loadmodule` lines.
+    /// The webhook denies the step from Valkey 9.2 back to 9.0 or 9.1 from ruleset 0.7.
     ///
     /// ## Why it matters
     /// The new server exits with "Can't handle RDB format version", and the Pod crash-loops until the image is changed back.
@@ -83,8 +86,8 @@ rule! {
     /// Manual fix. If you have emptied the volume, or restored older files to it, make an exception.
     ///
     /// ## Sources
-    /// `RDB_VERSION` in `rdb.h` of each release; tried with Redis 7.0, 8.2, 8.8 and Valkey 9.1. Redis 8.4 and 8.10 and the modules are
-    /// from public reports.
+    /// `RDB_VERSION` in `rdb.h` of each release; tried with Redis 7.0, 8.2, 8.8 and Valkey 9.1. Redis 8.4, 8.10 and 8.12 and the modules
+    /// are from public reports.
     pub(crate) struct ImageCannotReadData = RuleInfo {
         id: "image-cannot-read-data",
         group: "configuration",
@@ -113,7 +116,9 @@ impl SceneRule for ImageCannotReadData {
             let severity = if is_in_doubt { Severity::Medium } else { Severity::High };
             let place = workload.place(server.at.join("image"));
             let violation = Self::finding(workload, &server.name, place, message).severity(severity).fix(fix);
-            if is_proved(readability) {
+            if is_back_within_valkey_9(readability) {
+                findings.push(violation.since(Ruleset::V0_7));
+            } else if is_proved(readability) {
                 findings.push(violation);
             } else if scene.context().door == Door::Files {
                 findings.push(violation.only_in_files());
@@ -146,8 +151,12 @@ fn is_proved(readability: Readability) -> bool {
     let Readability::RefusedFormat { new: (product, numbers), written, .. } = readability else { return false };
     !matches!(
         (product, numbers.major, numbers.minor, written),
-        (Product::Redis, 8, Some(4), 13) | (Product::Redis, 8, Some(8), 15)
+        (Product::Redis, 8, Some(4), 13) | (Product::Redis, 8, Some(8..), 15..=17)
     )
+}
+
+fn is_back_within_valkey_9(readability: Readability) -> bool {
+    matches!(readability, Readability::RefusedFormat { old: (Product::Valkey, _), new: (Product::Valkey, numbers), .. } if numbers.major == 9)
 }
 
 #[cfg(test)]
@@ -176,6 +185,8 @@ mod tests {
             ("redis:8", "valkey/valkey:9.1.0", 12),
             ("valkey/valkey:9.0.4", "valkey/valkey:8.1.7", 80),
             ("valkey/valkey:9", "redis:8", 80),
+            ("valkey/valkey:9.2.2", "valkey/valkey:9.1.5", 81),
+            ("redis:8.12.0", "redis:8.6.3", 17),
         ] {
             finds::<ImageCannotReadData>(&update(old, new, ""), &format!("RDB format {format}"));
         }
@@ -184,6 +195,8 @@ mod tests {
             ("redis:7.2.14", "valkey/valkey:9.1.0"),
             ("valkey/valkey:8.1.7", "redis:7.2.14"),
             ("valkey/valkey:9.1.0", "valkey/valkey:9.0.4"),
+            ("valkey/valkey:9.2.2", "valkey/valkey:9"),
+            ("valkey/valkey:9", "valkey/valkey:9.1.5"),
             ("redis:8.8.0", "redis:8"),
             ("redis:8", "redis:8.2.6"),
             ("redis:latest", "redis:6.2.22"),
@@ -210,6 +223,8 @@ mod tests {
     fn the_webhook_is_silent_on_the_cases_without_proof() {
         for (old, new) in [
             ("redis:8.10.2", "redis:8.8.3"),
+            ("redis:8.12.0", "redis:8.8.3"),
+            ("redis:8.12.0", "redis:8.10.3"),
             ("redis:8.6.3", "redis:8.4.0"),
             ("redis/redis-stack:7.4.0-v8", "redis:7.4.11"),
         ] {

@@ -160,9 +160,13 @@ fn formats_of((product, numbers): Release) -> Option<(u16, u16)> {
         (Product::Redis, 8, None) => (12, LAST_OF_REDIS),
         (Product::Redis, 8, Some(9)) => (14, 15),
         (Product::Redis, 8, Some(10)) => (15, 15),
-        (Product::Redis, 8, Some(11..)) | (Product::Redis, 9.., _) => (15, LAST_OF_REDIS),
+        (Product::Redis, 8, Some(11)) => (15, 17),
+        (Product::Redis, 8, Some(12)) => (17, 17),
+        (Product::Redis, 8, Some(13..)) | (Product::Redis, 9.., _) => (17, LAST_OF_REDIS),
         (Product::Valkey, 9, Some(0 | 1)) => (VALKEY_FORMAT, VALKEY_FORMAT),
-        (Product::Valkey, 9.., _) => (VALKEY_FORMAT, u16::MAX),
+        (Product::Valkey, 9, Some(2)) => (81, 81),
+        (Product::Valkey, 9, None) => (VALKEY_FORMAT, u16::MAX),
+        (Product::Valkey, 9.., _) => (81, u16::MAX),
         _ => return None,
     })
 }
