@@ -132,7 +132,8 @@ impl SceneRule for BackupMissing {
 /// Returns the start of the names of a server's claims; `None` if it keeps no data of its own on any.
 fn name_claims(scene: &Scene, server: &Container) -> Option<String> {
     let config = server.config.as_ref()?;
-    let is_replica = config.master_from_environment.is_some() || config.directive("replicaof").value().is_some();
+    let is_replica = config.master_from_environment.is_some()
+        || config.directive("replicaof").value().is_some_and(|master| !master.value.eq_ignore_ascii_case("no one"));
     if *config.persistence.value()? == Persistence::None
         || (is_replica && scene.workload().topology == Topology::Replication)
     {
