@@ -215,6 +215,11 @@ pub(crate) fn shows_bounded(named: Option<Ruleset>) -> bool {
     named >= Some(Ruleset::V0_7)
 }
 
+/// Returns true if findings count that rest on a file beside a Secret in a projected volume.
+pub(crate) fn reads_beside_secrets(named: Option<Ruleset>) -> bool {
+    named >= Some(Ruleset::V0_7)
+}
+
 /// A text that is no number of a ruleset.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum BadRuleset {

@@ -1,9 +1,12 @@
 //! The facts of a model that rest on assumptions, and the model without them.
 
+use std::sync::Arc;
+
 use super::assumption::{AssumedFact, Assumption};
-use super::config::Config;
+use super::config::{Config, HiddenReading};
 use super::fact::Fact;
 use super::model::{Container, Workload};
+use super::reading::Reading;
 use super::role::Role;
 use super::topology::Topology;
 use super::unknown::{unknown_facts, unknown_facts_of};
@@ -68,6 +71,49 @@ impl Workload {
             proven.sentinels = None;
         }
         Some(proven)
+    }
+
+    /// Notes the reading in which Secrets hide their projected volumes.
+    pub(super) fn keep_hidden_reading(&mut self, reading: Reading) {
+        self.is_cut_short |= reading.is_cut_short();
+        let hidden = reading.workload();
+        let unknown = hidden.as_ref().map(|hidden| find_missing(&hidden.unknown, &self.unknown)).unwrap_or_default();
+        for (index, container) in self.containers.iter_mut().enumerate() {
+            let Some(config) = &mut container.config else { continue };
+            let before = hidden.as_ref().and_then(|hidden| hidden.containers.get(index)?.config.clone());
+            config.hidden_reading = Some(Arc::new(HiddenReading { config: before, unknown: unknown.clone() }));
+        }
+    }
+
+    /// Returns the model in which Secrets hide their projected volumes; `None` if the Pod projects none.
+    pub(crate) fn hidden_by_secrets(&self) -> Option<Self> {
+        self.containers.iter().find_map(|container| container.config.as_ref()?.hidden_reading.as_ref())?;
+        let mut model = self.clone();
+        for container in &mut model.containers {
+            let Some(config) = &mut container.config else { continue };
+            let Some(hidden) = config.hidden_reading.take() else { continue };
+            match &hidden.config {
+                // The same files give the same configuration, which a caller may have amended since.
+                Some(before) if before.files == config.files && before.unseen == config.unseen => {}
+                Some(before) => config.clone_from(before),
+                None => (container.role, container.config, container.storage) = (Role::Unknown, None, None),
+            }
+            for unknown in &hidden.unknown {
+                match (unknown.fact, &mut model.sentinels) {
+                    (FactName::Topology, _) => model.topology = Topology::Unknown,
+                    (FactName::Storage, _) => container.storage = None,
+                    (FactName::Quorum, Some(sentinels)) => {
+                        sentinels.quorum = Fact::Unknown(unknown.needs.clone());
+                        sentinels.masters.clear();
+                    }
+                    _ => {}
+                }
+            }
+        }
+        if !model.containers.iter().any(|container| container.role == Role::Sentinel) {
+            model.sentinels = None;
+        }
+        Some(model)
     }
 
     /// Marks the configuration as assumed, for a start that fits the budget only by shortcuts. The budget decides what a

@@ -109,6 +109,12 @@ pub(super) fn read_workload(pod: &Pod, starts: Vec<Startup>) -> Reading {
     {
         Arc::make_mut(workload).rest_on_shortcuts();
     }
+    if let Reading::Workload(workload) = &mut reading
+        && let Some(hidden) = pod.hidden_by_secrets()
+    {
+        let hidden = read_workload(&hidden, follow_startups(&hidden));
+        Arc::make_mut(workload).keep_hidden_reading(hidden);
+    }
     reading
 }
 

@@ -2,12 +2,35 @@
 
 use crate::engine::assess::assessment::Assessment;
 use crate::policy::Policy;
-use crate::rules::ruleset::follows_links;
-use crate::rules::{Remark, Ruleset, Violation};
+use crate::rules::ruleset::{follows_links, reads_beside_secrets};
+use crate::rules::{OwnedValues, Remark, Ruleset, Violation};
 use crate::workload::{Workload, describe_assumptions};
 
+/// Runs `check` on a workload. Under an older ruleset, a finding that only a file beside a projected Secret shows is dated,
+/// unless its fix keeps an `owned` directive.
+pub(super) fn run_check<'p>(
+    policy: &'p Policy,
+    workload: &Workload,
+    owned: &OwnedValues,
+    check: impl Fn(&Workload) -> Vec<Violation>,
+) -> Vec<Assessment<'p>> {
+    let mut findings = mark_assumed(policy, workload, &check);
+    let hidden = if reads_beside_secrets(policy.ruleset) { None } else { workload.hidden_by_secrets() };
+    let Some(hidden) = hidden else { return findings };
+    let earlier = mark_assumed(policy, &hidden, &check);
+    for one in findings.iter_mut().filter(|one| one.violation.needs.is_none()) {
+        let is_owned = one.added_directive().is_some_and(|name| owned.contains(&one.violation.subject, name));
+        match earlier.iter().find(|other| other.violation.needs.is_none() && other.violation.is_same(&one.violation)) {
+            Some(other) => one.clone_from(other),
+            None if is_owned => {}
+            None => one.violation.since = Some(Ruleset::first_with(reads_beside_secrets)),
+        }
+    }
+    findings
+}
+
 /// Runs `check` on a workload. A finding that the proven facts don't give is marked with the assumptions.
-pub(super) fn mark_assumed<'p>(
+fn mark_assumed<'p>(
     policy: &'p Policy,
     workload: &Workload,
     check: impl Fn(&Workload) -> Vec<Violation>,

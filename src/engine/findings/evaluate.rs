@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::assumed::mark_assumed;
+use super::assumed::run_check;
 use super::causes::group_by_cause;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::hold::Hold;
@@ -76,7 +76,8 @@ impl Scope<'_> {
 pub(crate) fn evaluate<'p>(policy: &'p Policy, scene: &Scene, scope: Scope) -> Vec<Assessment<'p>> {
     let followed = scene.model_with_followers();
     let (workload, door) = (followed.as_ref().unwrap_or(scene.workload()), scene.context().door);
-    let mut found = mark_assumed(policy, workload, |workload| {
+    let owned = &scene.context().owned;
+    let mut found = run_check(policy, workload, owned, |workload| {
         let scene = scene.with_model(workload).with_writes(policy.writes).under_ruleset(policy.ruleset);
         let scene = scene.with_default_memory(policy.default_memory.map(MemorySize::bytes));
         let mut findings = Vec::new();
@@ -100,7 +101,7 @@ pub(crate) fn evaluate<'p>(policy: &'p Policy, scene: &Scene, scope: Scope) -> V
         }
     }
     if scope.is_judged() && policy.custom.iter().any(|rule| rule.action() != Action::Off) {
-        found.extend(mark_assumed(policy, workload, |workload| custom_findings(policy, workload, scene)));
+        found.extend(run_check(policy, workload, owned, |workload| custom_findings(policy, workload, scene)));
     }
     if scope.reports_unknown_facts() {
         let unknown = unknown_facts(policy, scene, scope, &found);

@@ -1,10 +1,12 @@
 //! What a server or Sentinel reads at start: the values that most rules ask for, and any directive that one asks for.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use self::directives::Directives;
 use super::assumption::{AssumedFact, Assumption};
 use super::fact::{Fact, Setting};
+use super::unknown_fact::UnknownFact;
 use crate::kubernetes::Place;
 use crate::needs::Needs;
 use crate::redis::Bytes;
@@ -53,6 +55,17 @@ pub struct Config {
     pub(crate) is_followed: bool,
     /// True if its start fits the budget only by shortcuts.
     pub(crate) rests_on_shortcuts: bool,
+    /// Its container as rulesets before 0.7 read it, if the Pod projects a Secret.
+    pub(crate) hidden_reading: Option<Arc<HiddenReading>>,
+}
+
+/// A container as it is read if a Secret hides the other files of its projected volume.
+#[derive(Debug)]
+pub(crate) struct HiddenReading {
+    /// `None` if it is then not known to run Redis.
+    pub(super) config: Option<Config>,
+    /// The facts of the workload that are unknown only then.
+    pub(super) unknown: Vec<UnknownFact>,
 }
 
 /// The place where an option ends a server's command line.
@@ -85,7 +98,8 @@ impl Config {
         const PROBLEM: usize = 2 << 10;
         let lines = self.directives.ways.iter().flat_map(|way| &way.loaded.applied);
         let words: usize = lines.flat_map(|line| &line.words).map(|word| WORD + word.bytes().len()).sum();
-        words + self.problems.iter().map(|problem| PROBLEM + problem.message.len()).sum::<usize>()
+        let hidden = self.hidden_reading.as_ref().and_then(|hidden| hidden.config.as_ref()).map_or(0, Self::size);
+        hidden + words + self.problems.iter().map(|problem| PROBLEM + problem.message.len()).sum::<usize>()
     }
 
     /// The effective value of a directive as redis.conf would write it (`768mb`, `allkeys-lru`), with the place that it

@@ -89,6 +89,7 @@ pub(crate) fn read_config(start: &Startup, sentinel: bool) -> Read {
         cpu_limit: read_cpu_limit(start.container),
         is_followed: false,
         rests_on_shortcuts: false,
+        hidden_reading: None,
         delivery_assumptions: Vec::from_iter(needs_newest.then_some(Assumption::NewestVersion)),
     };
     Read { config, ways }

@@ -12,6 +12,16 @@ use super::user::User;
 use crate::kubernetes::{ObjectRef, Place, Pointer, Seen, field, json, list, member, text};
 use crate::needs::Needs;
 use crate::shell::normalise;
+use crate::workload::placeholder::is_to_be_filled_in;
+
+/// The fields of a projected source that name a file whose content the kubelet gets.
+const KUBELET_FILES: [&str; 5] = [
+    "/serviceAccountToken/path",
+    "/clusterTrustBundle/path",
+    "/podCertificate/credentialBundlePath",
+    "/podCertificate/keyPath",
+    "/podCertificate/certificateChainPath",
+];
 
 /// A file that was found.
 #[derive(Debug, Clone)]
@@ -334,9 +344,15 @@ impl<'a> Mounts<'a> {
                     return self.find_annotation(text(item, "/fieldRef/fieldPath"));
                 }
             }
-            let secret = member(source, "secret").map_or("", |secret| text(secret, "/name"));
-            if !secret.is_empty() {
-                return Found::Unknown(Needs::thing("Secret {}, which Plimsoll does not read").with(secret));
+            if let Some(secret) = member(source, "secret").filter(|secret| !text(secret, "/name").is_empty()) {
+                self.pod.meter.work(WORK_OF_FIELD * list(secret, "/items").len());
+                if self.pod.secrets_hide_volumes || may_give(secret, inner) {
+                    let needs = Needs::thing("Secret {}, which Plimsoll does not read");
+                    return Found::Unknown(needs.with(text(secret, "/name")));
+                }
+            }
+            if KUBELET_FILES.iter().any(|at| may_be_at(text(source, at), inner)) {
+                return Found::Unknown(Needs::thing("{}, which the kubelet makes").with(inner));
             }
         }
         Found::Missing
@@ -354,6 +370,22 @@ impl<'a> Mounts<'a> {
             None => Found::Missing,
         }
     }
+}
+
+/// Returns true if a projected Secret may have a file or folder at a path. Without `items` it may have any key.
+fn may_give(secret: &Value, inner: &str) -> bool {
+    let items = list(secret, "/items");
+    // The kubelet's own folders hold the files of all sources.
+    let inner = inner.strip_prefix("..data/").unwrap_or(inner);
+    inner.starts_with("..")
+        || (items.is_empty() && !inner.contains('/'))
+        || items.iter().any(|item| may_be_at(text(item, "/path"), inner))
+}
+
+/// Returns true if a projected file may be at a path, or in a folder there.
+fn may_be_at(file: &str, inner: &str) -> bool {
+    let rest = file.trim_start_matches("./").strip_prefix(inner);
+    rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/')) || is_to_be_filled_in(file)
 }
 
 /// What `binaryData` holds, where that is a text.

@@ -43,6 +43,8 @@ pub(crate) struct Pod<'a> {
     pub(crate) meter: Meter,
     /// The assumptions that this reading has used, if it may use any.
     pub(crate) assumptions: Assumptions,
+    /// True if a projected Secret hides every file of the sources before it, as it does under rulesets before 0.7.
+    pub(crate) secrets_hide_volumes: bool,
     /// Long texts of objects that were read, by where they are in memory: containers share files.
     texts: RefCell<HashMap<*const u8, Text>>,
     /// The effects of each container on the others, by its address; `None` for a script that is too large.
@@ -76,6 +78,7 @@ impl<'a> Pod<'a> {
             scripts,
             meter: Meter::new(inventory.budget()),
             assumptions: Assumptions::default(),
+            secrets_hide_volumes: false,
             texts: RefCell::default(),
             effects: RefCell::default(),
         })
@@ -93,6 +96,16 @@ impl<'a> Pod<'a> {
             effects: RefCell::default(),
             ..*self
         }
+    }
+
+    /// Returns the same Pod for a reading in which Secrets hide their projected volumes; `None` if it projects none.
+    pub(crate) fn hidden_by_secrets(&self) -> Option<Self> {
+        let mut sources = self.volumes.values().flat_map(|volume| list(volume, "/projected/sources"));
+        let has_secret = !self.secrets_hide_volumes && sources.any(|source| source["secret"].is_object());
+        has_secret.then(|| Self {
+            secrets_hide_volumes: true,
+            ..self.with_assumptions(Assumptions::default()).without_cache()
+        })
     }
 
     /// Runs a sidecar's script by [`Meter::run_apart`]. The texts that it reads are dropped with it.

@@ -23,6 +23,7 @@ mod operators;
 mod own_rules;
 mod plans;
 mod pods;
+mod projected;
 mod quotas;
 mod ratchet;
 mod recorded_findings;

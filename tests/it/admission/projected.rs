@@ -1,0 +1,81 @@
+//! A ConfigMap that shares a projected volume with other sources.
+
+use std::sync::Arc;
+
+use serde_json::{Value, json};
+
+use crate::support::namespace::{Namespace, warns_of};
+use crate::support::policy::policies_with_only;
+use crate::support::statefulset::{config_map, in_namespace, statefulset};
+
+fn namespace(ruleset: &str, conf: &str) -> Namespace {
+    let rules = ["maxmemory-missing", "config-not-accepted"];
+    let mut namespace = Namespace::with_only("baseline", &rules);
+    namespace.policies = policies_with_only("baseline", &rules, &format!("ruleset: '{ruleset}'"));
+    namespace.snapshot.insert_object(Arc::new(in_namespace(config_map("cart", conf), "shop")));
+    namespace
+}
+
+fn beside(source: &Value) -> Value {
+    let volume = json!({"projected": {"sources": [{"configMap": {"name": "cart"}}, source]}});
+    statefulset("cart").namespace("shop").args(&["/conf/redis.conf"]).volume("conf", "/conf", volume).build()
+}
+
+fn secret_at(path: &str) -> Value {
+    json!({"secret": {"name": "users", "items": [{"key": "users", "path": path}]}})
+}
+
+fn is_bounded(set: &Value) -> bool {
+    set["spec"]["template"]["spec"]["containers"][0]["args"] == json!(["/conf/redis.conf", "--maxmemory", "768mb"])
+}
+
+fn restarted(set: &Value) -> Value {
+    let mut set = set.clone();
+    set["spec"]["template"]["metadata"]["annotations"] = json!({"restarted": "now"});
+    set
+}
+
+#[test]
+fn a_source_hides_only_the_files_that_it_may_have() {
+    let labels = json!({"path": "labels", "fieldRef": {"fieldPath": "metadata.labels"}});
+    for (source, is_seen) in [
+        (secret_at("users.acl"), true),
+        (secret_at("redis.conf.d/users"), true),
+        (json!({"serviceAccountToken": {"path": "token"}}), true),
+        (json!({"clusterTrustBundle": {"name": "roots", "path": "ca.crt"}}), true),
+        (json!({"downwardAPI": {"items": [labels]}}), true),
+        (secret_at("redis.conf"), false),
+        (secret_at("./redis.conf"), false),
+        (secret_at("${FILE}"), false),
+        (json!({"secret": {"name": "users"}}), false),
+        (json!({"serviceAccountToken": {"path": "redis.conf"}}), false),
+    ] {
+        let (stored, _) = namespace("0.7", "dir /data\n").apply(&beside(&source), None);
+        assert_eq!(is_bounded(&stored), is_seen, "{source}");
+        let (_, verdict) = namespace("0.7", "maxmemory lots\n").apply(&beside(&source), None);
+        assert_eq!(verdict.denial.is_some(), is_seen, "{source}: {verdict:?}");
+    }
+}
+
+#[test]
+fn an_older_ruleset_only_warns_of_what_a_secret_hid() {
+    let set = beside(&secret_at("users.acl"));
+    let (stored, verdict) = namespace("0.2", "dir /data\n").apply(&set, None);
+    assert_eq!(stored["spec"], set["spec"]);
+    assert!(warns_of(&verdict, "maxmemory-missing"), "{verdict:?}");
+    let (_, verdict) = namespace("0.2", "maxmemory lots\n").apply(&set, None);
+    assert!(verdict.denial.is_none() && warns_of(&verdict, "config-not-accepted"), "{verdict:?}");
+}
+
+#[test]
+fn a_server_that_runs_keeps_what_it_has() {
+    let set = beside(&secret_at("users.acl"));
+    let (unbounded, _) = namespace("0.6", "dir /data\n").apply(&set, None);
+    for next in [set.clone(), restarted(&set)] {
+        let (stored, verdict) = namespace("0.7", "dir /data\n").apply(&next, Some(&unbounded));
+        assert_eq!((&stored["spec"], verdict.denial), (&next["spec"], None));
+    }
+    let (bounded, _) = namespace("0.7", "dir /data\n").apply(&set, None);
+    let (stored, _) = namespace("0.6", "dir /data\n").apply(&restarted(&set), Some(&bounded));
+    assert!(is_bounded(&stored), "{stored}");
+}
