@@ -8,6 +8,7 @@ use crate::rules::maxmemory::headroom::BorneRate;
 use crate::rules::maxmemory::resilient::{Buffer, Forks};
 use crate::rules::maxmemory::size;
 use crate::rules::{Demand, Peak, Ratio};
+use crate::workload::Persistence;
 
 const MIB: u64 = 1 << 20;
 const GIB: u64 = 1 << 30;
@@ -147,15 +148,13 @@ pub(super) fn quantity(bytes: u64) -> String {
 }
 
 /// Returns how many copies of the data set the disk holds at worst.
-///
-/// A snapshot is written beside the old one. An append-only file doubles before it is rewritten beside itself.
 pub(super) fn copies_on_disk(persistence: PersistenceKind) -> u64 {
-    match persistence {
-        PersistenceKind::None => 0,
-        PersistenceKind::Rdb => 2,
-        PersistenceKind::Aof => 3,
-        PersistenceKind::Both => 4,
-    }
+    disk::copies_on_disk(match persistence {
+        PersistenceKind::None => Persistence::None,
+        PersistenceKind::Rdb => Persistence::Rdb,
+        PersistenceKind::Aof => Persistence::Aof,
+        PersistenceKind::Both => Persistence::Both,
+    })
 }
 
 /// Rounds a limit up to a number that people would write, by at most a sixteenth.

@@ -125,4 +125,4 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests:
-            storage: 2Gi
+            storage: 4Gi

@@ -1,6 +1,8 @@
-//! The time that a data set takes to be loaded or saved.
+//! The time that a data set takes to be loaded or saved, and the room that its files take.
 //!
 //! Measured for each core with Redis 7.0, 8.8 and Valkey 9.1: loading ran at 73 to 240 MB/s, and saving at 86 to 174 MB/s.
+
+use crate::workload::Persistence;
 
 /// A cautious rate for one whole core and a network volume.
 const BYTES_PER_SECOND: u64 = 100_000_000;
@@ -41,4 +43,16 @@ impl Speed {
 /// Returns the grace period to recommend for a final save of so many seconds.
 pub(crate) fn grace_seconds_for(save_seconds: u64) -> u64 {
     save_seconds.saturating_mul(2).max(DEFAULT_GRACE_SECONDS)
+}
+
+/// Returns how many copies of the data set the disk holds at worst.
+///
+/// A snapshot is written beside the old one. An append-only file doubles before it is rewritten beside itself.
+pub(crate) fn copies_on_disk(persistence: Persistence) -> u64 {
+    match persistence {
+        Persistence::None => 0,
+        Persistence::Rdb => 2,
+        Persistence::Aof => 3,
+        Persistence::Both => 4,
+    }
 }

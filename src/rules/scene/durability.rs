@@ -9,6 +9,7 @@ use crate::rules::context::{Context, Lifecycle};
 use crate::rules::cost::MAXMEMORY_POLICY;
 use crate::rules::directive::{SAVE, is_on_no_volume};
 use crate::rules::info::Door;
+use crate::rules::maxmemory::disk::copies_on_disk;
 use crate::rules::maxmemory::size;
 use crate::rules::precaution::Precaution;
 use crate::rules::proposal::Proposal;
@@ -52,7 +53,7 @@ impl Scene<'_> {
                     "move to a StatefulSet with a claim at the data directory{also} (it starts empty)"
                 ));
             }
-            suggestion.steps.push(Step::Claim(size_claim(server)));
+            suggestion.steps.push(Step::Claim(self.size_claim(server, appends)));
             if matches!(workload.strategy, Some(Strategy::Rolling { .. })) {
                 suggestion.steps.push(Step::Recreate);
             }
@@ -67,6 +68,20 @@ impl Scene<'_> {
             suggestion.steps.extend(self.make_room_to_fork(server));
         }
         suggestion.into()
+    }
+
+    /// Returns the claim that `volume-too-small` accepts, in whole Gi. `appends` is true if the advice turns AOF on.
+    fn size_claim(&self, server: &Container, appends: bool) -> String {
+        let config = server.config.as_ref();
+        let persistence = match (config.and_then(|config| config.persistence.value().copied()), appends) {
+            (Some(Persistence::None), true) => Persistence::Aof,
+            (Some(Persistence::Rdb), true) => Persistence::Both,
+            (persistence, _) => persistence.unwrap_or(Persistence::Rdb),
+        };
+        let maxmemory = config.and_then(|config| config.maxmemory.value()).map(|setting| setting.value);
+        let most = maxmemory.filter(|bytes| *bytes > 0).or(server.memory.limit_bytes()).unwrap_or(1);
+        let files = self.full_data_set(server).unwrap_or(0).saturating_mul(copies_on_disk(persistence));
+        format!("{}Gi", files.max(most.saturating_mul(2)).div_ceil(GIB))
     }
 
     /// Makes the folder of a mount the data directory.
@@ -156,11 +171,4 @@ impl Scene<'_> {
 
 fn persistence_of(server: &Container) -> Option<Persistence> {
     server.config.as_ref()?.persistence.value().copied()
-}
-
-/// Returns twice the largest data set, in whole Gi: a save writes its file beside the old one.
-fn size_claim(server: &Container) -> String {
-    let maxmemory = server.config.as_ref().and_then(|config| config.maxmemory.value()).map(|setting| setting.value);
-    let data = maxmemory.filter(|bytes| *bytes > 0).or(server.memory.limit_bytes()).unwrap_or(1);
-    format!("{}Gi", data.saturating_mul(2).div_ceil(GIB))
 }

@@ -1,4 +1,4 @@
-//! A claim that can't hold two copies of the data set.
+//! A claim that can't hold the files of a full server while they are written anew.
 
 use crate::kubernetes::{Place, Quantity};
 use crate::rules::chart_fix::{Advice, ChartFix};
@@ -7,28 +7,33 @@ use crate::rules::fault::Fault;
 use crate::rules::finding::Severity;
 use crate::rules::gap::share;
 use crate::rules::info::FixSafety;
+use crate::rules::maxmemory::disk::copies_on_disk;
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, OFF, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::remedy::Remedy;
 use crate::rules::rule::ModelRule;
+use crate::rules::ruleset::Ruleset;
 use crate::rules::step::Step;
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Persistence, VolumeSource, Workload};
 
 rule! {
-    /// The volume is too small for two copies of the data set
+    /// The volume is too small for the copies of the data set that a save needs
     ///
     /// ## What it checks
-    /// The claim that holds the data directory of a server with RDB or AOF has at least 2 x maxmemory; 2 x the memory limit
-    /// where no maxmemory is set. For a StatefulSet the smallest PersistentVolumeClaim counts, or the template if there
+    /// The claim that holds the data directory of a server with RDB or AOF has at least 2 x maxmemory. From ruleset 0.7
+    /// it needs the factors of `plimsoll size`: 3 with an append-only file, and 4 with both. Where no maxmemory is set, the one
+    /// that the policy derives counts, and the claim needs at least 2 x the memory limit.
+    ///
+    /// For a StatefulSet the smallest PersistentVolumeClaim counts, or the template if there
     /// is none yet. A bound claim counts with its capacity if that is above its request. A claim that can't be determined
     /// is skipped.
     ///
     /// ## Why it matters
-    /// A snapshot and a rewrite of the append-only file are written beside the file that they replace: for a moment there
-    /// are two, each as large as the data set. On a full disk saves fail, writes are refused, and an append-only file that
-    /// is cut off keeps the server from starting.
+    /// A snapshot is written beside the one that it replaces. An append-only file doubles before it is rewritten beside
+    /// itself. On a full disk saves fail, writes are refused, and an append-only file that is cut off keeps the server from
+    /// starting.
     ///
     /// ## Fails
     /// ```yaml
@@ -91,27 +96,26 @@ rule! {
 }
 
 impl ModelRule for VolumeTooSmall {
-    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+    fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         for server in workload.servers() {
             let persistence = server.config.as_ref().and_then(|config| config.persistence.value());
-            if !persistence.is_some_and(|persistence| *persistence != Persistence::None) {
+            let Some(persistence) = persistence.filter(|persistence| **persistence != Persistence::None) else {
                 continue;
-            }
+            };
             let claimed = server.storage.as_ref().and_then(|storage| storage.claimed());
             let (Some((volume, claim)), Some(data)) = (claimed, DataSet::of(workload, server)) else { continue };
-            let (Some(storage), needed) = (&claim.storage, data.bytes.saturating_mul(2)) else { continue };
-            if storage.bytes >= needed {
-                continue;
-            }
-            let message = Message::in_container(
-                &server.name,
-                format!("its volume of {} is below 2 x {}", storage.text, data.text),
-            );
+            let Room { bytes: needed, text } = data.measure_room(context, workload, server, *persistence);
+            let Some(storage) = claim.storage.as_ref().filter(|storage| storage.bytes < needed) else { continue };
+            let message =
+                Message::in_container(&server.name, format!("its volume of {} is below {text}", storage.text));
             let place = Place::new(claim.object.clone(), storage.at.clone());
             let mut finding = Self::finding(workload, &server.name, place.clone(), message)
                 .effect("a save can fill the volume and fail")
                 .gap(share(needed - storage.bytes, needed))
                 .fix(grow_claim(&volume.source, place, needed));
+            if storage.bytes >= data.bytes.saturating_mul(2) {
+                finding = finding.since(Ruleset::V0_7);
+            }
             if let Some(origin) = data.origin {
                 finding = finding.related(origin, "the most that the data set can grow to");
             }
@@ -125,6 +129,14 @@ struct DataSet {
     bytes: u64,
     text: String,
     origin: Option<Place>,
+    /// False if only the memory limit bounds it.
+    has_maxmemory: bool,
+}
+
+/// The room that the files of a data set take at worst, with its sum in words.
+struct Room {
+    bytes: u64,
+    text: String,
 }
 
 impl DataSet {
@@ -135,11 +147,36 @@ impl DataSet {
         }
         if let Some(setting) = maxmemory.value().filter(|setting| setting.value > 0) {
             let text = format!("maxmemory {}", size::as_written(server, setting.value));
-            return Some(Self { bytes: setting.value, text, origin: Some(setting.origin.clone()) });
+            return Some(Self {
+                bytes: setting.value,
+                text,
+                origin: Some(setting.origin.clone()),
+                has_maxmemory: true,
+            });
         }
         let (bytes, text) = server.memory.limit_bytes().zip(server.memory.limit_text())?;
         let origin = server.memory.limit_written().map(|limit| workload.place(limit.at.clone()));
-        Some(Self { bytes, text: format!("the memory limit {text} (no maxmemory is set)"), origin })
+        Some(Self {
+            bytes,
+            text: format!("the memory limit {text} (no maxmemory is set)"),
+            origin,
+            has_maxmemory: false,
+        })
+    }
+
+    fn measure_room(&self, context: &Context, workload: &Workload, server: &Container, kind: Persistence) -> Room {
+        let copies = copies_on_disk(kind);
+        if self.has_maxmemory {
+            return Room { bytes: self.bytes.saturating_mul(copies), text: format!("{copies} x {}", self.text) };
+        }
+        // A claim that passes must still do so once Plimsoll has set the maxmemory.
+        let derived = context.maxmemory_for(workload, server, self.bytes).unwrap_or(0);
+        let [of_derived, of_limit] = [derived.saturating_mul(copies), self.bytes.saturating_mul(2)];
+        if of_derived > of_limit {
+            let text = format!("{copies} x the maxmemory {} that its limit allows", size::directive(derived));
+            return Room { bytes: of_derived, text };
+        }
+        Room { bytes: of_limit, text: format!("2 x {}", self.text) }
     }
 }
 
@@ -202,6 +239,20 @@ mod tests {
         let expected = "container redis: its volume of 2147483647 is below 2 x maxmemory 1gb";
         finds::<VolumeTooSmall>(&set("args: [--maxmemory, 1gb]", "2147483647"), expected);
         passes::<VolumeTooSmall>(&set("args: [--maxmemory, 1gb], resources: {limits: {memory: 8Gi}}", "2Gi"));
+    }
+
+    #[test]
+    fn an_append_only_file_needs_the_factors_of_size() {
+        let (alone, both) = ("--appendonly, 'yes', --save, ''", "--appendonly, 'yes'");
+        for (args, copies) in [(alone, 3), (both, 4)] {
+            let bounded = format!("args: [--maxmemory, 1gb, {args}]");
+            passes::<VolumeTooSmall>(&set(&bounded, &format!("{copies}Gi")));
+            let expected = format!("is below {copies} x maxmemory 1gb");
+            finds::<VolumeTooSmall>(&set(&bounded, &format!("{}Mi", copies * 1024 - 1)), &expected);
+            let unbounded = format!("args: [{args}], resources: {{limits: {{memory: 1Gi}}}}");
+            passes::<VolumeTooSmall>(&set(&unbounded, &format!("{}Mi", copies * 768)));
+            finds::<VolumeTooSmall>(&set(&unbounded, "2Gi"), &format!("{copies} x the maxmemory 768mb"));
+        }
     }
 
     #[test]

@@ -58,8 +58,8 @@ fn a_claim_too_small_for_the_redis_that_mounts_it_is_told_and_made() {
     let told = cluster.apply(&namespace, &deployment("redis-ledger").to_string()).stderr;
     assert!(told.contains("Warning: unknown-fact: cannot determine storage"), "{told}");
     let told = cluster.apply(&namespace, &claim("redis-ledger", "1Gi").to_string()).stderr;
-    let expected = "Warning: volume-too-small: Deployment ledger: container redis: its volume of 1Gi is below 2 x maxmemory 768mb; \
-                    first set allowVolumeExpansion in the claim's StorageClass; then request 1536Mi or more\n";
+    let expected = "Warning: volume-too-small: Deployment ledger: container redis: its volume of 1Gi is below 4 x maxmemory 768mb; \
+                    first set allowVolumeExpansion in the claim's StorageClass; then request 3Gi or more\n";
     assert_eq!(told, expected);
     let stored = cluster.get("pvc", &namespace, "redis-ledger");
     assert_eq!(stored["spec"]["resources"]["requests"]["storage"], "1Gi");
@@ -93,12 +93,12 @@ fn a_claim_that_grows_hears_nothing_of_what_was_worse() {
         let claim = cluster.get("pvc", &namespace, "redis-ledger");
         if claim["status"]["phase"] == "Bound" { Ok(()) } else { Err(claim["status"].to_string()) }
     });
-    for size in ["1200Mi", "2Gi"] {
+    for size in ["1200Mi", "3Gi"] {
         let ran = grow(cluster, &namespace, "redis-ledger", size);
         assert!(ran.ok && ran.stderr.is_empty(), "{size}: {}", ran.stderr);
     }
     let stored = cluster.get("pvc", &namespace, "redis-ledger");
-    assert_eq!(stored["spec"]["resources"]["requests"]["storage"], "2Gi");
+    assert_eq!(stored["spec"]["resources"]["requests"]["storage"], "3Gi");
     cluster.kubectl(&["delete", "pv", &namespace, "--wait=false"], "").done();
 }
 
@@ -127,7 +127,7 @@ fn the_claims_that_a_set_makes_are_never_denied() {
     });
     let told = denied(cluster, &namespace, &other, &[]);
     assert!(
-        told.contains("volume-too-small: container redis: its volume of 1Gi is below 2 x maxmemory 768mb"),
+        told.contains("volume-too-small: container redis: its volume of 1Gi is below 4 x maxmemory 768mb"),
         "{told}"
     );
     cluster.kubectl(&["scale", "statefulset/ledger", "-n", &namespace, "--replicas=0"], "").done();

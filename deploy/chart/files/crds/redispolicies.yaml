@@ -480,7 +480,7 @@ spec:
                     description: The data directory is outside every mounted volume
                     x-kubernetes-preserve-unknown-fields: true
                   volume-too-small:
-                    description: The volume is too small for two copies of the data set
+                    description: The volume is too small for the copies of the data set that a save needs
                     x-kubernetes-preserve-unknown-fields: true
                   save-cannot-write:
                     description: The server can't write to its data directory
