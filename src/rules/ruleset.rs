@@ -220,6 +220,11 @@ pub(crate) fn reads_beside_secrets(named: Option<Ruleset>) -> bool {
     named >= Some(Ruleset::V0_7)
 }
 
+/// Returns true if a probe has to wait for an append-only file, however small the data set is.
+pub(crate) fn waits_for_append_only_files(named: Option<Ruleset>) -> bool {
+    named >= Some(Ruleset::V0_7)
+}
+
 /// A text that is no number of a ruleset.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum BadRuleset {

@@ -16,6 +16,7 @@ use crate::rules::proposal::Proposal;
 use crate::rules::registry::rule;
 use crate::rules::remedy::Remedy;
 use crate::rules::rule::SceneRule;
+use crate::rules::ruleset::{Ruleset, waits_for_append_only_files};
 use crate::rules::scene::Scene;
 use crate::rules::step::Step;
 use crate::rules::violation::{Message, Violation};
@@ -23,6 +24,10 @@ use crate::workload::{Container, Persistence, Probe};
 
 const FIELD: &str = "startupProbe";
 const PERIOD_SECONDS: u64 = 10;
+/// The time for an append-only file. Its commands are run again one by one, so maxmemory says little about that.
+const AOF_SECONDS: u64 = 1800;
+/// The least time for one where no startupProbe can be added.
+const MIN_AOF_SECONDS: u64 = 300;
 /// The longest command that is copied: the mark holds it too.
 const MAX_COMMAND_BYTES: usize = 2 << 10;
 
@@ -35,9 +40,13 @@ rule! {
     /// only if it demands PONG too, since one that only connects passes at once.
     /// A plain `redis-cli ping`, a tcpSocket and a probe that accepts LOADING pass while Redis loads.
     ///
+    /// From ruleset 0.7, a server with an append-only file needs 30 minutes at any size. Five minutes do if you wrote a
+    /// startupProbe that waits for the load, or if an operator makes the probes.
+    ///
     /// ## Why it matters
     /// Redis answers `-LOADING` until it has read its snapshot or append-only file. If the kubelet restarts it before that,
     /// it begins again and never comes up. This starts only once the data set has grown, at some later restart.
+    /// The commands in an append-only file are run again one by one, which can take far longer than its size suggests.
     ///
     /// ## Fails
     /// ```yaml
@@ -61,12 +70,12 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Safe on CREATE: it adds a startupProbe with the liveness probe's own command and three times the load time, so it
-    /// fails nothing that passed. Unsafe on a running server. The fix is manual if a startupProbe exists, or if the
-    /// command may hold a password.
+    /// Safe on CREATE: it adds a startupProbe with the liveness probe's own command and three times the load time, or
+    /// those 30 minutes, so it fails nothing that passed. Unsafe on a running server. The fix is manual if a startupProbe
+    /// exists, or if the command may hold a password.
     ///
     /// ## Sources
-    /// spotahome/redis-operator#316. Tried on Redis 7.0 and 8.8 and on Valkey 9.1: `redis-cli ping` exits 0 on LOADING, and 1
+    /// spotahome/redis-operator#316, bitnami/charts#31373. Tried on Redis 7.0 and 8.8 and on Valkey 9.1: `redis-cli ping` exits 0 on LOADING, and 1
     /// with `-e`.
     pub(crate) struct LivenessFailsWhileLoading = RuleInfo {
         id: "liveness-fails-while-loading",
@@ -90,34 +99,60 @@ impl SceneRule for LivenessFailsWhileLoading {
         let workload = scene.workload();
         for server in workload.servers() {
             let Some(liveness) = server.probes.liveness.as_ref().filter(|probe| !probe.is_open) else { continue };
-            let Some(bytes) = scene.full_data_set(server) else { continue };
-            let speed = scene.disk_speed(server);
-            let load = speed.seconds_for(bytes);
-            if load <= window(liveness) || !loads_data(scene, server) {
-                continue;
-            }
-            let Some(startup) = startup_window(scene, server) else { continue };
-            let allowed = startup.saturating_add(window(liveness));
-            let script = scene.probe_script(server, liveness);
-            if load <= allowed || !script.fails_on_reply("loading") || !script.is_understood() {
-                continue;
-            }
-            if always_fails(scene, server, liveness) {
-                continue; // That is the larger fault, and a copy of the command would fail too.
-            }
-            let message = Message::in_container(
-                &server.name,
-                format!(
-                    "livenessProbe expects PONG and fails after {allowed} s, but loading {} takes about {load} s{}: \
-                 a full server is restarted again and again",
-                    size::about(bytes),
-                    speed.describe_limit()
-                ),
-            );
-            let finding = Self::finding(workload, &server.name, workload.place(liveness.at.clone()), message);
-            findings.push(finding.gap(share(load - allowed, load)).fix(wait_for_load(scene, server, liveness, load)));
+            findings.extend(check_probe(scene, server, liveness));
         }
     }
+}
+
+fn check_probe(scene: &Scene, server: &Container, liveness: &Probe) -> Option<Violation> {
+    let (bytes, speed) = (scene.full_data_set(server).unwrap_or(0), scene.disk_speed(server));
+    let load = speed.seconds_for(bytes);
+    let appends = matches!(Scene::kept_persistence(server), Some(Persistence::Aof | Persistence::Both));
+    if !appends && (load <= window(liveness) || !loads_data(scene, server)) {
+        return None;
+    }
+    let startup = startup_window(scene, server)?;
+    let allowed = startup.seconds.saturating_add(window(liveness));
+    let replay = if appends { seconds_to_replay(scene, server, &startup) } else { 0 };
+    let script = scene.probe_script(server, liveness);
+    if load.max(replay) <= allowed || !script.fails_on_reply("loading") || !script.is_understood() {
+        return None;
+    }
+    if always_fails(scene, server, liveness) {
+        return None; // That is the larger fault, and a copy of the command would fail too.
+    }
+    let find = |why: &str| {
+        let text =
+            format!("livenessProbe expects PONG and fails after {allowed} s, but {why} is restarted again and again");
+        let (workload, message) = (scene.workload(), Message::in_container(&server.name, text));
+        LivenessFailsWhileLoading::finding(workload, &server.name, workload.place(liveness.at.clone()), message)
+    };
+    let wait = load.saturating_mul(3);
+    if load <= allowed {
+        let finding = find("an append-only file of any size can take minutes to load: then the server");
+        // Without a gap, it excuses no probe that is too short for the data set itself.
+        return Some(finding.since(Ruleset::V0_7).gap(0.0).fix(wait_for_load(
+            scene,
+            server,
+            liveness,
+            wait.max(replay),
+        )));
+    }
+    let wait = if waits_for_append_only_files(scene.ruleset()) { wait.max(replay) } else { wait };
+    let why = format!("loading {} takes about {load} s{}: a full server", size::about(bytes), speed.describe_limit());
+    Some(find(&why).gap(share(load - allowed, load)).fix(wait_for_load(scene, server, liveness, wait)))
+}
+
+/// Returns the time that the probes have to leave an append-only file, whatever its size.
+fn seconds_to_replay(scene: &Scene, server: &Container, startup: &StartupWindow) -> u64 {
+    let is_chosen = startup.waits || scene.operator_kind().is_some();
+    if !is_chosen {
+        return AOF_SECONDS;
+    }
+    // An older ruleset writes shorter probes itself. An owned one is written anew at the next rollout.
+    let is_judged =
+        waits_for_append_only_files(scene.ruleset()) && !scene.context().owned.contains(&server.name, FIELD);
+    if is_judged { MIN_AOF_SECONDS } else { 0 }
 }
 
 fn loads_data(scene: &Scene, server: &Container) -> bool {
@@ -131,24 +166,29 @@ fn window(probe: &Probe) -> u64 {
     u64::try_from(probe.initial_delay_seconds.saturating_add(tries)).unwrap_or(0)
 }
 
-/// Returns the seconds for which the startupProbe holds liveness back while the server loads; `None` if that is unknown.
-fn startup_window(scene: &Scene, server: &Container) -> Option<u64> {
-    let Some(startup) = &server.probes.startup else { return Some(0) };
+/// The time for which a startupProbe holds liveness back while the server loads.
+struct StartupWindow {
+    seconds: u64,
+    /// True if the probe passes only after the load.
+    waits: bool,
+}
+
+/// Returns `None` if the startupProbe's answer to a loading server is unknown.
+fn startup_window(scene: &Scene, server: &Container) -> Option<StartupWindow> {
+    let Some(startup) = &server.probes.startup else { return Some(StartupWindow { seconds: 0, waits: false }) };
     let script = scene.probe_script(server, startup);
     let only_pings = script.calls.iter().all(|call| call.command == "ping");
     if startup.is_open || startup.declared.get("httpGet").is_some() || !script.is_understood() || !only_pings {
         return None;
     }
-    if script.fails_on_reply("loading") {
-        return Some(window(startup));
-    }
     // A script that names LOADING without PONG waits for its end.
-    let waits = script.mentions("loading") && !script.mentions("pong");
-    if waits { Some(window(startup)) } else { u64::try_from(startup.initial_delay_seconds).ok() }
+    let waits = script.fails_on_reply("loading") || (script.mentions("loading") && !script.mentions("pong"));
+    let seconds = if waits { window(startup) } else { u64::try_from(startup.initial_delay_seconds).ok()? };
+    Some(StartupWindow { seconds, waits })
 }
 
-fn wait_for_load(scene: &Scene, server: &Container, liveness: &Probe, load: u64) -> Proposal {
-    let tries = load.saturating_mul(3).div_ceil(PERIOD_SECONDS).min(u64::from(u16::MAX));
+fn wait_for_load(scene: &Scene, server: &Container, liveness: &Probe, wait: u64) -> Proposal {
+    let tries = wait.div_ceil(PERIOD_SECONDS).min(u64::from(u16::MAX));
     let seconds = tries * PERIOD_SECONDS;
     if scene.operator_kind().is_some() {
         let period = u64::try_from(liveness.period_seconds).unwrap_or(PERIOD_SECONDS).max(1);
@@ -227,9 +267,23 @@ mod tests {
 
     #[test]
     fn a_small_or_absent_data_set_loads_in_time() {
-        passes::<Rule>(&server(PONG, "").replace("6gb", "2gb"));
+        passes::<Rule>(&server(PONG, "").replace("6gb", "2gb").replace("--appendonly, 'yes'", "--save, '60 1'"));
         passes::<Rule>(&server(PONG, "").replace("--appendonly, 'yes'", "--save, ''"));
         finds::<Rule>(&server(PONG, "").replace("--appendonly, 'yes'", "--save, '', --replicaof, m, '6379'"), "65 s");
+    }
+
+    #[test]
+    fn an_append_only_file_needs_a_startup_probe_at_any_size() {
+        let startup = format!(
+            "startupProbe: {{exec: {{command: [sh, -c, '{PONG}']}}, timeoutSeconds: 5, periodSeconds: 10, \
+             successThreshold: 1, failureThreshold: 180}}"
+        );
+        for maxmemory in ["64mb", "'0'"] {
+            let [before, after] = ["", &startup].map(|more| server(PONG, more).replace("6gb", maxmemory));
+            fixes::<Rule>(&before, &after);
+        }
+        shows::<Rule>(&server(PONG, "startupProbe: {tcpSocket: {port: 6379}}").replace("6gb", "64mb"));
+        passes::<Rule>(&server("redis-cli ping", "").replace("6gb", "64mb"));
     }
 
     #[test]
