@@ -9,11 +9,12 @@ use super::container_path;
 use super::delivery::directive::Directive;
 use super::delivery::put::put;
 use super::edit::{self, TreeError};
+use super::ownership::LIMIT;
 use super::ownership::mark::{Entry, Key, Mark, same};
 use super::ownership::owned::{delivered, directive};
 use super::stages::{by_stage, settle, stage_of};
 use crate::kubernetes::{ObjectRef, Pointer, Quantity};
-use crate::rules::{Derived, Edit, Finding};
+use crate::rules::{Derived, Edit, Finding, Stage};
 use crate::workload::Workload;
 
 /// What an evaluation of the working copy gives.
@@ -139,7 +140,7 @@ impl Record<'_> {
             let applied = match edit {
                 Edit::Set { object: other, at, value } => {
                     let target = other.as_ref().unwrap_or(&finding.workload);
-                    self.set(object, target, at, value)
+                    self.set(object, target, at, value, stage_of(finding))
                 }
                 Edit::Directive { container, name, value, derived } => {
                     let directive = Directive { name, value };
@@ -162,7 +163,14 @@ impl Record<'_> {
     }
 
     /// Puts a value at a place, where `object` is the one that it is meant for.
-    fn set(&mut self, object: &mut Value, target: &ObjectRef, at: &Pointer, value: &Value) -> Result<bool, TreeError> {
+    fn set(
+        &mut self,
+        object: &mut Value,
+        target: &ObjectRef,
+        at: &Pointer,
+        value: &Value,
+        stage: Option<Stage>,
+    ) -> Result<bool, TreeError> {
         let this = ObjectRef::of(object);
         if target.kind != this.kind || target.name != this.name {
             return Ok(false);
@@ -176,7 +184,11 @@ impl Record<'_> {
                 (Some(earlier), Some(previous)) if same(&previous, &earlier.set) => earlier.was.clone(),
                 (_, previous) => previous,
             };
-            let entry = Entry { via: None, set: value.clone(), was, limit: None, derive: None };
+            let entry = if stage == Some(Stage::Request) && key.path == LIMIT {
+                Entry { was, ..Entry::default_limit(value.clone()) }
+            } else {
+                Entry { via: None, set: value.clone(), was, limit: None, derive: None }
+            };
             self.mark.entries.insert(key, entry);
         }
         Ok(is_changed)

@@ -59,7 +59,7 @@ fn original(entry: &Entry) -> Option<&Value> {
     entry.was.as_ref().filter(|was| !was.is_array())
 }
 
-fn key_of(field: &Field) -> Key {
+pub(crate) fn key_of(field: &Field) -> Key {
     Key { container: field.block().to_owned(), path: field.name().to_owned() }
 }
 
@@ -141,6 +141,15 @@ impl Draft {
         true
     }
 
+    /// Writes a limit that a LimitRange's default gave, and owns it as such.
+    pub(crate) fn put_default_limit(&mut self, field: &Field, value: &Value) -> bool {
+        let is_written = self.put(field, value, None);
+        if is_written && let Some(entry) = self.marked.owned.get_mut(field) {
+            *entry = Entry { was: entry.was.take(), ..Entry::default_limit(value.clone()) };
+        }
+        is_written
+    }
+
     /// Writes the default command where the resource has none. Returns it if it was written now, or for another option.
     fn default_command(&mut self, field: &Field, at: &Pointer) -> Option<Value> {
         if at.find(&self.object).is_some_and(|command| !command.is_null() && *command != json!([])) {
@@ -154,6 +163,9 @@ impl Draft {
 
     /// Writes the value of an earlier entry again.
     pub(crate) fn put_back(&mut self, field: &Field, entry: &Entry) -> bool {
+        if entry.is_default_limit() {
+            return self.put_default_limit(field, &entry.set);
+        }
         let derived = entry.limit.clone().zip(entry.derive.clone()).map(|(limit, by)| Derived { limit, by });
         self.put(field, &entry.set, derived.as_ref())
     }

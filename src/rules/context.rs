@@ -123,12 +123,23 @@ pub struct OwnedValues {
     values: Vec<OwnedValue>,
     /// The containers with an owned maxmemory, each with the name of its derivation.
     derivations: Vec<(String, String)>,
+    /// The containers with an owned limit that a LimitRange's default gave.
+    default_limits: Vec<String>,
 }
 
 impl OwnedValues {
     /// Records the derivation that gave a container its maxmemory, as the mark names it.
     pub(crate) fn derived_by(&mut self, container: &str, name: &str) {
         self.derivations.push((container.to_owned(), name.to_owned()));
+    }
+
+    pub(crate) fn add_default_limit(&mut self, container: &str) {
+        self.default_limits.push(container.to_owned());
+    }
+
+    /// Returns true if Plimsoll wrote a container's limit from a LimitRange's default.
+    pub(crate) fn has_default_limit(&self, container: &str) -> bool {
+        self.default_limits.iter().any(|name| name == container)
     }
 
     /// Whether Plimsoll owns the value at this path of a container.
@@ -156,7 +167,7 @@ impl OwnedValues {
 
 impl FromIterator<OwnedValue> for OwnedValues {
     fn from_iter<Values: IntoIterator<Item = OwnedValue>>(values: Values) -> Self {
-        Self { values: values.into_iter().collect(), derivations: Vec::new() }
+        Self { values: values.into_iter().collect(), ..Self::default() }
     }
 }
 

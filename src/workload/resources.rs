@@ -269,6 +269,13 @@ impl Memory {
         }
     }
 
+    /// Returns the memory of a container that writes none.
+    pub(crate) fn of_defaults(limit_ranges: &[Arc<Value>]) -> Self {
+        let mut memory = Self::default();
+        memory.add_defaults(limit_ranges);
+        memory
+    }
+
     /// Takes over what the LimitRanges gave before, where the container still has no limit.
     pub(crate) fn keep_defaults(&mut self, before: Self) {
         if self.limit.is_none() {

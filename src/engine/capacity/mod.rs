@@ -1,6 +1,7 @@
 //! Checks that a namespace and the nodes have room for the memory that a fix adds to a workload's Pods. A Pod that the API server
 //! refuses, or that stays Pending, is a lost replica, so such a fix is withheld and the user sees the numbers.
 
+pub(super) mod default_limit;
 pub(super) mod lookups;
 pub(super) mod namespace;
 mod nodes;

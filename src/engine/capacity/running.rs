@@ -79,7 +79,7 @@ impl Assessor<'_, '_> {
 
 fn raise_at_most(finding: &mut Violation, most: &Value) {
     if let Some(fix) = &mut finding.fix
-        && let [Edit::Set { value, .. }] = fix.edits.as_mut_slice()
+        && let [Edit::Set { value, .. }, ..] = fix.edits.as_mut_slice()
         && bytes(most) < bytes(value)
     {
         value.clone_from(most);
@@ -88,9 +88,9 @@ fn raise_at_most(finding: &mut Violation, most: &Value) {
     }
 }
 
-/// The request that a fix sets, if it does nothing else.
+/// The request that a fix sets, if it does nothing else but write the default limit behind it.
 fn raised_request<'f>(finding: &'f Finding, object: &Value) -> Option<(Key, &'f Pointer)> {
-    let [Edit::Set { at, .. }] = finding.fix.as_ref()?.edits.as_slice() else { return None };
+    let [Edit::Set { at, .. }, ..] = finding.fix.as_ref()?.edits.as_slice() else { return None };
     patch::key_of(object, at).filter(|key| key.path == REQUEST).map(|key| (key, at))
 }
 

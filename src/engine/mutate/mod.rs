@@ -2,6 +2,7 @@
 
 pub(super) mod bounds;
 pub(super) mod config_map;
+mod default_limit;
 mod kept;
 mod order;
 mod overridden;

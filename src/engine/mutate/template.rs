@@ -7,6 +7,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::bounds::Bounds;
+use super::default_limit::keep_default_limits;
 use super::kept::keep_owned;
 use super::order::{await_new_buffers, warn_of_order};
 use super::overruled::overrule_denied;
@@ -15,6 +16,7 @@ use super::patched::Mutation;
 use super::record::record_rollout;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::{Assessor, Owned};
+use crate::engine::capacity::default_limit::demands_request;
 use crate::engine::findings::charts::ChartWording;
 use crate::engine::findings::evaluate::Scope;
 use crate::engine::request::intent::is_opted_out;
@@ -115,6 +117,10 @@ fn patch_rollout<'p>(
     // These steps change the object and what is owned in it, so the model is read after them.
     await_directives(&mut rollout, review, &bounds, &workload);
     review.assessor(policies).return_requests(&mut rollout, &workload);
+    if !is_opted_out(received) || demands_request(policy) {
+        let in_object = rollout.mark.clone();
+        keep_default_limits(&mut rollout, states_of(review).stored, &in_object, review.surroundings.inventory);
+    }
     if !is_opted_out(received) {
         restore_unseen(policy, &mut rollout, &states_of(review), review.surroundings);
     }
@@ -167,7 +173,13 @@ fn keep_without_rules<'p>(
     if is_opted_out {
         bounds.revision = None;
     }
-    let model = keep_owned(&mut rollout, &bounds, &states_of(review), review.surroundings);
+    let states = states_of(review);
+    // A new limit would turn an update in place into a restart.
+    if !is_updated_in_place(states.stored, &rollout.object) {
+        let returning = bounds.revision.map_or(&rollout.carried, |revision| &revision.mark).clone();
+        keep_default_limits(&mut rollout, states.stored, &returning, review.surroundings.inventory);
+    }
+    let model = keep_owned(&mut rollout, &bounds, &states, review.surroundings);
     write_mark(policies, &mut rollout, model.as_ref(), review)?;
     Some(Mutation::storing(rollout.object))
 }

@@ -1,10 +1,13 @@
 //! Keeps the owned values that no fix has written again: under `warn` and `observe`, where the fix is withheld, and where
 //! the configuration can't be seen.
 
+use std::collections::BTreeSet;
+
 use super::live::{derive_highest, derive_lowest};
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::assess::hold::Hold;
+use crate::engine::capacity::default_limit::{OwnedMemory, demands_request};
 use crate::engine::request::intent::is_opted_out;
 use crate::engine::resource::{Part, Resource, expand_parts, find_readers};
 use crate::kubernetes::capacity::bytes;
@@ -18,6 +21,49 @@ use crate::workload::Fact;
 
 const REQUEST: &str = "resources.requests.memory";
 const LIMIT: &str = "resources.limits.memory";
+
+/// Writes the [limits from a default](crate::engine::capacity::default_limit) that have to stay, in these open `limits`.
+pub(super) fn keep_default_limits(assessor: &Assessor, draft: &mut Draft, released: &Entries, limits: &[Field]) {
+    if limits.is_empty() {
+        return;
+    }
+    let parts = expand_parts(&draft.object, assessor.surroundings);
+    for limit in limits {
+        let Some((_, part)) = find_readers(&draft.object, &parts, limit).into_iter().next() else { continue };
+        let Some(container) = part.container() else { continue };
+        let policy = assessor.policy_of(&draft.object, part);
+        let is_enforced = assessor.policies.mode(policy) == Mode::Enforce;
+        if is_opted_out(&draft.object) && !(is_enforced && demands_request(policy)) {
+            continue;
+        }
+        let request = limit.sibling(REQUEST);
+        let (staying, returning) = (draft.marked.owned.get(&request), released.get(&request));
+        let owned = OwnedMemory {
+            limit: released.get(limit),
+            request: staying.or(returning),
+            had_limit: assessor.stored.is_some_and(|stored| limit.get(stored).is_some()),
+            keeps_request: staying.is_some() || (returning.is_some() && !is_enforced),
+        };
+        let inventory = assessor.surroundings.inventory;
+        let Some(value) = owned.choose_limit(part.object(&draft.object), &container.at, inventory) else { continue };
+        draft.put_default_limit(limit, &value);
+        if let Some(entry) = returning.filter(|_| request.get(&draft.object).is_none()) {
+            draft.put_back(&request, entry);
+        }
+        if draft.marked.owned.contains_key(&request)
+            && request.get(&draft.object).as_ref().and_then(bytes) > bytes(&value)
+        {
+            draft.put(&request, &value, None);
+        }
+    }
+}
+
+/// Lists the limits beside which an amount is owned, and which the resource lacks.
+pub(super) fn list_open_limits(draft: &Draft, released: &Entries) -> Vec<Field> {
+    let amounts = released.keys().chain(draft.marked.owned.keys()).filter(|it| [REQUEST, LIMIT].contains(&it.name()));
+    let limits: BTreeSet<Field> = amounts.map(|field| field.sibling(LIMIT)).collect();
+    limits.into_iter().filter(|limit| limit.get(&draft.object).is_none()).collect()
+}
 
 /// Puts back the `released` values that are still needed. `left` are the findings on the draft.
 pub(super) fn keep_released(assessor: &Assessor, draft: &mut Draft, released: &Entries, left: &[Assessment]) {

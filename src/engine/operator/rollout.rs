@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use super::carry::Carried;
-use super::keep::{fit_amounts, keep_released};
+use super::keep::{fit_amounts, keep_default_limits, keep_released, list_open_limits};
 use crate::engine::assess::assessment::{Assessment, Write};
 use crate::engine::assess::assessor::{Assessor, Owned};
 use crate::engine::assess::hold::Hold;
@@ -16,8 +16,10 @@ use crate::engine::resource::{Part, Resource, expand_parts};
 use crate::kubernetes::Pointer;
 use crate::operators::{Field, Operator, same_meaning};
 use crate::patch;
+use crate::patch::ownership::LIMIT;
 use crate::patch::resource::{Draft, Entries, Marked, exposes_mark, hide_mark, holds};
 use crate::patch::stages::{by_stage, settle, stage_of};
+use crate::rules::Stage;
 
 /// The result of a mutation.
 pub(crate) struct FieldChanges<'p> {
@@ -40,6 +42,9 @@ impl<'p> FieldChanges<'p> {
         let (mut applied, mut left) = (Vec::new(), Vec::new());
         if carried.may_be_fixed() {
             let released = release(&assessor, &mut carried, received);
+            let mut limits = list_open_limits(&carried.draft, &released);
+            limits.retain(|limit| carried.may_change(limit) && (assessor.stored.is_some() || assessor.is_new()));
+            keep_default_limits(&assessor, &mut carried.draft, &released, &limits);
             left = apply_fixes(&assessor, &mut carried, &mut applied)?;
             keep_released(&assessor, &mut carried.draft, &released, &left);
             if let Some(stored) = assessor.stored
@@ -158,7 +163,15 @@ fn write_stage<'p>(draft: &mut Draft, due: Vec<&Assessment<'p>>, applied: &mut V
     }
     for one in due {
         let mut fixed = draft.clone();
-        if one.writes.iter().all(|write| fixed.put(&write.field, &write.value, write.derived.as_ref())) {
+        let is_of_request = stage_of(&one.violation) == Some(Stage::Request);
+        let mut put = |Write { field, value, derived }: &Write| {
+            if is_of_request && field.name() == LIMIT {
+                fixed.put_default_limit(field, value)
+            } else {
+                fixed.put(field, value, derived.as_ref())
+            }
+        };
+        if one.writes.iter().all(&mut put) {
             *draft = fixed;
             applied.push(one.clone());
         } else {

@@ -15,6 +15,7 @@ use crate::engine::operator::carry::Carried;
 use crate::engine::resource::{Part, expand_parts, find_part};
 use crate::engine::verdict::Hook;
 use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen};
+use crate::patch::Mark;
 use crate::patch::ownership::Update;
 use crate::patch::resource::{Marked, take_out_resubmitted};
 use crate::policy::{Mode, Policies, Policy, Target};
@@ -103,6 +104,9 @@ impl Review<'_> {
         if self.hook == Hook::Mutate && is_judged && part.model.needs_more_sentinels() {
             wanted.extend(OtherWorkloads::read(&part.model.object, self.surroundings).unseen);
         }
+        if self.may_need_default_limit() {
+            wanted.insert(Lookup::All(&Kind::LIMIT_RANGE, request.target.namespace.clone()));
+        }
         if self.intent.lowers_request {
             wanted.extend(pending_lookups(&request, inventory));
         }
@@ -118,6 +122,12 @@ impl Review<'_> {
             wanted.extend(capacity_lookups(self.hook, &request, &part.model, inventory));
             wanted.extend(scheduling_lookups(policies, self, part));
         }
+    }
+
+    /// Returns true if the object may roll out with an owned limit from a default. Its model then names no LimitRange.
+    fn may_need_default_limit(&self) -> bool {
+        let mut objects = self.past.object.iter().chain([&self.request.object]);
+        !matches!(self.update, Some(Update::Unchanged(_))) && objects.any(|it| Mark::of(it).has_default_limit())
     }
 
     fn has_open_server(&self, part: &Part) -> bool {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::pods::{Counted, Pods, bytes};
-use crate::kubernetes::{ObjectRef, Quantity, json, list, plain, text};
+use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Pointer, Quantity, json, list, plain, text};
 
 /// Why the API server would refuse these Pods, where one of the LimitRanges of their namespace does. What has no limit is
 /// left out: nobody wrote an amount that could be too much.
@@ -25,6 +25,22 @@ pub(crate) fn refusal_by_limit_range(pods: &Pods, ranges: &[Arc<Value>]) -> Opti
         }
     }
     None
+}
+
+/// Returns the LimitRanges of a workload's namespace, as far as they are seen.
+pub(crate) fn limit_ranges_of<'a>(workload: &Value, inventory: &'a dyn Inventory) -> &'a [Arc<Value>] {
+    let lookup = Lookup::All(&Kind::LIMIT_RANGE, text(workload, "/metadata/namespace").to_owned());
+    inventory.look(&lookup).found().unwrap_or_default()
+}
+
+/// Returns true if no LimitRange refuses a workload's Pods when a container has this memory as request and limit.
+pub(crate) fn allows_memory(workload: &Value, container: &Pointer, bytes: u64, inventory: &dyn Inventory) -> bool {
+    let mut sized = workload.clone();
+    let memory = serde_json::json!({"memory": Quantity::of_bytes(bytes).to_string()});
+    if let Some(container) = sized.pointer_mut(container.as_str()) {
+        json_patch::merge(container, &serde_json::json!({"resources": {"requests": memory, "limits": memory}}));
+    }
+    refusal_by_limit_range(&Pods::read(&sized, inventory), limit_ranges_of(workload, inventory)).is_none()
 }
 
 /// What an entry allows of which these amounts, request and limit, are more.

@@ -9,7 +9,7 @@ mod resource_quota;
 mod scope;
 mod surge;
 
-pub(crate) use self::limit_range::refusal_by_limit_range;
+pub(crate) use self::limit_range::{allows_memory, limit_ranges_of, refusal_by_limit_range};
 pub(crate) use self::nodes::{Node, NodeMemory, PodRequest};
 pub(crate) use self::placement::{
     UsableNode, list_usable_nodes, may_change_nodes, reduce_node, reduce_pod, requested_memory,

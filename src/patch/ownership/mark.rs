@@ -31,6 +31,9 @@ const RECORD: &str = "revisions";
 /// The member that proves that an update was mutated.
 const RECEIPT: &str = "receipt";
 
+/// The `derive` of a limit that a LimitRange's default gave.
+const FROM_DEFAULT: &str = "limit-range";
+
 /// The values of one workload that are owned.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Mark {
@@ -74,7 +77,7 @@ pub struct Entry {
     /// For a derived directive, the limit that it was derived from.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limit: Option<String>,
-    /// For a derived directive, how it was derived: `ratio:0.75`.
+    /// For a derived directive, how it was derived: `ratio:0.75`. For a limit from a default, `limit-range`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub derive: Option<String>,
 }
@@ -121,6 +124,10 @@ impl Mark {
     #[must_use]
     pub fn owned_values(&self) -> OwnedValues {
         self.entries.iter().map(|(key, entry)| entry.owned_value(key)).collect()
+    }
+
+    pub(crate) fn has_default_limit(&self) -> bool {
+        self.entries.values().any(Entry::is_default_limit)
     }
 
     /// An entry of another directive that reaches the same container by the same path.
@@ -194,6 +201,15 @@ impl Entry {
         let limit = derived.map(|derived| derived.limit.clone());
         let derive = derived.map(|derived| derived.by.clone());
         Self { via: Some(via), set: Value::from(value), was: None, limit, derive }
+    }
+
+    /// The entry for a limit that is written with a request, because a LimitRange's default gave it.
+    pub(crate) fn default_limit(set: Value) -> Self {
+        Self { via: None, set, was: None, limit: None, derive: Some(FROM_DEFAULT.to_owned()) }
+    }
+
+    pub(crate) fn is_default_limit(&self) -> bool {
+        self.via.is_none() && self.derive.as_deref() == Some(FROM_DEFAULT)
     }
 
     /// The entry for a directive or an amount to write at a later rollout, if nobody sets it then.

@@ -36,11 +36,15 @@ pub(super) fn split_mark(object: &Value) -> (Mark, Mark) {
 /// Lists the present values and the waiting directives.
 pub(crate) fn list_values(present: &Mark, waiting: &Mark) -> OwnedValues {
     let entries = present.entries.iter().filter(|(key, _)| key.path == MAXMEMORY);
+    let default_limits = present.entries.iter().filter(|(_, entry)| entry.is_default_limit());
     let present = present.entries.iter().map(|(key, entry)| entry.owned_value(key));
     let waiting = waiting.entries.iter().map(|(key, entry)| OwnedValue { is_waiting: true, ..entry.owned_value(key) });
     let mut values: OwnedValues = present.chain(waiting).collect();
     for (key, entry) in entries {
         values.derived_by(&key.container, entry.derive.as_deref().unwrap_or_default());
+    }
+    for (key, _) in default_limits {
+        values.add_default_limit(&key.container);
     }
     values
 }

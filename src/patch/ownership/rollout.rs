@@ -82,6 +82,23 @@ impl Rollout {
         self.carried.entries.keys().any(|key| key.container == container && key.path == LIMIT)
     }
 
+    /// Writes the limit that a default gave a container, and an added request with it. A replaced request is fitted to it.
+    pub(crate) fn put_default_limit(&mut self, container: &str, limit: &Value) {
+        let Some(at) = container_path::container(&self.object, container) else { return };
+        let Ok(was) = edit::set(&mut self.object, &at.join("resources/limits/memory"), limit.clone()) else { return };
+        self.mark
+            .entries
+            .insert(Key::directive(container, LIMIT), Entry { was, ..Entry::default_limit(limit.clone()) });
+        let key = Key::directive(container, REQUEST);
+        if let Some(entry) = self.carried.entries.get(&key).filter(|entry| entry.was.is_none())
+            && value_of(&self.object, &key).is_none()
+            && edit::set(&mut self.object, &at.join("resources/requests/memory"), entry.set.clone()).is_ok()
+        {
+            self.mark.entries.insert(key, entry.clone());
+        }
+        lower_requests(&mut self.object, &mut self.mark);
+    }
+
     /// The mark to store: the present values, and the owned directives that now wait because somebody else `may_set`
     /// them. A directive that nobody sets and that was not added again is no longer owned.
     #[must_use]

@@ -1,5 +1,7 @@
 //! A memory limit that is lowered below the data that a server loads at its start.
 
+use crate::kubernetes::Quantity;
+use crate::kubernetes::capacity::{allows_memory, limit_ranges_of};
 use crate::rules::before::ChangeHarm;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::share;
@@ -11,7 +13,7 @@ use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, StartsAs};
 use crate::rules::violation::{Message, Violation};
-use crate::workload::Container;
+use crate::workload::{Container, Memory};
 
 rule! {
     /// An update lowers the memory limit below the data that the server may have to load
@@ -78,6 +80,8 @@ rule! {
     /// `used_memory` is below it, and run `BGSAVE`, or `BGREWRITEAOF` for an append-only file. Then lower the limit. If a server
     /// no longer starts, raise the limit again and delete its Pod.
     ///
+    /// If the limit is a LimitRange's default that has fallen, write the old limit into the manifest, or raise the default again.
+    ///
     /// ## Sources
     /// Tried with Redis 7.0, 8.8 and Valkey 9.1: a full server's dump could not be loaded under half its limit.
     pub(crate) struct MemoryLimitBelowData = RuleInfo {
@@ -130,13 +134,33 @@ fn check_server(scene: &Scene, server: &Container) -> Option<Violation> {
         &server.name,
         format!("up to {} of data can't be loaded under the limit {}", size::directive(data), size::quantity(limit)),
     );
-    let fix = Fix::display(&format!(
+    let shrink = format!(
         "first lower maxmemory to {} in a rollout of its own, shrink the data to that and save it, then lower the limit",
         size::directive(fitting)
-    ));
+    );
+    let fix = Fix::display(&old_limit.and_then(|old| advise_on_default(scene, server, old)).unwrap_or(shrink));
     let is_certain = maxmemory.is_some() && deleted.is_none() && !scene.may_go_back() && !scene.is_rolling_out();
     let place = workload.place(server.memory.limit_written().map_or(&server.at, |limit| &limit.at).clone());
     let finding = MemoryLimitBelowData::finding(workload, &server.name, place, message).fix(fix);
     let severity = if is_certain { Severity::High } else { Severity::Medium };
     Some(finding.severity(severity).gap(share(floor_of_use(data) - limit, limit)))
+}
+
+/// Names the ways back to the old limit, if a LimitRange's default gives the new one. No rollout under that could shrink the data.
+fn advise_on_default(scene: &Scene, server: &Container, old_limit: u64) -> Option<String> {
+    if server.memory.limit_written().is_some() && !scene.context().owned.has_default_limit(&server.name) {
+        return None;
+    }
+    let range = Memory::of_defaults(limit_ranges_of(scene.object(), scene.inventory())).defaults_from?.object.name;
+    let old = Quantity::of_bytes(old_limit);
+    Some(if allows_memory(scene.object(), &server.at, old_limit, scene.inventory()) {
+        format!(
+            "the limit is the default of LimitRange {range}: raise that to {old}, or write the limit {old} into the manifest"
+        )
+    } else {
+        format!(
+            "the limit is the default of LimitRange {range}: have the namespace allow {old}, then raise the default or write \
+             that limit into the manifest"
+        )
+    })
 }

@@ -50,6 +50,10 @@ rule! {
     /// no node, unless its owner chose it (`spec.maxmemory.existing: atRollout`, or the annotation `plimsoll.dev/adopt`). A
     /// rollback gets the request that its revision ran with. The webhook withholds a raise that fits no node, and any beside a
     /// VerticalPodAutoscaler that sets the memory.
+    ///
+    /// If a LimitRange's default gives the limit, the fix writes that limit too. Otherwise no Pod could be created once the
+    /// default falls below the request.
+    ///
     /// A request above the limit is refused by Kubernetes itself and is never patched, nor is anything
     /// in a Pod with memory of its own, which the requests of its containers must not exceed.
     ///
@@ -98,14 +102,19 @@ impl ModelRule for MemoryRequestBelowLimit {
                         request.text
                     ),
                 );
+                let step = if takes_default(redis) { Step::Memory(text) } else { step };
                 Self::finding(workload, name, place, message).fix(Proposal::from(step.clone()).adding(step))
             } else {
                 let message = Message::in_container(
                     name,
                     format!("memory request {} is below the limit {text}{whose}", request.text),
                 );
-                let fix = Fix::safe("raise the request to the limit").taking(step).replacing(true);
-                let fix = fix.remark(more_to_schedule(workload, limit - request.bytes));
+                let fix = if takes_default(redis) {
+                    write_both(redis, &text)
+                } else {
+                    Fix::safe("raise the request to the limit").taking(step)
+                };
+                let fix = fix.replacing(true).remark(more_to_schedule(workload, limit - request.bytes));
                 Self::finding(workload, name, place, message).effect(EVICTION).fix(fix)
             };
             if let Some(limit) = redis.memory.limit_written() {
@@ -145,12 +154,20 @@ fn check_defaults(workload: &Workload, redis: &Container) -> Option<Violation> {
         name,
         format!("memory request {asked} is below the limit {limited}; a LimitRange gives both"),
     );
-    let step = Step::field(redis.at.join("resources/requests/memory"), limited);
-    let fix =
-        Fix::safe("set the request to the limit").taking(step).remark(more_to_schedule(workload, limit - request));
+    let fix = write_both(redis, &limited).remark(more_to_schedule(workload, limit - request));
     let finding =
         MemoryRequestBelowLimit::finding(workload, name, workload.place(redis.at.clone()), message).effect(EVICTION);
     Some(finding.severity(choose_severity(redis, request, limit)).gap(share(limit - request, limit)).fix(fix))
+}
+
+fn takes_default(redis: &Container) -> bool {
+    redis.memory.limit_written().is_none() && redis.memory.default_limit.is_some()
+}
+
+/// Returns the fix under a default limit. The request comes first: the engine reads it there.
+fn write_both(redis: &Container, limit: &str) -> Proposal {
+    let set = |kind: &str| Step::field(redis.at.join(&format!("resources/{kind}/memory")), limit);
+    Fix::safe(&format!("set the memory request and the limit to {limit}")).taking(set("requests")).adding(set("limits"))
 }
 
 /// A Sentinel is smaller, and easier to replace. Kubernetes refuses a request above the limit.
@@ -238,6 +255,18 @@ mod tests {
                      spec: {limits: [{type: Container, default: {memory: 1Gi}, defaultRequest: {memory: 128Mi}}]}}";
         finds::<MemoryRequestBelowLimit>(&format!("resources: {{}}{range}"), "a LimitRange gives both");
         passes::<MemoryRequestBelowLimit>(&format!("resources: {{limits: {{memory: 1Gi}}}}{range}"));
+    }
+
+    #[test]
+    fn a_request_from_a_default_limit_comes_with_that_limit() {
+        let range = "\n---\n{apiVersion: v1, kind: LimitRange, metadata: {name: all, namespace: shop}, \
+                     spec: {limits: [{type: Container, default: {memory: 1Gi}, defaultRequest: {memory: 128Mi}}]}}";
+        for resources in ["{}", "{requests: {memory: 512Mi}}"] {
+            fixes::<MemoryRequestBelowLimit>(
+                &format!("resources: {resources}{range}"),
+                &format!("resources: {{requests: {{memory: 1Gi}}, limits: {{memory: 1Gi}}}}{range}"),
+            );
+        }
     }
 
     /// Kubernetes refuses a Pod whose containers ask for more than it does itself.

@@ -8,6 +8,7 @@ mod callers;
 mod chart_values;
 mod claims;
 mod config_maps;
+mod default_limits;
 mod dry_runs;
 mod exceptions;
 mod exposure;

@@ -48,13 +48,18 @@ fn a_source_hides_only_the_files_that_it_may_have() {
         (secret_at("./redis.conf"), false),
         (secret_at("${FILE}"), false),
         (json!({"secret": {"name": "users"}}), false),
-        (json!({"serviceAccountToken": {"path": "redis.conf"}}), false),
     ] {
         let (stored, _) = namespace("0.7", "dir /data\n").apply(&beside(&source), None);
         assert_eq!(is_bounded(&stored), is_seen, "{source}");
         let (_, verdict) = namespace("0.7", "maxmemory lots\n").apply(&beside(&source), None);
         assert_eq!(verdict.denial.is_some(), is_seen, "{source}: {verdict:?}");
     }
+}
+
+#[test]
+fn a_file_that_the_kubelet_replaces_causes_no_denial() {
+    let set = beside(&json!({"serviceAccountToken": {"path": "redis.conf"}}));
+    assert_eq!(namespace("0.7", "maxmemory lots\n").apply(&set, None).1.denial, None);
 }
 
 #[test]

@@ -10,6 +10,7 @@ mod connections;
 mod continuous;
 mod continuous_live;
 mod control_plane;
+mod default_limits;
 mod deploy;
 mod doors;
 mod edits;

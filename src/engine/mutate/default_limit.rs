@@ -1,0 +1,37 @@
+//! Keeps the [limit from a default](crate::engine::capacity::default_limit) in a Pod template that rolls out.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use crate::engine::capacity::default_limit::OwnedMemory;
+use crate::kubernetes::Inventory;
+use crate::patch::ownership::{LIMIT, REQUEST, Rollout};
+use crate::patch::{self, Key, Mark};
+
+/// Writes the limits that have to stay. `keeps` lists the owned values that stay without any rule.
+pub(super) fn keep_default_limits(rollout: &mut Rollout, stored: &Value, keeps: &Mark, inventory: &dyn Inventory) {
+    let amounts = rollout.carried.entries.keys().filter(|key| key.is_amount());
+    let containers: BTreeSet<String> = amounts.map(|key| key.container.clone()).collect();
+    for name in containers {
+        let Some(at) = patch::container_at(&rollout.object, &name).filter(|_| !has_limit(&rollout.object, &name))
+        else {
+            continue;
+        };
+        let [limit, request] = [LIMIT, REQUEST].map(|path| Key::directive(&name, path));
+        let owned = OwnedMemory {
+            limit: rollout.carried.entries.get(&limit),
+            request: rollout.carried.entries.get(&request),
+            had_limit: has_limit(stored, &name),
+            keeps_request: keeps.entries.contains_key(&request),
+        };
+        if let Some(limit) = owned.choose_limit(&rollout.object, &at, inventory) {
+            rollout.put_default_limit(&name, &limit);
+        }
+    }
+}
+
+fn has_limit(object: &Value, container: &str) -> bool {
+    let limit = patch::container_at(object, container).and_then(|at| at.join("resources/limits/memory").find(object));
+    limit.is_some_and(|limit| !limit.is_null())
+}
