@@ -219,6 +219,15 @@ impl Violation {
         *fix = Fix::display(fix.by_hand.as_ref().unwrap_or(&fix.description));
     }
 
+    /// Replaces the fix by words, where its edits would not help. The policy's action on it stays the same.
+    pub(crate) fn advise_instead(&mut self, advice: String) {
+        let Some(fix) = &mut self.finding.fix else { return };
+        fix.description = advice;
+        fix.edits.clear();
+        self.steps.clear();
+        self.remarks.retain(|remark| !remark.is_about_fix());
+    }
+
     /// Adds another place.
     pub(crate) fn related(mut self, place: Place, label: &str) -> Self {
         self.finding = self.finding.related(place, label);

@@ -16,6 +16,7 @@ mod neighbours;
 pub(super) mod next_rollout;
 pub(super) mod ratchet;
 pub(super) mod recorded_findings;
+mod requests;
 mod stored_config;
 mod withheld;
 
@@ -37,6 +38,7 @@ use self::neighbours::{hidden_directives, neighbour_findings};
 use self::next_rollout::warn_of_next_rollouts;
 use self::ratchet::{Before, Findings, RolloutHistory, part_at_last_rollout};
 use self::recorded_findings::ConfigMapChange;
+use self::requests::advise_on_requests;
 use self::withheld::mark_withheld;
 use super::assess::assessment::Assessment;
 use super::assess::assessor::{Assessor, Room};
@@ -218,6 +220,7 @@ fn workload_findings<'p>(policies: &'p Policies, review: &Review) -> Findings<'p
     mark_withheld(policies, review, &mut now);
     let before = find_before(policies, review, &now);
     explain_unmutated(policies, review, &mut now);
+    advise_on_requests(review, &before, &mut now);
     Findings { now, before }
 }
 

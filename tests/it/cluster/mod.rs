@@ -24,6 +24,7 @@ mod index;
 mod kinds;
 mod kubeconfigs;
 mod lookups;
+mod low_requests;
 pub(crate) mod manifests;
 mod messages;
 mod mission;
