@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::{RELEASE_0_2, RELEASE_0_4, RELEASE_0_5, RELEASES, file_of, read_json};
+use super::{RELEASE_0_2, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, RELEASES, file_of, read_json};
 use crate::support::command::{piped, plimsoll};
 
 #[test]
@@ -36,6 +36,17 @@ fn an_audit_with_an_explained_incident_opens_whole() {
     assert_contains(&plimsoll(&["report", &file, "-o", "json"]).json(), &read_json(&file), RELEASE_0_5);
 }
 
+#[test]
+fn a_report_keeps_its_settings_and_its_gate() {
+    let [plain, gated] = ["findings.json", "gated.json"].map(|name| file_of(RELEASE_0_6, name));
+    assert_contains(&plimsoll(&["report", &gated, "-o", "json"]).json(), &read_json(&gated), RELEASE_0_6);
+    let text = plimsoll(&["report", &gated]).out;
+    assert!(text.contains("profile resilient and ruleset 0.6 from plimsoll.toml"), "{text}");
+    let compared = plimsoll(&["report", "diff", &plain, &gated]);
+    assert_eq!(compared.code, 14, "the later report's gate counts its denials");
+    assert!(compared.out.contains("judged by different settings"), "{}", compared.out);
+}
+
 /// Fails where `shown` lacks or changes anything of `saved`. It may have more fields.
 #[track_caller]
 fn assert_contains(shown: &Value, saved: &Value, at: &str) {
@@ -53,7 +64,7 @@ fn assert_contains(shown: &Value, saved: &Value, at: &str) {
 
 #[test]
 fn saved_findings_of_different_releases_are_compared() {
-    let [old, new, v0_2, v0_3, v0_4, v0_5] = RELEASES.map(|release| file_of(release, "findings.json"));
+    let [old, new, v0_2, v0_3, v0_4, v0_5, v0_6] = RELEASES.map(|release| file_of(release, "findings.json"));
     let counts = |one: &str, other: &str| {
         let summary = plimsoll(&["report", "diff", one, other, "-o", "json"]).json()["summary"].take();
         ["new", "fixed", "gone", "unchanged"].map(|status| summary[status].as_u64().unwrap())
@@ -67,6 +78,7 @@ fn saved_findings_of_different_releases_are_compared() {
     assert_eq!(counts(&v0_2, &v0_3), [0, 0, 0, 12]);
     assert_eq!(counts(&v0_3, &v0_4), [0, 0, 0, 12]);
     assert_eq!(counts(&v0_4, &v0_5), [0, 0, 0, 12]);
+    assert_eq!(counts(&v0_5, &v0_6), [0, 0, 0, 12]);
     let trend = plimsoll(&["report", &new, &old]).out;
     let rows: Vec<&str> = trend.lines().skip_while(|line| !line.contains("over time")).skip(1).collect();
     assert!(rows[0].contains("undated") && rows[1].contains("2026-12-25"), "{trend}");
@@ -86,8 +98,9 @@ fn a_report_without_settings_claims_none_and_is_compared_without_a_warning() {
     let folder = tempfile::tempdir().unwrap();
     let new = folder.path().join("new.json").display().to_string();
     plimsoll(&["check", "tests/fixtures/fleet", "--ruleset=0.6", "-o", &format!("json={new}")]);
-    let checks = RELEASES.map(|release| file_of(release, "findings.json"));
-    for file in checks.iter().chain([&file_of(RELEASE_0_5, "audit.json")]) {
+    let earlier = RELEASES.into_iter().take_while(|release| *release != RELEASE_0_6);
+    let checks = earlier.map(|release| file_of(release, "findings.json"));
+    for file in &Vec::from_iter(checks.chain([file_of(RELEASE_0_5, "audit.json")])) {
         let page = plimsoll(&["report", file, "-o", "html"]).out;
         assert!(
             page.contains("can lose data") && !page.contains("Judged by") && !page.contains("would be refused"),

@@ -1,6 +1,6 @@
 //! `fix -` prints the objects that a release printed. Helm runs it at every upgrade, so a difference would restart a server.
 
-use super::{RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, file_of, files_in, read};
+use super::{RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, file_of, files_in, read};
 use crate::support::command::piped;
 use crate::support::releases::documents;
 
@@ -17,6 +17,11 @@ fn fix_prints_the_objects_of_0_4() {
 #[test]
 fn fix_prints_the_objects_of_0_5() {
     assert_prints_as_released(RELEASE_0_5, &[RELEASE_0_3, RELEASE_0_4, RELEASE_0_5], 2);
+}
+
+#[test]
+fn fix_prints_the_objects_of_0_6() {
+    assert_prints_as_released(RELEASE_0_6, &[RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6], 4);
 }
 
 /// Fixes the manifests of the releases in `inputs`, once for each output that `release` recorded.

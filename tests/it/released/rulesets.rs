@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, file_of, items, read};
+use super::{RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, file_of, items, read};
 use crate::support::command::plimsoll;
 use crate::support::policy::{only, policy_file};
 
@@ -99,9 +99,15 @@ fn under_0_3() {
 fn under_0_4() {
     assert_runs_as_released(RELEASE_0_4, Some("0.4"), 28);
     assert_runs_as_released(RELEASE_0_5, Some("0.4"), 2);
+    assert_runs_as_released(RELEASE_0_6, Some("0.4"), 7);
 }
 
 #[test]
 fn under_0_5_which_is_no_ruleset() {
     assert_runs_as_released(RELEASE_0_5, Some("0.5"), 2);
+}
+
+#[test]
+fn under_0_6() {
+    assert_runs_as_released(RELEASE_0_6, Some("0.6"), 16);
 }

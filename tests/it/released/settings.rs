@@ -5,7 +5,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use super::{RELEASE_0_2, RELEASE_0_4, file_of, items, read_json};
+use super::{RELEASE_0_2, RELEASE_0_4, RELEASE_0_6, file_of, items, read_json};
 use crate::support::command::root;
 use crate::support::control_plane::run;
 use crate::support::repository::Repository;
@@ -30,6 +30,7 @@ fn copy_folder(from: &Path, to: &Path) {
 fn every_key_of_the_settings_keeps_its_effect_and_the_baseline_accepts_the_same() {
     assert_runs_as_released(RELEASE_0_2, 6);
     assert_runs_as_released(RELEASE_0_4, 2);
+    assert_runs_as_released(RELEASE_0_6, 3);
 }
 
 #[track_caller]

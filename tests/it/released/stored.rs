@@ -81,7 +81,7 @@ pub(crate) fn own_objects() -> Vec<Stored> {
             all.push(Stored::read(release, &path));
         }
     }
-    assert_eq!(all.len(), 126);
+    assert_eq!(all.len(), 132);
     all
 }
 
