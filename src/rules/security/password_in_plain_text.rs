@@ -1,9 +1,12 @@
 //! A password that is written into a manifest or a ConfigMap.
 
+use std::cell::OnceCell;
+use std::collections::BTreeSet;
+
 use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, json, list, said, text};
-use crate::redis::{Applied, Origin, Password, is_password_placeholder};
+use crate::redis::{Applied, Origin, Password, directive_name, is_password_placeholder, split_line};
 use crate::rules::finding::{ALSO_HERE, Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
@@ -20,6 +23,7 @@ rule! {
     /// ## What it checks
     /// No password of Redis is written out in arguments, a variable's `value`, a probe, a start script or a ConfigMap that the
     /// Pod reads. References to variables, placeholders and ACL hashes pass. The finding names the place, never the password.
+    /// If an init container or a script copies a file, that place is the line in its ConfigMap.
     ///
     /// ## Why it matters
     /// Everybody who may view the namespace can read workloads and ConfigMaps, and both end up in Git, logs and backups.
@@ -56,6 +60,10 @@ rule! {
 
 /// How many further places a finding lists.
 const MAX_RELATED: usize = 4;
+/// The lines of ConfigMaps that are compared with a password.
+const MAX_LINES: usize = 64;
+/// The longest of them, in bytes.
+const MAX_LINE_BYTES: usize = 1024;
 /// The word that the model puts in place of a Secret's value where it assumes one word.
 const ASSUMED_PASSWORD: &str = "password";
 
@@ -63,13 +71,14 @@ impl SceneRule for PasswordInPlainText {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let mut places = Vec::new();
-        for container in &workload.containers {
-            add_variables(&mut places, scene, container);
-            add_directives(&mut places, scene, container);
-            add_client_options(&mut places, scene, container);
-        }
         // An operator writes the password into its own ConfigMap, whatever its user does. valkey-operator only copies `config`.
         let is_users_file = matches!(scene.operator_kind(), None | Some("ValkeyCluster"));
+        let mounted = if is_users_file { OnceCell::new() } else { OnceCell::from(Vec::new()) };
+        for container in &workload.containers {
+            add_variables(&mut places, scene, container);
+            add_directives(&mut places, scene, container, &mounted);
+            add_client_options(&mut places, scene, container);
+        }
         places.retain(|place| is_users_file || place.object == workload.object);
         let mut places = places.into_iter();
         let Some(first) = places.next() else { return };
@@ -121,12 +130,17 @@ fn add_variables(places: &mut Vec<Place>, scene: &Scene, container: &Container) 
     }
 }
 
-fn add_directives(places: &mut Vec<Place>, scene: &Scene, redis: &Container) {
+fn add_directives(places: &mut Vec<Place>, scene: &Scene, redis: &Container, mounted: &OnceCell<Vec<MountedLine>>) {
     for way in StartVariant::all(redis) {
         for line in way.lines_read().iter().filter(|line| is_literal(line)) {
-            if !(line.has_password(ASSUMED_PASSWORD) && scene.takes_secrets()) {
-                places.push(way.place(line));
+            if line.has_password(ASSUMED_PASSWORD) && scene.takes_secrets() {
+                continue;
             }
+            let place = way.place(line);
+            // The model knows no source of a file that an init container has copied, or that a script has edited.
+            let is_copy = place.line.is_none() && matches!(line.origin, Origin::File { .. } | Origin::Stdin { .. });
+            let lines = if is_copy { mounted.get_or_init(|| read_mounted_lines(scene)).as_slice() } else { &[] };
+            places.push(lines.iter().find(|source| source.gives(line)).map_or(place, |source| source.place.clone()));
         }
         let users = scene.acl_file(scene.container(redis), way).unwrap_or_default();
         if let Some(Origin::File { path, line }) = users.iter().find(|user| is_literal(user)).map(|user| &user.origin) {
@@ -135,6 +149,54 @@ fn add_directives(places: &mut Vec<Place>, scene: &Scene, redis: &Container) {
             places.extend(place.map(|place| Place { line: Some(*line), ..place }));
         }
     }
+}
+
+/// A line of a ConfigMap that may give a password, as a directive or as the command of a script that writes one.
+struct MountedLine {
+    place: Place,
+    words: Vec<String>,
+}
+
+impl MountedLine {
+    /// Returns true if it has the name of this directive, and then its password.
+    fn gives(&self, line: &Applied) -> bool {
+        let mut words = self.words.iter().skip_while(|word| directive_name(&word.to_ascii_lowercase()) != line.name);
+        words.next().is_some() && words.any(|word| line.has_password(word.strip_prefix('>').unwrap_or(word)))
+    }
+}
+
+/// Reads those lines from the files that any container of the Pod mounts.
+fn read_mounted_lines(scene: &Scene) -> Vec<MountedLine> {
+    let (mut lines, mut read) = (Vec::new(), BTreeSet::new());
+    for file in scene.placed_containers().into_iter().flat_map(|(_, container)| scene.mounted_files(container)) {
+        let Some((place, text)) = file.place().zip(file.text()) else { continue };
+        if !read.insert((place.object.name.clone(), place.at.as_str().to_owned())) {
+            continue;
+        }
+        for (number, line) in (1..).zip(text.lines()).filter(|(_, line)| may_give_password(line)) {
+            if lines.len() == MAX_LINES {
+                return lines;
+            }
+            lines.push(MountedLine { place: Place { line: Some(number), ..place.clone() }, words: list_words(line) });
+        }
+    }
+    lines
+}
+
+fn may_give_password(line: &str) -> bool {
+    const NAMES: [&str; 6] = ["requirepass", "masterauth", "primaryauth", "auth-pass", "sentinel-pass", "user "];
+    if line.len() > MAX_LINE_BYTES || line.trim_start().starts_with('#') {
+        return false;
+    }
+    let line = line.to_ascii_lowercase();
+    NAMES.iter().any(|name| line.contains(name))
+}
+
+/// Splits a line at blanks and quotes, as in a script, and then as the server does, for which a quoted password is one word.
+fn list_words(line: &str) -> Vec<String> {
+    let mut words: Vec<String> = line.split([' ', '\t', '"', '\'', '\\']).map(str::to_owned).collect();
+    words.extend(split_line(line.as_bytes()).into_iter().flatten().filter_map(|word| String::from_utf8(word).ok()));
+    words
 }
 
 /// Adds `redis-cli -a …` in probes and hooks, and the exporter's option.
@@ -199,6 +261,8 @@ fn place_of_key(config_map: &Value, key: &str) -> Place {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::PasswordInPlainText;
     use crate::rules::testing::{Fixture, passes, with_file};
 
@@ -235,6 +299,51 @@ mod tests {
         assert_eq!(place(&acl), "/data/users.acl");
         let variables = with_file("envFrom: [{configMapRef: {name: conf}}]", "REDIS_PASSWORD", "swordfish");
         assert_eq!(place(&variables), "/data/REDIS_PASSWORD");
+    }
+
+    /// Returns a server whose init container runs `script`, with the ConfigMap `source` at `/from`.
+    fn prepared_by(script: &str, text: &str) -> String {
+        let mounts = json!([{"name": "from", "mountPath": "/from"}, {"name": "conf", "mountPath": "/conf"}]);
+        let init = json!({"name": "copy", "image": "busybox", "command": ["sh", "-c", script], "volumeMounts": mounts});
+        let volumes = json!([{"name": "from", "configMap": {"name": "source"}}, {"name": "conf", "emptyDir": {}}]);
+        let server = json!({
+            "args": ["/conf/redis.conf"], "volumeMounts": [mounts[1]], "pod": {"initContainers": [init], "volumes": volumes},
+        });
+        let metadata = json!({"name": "source", "namespace": "shop"});
+        let source = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {"file": text}});
+        format!("{server}\n---\n{source}")
+    }
+
+    #[track_caller]
+    fn assert_is_at_line(objects: &str, config_map: &str, line: u32) {
+        let findings = Fixture::new(objects).findings_of(PasswordInPlainText {});
+        let [finding] = findings.as_slice() else { panic!("{objects}: {findings:?}") };
+        assert!(finding.message.starts_with(&format!("ConfigMap {config_map} holds")), "{objects}: {finding:?}");
+        assert_eq!((finding.at.line, finding.related.len()), (Some(line), 0), "{objects}");
+    }
+
+    #[test]
+    fn a_password_in_a_copied_file_is_found_at_its_source() {
+        for script in [
+            "cp /from/file /conf/redis.conf",
+            "echo 'port 6379' > /conf/redis.conf; cat /from/file >> /conf/redis.conf",
+            "sed 's/timeout 1/timeout 2/' /from/file > /conf/redis.conf",
+        ] {
+            for line in ["requirepass swordfish", "MASTERAUTH \"sword fish\"", "user app on >swordfish ~* +@all"] {
+                let text = format!("# requirepass swordfish\ntimeout 1\n{line}\n");
+                assert_is_at_line(&prepared_by(script, &text), "source", 3);
+            }
+        }
+        let script = "set -e\necho 'requirepass swordfish' > /conf/redis.conf\n";
+        assert_is_at_line(&prepared_by("sh /from/file", script), "source", 2);
+        let edits = "command: [sh, -c, 'sed s/1/2/ /conf/r.conf > /tmp/r.conf; exec redis-server /tmp/r.conf']";
+        assert_is_at_line(&with_file(edits, "r.conf", "timeout 1\nrequirepass swordfish\n"), "conf", 2);
+    }
+
+    #[test]
+    fn a_password_that_an_init_container_writes_is_in_the_pod_template() {
+        let script = "echo 'requirepass swordfish' > /conf/redis.conf";
+        assert_eq!(place(&prepared_by(script, "requirepass another\n")), "");
     }
 
     #[test]
