@@ -58,7 +58,7 @@ pub struct Named {
 pub enum Name {
     /// The name of a file, variable or program.
     Text(String),
-    /// The name of a directive that we ask for, whatever an object says.
+    /// A word of our own, such as the name of a directive that we ask for, whatever an object says.
     Directive(String),
     /// What something else needs.
     Needs(Needs),
@@ -116,6 +116,11 @@ impl Needs {
             Self::Branch(words) => Self::Branch(words.with(name.into())),
             other => other,
         }
+    }
+
+    /// Puts a word of our own where the next `{}` is. Unlike a name, it is never hidden.
+    pub(crate) fn with_own(self, word: &dyn fmt::Display) -> Self {
+        self.with(Name::Directive(word.to_string()))
     }
 
     /// Gives a [`Needs::thing`] its own [reason](Needs::reason), for words that can't follow "depends on".

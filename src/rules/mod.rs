@@ -58,7 +58,7 @@ mod step;
 mod step_edits;
 mod storage;
 #[cfg(test)]
-mod testing;
+pub(crate) mod testing;
 #[cfg(test)]
 mod tests;
 mod topology;

@@ -45,6 +45,11 @@ impl Fixture {
         Self { objects, live, inventory }
     }
 
+    /// Reads the example under *Fails* of a rule's page.
+    pub(crate) fn failing(page: &str) -> Self {
+        Self::new(&read_example(page, "Fails"))
+    }
+
     /// Runs a rule on all workloads of the fixture, as files; as a cluster if it holds a Namespace. Two fragments are one
     /// container before and after an update at admission.
     pub(crate) fn findings(&self, rule: &dyn ConfiguredRule) -> Vec<Finding> {
@@ -103,6 +108,14 @@ impl Fixture {
             workload.tie(&ties);
         }
     }
+}
+
+/// Returns the example of a section of a rule's page. Doc comments carry one blank before each line.
+pub(super) fn read_example(page: &str, section: &str) -> String {
+    let (_, rest) =
+        page.split_once(&format!("## {section}\n ```yaml\n")).unwrap_or_else(|| panic!("no {section} in {page}"));
+    let lines = rest.split_once("\n ```").unwrap().0.lines();
+    lines.map(|line| line.strip_prefix(' ').unwrap_or(line)).collect::<Vec<_>>().join("\n")
 }
 
 /// Mounts a ConfigMap with one file at `/conf` into a fragment in block style.

@@ -6,23 +6,12 @@ use std::path::{Path, PathBuf};
 
 use super::finding::Applicability;
 use super::info::{FixSafety, Stage};
-use super::testing::Fixture;
+use super::testing::{Fixture, read_example};
 use super::{all, entries};
 use crate::kubernetes::{KindRole, Recorder};
 
 const SECTIONS: [&str; 7] =
     ["What it checks", "Why it matters", "Fails", "Fixed", "Parameters", "Fix safety", "Sources"];
-
-fn example<'a>(page: &'a str, section: &str) -> &'a str {
-    let rest =
-        page.split_once(&format!("## {section}\n ```yaml\n")).unwrap_or_else(|| panic!("no {section} in {page}"));
-    rest.1.split_once("\n ```").unwrap().0
-}
-
-/// Doc comments carry one blank before each line.
-fn text(example: &str) -> String {
-    example.lines().map(|line| line.strip_prefix(' ').unwrap_or(line)).collect::<Vec<_>>().join("\n")
-}
 
 #[test]
 fn ids_are_unique_and_in_kebab_case() {
@@ -129,11 +118,11 @@ fn failing_examples_fail_and_fixed_ones_are_silent() {
     // The examples of releases need Helm and Kustomize, and are run by tests/it.
     for entry in entries().filter(|entry| entry.info.group != "releases") {
         let rule = entry.configure(None).unwrap();
-        let fails = Fixture::new(&text(example(entry.info.page, "Fails"))).findings(&*rule);
+        let fails = Fixture::failing(entry.info.page).findings(&*rule);
         assert_eq!(fails.len(), 1, "{} fails: {fails:#?}", entry.info.id);
         let trust = fails[0].fix.as_ref().map(|fix| fix.applicability);
         assert!(may_be(entry.info.fix, trust), "{}: {trust:?}", entry.info.id);
-        let fixed = Fixture::new(&text(example(entry.info.page, "Fixed"))).findings(&*rule);
+        let fixed = Fixture::new(&read_example(entry.info.page, "Fixed")).findings(&*rule);
         assert!(fixed.is_empty(), "{} fixed: {fixed:#?}", entry.info.id);
     }
 }
@@ -141,7 +130,7 @@ fn failing_examples_fail_and_fixed_ones_are_silent() {
 #[test]
 fn a_rule_lists_only_the_kinds_that_it_declares() {
     for entry in entries() {
-        let fixture = Fixture::new(&text(example(entry.info.page, "Fails")));
+        let fixture = Fixture::failing(entry.info.page);
         let recorder = Recorder::new(&fixture.inventory);
         fixture.findings_among(&*entry.configure(None).unwrap(), &recorder);
         for lookup in recorder.references() {

@@ -216,7 +216,7 @@ impl Violation {
             self.remarks.retain(|remark| !remark.is_about_fix()); // Those words give the reasons already.
         }
         self.steps.clear();
-        *fix = Fix::display(fix.by_hand.as_ref().unwrap_or(&fix.description));
+        *fix = Fix { needs: fix.needs.take(), ..Fix::display(fix.by_hand.as_ref().unwrap_or(&fix.description)) };
     }
 
     /// Replaces the fix by words, where its edits would not help. The policy's action on it stays the same.
@@ -240,7 +240,8 @@ impl Violation {
         self
     }
 
-    /// Names the word of a configuration that its message quotes.
+    /// Names the word or absolute path that its texts quote, and that may come from another object. Only that is hidden from a
+    /// recipient who may not read the object.
     pub(crate) fn quoting(mut self, quoted: Option<String>) -> Self {
         self.finding.quoted = quoted;
         self

@@ -33,7 +33,7 @@ pub(crate) fn read_disruption_budgets(pod: &Pod, replicas: Option<u64>) -> Fact<
             Needs::thing("{} as policy/v1, since no API server serves {} any more")
                 .because("{} uses {}, which Kubernetes no longer serves; use policy/v1")
                 .with(Needs::object(former.clone()))
-                .with(FORMER),
+                .with_own(&FORMER),
         ),
         _ if covering.is_empty() => Fact::Unset,
         _ => Fact::Set(covering),

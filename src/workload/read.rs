@@ -246,7 +246,7 @@ impl<'a> StartedContainer<'a> {
             role = Role::Unknown;
             let needs = Needs::thing("a Pod with at most {} servers and Sentinels")
                 .because("the Pod has more than {} servers and Sentinels");
-            start.process.unseen = Some(needs.with(MAX_REDIS_CONTAINERS.to_string()));
+            start.process.unseen = Some(needs.with_own(&MAX_REDIS_CONTAINERS));
         }
         let mut read = role.is_redis().then(|| read_config(&start, role == Role::Sentinel));
         if let Some(read) = read.as_mut().filter(|_| role == Role::Server) {

@@ -24,6 +24,7 @@ mod amounts;
 mod doors;
 mod harm;
 mod known;
+mod quotes;
 mod sequences;
 
 /// Our releases and cases; in `make test-all` also the corpus and the public charts, which take ten times as long.

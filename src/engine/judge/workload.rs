@@ -82,7 +82,8 @@ pub(super) fn judge_first(assessor: &Assessor, resource: Resource, provenance: &
             chart.name_ignored_values(&mut one.violation, values, provenance.unread_keys);
         }
         if maker_kind(object).is_some() {
-            one.violation.fix = one.violation.fix.take().map(|fix| Fix::display(&fix.description));
+            one.violation.fix =
+                one.violation.fix.take().map(|fix| Fix { needs: fix.needs, ..Fix::display(&fix.description) });
         }
         let patches = match policies.shown_advice {
             ShownAdvice::None => Vec::new(),

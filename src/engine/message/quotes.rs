@@ -1,7 +1,11 @@
 //! What a finding quotes of other objects than the one under review. Who writes a workload may name a ConfigMap in it that he
 //! may not read: he hears where something is wrong there, and none of its text.
+//!
+//! A word is known by its source, never by its shape: a rule names what it quotes (`quoting`), and [`Needs`] keep names apart
+//! from our words. The rest of a message is the rule's own text, and stays.
 
 use std::cell::Cell;
+use std::cmp::Reverse;
 
 use serde_json::Value;
 
@@ -26,31 +30,35 @@ const DATA: &str = "data";
 /// The object under review, and whether its answer rests on the text of others.
 pub(crate) struct Quotes<'a> {
     own: &'a Value,
+    /// The models that the findings were made from.
+    models: Vec<&'a Workload>,
     has_foreign_text: bool,
     /// How often the object may still be searched.
     searches: Cell<usize>,
 }
 
 impl<'a> Quotes<'a> {
-    pub(crate) fn of(review: &Review<'a>) -> Self {
+    pub(crate) fn of(review: &'a Review<'_>) -> Self {
         let models = review.new.iter().map(|part| &*part.model);
         let mut quotes = Self::of_surroundings(&review.request.object, models, &review.surroundings);
+        quotes.models.extend(review.related.iter().map(|related| &*related.workload));
         quotes.has_foreign_text |= !review.related.is_empty();
         quotes
     }
 
     /// Built from an object and all others that these models were read from.
-    pub(crate) fn of_surroundings<'m>(
+    pub(crate) fn of_surroundings(
         own: &'a Value,
-        models: impl IntoIterator<Item = &'m Workload>,
+        models: impl IntoIterator<Item = &'a Workload>,
         inventory: &dyn Inventory,
     ) -> Self {
-        let mut references = models.into_iter().flat_map(|model| &model.references);
+        let models = Vec::from_iter(models);
+        let mut references = models.iter().flat_map(|model| &model.references);
         let has_foreign_text = references.any(|lookup| {
             lookup.kind().is_some_and(|kind| kind.role == KindRole::Configuration)
                 && inventory.look(lookup).found().is_some()
         });
-        Self { own, has_foreign_text, searches: Cell::new(MAX_SEARCHED / json::size(own)) }
+        Self { own, models, has_foreign_text, searches: Cell::new(MAX_SEARCHED / json::size(own)) }
     }
 
     /// Whether the object under review spells a word. After too many searches nothing counts as its own.
@@ -62,11 +70,13 @@ impl<'a> Quotes<'a> {
 
     /// Takes out of a finding all that only other objects say. Numbers, and names of our own, stay.
     pub(crate) fn hide(&self, finding: &mut Finding) {
-        // A path may hold blanks, so that the text does not tell where it ends.
         if let Some(path) = finding.quoted.take_if(|quoted| quoted.starts_with('/')) {
-            let shown = self.without_foreign(&path);
-            for text in finding.fix.iter_mut().map(|fix| &mut fix.description).chain([&mut finding.message]) {
-                *text = text.replace(&path, &shown);
+            self.hide_path(finding, &path);
+        }
+        // The expression of a custom rule may put any field of the model into its message.
+        if finding.rule.is_custom() && self.has_foreign_text {
+            for path in self.find_paths_of_models(&finding.message) {
+                self.hide_path(finding, path);
             }
         }
         // Wherever it is: a variable or a script may have it from elsewhere.
@@ -75,21 +85,40 @@ impl<'a> Quotes<'a> {
         {
             finding.message = format!("{before}{HIDDEN}:{after}");
         }
-        self.hide_in_text(&mut finding.message, finding.needs.as_mut());
+        self.hide_needs(&mut finding.message, finding.needs.as_mut());
         if let Some(fix) = &mut finding.fix {
-            self.hide_in_text(&mut fix.description, fix.needs.as_mut());
+            self.hide_needs(&mut fix.description, fix.needs.as_mut());
         }
     }
 
-    /// Takes what is foreign out of the names in what something needs, and out of the paths in the text that says so.
-    fn hide_in_text(&self, text: &mut String, needs: Option<&mut Needs>) {
-        if let Some(needs) = needs {
-            let shown = needs.with_names(&|name| self.without_foreign(name));
-            *text = text.replace(&needs.reason(), &shown.reason()).replace(&needs.to_string(), &shown.to_string());
-            *needs = shown;
+    fn hide_path(&self, finding: &mut Finding, path: &str) {
+        let shown = self.without_foreign(path);
+        for text in finding.fix.iter_mut().map(|fix| &mut fix.description).chain([&mut finding.message]) {
+            *text = replace_whole(text, path, &shown);
         }
-        let words = text.split_inclusive(' ');
-        *text = words.map(|word| if is_path(word) { self.without_foreign(word) } else { word.to_owned() }).collect();
+    }
+
+    /// Lists the paths that the models have from their configuration and that a text holds, the longest first.
+    fn find_paths_of_models(&self, text: &str) -> Vec<&'a str> {
+        let mut paths = Vec::new();
+        for container in self.models.iter().flat_map(|model| &model.containers) {
+            paths.extend(container.storage.iter().filter_map(|storage| storage.directory.value()).map(String::as_str));
+            for way in container.config.iter().flat_map(|config| &config.directives.ways) {
+                paths.extend(way.loaded.applied.iter().flat_map(|line| &line.words).filter_map(|word| word.text()));
+            }
+        }
+        paths.retain(|path| path.contains('/') && text.contains(path));
+        paths.sort_unstable_by_key(|path| (Reverse(path.len()), *path));
+        paths.dedup();
+        paths
+    }
+
+    /// Takes what is foreign out of the names in what something needs, and out of the text that says so.
+    fn hide_needs(&self, text: &mut String, needs: Option<&mut Needs>) {
+        let Some(needs) = needs else { return };
+        let shown = needs.with_names(&|name| self.without_foreign(name));
+        *text = text.replace(&needs.reason(), &shown.reason()).replace(&needs.to_string(), &shown.to_string());
+        *needs = shown;
     }
 
     /// Hides the subject as well, for output that shows it: it may be a word from a configuration.
@@ -120,8 +149,18 @@ impl<'a> Quotes<'a> {
     }
 }
 
-fn is_path(word: &str) -> bool {
-    word.trim_start_matches(SIGNS).len() < word.len() && word.contains('/')
+/// Replaces a path where it is not the part of a longer word: `/purpose` is also the end of our annotation.
+fn replace_whole(text: &str, path: &str, shown: &str) -> String {
+    let (mut replaced, mut end) = (String::new(), 0);
+    for (at, _) in text.match_indices(path) {
+        let (before, after) = (&text[..at], &text[at + path.len()..]);
+        if !before.ends_with(char::is_alphanumeric) && !after.starts_with(char::is_alphanumeric) {
+            replaced.push_str(&text[end..at]);
+            replaced.push_str(shown);
+            end = at + path.len();
+        }
+    }
+    replaced + &text[end..]
 }
 
 /// Replaces a name with the placeholder and keeps trailing punctuation.
@@ -145,12 +184,90 @@ mod tests {
 
     use super::*;
     use crate::kubernetes::{ObjectRef, Place, Pointer};
-    use crate::rules::{Identity, Severity, UNKNOWN_FACT};
+    use crate::rules::testing::{Fixture, with_file};
+    use crate::rules::{self, Fix, Identity, RuleId, Severity, UNKNOWN_FACT};
+
+    /// Returns the quotes of an object that reads a ConfigMap.
+    fn quotes_of(own: &Value) -> Quotes<'_> {
+        Quotes { own, models: Vec::new(), has_foreign_text: true, searches: Cell::new(usize::MAX) }
+    }
+
+    fn finding_of(rule: RuleId, message: &str) -> Finding {
+        let workload = ObjectRef::new("apps/v1", "StatefulSet", "shop", "cart");
+        let at = Place::new(workload.clone(), Pointer::root());
+        Finding::new(Identity { rule, workload, subject: String::new() }, Severity::Info, at, message.to_owned())
+    }
+
+    fn texts_of(finding: &Finding) -> String {
+        format!("{}; {}", finding.message, finding.fix.as_ref().map_or("", |fix| &fix.description))
+    }
+
+    /// The object spells all that its example holds, so any word that is hidden would be the rule's.
+    #[test]
+    fn no_rule_loses_a_word_of_its_own_on_its_example() {
+        for entry in rules::entries().filter(|entry| entry.info.group != "releases") {
+            let fixture = Fixture::failing(entry.info.page);
+            let own: Value = fixture.objects.iter().map(|object| Value::clone(object)).collect();
+            for mut finding in fixture.findings(&*entry.configure(None).unwrap()) {
+                let written = texts_of(&finding);
+                quotes_of(&own).hide(&mut finding);
+                assert_eq!(texts_of(&finding), written, "{}", entry.info.id);
+            }
+        }
+    }
+
+    #[test]
+    fn no_rule_shows_a_path_that_only_a_config_map_spells() {
+        let mut hidden = 0;
+        for (container, key, text) in [
+            ("image: redis:7.4", "redis-canary.conf", "maxmemory 1mb"),
+            ("args: [/conf/r.conf]", "r.conf", "include /conf/canary.conf"),
+            ("args: [/conf/r.conf]", "r.conf", "dir /conf/canary\nappendonly yes"),
+            ("args: [/conf/r.conf]", "r.conf", "logfile /canary/log"),
+            ("args: [/conf/r.conf]", "r.conf", "/canary/line yes"),
+            ("args: [/conf/r.conf]", "r.conf", "include /canary/more.conf"),
+            ("command: [sh, /conf/r.sh]", "r.sh", "exec redis-server /canary/redis.conf"),
+        ] {
+            let fixture = Fixture::new(&with_file(container, key, text));
+            for entry in rules::entries() {
+                for mut finding in fixture.findings(&*entry.configure(None).unwrap()) {
+                    hidden += usize::from(texts_of(&finding).contains("canary"));
+                    quotes_of(&fixture.objects[0]).hide(&mut finding);
+                    assert!(!texts_of(&finding).contains("canary"), "{}", texts_of(&finding));
+                }
+            }
+        }
+        assert!(hidden >= 7, "{hidden}");
+    }
+
+    #[test]
+    fn a_quoted_path_is_not_taken_out_of_our_words() {
+        let mut finding = finding_of(UNKNOWN_FACT.into(), "/purpose is read-only")
+            .quoting(Some("/purpose".to_owned()))
+            .fix(Fix::display("mount (/purpose), or annotate it with `plimsoll.dev/purpose: cache`"));
+        quotes_of(&Value::Null).hide(&mut finding);
+        assert_eq!(
+            texts_of(&finding),
+            "/… is read-only; mount (/…), or annotate it with `plimsoll.dev/purpose: cache`"
+        );
+    }
+
+    #[test]
+    fn a_custom_rule_keeps_its_words_and_loses_the_paths_of_the_model() {
+        let lines = "dir /hidden/folder\nunixsocket /hidden/socket";
+        let fixture = Fixture::new(&with_file("args: [/conf/redis.conf]", "redis.conf", lines));
+        let (own, inventory) = (&*fixture.objects[0], &fixture.inventory);
+        let model = Workload::read(own, inventory).unwrap();
+        let message = "use /srv/files, not /hidden/folder and /hidden/socket";
+        let mut finding = finding_of(RuleId::custom("house", "paths"), message);
+        Quotes::of_surroundings(own, [&model], inventory).hide(&mut finding);
+        assert_eq!(finding.message, "use /srv/files, not /…/… and /…/…");
+    }
 
     #[test]
     fn what_a_fact_needs_keeps_our_words_and_loses_names() {
         let own = json!({"kind": "StatefulSet", "metadata": {"name": "cart"}});
-        let quotes = Quotes { own: &own, has_foreign_text: true, searches: Cell::new(usize::MAX) };
+        let quotes = quotes_of(&own);
         let workload = ObjectRef::new("apps/v1", "StatefulSet", "shop", "cart");
         let identity =
             Identity { rule: UNKNOWN_FACT.into(), workload: workload.clone(), subject: "maxmemory_policy".to_owned() };
@@ -167,7 +284,8 @@ mod tests {
 
     #[test]
     fn after_too_many_searches_everything_is_hidden() {
-        let quotes = Quotes { own: &Value::from("backups"), has_foreign_text: true, searches: Cell::new(1) };
+        let own = Value::from("backups");
+        let quotes = Quotes { searches: Cell::new(1), ..quotes_of(&own) };
         assert_eq!(["backups"; 2].map(|name| quotes.without_foreign(name)), ["backups", HIDDEN]);
     }
 }

@@ -90,7 +90,7 @@ fn leave_open(draft: &mut Draft, set: &Set) {
             let field = if on.is_unset() { "/spec/storage/volumeMount" } else { PERCENT };
             draft.push_from(&format!("{CONTAINER}/args"), format!("--{name}"), field);
             draft.push_from(&format!("{CONTAINER}/args"), "${DEPENDS_ON_GATE}", field);
-            draft.facts.open = Some(Needs::answer("whether the operator runs with its gate {}").with(GATE));
+            draft.facts.open = Some(Needs::answer("whether the operator runs with its gate {}").with_own(&GATE));
         }
     }
 }

@@ -76,7 +76,10 @@ impl SceneRule for ConfigFileNotRead {
             );
             let fix = advise(scene, server, &path);
             let place = workload.place(server.at.join("volumeMounts").key(mount));
-            findings.push(Self::finding(workload, &server.name, place, message).fix(fix).risk(TAKES_EFFECT));
+            // The file's name may be a key of a ConfigMap.
+            let quoted = Some(path).filter(|path| path.starts_with('/'));
+            let finding = Self::finding(workload, &server.name, place, message).quoting(quoted);
+            findings.push(finding.fix(fix).risk(TAKES_EFFECT));
         }
     }
 }

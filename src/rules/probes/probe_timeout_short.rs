@@ -119,6 +119,8 @@ impl ModelRule for ProbeTimeoutShort {
                 let place = workload.place(probe.at.join("timeoutSeconds"));
                 let finding =
                     Self::finding(workload, &subject, place, message).effect("a short pause fails the probe").gap(gap);
+                let script = probe.inner.as_ref().and_then(InnerTimeout::script).filter(|path| path.starts_with('/'));
+                let finding = finding.quoting(script.map(str::to_owned));
                 findings
                     .push(finding.severity(choose_severity(kind, probe, effective)).fix(raise_timeout(probe, minimum)));
             }

@@ -155,7 +155,7 @@ impl<'w> Interpreter<'w> {
             self.outcome.hide(
                 Needs::thing("a start script that nests less than {} deep")
                     .because("the start script is nested {} or more levels deep")
-                    .with(MAX_DEPTH.to_string()),
+                    .with_own(&MAX_DEPTH),
             );
             return None;
         }

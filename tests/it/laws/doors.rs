@@ -15,7 +15,7 @@ use crate::support::namespace::{Namespace, resolve};
 use crate::support::policy::NEWEST_RULESET;
 
 /// Returns a profile under the newest ruleset, so that no rule is off for its age.
-fn newest(profile: &str) -> Policies {
+pub(super) fn newest(profile: &str) -> Policies {
     let policy = json!({
         "apiVersion": "plimsoll.dev/v1alpha1", "kind": "RedisPolicy", "metadata": {"name": "newest"},
         "spec": {"extends": profile, "ruleset": NEWEST_RULESET},

@@ -20,7 +20,7 @@ use crate::support::statefulset::statefulset;
 const SNAPSHOTS: &str = "tests/it/rules/snapshots";
 
 /// The objects of the example under *Fails*.
-pub(super) fn failing_example(rule: &RuleInfo) -> Vec<Value> {
+pub(crate) fn failing_example(rule: &RuleInfo) -> Vec<Value> {
     let (_, rest) = rule.page.split_once("## Fails\n ```yaml\n").unwrap();
     let (example, _) = rest.split_once("\n ```").unwrap();
     // Doc comments carry one blank before each line.

@@ -4,7 +4,7 @@ mod answers;
 mod dated_facts;
 pub(crate) mod down;
 mod dragonfly;
-mod examples;
+pub(crate) mod examples;
 mod expected;
 mod generated;
 mod lines;
