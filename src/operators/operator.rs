@@ -74,6 +74,11 @@ pub(crate) trait Operator: Sync {
         None
     }
 
+    /// Returns true if it writes a new resource back with other spellings, so that the generation rises without a change.
+    fn raises_generation(&self) -> bool {
+        false
+    }
+
     /// Returns the pointer to the list of annotations that are not copied into Pod templates; `None` if none is copied.
     fn ignored_annotations(&self) -> Option<&'static str> {
         None

@@ -9,6 +9,7 @@ mod delivery;
 mod diff;
 pub(crate) mod earlier_maxmemory;
 mod edit;
+pub(crate) mod first_limits;
 mod fixpoint;
 pub mod ownership;
 pub(crate) mod plan;

@@ -107,8 +107,13 @@ pub(crate) fn overwritten_requests(stored: &Value, received: &Value, patched: &V
 
 /// Returns true if the operator copies the mark of this resource into Pod templates.
 pub(crate) fn exposes_mark(operator: &dyn Operator, resource: &Value) -> bool {
-    annotation(resource, "/metadata/annotations", ANNOTATION).is_some()
-        && operator.ignored_annotations().is_some_and(|at| !list(resource, at).contains(&json!(ANNOTATION)))
+    copied_annotation(operator, resource, ANNOTATION).is_some()
+}
+
+/// Returns the value of a resource's annotation, if the operator copies it into Pod templates.
+pub(crate) fn copied_annotation<'a>(operator: &dyn Operator, resource: &'a Value, name: &str) -> Option<&'a str> {
+    let ignored = list(resource, operator.ignored_annotations()?);
+    annotation(resource, "/metadata/annotations", name).filter(|_| !ignored.iter().any(|listed| listed == name))
 }
 
 /// A resource that is being changed, with its future mark.
@@ -233,8 +238,29 @@ pub(crate) fn write_fields<'a>(
 
 /// Keeps the mark of a resource out of its Pod templates, where it would restart the Pods.
 pub(crate) fn hide_mark(operator: &dyn Operator, resource: &mut Value) {
-    let Some(at) = operator.ignored_annotations().filter(|_| exposes_mark(operator, resource)) else { return };
+    hide_annotation(operator, resource, ANNOTATION);
+}
+
+/// Gives the list of annotations that are not copied its stored order, so that the same manifest stores the same spec.
+pub(crate) fn order_hidden_annotations(operator: &dyn Operator, stored: &Value, resource: &mut Value) {
+    let Some(at) = operator.ignored_annotations() else { return };
+    let (old, new) = (list(stored, at), list(resource, at));
+    if old != new && sorted(old) == sorted(new) {
+        let _ = edit::set(resource, &Pointer::new(at), Value::Array(old.to_vec())); // The place holds a list.
+    }
+}
+
+fn sorted(names: &[Value]) -> Vec<Option<&str>> {
+    let mut names: Vec<Option<&str>> = names.iter().map(Value::as_str).collect();
+    names.sort_unstable();
+    names
+}
+
+/// Lists an annotation of a resource among those that the operator does not copy.
+pub(crate) fn hide_annotation(operator: &dyn Operator, resource: &mut Value, name: &str) {
+    let is_copied = copied_annotation(operator, resource, name).is_some();
+    let Some(at) = operator.ignored_annotations().filter(|_| is_copied) else { return };
     let mut ignored = list(resource, at).to_vec();
-    ignored.push(json!(ANNOTATION));
+    ignored.push(json!(name));
     let _ = edit::set(resource, &Pointer::new(at), Value::Array(ignored)); // A spec of another shape is refused anyway.
 }

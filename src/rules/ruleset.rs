@@ -225,6 +225,16 @@ pub(crate) fn waits_for_append_only_files(named: Option<Ruleset>) -> bool {
     named >= Some(Ruleset::V0_7)
 }
 
+/// Returns true if the webhook keeps Plimsoll's annotations on an operator's resource out of its Pod templates.
+pub(crate) fn hides_annotations_from_pods(named: Option<Ruleset>) -> bool {
+    named >= Some(Ruleset::V0_7)
+}
+
+/// Returns true if the mark records the first limits of a resource whose operator raises its generation.
+pub(crate) fn records_first_limits(named: Option<Ruleset>) -> bool {
+    named >= Some(Ruleset::V0_7)
+}
+
 /// A text that is no number of a ruleset.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum BadRuleset {

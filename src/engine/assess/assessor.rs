@@ -9,12 +9,13 @@ use crate::engine::findings::evaluate::Scope;
 use crate::engine::mutate::bounds::Bounds;
 use crate::engine::resource::{Part, Resource, find_part};
 use crate::kubernetes::json;
+use crate::patch::first_limits::FirstLimits;
 use crate::patch::ownership::owned::list_values;
 use crate::patch::ownership::{self, PastRevision, Record};
 use crate::patch::resource::{Entries, Marked};
 use crate::patch::{Key, Mark};
 use crate::policy::{Policies, Policy};
-use crate::rules::{Before, Context, Door, Lifecycle, OwnedValues};
+use crate::rules::{Before, Context, Door, Lifecycle, OwnedValues, ruleset};
 use crate::workload::{Container, RenderingFacts, Surroundings, Workload};
 
 /// The circumstances of an assessment. Callers change those of [`Assessor::new`] that they know better.
@@ -126,10 +127,16 @@ impl<'p, 'a> Assessor<'p, 'a> {
 
     /// Returns true if a request may restore an earlier state: it returns to a revision, it creates the object again, or the
     /// object was changed before and nothing records how.
-    pub(crate) fn may_go_back(&self) -> bool {
+    pub(crate) fn may_go_back(&self, policy: &Policy) -> bool {
         let Some(stored) = self.stored else { return false };
         let was_changed = json::at(stored, "/metadata/generation").and_then(Value::as_u64) > Some(1);
-        self.revision.is_some() || self.room == Room::ForNewPods || (was_changed && Record::of(stored).is_none())
+        let has_first_limits = || {
+            ruleset::records_first_limits(policy.ruleset)
+                && FirstLimits::of(stored).is_some_and(|limits| limits.were_always_those_of(stored))
+        };
+        self.revision.is_some()
+            || self.room == Room::ForNewPods
+            || (was_changed && Record::of(stored).is_none() && !has_first_limits())
     }
 
     pub(crate) fn policy_of(&self, resource: &Value, part: &Part) -> &'p Policy {

@@ -95,7 +95,7 @@ impl<'p> Assessor<'p, '_> {
             .in_repository(self.policies.evidence.as_deref())
             .changed_from(self.before(part))
             .created_after(self.last_model(part))
-            .going_back(self.may_go_back());
+            .going_back(self.may_go_back(policy));
         let mut found = evaluate(policy, &scene, self.scope);
         name_eviction_risk(&mut found, &scene);
         drop_unless_cache(&mut found, policy, purpose.as_ref());

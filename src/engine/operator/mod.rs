@@ -6,8 +6,10 @@
 //! | `fields` | the fields that carry out a fix |
 //! | `live`, `quota` | the bounds on fields that reach running servers, and on memory that components share |
 //! | `wording` | findings and fixes in the terms of the resource |
+//! | `annotations` | keeps Plimsoll's annotations out of Pod templates |
 //! | `carry`, `rollout`, `keep` | the patch: owned values stay, and components that restart anyway get fixes |
 
+mod annotations;
 pub(super) mod carry;
 pub(super) mod fields;
 mod keep;

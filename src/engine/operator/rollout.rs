@@ -16,10 +16,11 @@ use crate::engine::resource::{Part, Resource, expand_parts};
 use crate::kubernetes::Pointer;
 use crate::operators::{Field, Operator, same_meaning};
 use crate::patch;
+use crate::patch::first_limits::{self, FirstLimits};
 use crate::patch::ownership::LIMIT;
-use crate::patch::resource::{Draft, Entries, Marked, exposes_mark, hide_mark, holds};
+use crate::patch::resource::{Draft, Entries, Marked, exposes_mark, hide_mark, holds, order_hidden_annotations};
 use crate::patch::stages::{by_stage, settle, stage_of};
-use crate::rules::Stage;
+use crate::rules::{Stage, ruleset};
 
 /// The result of a mutation.
 pub(crate) struct FieldChanges<'p> {
@@ -36,6 +37,8 @@ pub(crate) struct FieldChanges<'p> {
 impl<'p> FieldChanges<'p> {
     /// Computes the resource to store; `None` if the fixes do not settle.
     pub(crate) fn new(assessor: &Assessor<'p, '_>, operator: &'static dyn Operator, received: &Value) -> Option<Self> {
+        let hidden = assessor.hide_annotations(operator, received);
+        let received = hidden.as_ref().unwrap_or(received);
         let mut carried = Carried::new(operator, assessor.stored, received);
         let before = carried.before.clone();
         let assessor = Assessor { owned: Owned::InFields(&before), ..*assessor };
@@ -57,9 +60,17 @@ impl<'p> FieldChanges<'p> {
         if let Some(stored) = assessor.stored {
             patch::earlier_maxmemory::record(stored, &mut object);
         }
+        if operator.raises_generation() {
+            let is_patched = !carried.rolling.is_empty() || assessor.lists_new_annotation(operator, received);
+            let limits = find_first_limits(&assessor, &object, is_patched);
+            first_limits::write(&mut object, limits.as_ref());
+        }
         // Hiding a mark that the Pods already carry would restart them.
         if !carried.rolling.is_empty() || !assessor.stored.is_some_and(|stored| exposes_mark(operator, stored)) {
             hide_mark(operator, &mut object);
+        }
+        if let Some(stored) = assessor.stored.filter(|_| hidden.is_some()) {
+            order_hidden_annotations(operator, stored, &mut object);
         }
         Some(Self { object, before, applied, left })
     }
@@ -88,6 +99,18 @@ impl<'p> FieldChanges<'p> {
         let fixed = fixed.into_iter().map(Assessment::into_violation).collect();
         Mutation { object: Some(self.object), fixed, left: self.left, warnings }
     }
+}
+
+/// Returns the record of a resource's first limits. Only an update that is patched anyway changes it, and the record that a request
+/// brings counts for nothing.
+fn find_first_limits(assessor: &Assessor, object: &Value, is_patched: bool) -> Option<FirstLimits> {
+    let Some(stored) = assessor.stored else {
+        // A resource that is created over old data may go back to the limit of its predecessor.
+        let parts = if assessor.is_new() { expand_parts(object, assessor.surroundings) } else { Vec::new() };
+        return assessor.may_patch(object, &parts, ruleset::records_first_limits).then(|| FirstLimits::of_new(object));
+    };
+    let limits = FirstLimits::of(stored).filter(|_| !is_opted_out(object))?;
+    if is_patched { limits.after_update(stored, object) } else { Some(limits) }
 }
 
 /// Returns true if a write only puts back what was owned before, over the same value of the user's.

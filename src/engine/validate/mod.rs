@@ -167,6 +167,7 @@ fn warn_of_side_effects(policies: &Policies, review: &Review, judged: &[Judged])
     warnings.extend(warn_of_shortage(policies, review));
     warnings.extend(warn_of_copied_images(policies, review, judged));
     warnings.extend(review.assessor(policies).warn_of_adoption(&review.request.object));
+    warnings.extend(review.assessor(policies).warn_of_copied_annotations(&review.request.object));
     warnings
 }
 

@@ -120,6 +120,11 @@ impl Operator for OpsTree {
         Some("the role's additionalRedisConfig")
     }
 
+    /// It adds its finalizer by an update of the whole resource, which gains empty blocks such as `updateStrategy: {}`.
+    fn raises_generation(&self) -> bool {
+        true
+    }
+
     fn ignored_annotations(&self) -> Option<&'static str> {
         Some(IGNORED)
     }

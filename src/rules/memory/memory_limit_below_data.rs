@@ -26,6 +26,9 @@ rule! {
     /// update may be a rollback. That includes every change after the first of an operator's resource, which has no revisions.
     /// The same holds for a workload that is created again while a Pod or revision shows what it ran with.
     ///
+    /// OpsTree makes the first change itself, when it adds its finalizer. So its resources are denied only if the webhook created
+    /// them under ruleset 0.7 or later, and its mark proves that their limits never changed.
+    ///
     /// ## Why it matters
     /// Loading ignores maxmemory. The server is killed (OOMKilled) before it answers, and again at every start, whatever its
     /// eviction policy.

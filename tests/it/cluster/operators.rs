@@ -5,9 +5,11 @@ use std::fs;
 use serde_json::{Value, json};
 
 use super::manifests::list;
-use super::webhook::{baseline, production};
+use super::webhook::{Webhook, baseline, production, with_controllers};
 use crate::support::control_plane::{ControlPlane, shared_with_helm};
-use crate::support::operators::{edited, install_definitions, resource, resources_to_fix};
+use crate::support::operators::{
+    FINALIZED, copied_annotations, edited, install_definitions, resource, resources_to_fix,
+};
 
 const KINDS: &str = "redis,redisreplications,redisclusters,redisfailovers,valkeyclusters";
 
@@ -140,4 +142,54 @@ fn the_printed_patch_raises_maxmemory_after_the_rollout() {
     let words: Vec<&str> = command.split(' ').map(|word| word.trim_matches('\'')).collect();
     cluster.kubectl(&words, "").done();
     assert_eq!(stored(cluster, &namespace)[0][2]["redisConfig"]["dynamicConfig"], json!(["maxmemory 1536mb"]));
+}
+
+#[test]
+fn opstrees_finalizer_excuses_no_low_limit_and_our_annotations_restart_nothing() {
+    let Some(cluster) = with_controllers("opstrees_finalizer_excuses_no_low_limit") else { return };
+    install_definitions(cluster);
+    let webhook = Webhook::start(cluster, "opstree", &["--profile=resilient", "--ruleset=0.7"]);
+    let namespace = webhook.namespace("operators-finalized");
+    let kubectl = |args: &[&str], stdin: &str| cluster.kubectl(&[args, &["-n", &namespace]].concat(), stdin);
+    let get = |name: &str| cluster.get("redis", &namespace, name);
+    let apply = |name: &str, limit: &str| {
+        let spec = json!({
+            "kubernetesConfig": {"redisSecret": {"name": "pw", "key": "p"}, "resources": {"limits": {"memory": limit}}},
+            "storage": {"volumeClaimTemplate": {"spec": {"resources": {"requests": {"storage": "8Gi"}}}}},
+        });
+        let change = json!({"metadata": {"name": name, "namespace": null}, "spec": spec});
+        kubectl(&["apply", "-f", "-"], &edited(&resource("single"), &change.to_string()).to_string())
+    };
+    for (name, limit) in [("lowered", "2Gi"), ("raised", "256Mi")] {
+        apply(name, limit).done();
+        let finalized = edited(&get(name), FINALIZED);
+        kubectl(&["replace", "--field-manager=operator", "-f", "-"], &finalized.to_string()).done();
+        let stored = get(name);
+        assert_eq!((&stored["metadata"]["generation"], &stored["spec"]), (&json!(2), &finalized["spec"]));
+    }
+    let assert_lowering_is_denied = || {
+        let lowered = apply("lowered", "256Mi");
+        assert!(!lowered.ok && lowered.stderr.contains("memory-limit-below-data"), "{}", lowered.stderr);
+    };
+    assert_lowering_is_denied();
+
+    let unlisted = "spec: {kubernetesConfig: {ignoreAnnotations: null}}";
+    let spec = edited(&get("lowered"), unlisted)["spec"].take();
+    for change in ["purpose=store", "purpose=queue", "ignore=no-failover", "adopt=true", "adopt-", "purpose-"] {
+        let ran = kubectl(&["annotate", "--overwrite", "redis", "lowered", &format!("plimsoll.dev/{change}")], "");
+        assert!(ran.ok && !ran.stderr.contains("restarts the Pods"), "{change}: {}", ran.stderr);
+        let stored = get("lowered");
+        assert_eq!((copied_annotations(&stored), &edited(&stored, unlisted)["spec"]), (json!({}), &spec), "{change}");
+    }
+    assert_lowering_is_denied();
+    let out = kubectl(&["annotate", "redis", "lowered", "plimsoll.dev/opt-out=true", "--dry-run=server"], "");
+    assert!(out.stderr.contains("restarts the Pods now"), "{}", out.stderr);
+
+    apply("raised", "2Gi").done();
+    let own = r#"{"spec": {"redisConfig": {"dynamicConfig": ["maxmemory 900mb"]}}}"#;
+    kubectl(&["patch", "redis", "raised", "--type=merge", "-p", own], "").done();
+    let back = r#"{"spec": {"redisConfig": null, "kubernetesConfig": {"resources": {"requests": {"memory": "256Mi"},
+        "limits": {"memory": "256Mi"}}}}}"#;
+    let back = kubectl(&["patch", "redis", "raised", "--type=merge", "-p", back], "");
+    assert!(back.ok && back.stderr.contains("memory-limit-below-data"), "{}", back.stderr);
 }

@@ -8,6 +8,9 @@ use super::command::root;
 use super::control_plane::{ControlPlane, PATIENCE, wait_until};
 use super::releases::documents;
 
+/// The change that OpsTree makes to each new resource, as a merge patch: its finalizer, and the empty blocks of its Go types.
+pub(crate) const FINALIZED: &str = "{metadata: {finalizers: [redisFinalizer]}, spec: {kubernetesConfig: {updateStrategy: {}}, storage: {volumeMount: {}}}}";
+
 /// Lists the resources that admission has something to write to.
 pub(crate) fn resources_to_fix() -> Vec<Value> {
     documents(&fs::read_to_string(root().join("tests/fixtures/operators/to-fix.yaml")).unwrap())
@@ -33,4 +36,12 @@ pub(crate) fn install_definitions(cluster: &ControlPlane) {
         let ran = cluster.kubectl(&["get", kinds, "-n", "default"], "");
         if ran.ok { Ok(()) } else { Err(ran.stderr) }
     });
+}
+
+/// Returns the annotations that OpsTree copies from a resource into its Pod templates.
+pub(crate) fn copied_annotations(resource: &Value) -> Value {
+    let ignored = resource["spec"]["kubernetesConfig"]["ignoreAnnotations"].as_array().cloned().unwrap_or_default();
+    let mut annotations = resource["metadata"]["annotations"].as_object().cloned().unwrap_or_default();
+    annotations.retain(|name, _| !name.starts_with("kubectl.") && !ignored.iter().any(|listed| listed == name));
+    Value::Object(annotations)
 }

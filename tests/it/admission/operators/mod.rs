@@ -1,6 +1,8 @@
 //! Admission of operators' resources: what is written where, and what never is.
 
+mod annotations;
 mod creates;
+mod first_limits;
 mod laws;
 mod parity;
 mod updates;

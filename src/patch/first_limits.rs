@@ -1,0 +1,108 @@
+//! The memory limits that an operator's resource was created with. It has no revisions, and if its operator raises the generation,
+//! only this proves that a lower limit is no way back.
+//!
+//! The mark holds them as `"revisions":{"limits":{"bytes":[2147483648],"generation":1}}`: the limit of each component, and the
+//! last generation that is known to have had them, as all before it did.
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::ownership::mark::{read_record, write_record};
+use crate::kubernetes::capacity::bytes;
+use crate::kubernetes::{Snapshot, json};
+use crate::operators::{CONTAINER, expand};
+
+const MEMBER: &str = "limits";
+
+/// The record in a mark.
+#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct FirstLimits {
+    bytes: Vec<Option<u64>>,
+    generation: u64,
+}
+
+impl FirstLimits {
+    pub(crate) fn of(resource: &Value) -> Option<Self> {
+        serde_json::from_value(read_record(resource)?.get_mut(MEMBER)?.take()).ok()
+    }
+
+    /// Returns the record of a resource that is being created.
+    pub(crate) fn of_new(resource: &Value) -> Self {
+        Self { bytes: list_limits(resource), generation: 1 }
+    }
+
+    /// Returns true if the stored resource never had other limits. One generation after the recorded one can hide none.
+    pub(crate) fn were_always_those_of(&self, stored: &Value) -> bool {
+        matches!(read_generation(stored).checked_sub(self.generation), Some(0 | 1)) && self.bytes == list_limits(stored)
+    }
+
+    /// Returns the record after an update of the spec; `None` once the limits change, or may have changed unseen.
+    pub(crate) fn after_update(self, stored: &Value, new: &Value) -> Option<Self> {
+        let is_kept = self.were_always_those_of(stored) && self.bytes == list_limits(new);
+        is_kept.then(|| Self { generation: read_generation(stored), ..self })
+    }
+}
+
+/// Writes the record into a mark, or takes it out.
+pub(crate) fn write(resource: &mut Value, limits: Option<&FirstLimits>) {
+    let before = read_record(resource);
+    let mut record = before.as_ref().and_then(Value::as_object).cloned().unwrap_or_default();
+    record.shift_remove(MEMBER);
+    record.extend(limits.map(|limits| (MEMBER.to_owned(), json!(limits))));
+    let record = if record.is_empty() { None } else { Some(Value::Object(record)) };
+    if record != before {
+        write_record(resource, record);
+    }
+}
+
+fn read_generation(resource: &Value) -> u64 {
+    json::at(resource, "/metadata/generation").and_then(Value::as_u64).unwrap_or(1)
+}
+
+fn list_limits(resource: &Value) -> Vec<Option<u64>> {
+    let components = expand(resource, &Snapshot::new()).map_or_else(Vec::new, |expansion| expansion.components);
+    let at = format!("{CONTAINER}/resources/limits/memory");
+    components.iter().map(|component| json::at(&component.object, &at).and_then(bytes)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn resource(limit: &str, generation: u64) -> Value {
+        json!({
+            "apiVersion": "redis.redis.opstreelabs.in/v1beta2", "kind": "Redis",
+            "metadata": {"name": "cart", "generation": generation},
+            "spec": {"kubernetesConfig": {"image": "redis", "resources": {"limits": {"memory": limit}}}},
+        })
+    }
+
+    #[test]
+    fn the_record_proves_nothing_beyond_the_next_generation() {
+        let first = FirstLimits::of_new(&resource("0.5Gi", 1));
+        assert!(first.were_always_those_of(&resource("512Mi", 2)));
+        assert!(!first.were_always_those_of(&resource("1Gi", 2)));
+        assert!(!first.were_always_those_of(&resource("512Mi", 3)), "the second may have had another limit");
+    }
+
+    #[test]
+    fn an_update_extends_the_record_only_while_the_limits_stay() {
+        let after = |stored, limit| FirstLimits::of_new(&resource("1Gi", 1)).after_update(&stored, &resource(limit, 0));
+        let extended = after(resource("1Gi", 2), "1Gi").unwrap();
+        assert!(extended.were_always_those_of(&resource("1Gi", 3)));
+        assert!(!extended.were_always_those_of(&resource("1Gi", 1)), "it is the record of a copy");
+        assert_eq!(after(resource("1Gi", 2), "2Gi"), None);
+        assert_eq!(after(resource("1Gi", 3), "1Gi"), None);
+    }
+
+    #[test]
+    fn the_other_members_of_the_record_stay() {
+        let mut marked = resource("1Gi", 1);
+        write_record(&mut marked, Some(json!({"spec.config": "116mb"})));
+        let (before, limits) = (marked.clone(), FirstLimits::of_new(&marked));
+        write(&mut marked, Some(&limits));
+        assert_eq!(FirstLimits::of(&marked), Some(limits));
+        write(&mut marked, None);
+        assert_eq!(marked, before);
+    }
+}
