@@ -68,7 +68,9 @@ pub use self::external_settings::ExternalSetting;
 pub use self::fact::{Fact, Setting};
 pub use self::fields::WorkloadView;
 pub use self::flavours::Flavour;
-pub(crate) use self::flavours::{changes_user_blindly, is_known_image, keeps_capability, starts_as_root};
+pub(crate) use self::flavours::{
+    changes_user_blindly, is_known_image, is_path_of_image, keeps_capability, starts_as_root,
+};
 pub(crate) use self::image::{split_image, tag_numbers};
 pub(crate) use self::image_alias::{ImageAliases, guess_original};
 pub(crate) use self::inline_script::InlineScript;

@@ -5,14 +5,13 @@
 //! from our words. The rest of a message is the rule's own text, and stays.
 
 use std::cell::Cell;
-use std::cmp::Reverse;
 
 use serde_json::Value;
 
 use crate::engine::request::review::Review;
 use crate::kubernetes::{Inventory, KindRole, json};
 use crate::rules::Finding;
-use crate::workload::{Needs, Workload};
+use crate::workload::{Needs, Workload, is_path_of_image};
 
 /// The placeholder for a hidden word.
 const HIDDEN: &str = "…";
@@ -73,11 +72,8 @@ impl<'a> Quotes<'a> {
         if let Some(path) = finding.quoted.take_if(|quoted| quoted.starts_with('/')) {
             self.hide_path(finding, &path);
         }
-        // The expression of a custom rule may put any field of the model into its message.
         if finding.rule.is_custom() && self.has_foreign_text {
-            for path in self.find_paths_of_models(&finding.message) {
-                self.hide_path(finding, path);
-            }
+            self.hide_fields_of_models(finding);
         }
         // Wherever it is: a variable or a script may have it from elsewhere.
         if let Some(quoted) = finding.quoted.take().filter(|quoted| !self.is_own(quoted))
@@ -98,19 +94,18 @@ impl<'a> Quotes<'a> {
         }
     }
 
-    /// Lists the paths that the models have from their configuration and that a text holds, the longest first.
-    fn find_paths_of_models(&self, text: &str) -> Vec<&'a str> {
-        let mut paths = Vec::new();
-        for container in self.models.iter().flat_map(|model| &model.containers) {
-            paths.extend(container.storage.iter().filter_map(|storage| storage.directory.value()).map(String::as_str));
-            for way in container.config.iter().flat_map(|config| &config.directives.ways) {
-                paths.extend(way.loaded.applied.iter().flat_map(|line| &line.words).filter_map(|word| word.text()));
+    /// Hides the free text that the expression of a custom rule can take from a model: its needs and its data directory.
+    fn hide_fields_of_models(&self, finding: &mut Finding) {
+        for model in &self.models {
+            for unknown in &model.unknown {
+                self.hide_needs(&mut finding.message, Some(&mut unknown.needs.clone()));
+            }
+            for storage in model.containers.iter().filter_map(|container| container.storage.as_ref()) {
+                if let Some(directory) = storage.directory.value() {
+                    self.hide_path(finding, directory);
+                }
             }
         }
-        paths.retain(|path| path.contains('/') && text.contains(path));
-        paths.sort_unstable_by_key(|path| (Reverse(path.len()), *path));
-        paths.dedup();
-        paths
     }
 
     /// Takes what is foreign out of the names in what something needs, and out of the text that says so.
@@ -132,7 +127,7 @@ impl<'a> Quotes<'a> {
     /// A name or path with only those parts that the object under review spells itself. To hide what others hold would not do: a
     /// start script can change their text in any way.
     fn without_foreign(&self, name: &str) -> String {
-        if !self.has_foreign_text {
+        if !self.has_foreign_text || is_path_of_image(name) {
             return name.to_owned();
         }
         let (mut shown, mut end) = (String::new(), 0);
@@ -253,15 +248,15 @@ mod tests {
     }
 
     #[test]
-    fn a_custom_rule_keeps_its_words_and_loses_the_paths_of_the_model() {
-        let lines = "dir /hidden/folder\nunixsocket /hidden/socket";
-        let fixture = Fixture::new(&with_file("args: [/conf/redis.conf]", "redis.conf", lines));
+    fn a_custom_rule_keeps_its_words_and_loses_the_data_directory() {
+        let script = "mkdir -p /hidden/folder; exec redis-server --dir /hidden/folder";
+        let fixture = Fixture::new(&with_file("command: [sh, /conf/start.sh]", "start.sh", script));
         let (own, inventory) = (&*fixture.objects[0], &fixture.inventory);
         let model = Workload::read(own, inventory).unwrap();
-        let message = "use /srv/files, not /hidden/folder and /hidden/socket";
+        let message = "use /srv/files, not /hidden/folder";
         let mut finding = finding_of(RuleId::custom("house", "paths"), message);
         Quotes::of_surroundings(own, [&model], inventory).hide(&mut finding);
-        assert_eq!(finding.message, "use /srv/files, not /…/… and /…/…");
+        assert_eq!(finding.message, "use /srv/files, not /…/…");
     }
 
     #[test]

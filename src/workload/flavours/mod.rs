@@ -15,6 +15,23 @@ mod plain;
 mod sclorg;
 mod script;
 mod stack;
+/// Returns true for a data directory or a configuration file that these images have without anybody naming it.
+pub(crate) fn is_path_of_image(path: &str) -> bool {
+    const PATHS: [&str; 10] = [
+        "/bitnami/keydb/data",
+        "/bitnami/redis/data",
+        "/bitnami/valkey/data",
+        "/etc/keydb/keydb.conf",
+        "/etc/redis.conf",
+        "/etc/redis/redis.conf",
+        "/etc/valkey/valkey.conf",
+        "/redis-stack.conf",
+        "/var/lib/redis",
+        "/var/lib/redis-stack",
+    ];
+    PATHS.contains(&path)
+}
+
 #[cfg(test)]
 mod tests;
 pub(crate) mod variable;

@@ -163,7 +163,8 @@ fn opstrees_finalizer_excuses_no_low_limit_and_our_annotations_restart_nothing()
     for (name, limit) in [("lowered", "2Gi"), ("raised", "256Mi")] {
         apply(name, limit).done();
         let finalized = edited(&get(name), FINALIZED);
-        kubectl(&["replace", "--field-manager=operator", "-f", "-"], &finalized.to_string()).done();
+        let change = edited(&json!({}), FINALIZED).to_string();
+        kubectl(&["patch", "redis", name, "--field-manager=operator", "--type=merge", "-p", &change], "").done();
         let stored = get(name);
         assert_eq!((&stored["metadata"]["generation"], &stored["spec"]), (&json!(2), &finalized["spec"]));
     }

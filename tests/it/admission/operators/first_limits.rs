@@ -25,8 +25,8 @@ fn limit(amount: &str) -> String {
 }
 
 fn manifest(name: &str, amount: &str) -> Value {
-    let claim =
-        "spec: {storage: {volumeClaimTemplate: {spec: {resources: {requests: {storage: 8Gi}}}}}, redisLeader: null}";
+    let claim = "spec: {storage: {volumeClaimTemplate: {spec: {resources: {requests: {storage: 8Gi}}}}}, redisLeader: null, \
+         persistenceEnabled: true}";
     edited(&edited(&resource(name), claim), &limit(amount))
 }
 
