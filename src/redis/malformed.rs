@@ -27,7 +27,8 @@ pub(super) fn is_malformed(kind: &ValueKind, words: &[Vec<u8>]) -> bool {
         if is_stray(word) || (index > 0 && is_misplaced(kind, word)) {
             return true;
         }
-        if !is_text(kind) && !(*kind == ValueKind::Replicaof && index == 0) && is_bad_word(kind, word) {
+        let is_host = *kind == ValueKind::Replicaof && index == 0;
+        if !is_text(kind) && !is_host && is_bad_word(kind, word) {
             return true;
         }
     }

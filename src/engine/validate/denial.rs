@@ -28,7 +28,7 @@ impl Denial<'_> {
         let object = format!("{} {}", target.kind, target.name);
         match self.review.request.operation {
             Operation::Create => printable(&format!("Plimsoll refused {}.", object.trim_end())),
-            _ => printable(&format!("Plimsoll refused this change to {object}.")),
+            Operation::Update => printable(&format!("Plimsoll refused this change to {object}.")),
         }
     }
 

@@ -64,14 +64,7 @@ pub(super) fn neighbour_findings<'a>(policies: &'a Policies, review: &Review) ->
             findings.before.found.extend(found.into_iter().map(Assessment::into_finding));
         }
         ChartWording::rewrite_all(&assessor, resource, &mut seen);
-        // The rule would add an argument, which this request can't do.
-        for one in seen.iter_mut().filter(|one| one.added_directive() == Some(MAXMEMORY)) {
-            if is_in_config_map(review, one) && one.violation.when_loaded.is_some() {
-                one.replace_fix(Fix::display("correct the line").into());
-            } else if review.kind == RequestKind::ConfigMap && review.is_lone_edit {
-                one.replace_fix(Fix::display("keep the maxmemory line").into());
-            }
-        }
+        reword_added_maxmemory(review, &mut seen);
         findings.now.extend(seen);
         let earlier = Vec::from_iter(before.read_workload(object).map(Part::plain));
         let found = Assessor { surroundings: before, ..assessor }.assess(Resource { object, parts: &earlier });
@@ -95,6 +88,17 @@ pub(super) fn neighbour_findings<'a>(policies: &'a Policies, review: &Review) ->
         findings.before.found.extend(found.into_iter().map(Assessment::into_finding));
     }
     findings
+}
+
+/// Replaces each fix that would add maxmemory as an argument, which a request for a ConfigMap can't do.
+fn reword_added_maxmemory(review: &Review, findings: &mut [Assessment]) {
+    for one in findings.iter_mut().filter(|one| one.added_directive() == Some(MAXMEMORY)) {
+        if is_in_config_map(review, one) && one.violation.when_loaded.is_some() {
+            one.replace_fix(Fix::display("correct the line").into());
+        } else if review.kind == RequestKind::ConfigMap && review.is_lone_edit {
+            one.replace_fix(Fix::display("keep the maxmemory line").into());
+        }
+    }
 }
 
 /// Warns about directives that a ConfigMap now sets, but that owned ones override.

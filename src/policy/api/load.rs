@@ -117,13 +117,7 @@ fn build(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diagnostic>
             setting.response = Response { action: Action::Mutate, otherwise: Action::Warn };
         }
     }
-    for (id, rule) in spec.rules {
-        let at = at.key("rules").key(&id);
-        match rules::entry(&id) {
-            Some(entry) => diagnostics.extend(set_rule(&mut policy, entry, rule, &at)),
-            None => diagnostics.push(Diagnostic::new(at, no_rule(&id))),
-        }
-    }
+    set_rules(&mut policy, spec.rules, &at.key("rules"), diagnostics);
     policy.custom = custom_rules::load(&policy.name, &spec.custom_rules, &at.key("customRules"), diagnostics);
     match spec.ruleset.as_deref().map(str::parse).transpose() {
         Ok(_) if is_profile => {}
@@ -131,6 +125,16 @@ fn build(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diagnostic>
         Err(error) => diagnostics.push(Diagnostic::new(at.key("ruleset"), format!("{error}"))),
     }
     Some(policy)
+}
+
+fn set_rules(policy: &mut Policy, raw: BTreeMap<String, RawRule>, at: &Path, diagnostics: &mut Vec<Diagnostic>) {
+    for (id, rule) in raw {
+        let at = at.key(&id);
+        match rules::entry(&id) {
+            Some(entry) => diagnostics.extend(set_rule(policy, entry, rule, &at)),
+            None => diagnostics.push(Diagnostic::new(at, no_rule(&id))),
+        }
+    }
 }
 
 fn digest_spec(object: &Value) -> String {

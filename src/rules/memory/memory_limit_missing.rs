@@ -172,6 +172,18 @@ fn is_limit_of_maxmemory(context: &Context, workload: &Workload, server: &Contai
         && context.derivation.maxmemory_for(workload, server, limit) == Some(maxmemory.value)
 }
 
+/// Returns the end of the advice if the limit alone is not enough, so that the user must choose.
+fn describe_other_needs(workload: &Workload, server: &Container) -> Option<&'static str> {
+    if !workload.pod_memory.is_unset() {
+        return Some(", and the Pod's own request to no less than its containers ask for");
+    }
+    let saves = server.config.as_ref().is_some_and(|config| config.persistence.value() != Some(&Persistence::None));
+    if saves && server.storage.as_ref().is_some_and(Storage::is_in_memory) {
+        return Some(" and what its data files take: their volume is in memory");
+    }
+    None
+}
+
 fn limit_before(context: &Context, server: &Container) -> Option<u64> {
     context.old?.servers().find(|before| before.name == server.name)?.memory.limit_bytes()
 }
@@ -217,14 +229,8 @@ impl MemoryLimitMissing {
         let is_short = needed > bytes;
         let (number, reason) =
             if is_short { (size::quantity(needed), format!(" ({needs})")) } else { (text, String::new()) };
-        if !workload.pod_memory.is_unset() {
-            return choose_limit(format!(
-                "{number}{reason}, and the Pod's own request to no less than its containers ask for"
-            ));
-        }
-        let saves = server.config.as_ref().is_some_and(|config| config.persistence.value() != Some(&Persistence::None));
-        if saves && server.storage.as_ref().is_some_and(Storage::is_in_memory) {
-            return choose_limit(format!("{number}{reason} and what its data files take: their volume is in memory"));
+        if let Some(more) = describe_other_needs(workload, server) {
+            return choose_limit(format!("{number}{reason}{more}"));
         }
         let trust = trust_limit(context, server, bytes.max(needed));
         let set = |kind: &str| Step::field(server.at.join(&format!("resources/{kind}/memory")), number.as_str());

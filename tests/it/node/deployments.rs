@@ -146,7 +146,6 @@ fn fit_to_node(value: &mut Value) {
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-#[expect(clippy::print_stdout, reason = "the outcome of each deployment, for `--nocapture`")]
 fn public_deployments_are_filled_past_their_limit_and_not_killed() {
     let Some(folder) = std::env::var_os("PLIMSOLL_DEPLOYMENTS") else {
         return left_out(TEST, "PLIMSOLL_DEPLOYMENTS names no folder of manifests");

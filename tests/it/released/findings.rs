@@ -100,7 +100,8 @@ fn a_report_without_settings_claims_none_and_is_compared_without_a_warning() {
     plimsoll(&["check", "tests/fixtures/fleet", "--ruleset=0.6", "-o", &format!("json={new}")]);
     let earlier = RELEASES.into_iter().take_while(|release| *release != RELEASE_0_6);
     let checks = earlier.map(|release| file_of(release, "findings.json"));
-    for file in &Vec::from_iter(checks.chain([file_of(RELEASE_0_5, "audit.json")])) {
+    let files: Vec<_> = checks.chain([file_of(RELEASE_0_5, "audit.json")]).collect();
+    for file in &files {
         let page = plimsoll(&["report", file, "-o", "html"]).out;
         assert!(
             page.contains("can lose data") && !page.contains("Judged by") && !page.contains("would be refused"),

@@ -71,13 +71,19 @@ fn write_stage(page: &mut Page<'_>, stage: &TrialStage, ruleset: Ruleset) -> io:
             )
         }
         TrialStage::Production => {
-            match bounded {
+            match &bounded {
                 Some(by) => {
-                    write_heading(page, &format!("2. The same release under the profile that `init` chooses ({by})"))?
+                    write_heading(page, &format!("2. The same release under the profile that `init` chooses ({by})"))?;
                 }
                 None => write_heading(page, &format!("2. The same release where data must survive ({production})"))?,
             }
-            write_text(page, "What the webhook can't fix safely, this profile refuses. kubectl prints:")
+            write_text(
+                page,
+                match bounded {
+                    Some(_) => "This profile refuses a server that can't work or can't be bounded. kubectl prints:",
+                    None => "What the webhook can't fix safely, this profile refuses. kubectl prints:",
+                },
+            )
         }
         TrialStage::Edited => match bounded {
             Some(by) => write_heading(page, &format!("3. One line changed, as the refusal says ({by})")),

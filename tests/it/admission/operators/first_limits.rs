@@ -97,9 +97,9 @@ fn a_way_back_is_never_denied() {
             let mut life = Life::begin(shop("0.7"), &manifest);
             life.update(FINALIZED);
             if is_seen {
-                life.update(&raise)
+                life.update(&raise);
             } else {
-                life.store(edited(&life.stored, &raise))
+                life.store(edited(&life.stored, &raise));
             }
             let back = "spec: {redisConfig: {dynamicConfig: [maxmemory 100mb]}}";
             let sent = edited(&edited(&life.stored, &limit("256Mi")), back);

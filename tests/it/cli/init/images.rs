@@ -53,9 +53,12 @@ fn a_guess_is_listed_and_patches_nothing() {
 
 #[test]
 fn only_yes_or_a_public_image_confirms_a_guess() {
-    for (keys, like) in
-        [("\n\n", None), ("no\n\n", None), ("Y\n\n", Some("redis")), ("nginx\nredis:7.2\n\n", Some("redis:7.2"))]
-    {
+    for (keys, like) in [
+        ("\n\n\n", None),
+        ("no\n\n\n", None),
+        ("Y\n\n\n", Some("redis")),
+        ("nginx\nredis:7.2\n\n\n", Some("redis:7.2")),
+    ] {
         let repository = pages();
         let screen = at_terminal(&repository, "init", keys.as_bytes());
         assert!(screen.code == 0 && screen.text.contains(&format!("Is {COPY} a copy of redis?")), "{}", screen.text);

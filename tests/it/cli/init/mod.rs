@@ -52,7 +52,7 @@ fn purposes(repository: &Repository, arguments: &str) -> Vec<String> {
 fn the_defaults_pin_the_newest_ruleset_and_declare_no_guess() {
     let repository = three_servers();
     init(&repository, "");
-    assert_eq!(settings(&repository), format!("ruleset = '{NEWEST_RULESET}'\nprofile = 'resilient'").parse().unwrap());
+    assert_eq!(settings(&repository), format!("ruleset = '{NEWEST_RULESET}'\nprofile = 'bounded'").parse().unwrap());
     assert_eq!(fs::read_dir(repository.root()).unwrap().count(), 3, "nothing else is written");
     assert_eq!(purposes(&repository, "."), ["queue by labels", "", ""]);
 

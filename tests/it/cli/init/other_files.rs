@@ -55,10 +55,7 @@ fn the_audit_agrees_with_the_webhook_that_the_values_install() {
         repository.write("argo.yaml", APPLICATION);
         init(&repository, "--webhook");
         let rendered = render(helm, &repository);
-        assert_eq!(
-            webhook_options(&rendered),
-            format!("--profile=resilient --ruleset={NEWEST_RULESET} --write-to=pods")
-        );
+        assert_eq!(webhook_options(&rendered), format!("--profile=bounded --ruleset={NEWEST_RULESET} --write-to=pods"));
         repository.write("installed.yaml", &rendered);
         assert!(rendered.contains("- --exceptions-in=plimsoll-system\n"));
         for (options, differs) in [("", false), ("--no-config", false), ("--profile baseline", true)] {

@@ -21,11 +21,13 @@ fn answer(repository: &Repository, options: &str, keys: &[u8]) -> String {
 #[test]
 fn a_wrong_answer_is_asked_again() {
     let repository = three_servers();
-    let screen = answer(&repository, "", b" Store \nq\n\xff\ncache\nprod\nproduction\n");
+    let screen = answer(&repository, "", b" Store \nq\n\xff\ncache\nprod\nproduction\n512\n512Mi\n");
     assert_eq!(screen.matches("What is web/pages?").count(), 3, "{screen}");
     assert!(screen.find("1944mb").unwrap() < screen.find("Which profile?").unwrap(), "{screen}");
     assert_eq!(purposes(&repository, "."), ["queue by labels", "store by settings", "cache by settings"]);
     assert_eq!(settings(&repository)["profile"].as_str(), Some("production"));
+    assert_eq!(screen.matches("Which memory limit").count(), 2, "{screen}");
+    assert_eq!(settings(&repository)["default-memory"].as_str(), Some("512Mi"));
 }
 
 #[test]
@@ -34,13 +36,13 @@ fn the_end_of_input_keeps_the_answers() {
         let repository = three_servers();
         answer(&repository, "", keys.as_bytes());
         assert_eq!(purposes(&repository, "."), ["queue by labels", "store by settings", ""]);
-        assert_eq!(settings(&repository)["profile"].as_str(), Some("resilient"));
+        assert_eq!(settings(&repository)["profile"].as_str(), Some("bounded"));
     }
 }
 
 #[test]
 fn enter_does_not_declare_a_guess() {
-    for (keys, purpose) in [("\n\n\n", "queue by client"), ("queue\n\n\n", "queue by settings")] {
+    for (keys, purpose) in [("\n\n\n\n", "queue by client"), ("queue\n\n\n\n", "queue by settings")] {
         let repository = Repository::new(&[("redis.yaml", SERVERS), ("worker.yaml", CLIENT)]);
         let screen = answer(&repository, "", keys.as_bytes());
         assert!(screen.contains("What is shop/cart? It looks like a queue."), "{screen}");
