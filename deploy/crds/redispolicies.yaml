@@ -53,13 +53,14 @@ spec:
             type: object
             properties:
               extends:
-                description: "The shipped profile that this policy starts from. What is written here goes over it, rule by rule. Unset: the installation's if that names ruleset 0.4 or later and is not cache, and otherwise baseline. baseline: For everybody: it kills nothing that works. production: For data sets that must survive. cache: For caches whose loss is acceptable. resilient: As production, with `derive: resilient`."
+                description: "The shipped profile that this policy starts from. What is written here goes over it, rule by rule. Unset: the installation's if that names ruleset 0.4 or later and is not cache, and otherwise baseline. baseline: For everybody: it kills nothing that works. production: For data sets that must survive. cache: For caches whose loss is acceptable. resilient: As production, with `derive: resilient`. bounded: As resilient, but it refuses only a server that can't work or can't be bounded."
                 type: string
                 enum:
                 - baseline
                 - production
                 - cache
                 - resilient
+                - bounded
               priority:
                 description: >-
                   Of all policies that match a workload the one with the highest priority holds,
@@ -262,6 +263,12 @@ spec:
                 - deny
               onBudget:
                 description: "What happens to a request whose object takes more memory or time than one review may. warn: It passes unchecked, with a warning. deny: It is refused, unless what is stored takes too much as well or the Pods stay as they are."
+                type: string
+                enum:
+                - warn
+                - deny
+              onRecovery:
+                description: "The strongest answer to a workload that is created again over its own claim or Pods. Unset: the profile's, which is `warn` for bounded. warn: It is never refused. deny: It is refused like a new one, except for a fix that is held back to protect its data."
                 type: string
                 enum:
                 - warn
