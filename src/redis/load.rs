@@ -432,9 +432,9 @@ impl Loader<'_> {
             return Err(Refused { certain: true, ..Refused::value(message) });
         }
         sentinel::check(&words, &self.loaded)?;
-        if sentinel::needs_resolving(&words) {
-            // Every server of 6.2 and later that was asked ends here; before, host names were resolved.
-            let server = self.asked.server;
+        // Redis before 6.2 resolves host names unasked, and refuses `resolve-hostnames`.
+        let server = self.asked.server;
+        if sentinel::needs_resolving(&words) && !server.is_redis_before([6, 2, 0]) {
             let is_known = server.knowledge == Knowledge::Version && !server.may_be_newer();
             let message = "sentinel monitor: a host name needs the line `sentinel resolve-hostnames yes`".to_owned();
             let refused = Refused { certain: is_known, ..Refused::value(message) };

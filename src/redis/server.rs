@@ -137,6 +137,11 @@ impl Server {
         !self.has_tables && !self.releases.any(|release| release.product == product && last <= release.last)
     }
 
+    /// Returns true if its tag can only mean a Redis before this version.
+    pub(super) fn is_redis_before(&self, version: Version) -> bool {
+        self.tagged.is_some_and(|(product, numbers)| product == Product::Redis && numbers.span()[1] < version)
+    }
+
     /// Returns true if every release that its tag can mean has an addition.
     pub(super) fn has(&self, addition: &Addition) -> bool {
         self.tagged.is_some_and(|(product, numbers)| addition.is_in_all(product, numbers.span()))

@@ -24,7 +24,7 @@ pub(crate) fn describe_advice(finding: &Finding) -> Option<String> {
     let fix = finding.fix.as_ref()?;
     let mut advice = fix.description.clone();
     if fix.withheld.as_ref().is_some_and(|withheld| withheld.is_adoptable) {
-        advice = format!("{advice}, or annotate it with `{ADOPT}: \"true\"`");
+        advice = format!("{advice}, or annotate the {} with `{ADOPT}: \"true\"`", finding.workload.kind);
     }
     match fix.no_room.as_ref().or(fix.withheld.as_ref().map(|withheld| &withheld.why)) {
         Some(why) => Some(format!("{advice}. Plimsoll leaves this to you, because {why}")),

@@ -13,7 +13,7 @@ use crate::kubernetes::shell_word;
 use crate::policy::{Action, Policies};
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::ruleset::denies_alone;
-use crate::rules::{self, Finding, SameCause, UNKNOWN_FACT, Violation};
+use crate::rules::{self, Finding, Harm, SameCause, Severity, UNKNOWN_FACT, Violation};
 
 /// The usual length of an answer: the warnings of both hooks together.
 const WARNINGS: usize = 5;
@@ -30,15 +30,17 @@ pub(super) fn warn_of_worst(
 ) -> Vec<String> {
     let target = &review.request.target;
     let denied = select_findings(judged, Action::Deny, review);
+    // Most readers don't have the command.
+    let is_whole = denies_alone(review.answering_policy(policies).ruleset);
     let mut warned = select_findings(judged, Action::Warn, review);
-    warned.sort_by_key(|finding| Reverse((is_only_told_here(finding), finding.severity, is_harmful(finding))));
+    warned.sort_by_key(|finding| {
+        let is_urgent = is_whole && may_stop_start(finding);
+        Reverse((is_only_told_here(finding), is_urgent, finding.severity, is_harmful(finding)))
+    });
     let reported = [denied.as_slice(), &warned].concat();
     let written = new_values(review.request).entries;
     let gets_maxmemory = written.keys().any(|key| key.path == MAXMEMORY);
     let command = name_command(policies, review, denied.is_empty() && !review.is_dry_run);
-
-    // Most readers don't have the command.
-    let is_whole = denies_alone(review.answering_policy(policies).ruleset);
 
     let mut unseen = Vec::new();
     let mut causes: Vec<&Finding> = Vec::new();
@@ -82,6 +84,12 @@ fn is_only_told_here(finding: &Finding) -> bool {
     let is_held = finding.fix.as_ref().is_some_and(|fix| fix.withheld.is_some() || fix.no_room.is_some());
     // A custom rule is in a policy that its reader may not have.
     is_held || rules::entry(&finding.rule).is_none_or(|entry| !entry.info.doors.cluster)
+}
+
+/// Returns true if the server may not start. Without proof such a finding is not high, but its reader must see it.
+fn may_stop_start(finding: &Finding) -> bool {
+    let harm = rules::entry(&finding.rule).and_then(|entry| entry.traits.harm);
+    finding.severity >= Severity::Medium && harm == Some(Harm::FailedStart)
 }
 
 /// Returns true if it can stop a server or lose its data, and does not only slow it down.

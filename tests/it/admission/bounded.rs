@@ -96,6 +96,14 @@ fn it_denies_only_a_server_that_has_no_bound_or_can_not_work() {
 }
 
 #[test]
+fn a_server_that_may_not_start_hears_so_in_full() {
+    let moving = with_server("{image: 'redis:latest', args: [--cluster-enabled, 'yes']}");
+    let verdict = namespace_with("bounded", &[]).apply(&moving, None).1;
+    assert_eq!(verdict.denial, None);
+    assert!(verdict.warnings.concat().contains("does not start in a Cluster"), "{:?}", verdict.warnings);
+}
+
+#[test]
 fn a_recovery_is_never_refused() {
     let on_claim = without_memory_on("persistentVolumeClaim: {claimName: data}");
     let mut of_template = with_server("{resources: null, volumeMounts: [{name: data, mountPath: /data}]}");

@@ -245,6 +245,14 @@ fn a_sentinel_that_watches_a_host_name_is_refused() {
 }
 
 #[test]
+fn a_sentinel_before_redis_6_2_needs_no_line_for_a_host_name() {
+    let case = std::fs::read_to_string("tests/fixtures/cases/config/sentinel-hostname.yaml").unwrap();
+    let answer = piped(&["check", "-"], case.replace("redis:6.2.14", "redis:6.0.20"));
+    says(&answer, &["finding"]);
+    is_silent_on(&answer, &["a host name needs"]);
+}
+
+#[test]
 fn a_limit_range_may_ask_for_less_than_it_allows() {
     let answer = run("check", "incidents/limit-range-defaults.yaml");
     says(&answer, &["memory request 128Mi is below the limit 512Mi; a LimitRange gives both", "maxmemory-above-ratio"]);

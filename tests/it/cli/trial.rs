@@ -60,7 +60,8 @@ fn make_try_tells_the_whole_story_under_the_newest_ruleset() {
     assert_eq!(text.matches(&format!(", ruleset {NEWEST_RULESET})\n")).count(), 3, "{text}");
     let verdicts: Vec<&str> = text.lines().filter_map(|line| line.strip_prefix("  statefulset.apps/cart ")).collect();
     let created = "created, changed on its way in";
-    assert_eq!(verdicts, [created, "refused", "in your manifest:", created, "unchanged"]);
+    assert_eq!(verdicts, [created, "refused", created, "unchanged"]);
+    assert!(text.contains("  service/cart in your manifest:\n"), "{text}");
     assert!(text.lines().count() <= 90, "{text}");
     assert!(text.contains("Warning: Plimsoll changed cart: ") && text.contains("Warning: cost: cart: "), "{text}");
 }

@@ -40,7 +40,7 @@ const COMMONEST: [&str; 30] = [
     "password-in-plain-text",
     "config-not-accepted",
     "probe-delay-short",
-    "maxmemory-policy-unfit",
+    "liveness-fails-while-loading",
     "deployment-shares-claim",
     "cluster-loses-peers",
     "sentinel-config-read-only",
