@@ -8,8 +8,7 @@ use serde_json::Value;
 use super::findings::evaluate::Scope;
 use super::request::kind::RequestKind;
 use super::request::review::{Earlier, Review};
-use super::validate::is_refused;
-use super::verdict::{Answer, FIXED, Hook, Request, Verdict};
+use super::verdict::{Answer, FIXED, Hook, Judged, Request, Verdict};
 use super::{message, planned};
 use crate::kubernetes::field;
 use crate::patch::ownership::receipt::{issue_receipt, keep_receipt, keeps_ownership};
@@ -86,7 +85,7 @@ impl<'a> Validation<'a> {
         let mut review = Review::read(Hook::Validate, &request, self.surroundings, earlier);
         review.is_dry_run = self.is_dry_run;
         review.scope = Scope::Denying;
-        is_refused(policies, &review)
+        review.answer(policies).verdict.judged.iter().any(Judged::is_denied)
     }
 }
 

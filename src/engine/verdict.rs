@@ -109,6 +109,10 @@ impl Judged {
         Self { finding, action, suppressed_by, patches: Vec::new(), unapplied: None }
     }
 
+    pub(crate) fn is_denied(&self) -> bool {
+        self.action == Action::Deny && self.suppressed_by.is_none()
+    }
+
     /// Lowers the action in a namespace for which the webhook is never called.
     pub(crate) fn pass_unreviewed(&mut self) {
         self.action = self.action.min(Action::Audit);

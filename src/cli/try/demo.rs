@@ -117,15 +117,21 @@ fn is_shown(applied: &AppliedObject, is_brief: bool) -> bool {
 fn add_later_objects(trial: &mut Trial, all: &[AppliedObject], earlier: &[AppliedObject], is_brief: bool) {
     for applied in all.iter().filter(|applied| is_shown(applied, is_brief)) {
         let mut object = verdict::describe_without_repeats(FILE, applied, earlier);
+        let mut shown = Vec::new();
         if is_brief {
             object.remark.take_if(|remark| matches!(remark, Remark::Repeated { .. }));
-            if !applied.warnings.is_empty() {
-                object.notes.push(format!("({} not shown here)", counted(applied.warnings.len(), "warning")));
+            // The first warning lists the changes in fewer lines than their diff.
+            if object.change.take().is_some() {
+                shown.extend(applied.warnings.first().cloned());
+            }
+            let hidden = applied.warnings.len() - shown.len();
+            if hidden > 0 {
+                object.notes.push(format!("({} not shown here)", counted(hidden, "warning")));
             }
         } else if !object.warnings.is_empty() {
             object.notes.push(format!("({} not shown here)", counted(object.warnings.len(), "other warning")));
         }
-        object.warnings.clear();
+        object.warnings = shown;
         trial.object(object);
     }
 }

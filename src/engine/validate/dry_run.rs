@@ -20,7 +20,7 @@ use crate::rules::{Finding, WhenLoaded};
 
 /// Turns the denials that depend on other objects into warnings, and returns the warning that says so.
 pub(super) fn defer_denials(policies: &Policies, review: &Review, judged: &mut [Judged]) -> Option<String> {
-    if !review.is_dry_run || !judged.iter().any(is_denied) {
+    if !review.is_dry_run || !judged.iter().any(Judged::is_denied) {
         return None;
     }
     let hidden = hide_objects(review);
@@ -36,7 +36,7 @@ pub(super) fn defer_denials(policies: &Policies, review: &Review, judged: &mut [
         _ => return None, // A scale or a resize is no part of an apply.
     };
     let mut rules = BTreeSet::new();
-    for judged in judged.iter_mut().filter(|judged| is_denied(judged)) {
+    for judged in judged.iter_mut().filter(|judged| judged.is_denied()) {
         if !certain.iter().any(|finding| finding.is_same(&judged.finding)) {
             judged.action = Action::Warn;
             rules.insert(judged.finding.rule.to_string());
@@ -49,10 +49,6 @@ pub(super) fn defer_denials(policies: &Policies, review: &Review, judged: &mut [
              denied for {rules}"
         )
     })
-}
-
-pub(super) fn is_denied(judged: &Judged) -> bool {
-    judged.action == Action::Deny && judged.suppressed_by.is_none()
 }
 
 /// Judges the workload under review with all other objects unknown.

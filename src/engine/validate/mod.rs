@@ -29,7 +29,7 @@ use self::answer::{build_verdict, warn_of_findings};
 use self::brief::warn_of_worst;
 use self::copied_images::warn_of_copied_images;
 use self::denial::Denial;
-use self::dry_run::{defer_denials, is_denied};
+use self::dry_run::defer_denials;
 use self::lower_maxmemory::warn_of_lower_maxmemory;
 use self::missed_mutation::explain_unmutated;
 use self::missed_update::{MissedUpdate, check_missed_update};
@@ -64,7 +64,8 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Answer {
         RequestKind::Other => return Answer::default(),
     };
     if !review.is_worded() {
-        let judged = judge_findings(policies, review, findings, &mut Vec::new());
+        let mut judged = judge_findings(policies, review, findings, &mut Vec::new());
+        defer_denials(policies, review, &mut judged);
         return Verdict { judged, ..Verdict::default() }.into();
     }
     let waiver = explain_waived_denial(policies, review, &findings);
@@ -106,13 +107,6 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Answer {
         verdict.audit_annotations.insert("unchecked".to_owned(), "workloads".to_owned());
     }
     Answer { verdict, all_warnings }
-}
-
-/// Returns true if the validation of a workload would deny it.
-pub(crate) fn is_refused(policies: &Policies, review: &Review) -> bool {
-    let mut judged = judge_findings(policies, review, workload_findings(policies, review), &mut Vec::new());
-    defer_denials(policies, review, &mut judged);
-    judged.iter().any(is_denied)
 }
 
 /// The findings that are not off, each with its action. `violations` gets those that are denied, or whose warnings can be
@@ -158,7 +152,7 @@ fn explain_waived_denial(policies: &Policies, review: &Review, findings: &Findin
 /// Warnings that belong to no finding: what a ConfigMap does to later rollouts, or a workload to its quota and its servers.
 fn warn_of_side_effects(policies: &Policies, review: &Review, judged: &[Judged]) -> Vec<String> {
     if review.kind == RequestKind::ConfigMap {
-        if judged.iter().any(is_denied) {
+        if judged.iter().any(Judged::is_denied) {
             return Vec::new();
         }
         return [hidden_directives(policies, review), warn_of_next_rollouts(policies, review, judged)].concat();

@@ -91,7 +91,8 @@ fn a_lone_server_hears_its_changes_and_costs_and_nothing_of_replicas() {
         warnings[0].starts_with("changed: pages: memory limit 1Gi (memory-limit-missing), maxmemory 632mb "),
         "{warnings:#?}"
     );
-    assert!(warnings[1].starts_with("cost: pages: ") && warnings[1].contains("evicts any key"), "{warnings:#?}");
+    assert_eq!(warnings[1], "changed: pages: readinessProbe timeout 5s (probe-timeout-short)");
+    assert!(warnings[2].starts_with("cost: pages: ") && warnings[2].contains("evicts any key"), "{warnings:#?}");
     assert!(!warnings.concat().replace("replica-buffer-not-sized", "").contains("replica"), "{warnings:#?}");
 }
 

@@ -51,7 +51,7 @@ fn a_source_hides_only_the_files_that_it_may_have() {
     ] {
         let (stored, _) = namespace("0.7", "dir /data\n").apply(&beside(&source), None);
         assert_eq!(is_bounded(&stored), is_seen, "{source}");
-        let (_, verdict) = namespace("0.7", "maxmemory lots\n").apply(&beside(&source), None);
+        let (_, verdict) = namespace("0.7", "maxmemory 1Gi\n").apply(&beside(&source), None);
         assert_eq!(verdict.denial.is_some(), is_seen, "{source}: {verdict:?}");
     }
 }
@@ -59,7 +59,7 @@ fn a_source_hides_only_the_files_that_it_may_have() {
 #[test]
 fn a_file_that_the_kubelet_replaces_causes_no_denial() {
     let set = beside(&json!({"serviceAccountToken": {"path": "redis.conf"}}));
-    assert_eq!(namespace("0.7", "maxmemory lots\n").apply(&set, None).1.denial, None);
+    assert_eq!(namespace("0.7", "maxmemory 1Gi\n").apply(&set, None).1.denial, None);
 }
 
 #[test]
@@ -68,7 +68,7 @@ fn an_older_ruleset_only_warns_of_what_a_secret_hid() {
     let (stored, verdict) = namespace("0.2", "dir /data\n").apply(&set, None);
     assert_eq!(stored["spec"], set["spec"]);
     assert!(warns_of(&verdict, "maxmemory-missing"), "{verdict:?}");
-    let (_, verdict) = namespace("0.2", "maxmemory lots\n").apply(&set, None);
+    let (_, verdict) = namespace("0.2", "maxmemory 1Gi\n").apply(&set, None);
     assert!(verdict.denial.is_none() && warns_of(&verdict, "config-not-accepted"), "{verdict:?}");
 }
 

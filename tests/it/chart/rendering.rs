@@ -130,7 +130,10 @@ fn the_chart_has_the_version_ruleset_and_profiles_of_the_program() {
     let version = env!("CARGO_PKG_VERSION");
     assert_eq!([&chart["version"], &chart["appVersion"]], [version, version]);
     assert_eq!(read("values.yaml")["ruleset"], "0.2", "a newer default would make an upgrade deny more");
-    assert_eq!(schema["properties"]["profile"]["enum"], json!([&PROFILE_NAMES[..], &["resilient"]].concat()));
+    assert_eq!(
+        schema["properties"]["profile"]["enum"],
+        json!([&PROFILE_NAMES[..], &["resilient", "bounded"]].concat())
+    );
 }
 
 #[test]

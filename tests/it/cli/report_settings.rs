@@ -67,8 +67,7 @@ fn the_audit_takes_the_settings_of_a_webhook_with_ruleset_0_6() {
 #[test]
 fn a_diff_warns_first_of_other_settings() {
     let repository = Repository::new(&[("redis.yaml", REDIS), ("plimsoll.toml", SETTINGS)]);
-    for (name, options) in [("a", ""), ("b", "--no-config"), ("c", "--no-config --profile resilient --ruleset latest")]
-    {
+    for (name, options) in [("a", ""), ("b", "--no-config"), ("c", "--no-config --profile resilient --ruleset 0.6")] {
         repository.plimsoll(&format!("audit {options} -o json={name}.json --from-dump redis.yaml"));
     }
     conforms(&repository.plimsoll("report a.json -o json").json(), "check.schema.json");

@@ -62,6 +62,7 @@ fn make_try_tells_the_whole_story_under_the_newest_ruleset() {
     let created = "created, changed on its way in";
     assert_eq!(verdicts, [created, "refused", created, "unchanged"]);
     assert!(text.contains("  service/cart in your manifest:\n"), "{text}");
+    assert!(text.contains("maxmemory 481mb"), "{text}");
     assert!(text.lines().count() <= 90, "{text}");
     assert!(text.contains("Warning: Plimsoll changed cart: ") && text.contains("Warning: cost: cart: "), "{text}");
 }

@@ -50,8 +50,10 @@ const COMMONEST: [&str; 30] = [
 fn answer(rule: &RuleInfo, profile: &str) -> String {
     let (workloads, others): (Vec<Value>, Vec<Value>) =
         failing_example(rule).into_iter().partition(|object| object.pointer("/spec/template").is_some());
+    // With a rule that fixes only new servers, the webhook looks for Pods and claims, as a whole profile does.
+    let rules = [rule.id, "cache-never-evicts"];
     let mut namespace = Namespace {
-        policies: policies_with_only(profile, &[rule.id], &format!("ruleset: '{NEWEST_RULESET}'")),
+        policies: policies_with_only(profile, &rules, &format!("ruleset: '{NEWEST_RULESET}'")),
         snapshot: Snapshot::complete(&others.into_iter().map(Arc::new).collect::<Vec<_>>()),
         ..Namespace::with_all_rules("baseline")
     };

@@ -20,7 +20,9 @@ fn diagnostics_have_their_place_and_the_nearest_name() {
     );
     refuses(
         &written("  extends: strict"),
-        &["mine.yaml:5: spec.extends: `strict` is not allowed; write one of baseline, production, cache, resilient"],
+        &[
+            "mine.yaml:5: spec.extends: `strict` is not allowed; write one of baseline, production, cache, resilient, bounded",
+        ],
     );
     refuses(
         &written("  maxmemory: {ratio: 1.5}"),

@@ -21,7 +21,7 @@ const RULES: [&str; 4] =
     ["memory-limit-missing", "memory-request-below-limit", "maxmemory-missing", "maxmemory-above-ratio"];
 
 /// The kinds of warning that belong to no rule, each with words that only it has.
-const REMARKS: [(&str, &str); 10] = [
+const REMARKS: [(&str, &str); 11] = [
     ("demanded", "the policy demands "),
     ("way-back", "to restart it without Plimsoll's values"),
     ("gitops", "(Argo CD: write it "),
@@ -32,6 +32,7 @@ const REMARKS: [(&str, &str); 10] = [
     ("deferred", "dry run: "),
     ("early", "before the rollout replaces it can be OOM-killed"),
     ("held-back", "reaches the old Pods at once"),
+    ("copied", "because the operator copies "),
 ];
 
 #[derive(Deserialize)]

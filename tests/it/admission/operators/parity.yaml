@@ -85,9 +85,12 @@ cases:
   profile: baseline
   steps: [*create, &out {edits: true, annotations: {plimsoll.dev/opt-out: "true"}}]
   answer: 256Mi -, warn:maxmemory-missing, warn:memory-request-below-limit
+  # OpsTree copies the annotation into its Pod template.
+  except: {opstree: "256Mi -, copied, warn:maxmemory-missing, warn:memory-request-below-limit"}
 - name: opt out of what the policy demands
   steps: [*create, *out]
   answer: 1Gi 768mb, demanded
+  except: {opstree: "1Gi 768mb, copied, demanded"}
 - name: scale over the quota
   steps: [*create, {replicas: 9, edits: true, beside: [*quota]}]
   answer: 1Gi 768mb, quota
