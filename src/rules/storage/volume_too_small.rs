@@ -23,7 +23,7 @@ rule! {
     ///
     /// ## What it checks
     /// The claim that holds the data directory of a server with RDB or AOF has at least 2 x maxmemory. From ruleset 0.7
-    /// it needs the factors of `plimsoll size`: 3 with an append-only file, and 4 with both. Where no maxmemory is set, the one
+    /// the factors of `plimsoll size` apply: 3 with an append-only file, and 4 with both. Where no maxmemory is set, the one
     /// that the policy derives counts, and the claim needs at least 2 x the memory limit.
     ///
     /// For a StatefulSet the smallest PersistentVolumeClaim counts, or the template if there

@@ -73,7 +73,7 @@ fn only_the_comparison_of_argo_cd_is_never_refused() {
         assert!(stored["spec"].to_string().contains("768mb"), "{stored}");
         assert_eq!(compared["spec"], stored["spec"]);
     }
-    let typo = config_map("redis", "appendonly yse\n");
+    let typo = config_map("redis", "appendonly true\n");
     send(&[ARGO, DRY_RUN], &typo).done();
     assert_refused(&send(&[ARGO], &typo), DENIED);
 

@@ -274,13 +274,18 @@ impl Webhook {
         const HOOKS: [&str; 2] = [r#"hook="mutate""#, r#"hook="validate""#];
         let silent = self.mode() == "observe";
         let before = if silent { HOOKS.map(|hook| self.reviews(&[hook])) } else { [0, 0] };
-        let ran = self
-            .cluster
-            .kubectl(&["create", "--dry-run=server", "--validate=false", "-n", namespace, "-f", "-"], PROBE);
+        let send = |probe: &str| {
+            self.cluster.kubectl(&["create", "--dry-run=server", "--validate=false", "-n", namespace, "-f", "-"], probe)
+        };
+        let mut said = send(PROBE).stderr;
         if silent {
             return std::array::from_fn(|index| self.reviews(&[HOOKS[index]]) > before[index]);
         }
-        ["probe-delay-short", "maxmemory-above-ratio"].map(|rule| ran.stderr.contains(rule))
+        // From ruleset 0.7 a denial comes alone, so only an admitted probe shows the mutation.
+        if said.contains("Plimsoll refused") {
+            said += &send(&PROBE.replace("1gb", "100mb, --save, '', --requirepass, probe")).stderr;
+        }
+        ["probe-delay-short", "maxmemory-above-ratio"].map(|rule| said.contains(rule))
     }
 
     /// Waits until its index holds the workloads of the cluster.
