@@ -93,7 +93,8 @@ fn a_lone_server_hears_its_changes_and_costs_and_nothing_of_replicas() {
     );
     assert_eq!(warnings[1], "changed: pages: readinessProbe timeout 5s (probe-timeout-short)");
     assert!(warnings[2].starts_with("cost: pages: ") && warnings[2].contains("evicts any key"), "{warnings:#?}");
-    assert!(!warnings.concat().replace("replica-buffer-not-sized", "").contains("replica"), "{warnings:#?}");
+    let buffer = "client-output-buffer-limit replica 256mb (replica-buffer-not-sized)";
+    assert!(!warnings.concat().replace(buffer, "").contains("replica"), "{warnings:#?}");
 }
 
 #[test]

@@ -111,7 +111,8 @@ fn the_default_memory_is_for_new_servers_and_stays_with_them() {
         manifest[0]["spec"]["template"]["metadata"]["annotations"] = json!({"step": step.to_string()});
         send(cluster, Tool::ClientSide, &namespace, &manifest).done();
         let stored = cluster.get("deployment", &namespace, "votes");
-        let memory = json!({"limits": {"memory": "512Mi"}, "requests": {"memory": "512Mi"}});
+        // The API server copies the limit to the request of each Pod.
+        let memory = json!({"limits": {"memory": "512Mi"}});
         assert_eq!((&server_of(&stored)["resources"], find_maxmemory(&stored)), (&memory, Some("238mb")), "{option:?}");
     }
     manifest[0]["metadata"]["name"] = json!("polls");
