@@ -320,7 +320,8 @@ fn walk(tool: Tool, write_to: &str) {
 
 #[test]
 fn into_workloads() {
-    for tool in first_or_all([Tool::Flux, Tool::ServerSide, Tool::ClientSide, Tool::Helm3, Tool::Helm4]) {
+    // kubectl comes first, because the answer to a ConfigMap depends on it as the sender.
+    for tool in first_or_all([Tool::ServerSide, Tool::Flux, Tool::ClientSide, Tool::Helm3, Tool::Helm4]) {
         walk(tool, "workload");
     }
 }
