@@ -57,7 +57,11 @@ fn an_unknown_maxmemory_gets_no_limit() {
     let input = deployment("args: [/conf/redis.conf], volumeMounts: [{name: conf, mountPath: /conf}]");
     let answer = piped(&["fix", "--memory", "512Mi", "-"], input.as_str());
     assert_eq!(answer.out, input);
-    assert!(answer.err.contains("which is unknown") && !answer.err.contains("--memory"), "{}", answer.err);
+    assert!(
+        answer.err.contains("above any maxmemory that it has") && !answer.err.contains("--memory"),
+        "{}",
+        answer.err
+    );
 }
 
 #[test]
