@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::certificates::Certificate;
+use super::certificate::serving::Certificate;
 use crate::kubernetes::Lookups;
 use crate::policy::Policies;
 

@@ -13,8 +13,8 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
-use super::envelope_error::EnvelopeError;
-use super::unquoted;
+use super::decode::envelope_error::EnvelopeError;
+use super::decode::unquoted;
 use crate::engine::Verdict;
 use crate::kubernetes::parse_object;
 

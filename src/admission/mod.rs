@@ -1,52 +1,27 @@
 //! Serves the webhook: HTTP, TLS, the review envelope, limits and look-ups. The engine makes the decisions.
+//!
+//! `server` starts both ports. A request comes in through `http/`, and is admitted by `limits/`. `review/` reads it with
+//! `envelope` and `decode/`, asks the engine, and reports the result to `telemetry/`. `certificate/` keeps TLS working.
 
-mod call;
-#[cfg(test)]
-mod captured_tests;
-mod certificate_reload;
-mod certificates;
+mod certificate;
 mod config;
-mod connection_service;
-mod deadline;
+mod decode;
 pub mod envelope;
-mod envelope_error;
-mod events;
-mod fallback_answer;
-mod field_manager;
-mod findings;
-mod lent_body;
+mod http;
 mod limits;
-mod listener;
-mod lookup_handover;
-mod managed_certificate;
-mod metrics;
-mod no_verdict;
-mod outcome;
-mod outline;
-mod policy_review;
-mod preview;
-mod readiness;
-mod refusal;
-mod related_workloads;
-mod request;
 mod review;
-mod router;
 mod server;
-mod socket;
 mod start_error;
-mod tls;
-mod tls_error;
-mod unquoted;
-mod validity;
+mod telemetry;
 
-pub use self::certificates::Certificate;
+pub(crate) use self::certificate::managed::{CertificateLeader, CertificateNames, CertificateWatch};
+pub use self::certificate::serving::Certificate;
+pub use self::certificate::tls_error::TlsError;
 pub use self::config::{Config, Limits};
-pub use self::envelope_error::EnvelopeError;
-pub(crate) use self::managed_certificate::{CertificateLeader, CertificateNames, CertificateWatch};
-pub use self::no_verdict::Unanswered;
-pub use self::review::Reviewer;
-pub(crate) use self::router::Health;
+pub use self::decode::envelope_error::EnvelopeError;
+pub(crate) use self::http::router::Health;
+pub use self::review::no_verdict::Unanswered;
+pub use self::review::reviewer::Reviewer;
 pub(crate) use self::server::serve_probes;
 pub use self::server::{Handle, Server};
 pub use self::start_error::StartError;
-pub use self::tls_error::TlsError;

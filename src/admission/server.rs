@@ -9,19 +9,19 @@ use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 use tokio_rustls::TlsAcceptor;
 
-use super::certificate_reload::CertificateReload;
-use super::certificates::{ServingCertificate, trust_clients};
+use super::certificate::managed::{CertificateFollower, CertificateWatch};
+use super::certificate::reload::CertificateReload;
+use super::certificate::serving::{ServingCertificate, trust_clients};
 use super::config::{Config, Limits};
-use super::connection_service::Phase;
-use super::events::event_channel;
+use super::http::connection_service::Phase;
+use super::http::listener::Listener;
+use super::http::router::{AppState, Health, probes_and_metrics, webhook};
+use super::http::socket::bind;
 use super::limits::connections::Connections;
-use super::listener::Listener;
-use super::managed_certificate::{CertificateFollower, CertificateWatch};
-use super::metrics::Metrics;
-use super::review::Reviewer;
-use super::router::{AppState, Health, probes_and_metrics, webhook};
-use super::socket::bind;
+use super::review::reviewer::Reviewer;
 use super::start_error::StartError;
+use super::telemetry::events::event_channel;
+use super::telemetry::metrics::Metrics;
 use crate::cluster::{PolicyWatch, WorkloadIndex};
 
 /// Connections to the plain port: a scraper, the kubelet, a person.

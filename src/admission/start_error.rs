@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use super::tls_error::TlsError;
+use super::certificate::tls_error::TlsError;
 
 /// Why a server could not start.
 #[derive(Debug, thiserror::Error)]

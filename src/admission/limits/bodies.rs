@@ -11,7 +11,7 @@ use http_body_util::{BodyExt as _, LengthLimitError, Limited};
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
 
-use crate::admission::refusal::Refusal;
+use crate::admission::http::refusal::Refusal;
 
 /// Bytes reserved at once for a body that announces its length: one that never comes should not take much.
 const MAX_RESERVED: usize = 1 << 20;

@@ -12,7 +12,7 @@ use tokio::time::{Instant, timeout_at};
 use crate::budget::Budget;
 use crate::cluster::FairSemaphore;
 
-use crate::admission::no_verdict::{NoVerdict, Spent, Unanswered};
+use crate::admission::review::no_verdict::{NoVerdict, Spent, Unanswered};
 
 /// Computations of one namespace at once, however many processors there are: each thread takes memory.
 const MAX_OF_NAMESPACE: usize = 4;

@@ -9,9 +9,9 @@ use tokio::time::{Instant, timeout};
 
 use super::objects::CertificateWatch;
 use super::state::{Trust, Webhook};
-use crate::admission::router::AppState;
-use crate::admission::tls::CurrentCertificate;
-use crate::admission::validity::{Validity, Worth};
+use crate::admission::certificate::tls::CurrentCertificate;
+use crate::admission::certificate::validity::{Validity, Worth};
+use crate::admission::http::router::AppState;
 
 /// Between two checks while nothing changes: a certificate expires by the clock.
 const CHECK_INTERVAL: Duration = Duration::from_secs(20);

@@ -4,8 +4,8 @@ use axum::http::StatusCode;
 use axum::http::header::{CONTENT_TYPE, HeaderValue, RETRY_AFTER};
 use axum::response::{IntoResponse, Response};
 
-use super::envelope_error::EnvelopeError;
-use super::no_verdict::Unanswered;
+use crate::admission::decode::envelope_error::EnvelopeError;
+use crate::admission::review::no_verdict::Unanswered;
 
 /// Why a request gets no review.
 #[derive(Debug, thiserror::Error)]

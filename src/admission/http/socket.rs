@@ -6,13 +6,13 @@ use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use socket2::{Domain, Socket, Type};
 use tokio::net::TcpListener;
 
-use super::start_error::StartError;
+use crate::admission::start_error::StartError;
 
 /// Connections that wait to be accepted.
 const BACKLOG: i32 = 1024;
 
 /// Listens on an address, and returns the one that was bound. To be called on a tokio runtime.
-pub(super) fn bind(address: SocketAddr) -> Result<(TcpListener, SocketAddr), StartError> {
+pub(crate) fn bind(address: SocketAddr) -> Result<(TcpListener, SocketAddr), StartError> {
     let failed = |error| StartError::Listen { address, error };
     let listener = listen_or_fall_back(address, listen).map_err(failed)?;
     let bound = listener.local_addr().map_err(failed)?;

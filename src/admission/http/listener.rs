@@ -18,12 +18,12 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
-use super::config::Limits;
 use super::connection_service::{ConnectionService, Phase};
-use super::limits::connections::{Connection, Connections};
-use super::limits::open_requests::OpenRequests;
-use super::limits::slow_lane::SlowLane;
-use super::metrics::Metrics;
+use crate::admission::config::Limits;
+use crate::admission::limits::connections::{Connection, Connections};
+use crate::admission::limits::open_requests::OpenRequests;
+use crate::admission::limits::slow_lane::SlowLane;
+use crate::admission::telemetry::metrics::Metrics;
 
 /// HTTP/2 streams of one connection.
 const MAX_STREAMS: u32 = 250;

@@ -1,7 +1,7 @@
 //! Why a call has no verdict, or not even an answer.
 
-use super::envelope_error::EnvelopeError;
-use super::limits::memory::NoRoom;
+use crate::admission::decode::envelope_error::EnvelopeError;
+use crate::admission::limits::memory::NoRoom;
 
 /// Why a call gets no answer.
 #[derive(Debug, thiserror::Error)]

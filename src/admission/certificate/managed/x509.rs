@@ -10,8 +10,8 @@ use rustls::server::ParsedCertificate;
 use rustls::sign::CertifiedKey;
 use x509_parser::parse_x509_certificate;
 
-use crate::admission::tls::provider;
-use crate::admission::validity::{Validity, Worth};
+use crate::admission::certificate::tls::provider;
+use crate::admission::certificate::validity::{Validity, Worth};
 
 /// The organization in the subject of the authorities that Plimsoll issues.
 pub(super) const ORGANIZATION: &str = "plimsoll.dev";

@@ -3,7 +3,7 @@
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
-use super::envelope::AdmissionRequest;
+use crate::admission::envelope::AdmissionRequest;
 use crate::engine::Sender;
 use crate::kubernetes::{parse_object, tree_bytes};
 
@@ -53,7 +53,7 @@ struct Entry<'a> {
 }
 
 /// Reads the sender of a ConfigMap, or of an update to a marked object; `None` for any other request, and if it does not say.
-pub(super) fn read_sender(request: &AdmissionRequest<'_>, body: &[u8]) -> Option<Sender> {
+pub(crate) fn read_sender(request: &AdmissionRequest<'_>, body: &[u8]) -> Option<Sender> {
     let is_marked = || request.old_object.is_some_and(|stored| Sender::matters_to(stored.get()));
     if body.len() > MAX_BODY || !(&*request.kind.kind == "ConfigMap" || is_marked()) {
         return None;

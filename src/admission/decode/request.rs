@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::envelope::AdmissionRequest;
 use super::envelope_error::EnvelopeError;
+use crate::admission::envelope::AdmissionRequest;
 use crate::cluster::AUDIT_MANAGER;
 use crate::engine::{Operation, Request};
 use crate::kubernetes::{self, Kind, KindRole, ObjectRef, is_being_deleted, json};

@@ -6,7 +6,7 @@ use rcgen::{KeyPair, PublicKeyData as _};
 use rustls::sign::CertifiedKey;
 
 use super::x509::{Authority, Bundle, is_trusted, parse_pair};
-use crate::admission::validity::Worth;
+use crate::admission::certificate::validity::Worth;
 
 /// The authorities that every `caBundle` has to hold.
 pub(super) const CA_CRT: &str = "ca.crt";

@@ -5,7 +5,7 @@ use crate::kubernetes::{Kind, Lookup, Snapshot};
 
 /// Forgets the lists that the index may have answered, and returns true if there were any: those of workloads and of optional
 /// kinds. A ConfigMap or claim keeps them: it is denied only for a workload that was read.
-pub(super) fn forget_indexed(seen: &mut Snapshot, request: &Request) -> bool {
+pub(crate) fn forget_indexed(seen: &mut Snapshot, request: &Request) -> bool {
     if matches!(request.target.kind.as_str(), "ConfigMap" | "PersistentVolumeClaim") {
         return false;
     }
@@ -19,7 +19,7 @@ pub(super) fn forget_indexed(seen: &mut Snapshot, request: &Request) -> bool {
 }
 
 /// The name that a workload holds which has to do with the object under review; empty where it need not hold one.
-pub(super) fn name_in_workloads(request: &Request) -> &str {
+pub(crate) fn name_in_workloads(request: &Request) -> &str {
     let is_named = matches!(request.target.kind.as_str(), "ConfigMap" | "Service");
     if is_named && !is_external_service(request) { &request.target.name } else { "" }
 }

@@ -20,8 +20,8 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 
 use super::lent_body::{LentBody, discard_body};
-use super::limits::connections::Connection;
-use super::limits::open_requests::{Charge, OpenRequests};
+use crate::admission::limits::connections::Connection;
+use crate::admission::limits::open_requests::{Charge, OpenRequests};
 
 /// How far a server is with its shutdown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -34,16 +34,16 @@ pub(crate) enum Phase {
 
 /// Answers the requests of one connection.
 #[derive(Clone)]
-pub(super) struct ConnectionService {
-    pub(super) router: Router,
-    pub(super) connection: Arc<Connection>,
-    pub(super) requests: Arc<OpenRequests>,
-    pub(super) phase: watch::Receiver<Phase>,
+pub(crate) struct ConnectionService {
+    pub(crate) router: Router,
+    pub(crate) connection: Arc<Connection>,
+    pub(crate) requests: Arc<OpenRequests>,
+    pub(crate) phase: watch::Receiver<Phase>,
     /// When the connection is too old.
-    pub(super) expiry: Instant,
+    pub(crate) expiry: Instant,
     /// How long the rest of a refused body is read, and how many bytes of it.
-    pub(super) body_timeout: Duration,
-    pub(super) max_body_bytes: usize,
+    pub(crate) body_timeout: Duration,
+    pub(crate) max_body_bytes: usize,
 }
 
 impl Service<Request<Incoming>> for ConnectionService {

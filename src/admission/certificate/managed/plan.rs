@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use super::state::{Signer, StoredSecret, Webhook};
 use super::x509::{Bundle, is_trusted};
-use crate::admission::validity::Validity;
+use crate::admission::certificate::validity::Validity;
 
 /// The time for a `caBundle` to reach every API server. They watch it, which usually takes milliseconds.
 pub(super) const PROPAGATION: Duration = Duration::from_secs(15);

@@ -11,8 +11,8 @@ use base64::engine::general_purpose::STANDARD;
 use flate2::read::GzDecoder;
 use serde_json::{Value, json};
 
-use super::metrics::Metrics;
-use super::review::Reviewer;
+use super::reviewer::Reviewer;
+use crate::admission::telemetry::metrics::Metrics;
 use crate::engine::Hook;
 use crate::kubernetes::{Lookup, LookupFuture, Lookups, MemoryLookups, Seen};
 use crate::policy::Policies;

@@ -11,11 +11,11 @@ use hyper::body::{Body, Bytes, Frame, Incoming, SizeHint};
 use tokio::sync::oneshot;
 
 /// A body that goes back to its lender if it is dropped before its end.
-pub(super) struct LentBody(Option<(Incoming, oneshot::Sender<Incoming>)>);
+pub(crate) struct LentBody(Option<(Incoming, oneshot::Sender<Incoming>)>);
 
 impl LentBody {
     /// The receiver gets what was left unread.
-    pub(super) fn new(body: Incoming) -> (Self, oneshot::Receiver<Incoming>) {
+    pub(crate) fn new(body: Incoming) -> (Self, oneshot::Receiver<Incoming>) {
         let (lender, unread) = oneshot::channel();
         (Self(Some((body, lender))), unread)
     }
@@ -48,7 +48,7 @@ impl Drop for LentBody {
 }
 
 /// Reads at most `max_bytes` of a body, and keeps none.
-pub(super) async fn discard_body(body: Incoming, max_bytes: usize) {
+pub(crate) async fn discard_body(body: Incoming, max_bytes: usize) {
     let mut body = Limited::new(body, max_bytes);
     while let Some(Ok(_)) = body.frame().await {}
 }

@@ -3,8 +3,8 @@
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
-use super::envelope::AdmissionRequest;
 use super::unquoted;
+use crate::admission::envelope::AdmissionRequest;
 
 /// The parts of an object that say whether an update concerns its Pods.
 #[derive(Debug, Default, Deserialize)]

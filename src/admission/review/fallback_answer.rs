@@ -2,31 +2,31 @@
 
 use serde_json::value::RawValue;
 
-use super::envelope::{self, AdmissionRequest};
-use super::limits::memory::MemoryBudget;
 use super::no_verdict::NoVerdict;
-use super::outline::{is_deletion, leaves_pods_alone};
 use super::policy_review::is_policy_object;
+use crate::admission::decode::outline::{is_deletion, leaves_pods_alone};
+use crate::admission::envelope::{self, AdmissionRequest};
+use crate::admission::limits::memory::MemoryBudget;
 use crate::engine::{Hook, Verdict};
 use crate::kubernetes::tree_bytes;
 use crate::policy::{OnBudget, OnError, Policies};
 
 /// A review holds an object as received, as it would be patched, and what was understood of it: measured, as much as this many
 /// trees.
-pub(super) const TREES_PER_OBJECT: usize = 12;
+pub(crate) const TREES_PER_OBJECT: usize = 12;
 /// A policy is never patched, and has no model.
 const TREES_PER_POLICY: usize = 3;
 
 /// A request that could not be checked.
-pub(super) struct Fallback<'a> {
-    pub(super) hook: Hook,
-    pub(super) request: &'a AdmissionRequest<'a>,
-    pub(super) policies: &'a Policies,
-    pub(super) memory: &'a MemoryBudget,
+pub(crate) struct Fallback<'a> {
+    pub(crate) hook: Hook,
+    pub(crate) request: &'a AdmissionRequest<'a>,
+    pub(crate) policies: &'a Policies,
+    pub(crate) memory: &'a MemoryBudget,
 }
 
 /// The bytes that a review takes for the trees of its objects.
-pub(super) fn review_bytes(request: &AdmissionRequest<'_>) -> usize {
+pub(crate) fn review_bytes(request: &AdmissionRequest<'_>) -> usize {
     let objects = [request.object, request.old_object].into_iter().flatten();
     let trees = if is_policy_object(request) { TREES_PER_POLICY } else { TREES_PER_OBJECT };
     objects.map(|raw| tree_bytes(raw.get())).sum::<usize>().saturating_mul(trees)
@@ -34,7 +34,7 @@ pub(super) fn review_bytes(request: &AdmissionRequest<'_>) -> usize {
 
 impl Fallback<'_> {
     /// Mutation never denies: validation catches what it skipped.
-    pub(super) fn answer(&self, error: &NoVerdict) -> Result<Vec<u8>, serde_json::Error> {
+    pub(crate) fn answer(&self, error: &NoVerdict) -> Result<Vec<u8>, serde_json::Error> {
         let uid = &self.request.uid;
         let is_denied = match error {
             NoVerdict::OverBudget(_) => self.is_denied_over_budget(),
@@ -72,7 +72,7 @@ mod tests {
     use serde_json::Value;
 
     use super::*;
-    use crate::admission::no_verdict::Spent;
+    use crate::admission::review::no_verdict::Spent;
 
     /// The response where there is no verdict for this reason.
     fn answer(error: &NoVerdict, spec: &str, hook: Hook, body: &str) -> Value {

@@ -9,19 +9,19 @@ use serde::de::{Error, MapAccess, Unexpected, Visitor};
 use serde::{Deserialize, Deserializer};
 
 /// Reads a whole JSON text as a struct.
-pub(super) fn from_str<'de, T: Deserialize<'de> + Default>(text: &'de str) -> serde_json::Result<T> {
+pub(crate) fn from_str<'de, T: Deserialize<'de> + Default>(text: &'de str) -> serde_json::Result<T> {
     let mut deserializer = serde_json::Deserializer::from_str(text);
     let read = or_default(&mut deserializer)?;
     deserializer.end().map(|()| read)
 }
 
 /// Reads a field; `null` is its default.
-pub(super) fn or_default<'de, T: Deserialize<'de> + Default, D: Deserializer<'de>>(field: D) -> Result<T, D::Error> {
+pub(crate) fn or_default<'de, T: Deserialize<'de> + Default, D: Deserializer<'de>>(field: D) -> Result<T, D::Error> {
     optional(field).map(Option::unwrap_or_default)
 }
 
 /// Reads a field that may be `null`.
-pub(super) fn optional<'de, T: Deserialize<'de>, D: Deserializer<'de>>(field: D) -> Result<Option<T>, D::Error> {
+pub(crate) fn optional<'de, T: Deserialize<'de>, D: Deserializer<'de>>(field: D) -> Result<Option<T>, D::Error> {
     field.deserialize_any(NoString(PhantomData))
 }
 

@@ -5,9 +5,9 @@ use super::outcome::Outcome;
 use crate::engine::{Request, Verdict};
 
 /// A verdict, with its preview if one was made.
-pub(super) struct VerdictWithPreview {
-    pub(super) verdict: Verdict,
-    pub(super) preview: Option<Preview>,
+pub(crate) struct VerdictWithPreview {
+    pub(crate) verdict: Verdict,
+    pub(crate) preview: Option<Preview>,
 }
 
 impl From<Verdict> for VerdictWithPreview {
@@ -29,7 +29,7 @@ impl Preview {
         [Outcome::Allowed, Outcome::Warned, Outcome::Patched, Outcome::Denied, Outcome::Failed];
 
     /// Combines the mutation with the validation of the patched object.
-    pub(super) fn new(mutated: &Verdict, validated: &Verdict) -> Self {
+    pub(crate) fn new(mutated: &Verdict, validated: &Verdict) -> Self {
         let outcome = match Outcome::from_verdict(validated) {
             Outcome::Denied => Outcome::Denied,
             _ if !mutated.patch.is_empty() => Outcome::Patched,
@@ -39,13 +39,13 @@ impl Preview {
     }
 
     /// A preview that ran out of time or failed.
-    pub(super) fn failed() -> Self {
+    pub(crate) fn failed() -> Self {
         Self { outcome: Outcome::Failed, found: RuleActions::default() }
     }
 
     /// Returns true if a validation has findings of its own. The Pods and claims that a controller makes repeat those of
     /// their workload, and `enforce` would neither patch nor deny them.
-    pub(super) fn is_wanted(request: &Request, verdict: &Verdict) -> bool {
+    pub(crate) fn is_wanted(request: &Request, verdict: &Verdict) -> bool {
         let is_derived = verdict.made_by.is_some() || request.target.kind == "PersistentVolumeClaim";
         !is_derived && !verdict.judged.is_empty() && verdict.denial.is_none()
     }

@@ -7,22 +7,22 @@ use serde_json::Value;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout_at};
 
-use super::envelope::AdmissionRequest;
-use super::events::EventQueue;
 use super::fallback_answer::{Fallback, TREES_PER_OBJECT, review_bytes};
-use super::limits::compute_pool::{ComputePool, EndingBudget};
-use super::limits::lookup_memory::LookupMemory;
-use super::limits::memory::{Claim, MemoryBudget, NoRoom};
-use super::limits::queue::NamespaceQueues;
 use super::lookup_handover::{LookupHandover, RequestKey};
-use super::metrics::Metrics;
 use super::no_verdict::{NoVerdict, Unanswered};
 use super::policy_review::{
     decide_unparsed, is_policy_object, policy_review_verdict, read_changed_policy, refuse_large_exception,
 };
-use super::preview::{Preview, VerdictWithPreview};
 use super::related_workloads::{forget_indexed, name_in_workloads};
-use super::request::{Scale, has_long_name, may_concern_redis, read_request};
+use crate::admission::decode::request::{Scale, has_long_name, may_concern_redis, read_request};
+use crate::admission::envelope::AdmissionRequest;
+use crate::admission::limits::compute_pool::{ComputePool, EndingBudget};
+use crate::admission::limits::lookup_memory::LookupMemory;
+use crate::admission::limits::memory::{Claim, MemoryBudget, NoRoom};
+use crate::admission::limits::queue::NamespaceQueues;
+use crate::admission::telemetry::events::EventQueue;
+use crate::admission::telemetry::metrics::Metrics;
+use crate::admission::telemetry::preview::{Preview, VerdictWithPreview};
 use crate::cluster::{IndexedLookups, WorkloadIndex};
 use crate::engine::{Answer, Hook, Progress, Request, Resolution, Sender, Verdict, WorkloadCache};
 use crate::kubernetes::{Kind, KindRole, Lookup, Lookups, Seen, Snapshot, json};
@@ -35,23 +35,23 @@ const AT_ONCE: usize = 8;
 const TOO_MANY: &str = "a workload that names fewer objects";
 
 /// What all calls share.
-pub(super) struct Resources {
-    pub(super) metrics: Arc<Metrics>,
-    pub(super) compute_pool: ComputePool,
+pub(crate) struct Resources {
+    pub(crate) metrics: Arc<Metrics>,
+    pub(crate) compute_pool: ComputePool,
     /// Unset if no Events are written.
-    pub(super) events: OnceLock<EventQueue>,
+    pub(crate) events: OnceLock<EventQueue>,
     lookups: Arc<dyn Lookups>,
     handover: LookupHandover,
     queues: NamespaceQueues,
     memory: MemoryBudget,
     cache: WorkloadCache,
     /// Unset if reviews list the workloads.
-    pub(super) index: OnceLock<Arc<WorkloadIndex>>,
+    pub(crate) index: OnceLock<Arc<WorkloadIndex>>,
 }
 
 impl Resources {
     /// All reviews together take `memory_budget` bytes at most.
-    pub(super) fn new(lookups: Arc<dyn Lookups>, metrics: Arc<Metrics>, memory_budget: usize) -> Self {
+    pub(crate) fn new(lookups: Arc<dyn Lookups>, metrics: Arc<Metrics>, memory_budget: usize) -> Self {
         Self {
             metrics,
             compute_pool: ComputePool::default(),
@@ -67,24 +67,24 @@ impl Resources {
 }
 
 /// One call under way.
-pub(super) struct Call<'a> {
-    pub(super) resources: &'a Resources,
-    pub(super) hook: Hook,
-    pub(super) request: &'a AdmissionRequest<'a>,
-    pub(super) body_bytes: usize,
+pub(crate) struct Call<'a> {
+    pub(crate) resources: &'a Resources,
+    pub(crate) hook: Hook,
+    pub(crate) request: &'a AdmissionRequest<'a>,
+    pub(crate) body_bytes: usize,
     /// Whether it is a dry run that other objects may be a part of.
-    pub(super) is_dry_run_of_apply: bool,
-    pub(super) sender: Option<&'a Arc<Sender>>,
-    pub(super) deadline: Instant,
+    pub(crate) is_dry_run_of_apply: bool,
+    pub(crate) sender: Option<&'a Arc<Sender>>,
+    pub(crate) deadline: Instant,
     /// From its start to the deadline.
-    pub(super) timeout: Duration,
-    pub(super) policies: Policies,
-    pub(super) budget: EndingBudget,
+    pub(crate) timeout: Duration,
+    pub(crate) policies: Policies,
+    pub(crate) budget: EndingBudget,
 }
 
 impl Call<'_> {
     /// The verdict; nothing where there was nothing to decide.
-    pub(super) async fn verdict(&self) -> Result<Option<VerdictWithPreview>, NoVerdict> {
+    pub(crate) async fn verdict(&self) -> Result<Option<VerdictWithPreview>, NoVerdict> {
         let Self { request, resources, .. } = *self;
         let is_policy = is_policy_object(request);
         if is_policy && let Some(verdict) = decide_unparsed(self.hook, request) {
@@ -112,7 +112,7 @@ impl Call<'_> {
     }
 
     /// The answer where there is no verdict.
-    pub(super) async fn answer_unchecked(&self, error: &NoVerdict) -> Result<Vec<u8>, serde_json::Error> {
+    pub(crate) async fn answer_unchecked(&self, error: &NoVerdict) -> Result<Vec<u8>, serde_json::Error> {
         let Self { hook, request, resources, .. } = *self;
         let fallback = Fallback { hook, request, policies: &self.policies, memory: &resources.memory };
         self.parse(|| fallback.answer(error)).await

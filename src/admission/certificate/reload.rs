@@ -6,9 +6,9 @@ use std::time::Duration;
 use jiff::Timestamp;
 use tokio::time::sleep;
 
-use super::certificates::{Reloaded, ServingCertificate};
-use super::router::AppState;
+use super::serving::{Reloaded, ServingCertificate};
 use super::validity::Worth;
+use crate::admission::http::router::AppState;
 
 /// Reads the certificate files again and again.
 pub(crate) struct CertificateReload {

@@ -127,7 +127,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::admission::review::Reviewer;
+    use crate::admission::review::reviewer::Reviewer;
     use crate::engine::Hook;
     use crate::kubernetes::{Inventory as _, Kind, Lookup, LookupFuture, Lookups, MemoryLookups, Seen};
     use crate::policy::Policies;
@@ -263,7 +263,7 @@ mod tests {
 
     #[tokio::test]
     async fn both_hooks_of_a_create_ask_for_six_objects() {
-        let release = include_str!("../../tests/fixtures/releases/wrapped-sentinel.yaml");
+        let release = include_str!("../../../tests/fixtures/releases/wrapped-sentinel.yaml");
         let mut options = serde_saphyr::Options::default();
         options.legacy_octal_numbers = true;
         let release: Vec<Value> = serde_saphyr::from_multiple_with_options(release, options).unwrap();

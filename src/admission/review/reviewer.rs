@@ -11,18 +11,18 @@ use jiff::Timestamp;
 use tokio::time::Instant;
 
 use super::call::{Call, Resources};
-use super::config::Limits;
-use super::envelope::{self, AdmissionRequest};
-use super::envelope_error::EnvelopeError;
-use super::events::EventQueue;
-use super::field_manager::read_sender;
-use super::findings::RuleActions;
-use super::limits::compute_pool::EndingBudget;
-use super::metrics::{Metrics, ReviewCount, hook_name};
 use super::no_verdict::{NoVerdict, Unanswered};
-use super::outcome::Outcome;
-use super::preview::{Preview, VerdictWithPreview};
-use super::request::is_from_audit;
+use crate::admission::config::Limits;
+use crate::admission::decode::envelope_error::EnvelopeError;
+use crate::admission::decode::field_manager::read_sender;
+use crate::admission::decode::request::is_from_audit;
+use crate::admission::envelope::{self, AdmissionRequest};
+use crate::admission::limits::compute_pool::EndingBudget;
+use crate::admission::telemetry::events::EventQueue;
+use crate::admission::telemetry::findings::RuleActions;
+use crate::admission::telemetry::metrics::{Metrics, ReviewCount, hook_name};
+use crate::admission::telemetry::outcome::Outcome;
+use crate::admission::telemetry::preview::{Preview, VerdictWithPreview};
 use crate::cluster::WorkloadIndex;
 use crate::engine::{Hook, Verdict};
 use crate::kubernetes::Lookups;
@@ -31,7 +31,7 @@ use crate::policy::Policies;
 /// How often a review looks whether the watch has reported its namespace.
 const NAMESPACE_POLL: Duration = Duration::from_millis(10);
 
-/// Answers reviews by policies and look-ups: all that a [`Server`](super::Server) does but HTTP.
+/// Answers reviews by policies and look-ups: all that a [`Server`](crate::admission::Server) does but HTTP.
 pub struct Reviewer {
     policies: Arc<ArcSwap<Policies>>,
     resources: Resources,
@@ -58,11 +58,11 @@ impl Reviewer {
     }
 
     /// Sets the index of later reviews. The first one stays.
-    pub(super) fn use_index(&self, index: WorkloadIndex) {
+    pub(crate) fn use_index(&self, index: WorkloadIndex) {
         self.resources.index.get_or_init(|| Arc::new(index));
     }
 
-    pub(super) fn count_indexed(&self) -> Option<usize> {
+    pub(crate) fn count_indexed(&self) -> Option<usize> {
         self.resources.index.get()?.count_objects()
     }
 
@@ -72,7 +72,7 @@ impl Reviewer {
     }
 
     /// Sets the queue for the Events of later reviews. The first one stays.
-    pub(super) fn queue_events(&self, queue: EventQueue) {
+    pub(crate) fn queue_events(&self, queue: EventQueue) {
         self.resources.events.get_or_init(|| queue);
     }
 

@@ -33,25 +33,25 @@ const PAUSE: Duration = Duration::from_millis(200);
 const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The reviews' end of the queue.
-pub(super) struct EventQueue {
+pub(crate) struct EventQueue {
     sender: Sender<NewEvent>,
     metrics: Arc<Metrics>,
 }
 
 /// The writer's end of the queue.
-pub(super) struct EventWriter {
+pub(crate) struct EventWriter {
     receiver: Receiver<NewEvent>,
     metrics: Arc<Metrics>,
 }
 
-pub(super) fn event_channel(metrics: &Arc<Metrics>) -> (EventQueue, EventWriter) {
+pub(crate) fn event_channel(metrics: &Arc<Metrics>) -> (EventQueue, EventWriter) {
     let (sender, receiver) = channel(MAX_QUEUED);
     (EventQueue { sender, metrics: Arc::clone(metrics) }, EventWriter { receiver, metrics: Arc::clone(metrics) })
 }
 
 impl EventQueue {
     /// Queues the Events of a validation that is no dry run. Never waits: an Event that finds the queue full is dropped.
-    pub(super) fn offer(&self, request: &Request, answer: &Answer) {
+    pub(crate) fn offer(&self, request: &Request, answer: &Answer) {
         let notices = Notices::of(request, answer);
         // `kubectl describe` finds Events by the uid, which a new object gets between the two hooks.
         let uid = text(&request.object, "/metadata/uid");
@@ -74,7 +74,7 @@ impl EventQueue {
 
 impl EventWriter {
     /// Writes Events one at a time. One that fails is not tried again, and an error is logged once until a write succeeds.
-    pub(super) async fn run(mut self, client: Client) {
+    pub(crate) async fn run(mut self, client: Client) {
         let mut last_error = None;
         while let Some(event) = self.receiver.recv().await {
             let error = answer_within(WRITE_TIMEOUT, event.write(&client)).await.err();

@@ -2,8 +2,8 @@
 
 use serde_json::Value;
 
-use super::envelope::AdmissionRequest;
-use super::envelope_error::EnvelopeError;
+use crate::admission::decode::envelope_error::EnvelopeError;
+use crate::admission::envelope::AdmissionRequest;
 use crate::engine::{Hook, Verdict};
 use crate::kubernetes::is_being_deleted;
 use crate::policy::{GROUP, Reviewed};

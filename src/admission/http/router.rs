@@ -12,15 +12,15 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use tokio::time::Instant;
 
-use super::config::Limits;
 use super::deadline::read_budget;
-use super::limits::bodies::Bodies;
-use super::limits::callers::Callers;
-use super::limits::connections::Connection;
-use super::metrics::{METRICS_CONTENT_TYPE, Metrics};
 use super::readiness::Readiness;
 use super::refusal::Refusal;
-use super::review::Reviewer;
+use crate::admission::config::Limits;
+use crate::admission::limits::bodies::Bodies;
+use crate::admission::limits::callers::Callers;
+use crate::admission::limits::connections::Connection;
+use crate::admission::review::reviewer::Reviewer;
+use crate::admission::telemetry::metrics::{METRICS_CONTENT_TYPE, Metrics};
 use crate::engine::Hook;
 
 /// What the requests of a server share.
