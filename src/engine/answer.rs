@@ -7,7 +7,8 @@ use serde_json::Value;
 
 use super::findings::evaluate::Scope;
 use super::request::kind::RequestKind;
-use super::request::review::{Earlier, Review};
+use super::request::options::{CachedReads, PriorSource, ReviewOptions};
+use super::request::review::Review;
 use super::verdict::{Answer, FIXED, Hook, Judged, Request, Verdict};
 use super::{message, planned};
 use crate::kubernetes::field;
@@ -81,10 +82,14 @@ impl<'a> Validation<'a> {
             return false;
         }
         let request = Request { object: plan::unfolded(&Arc::new(patched)), ..self.request.clone() };
-        let earlier = Earlier { now: self.now, ..Earlier::default() };
-        let mut review = Review::read(Hook::Validate, &request, self.surroundings, earlier);
-        review.is_dry_run = self.is_dry_run;
-        review.scope = Scope::Denying;
+        let options = ReviewOptions {
+            scope: Scope::Denying,
+            now: self.now,
+            is_dry_run: self.is_dry_run,
+            is_lone_edit: false,
+            prior: PriorSource::Inventory,
+        };
+        let review = Review::read(Hook::Validate, &request, self.surroundings, options, CachedReads::default());
         review.answer(policies).verdict.judged.iter().any(Judged::is_denied)
     }
 }

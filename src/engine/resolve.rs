@@ -10,8 +10,9 @@ use super::findings::evaluate::Scope;
 use super::planned;
 use super::request::intent::Intent;
 use super::request::kind::RequestKind;
+use super::request::options::{CachedReads, PriorSource, ReviewOptions};
 use super::request::related;
-use super::request::review::{Earlier, Review};
+use super::request::review::Review;
 use super::request::sender::Sender;
 use super::verdict::{Answer, Hook, Request, Verdict};
 use crate::kubernetes::{Kind, Lookup, LookupRounds, Seen, Snapshot};
@@ -176,12 +177,15 @@ impl Resolution {
             .intent
             .get_or_insert_with(|| planned::read_intent(sent, &self.request, self.sender.as_deref()))
             .clone();
-        let earlier =
-            Earlier { candidates, update, intent: Some(intent), now: self.policies.now, ..Earlier::default() };
-        let mut review = Review::read(self.hook, &self.request, surroundings, earlier);
-        review.is_dry_run = self.is_dry_run;
-        review.is_lone_edit = self.sender.as_ref().is_some_and(|sender| sender.edits_one_object());
-        review.scope = self.scope;
+        let options = ReviewOptions {
+            scope: self.scope,
+            now: self.policies.now,
+            is_dry_run: self.is_dry_run,
+            is_lone_edit: self.sender.as_ref().is_some_and(|sender| sender.edits_one_object()),
+            prior: PriorSource::Inventory,
+        };
+        let cached = CachedReads { candidates, update, intent: Some(intent), ..CachedReads::default() };
+        let review = Review::read(self.hook, &self.request, surroundings, options, cached);
         let missing = self.rounds.begin(review.missing(&self.policies), &self.seen);
         if missing.is_empty() {
             return Progress::Done(Box::new(answer_review(&self.policies, review, &sent.object)));

@@ -4,9 +4,11 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use super::findings::evaluate::Scope;
 use super::request::kind::RequestKind;
+use super::request::options::{CachedReads, PriorSource, ReviewOptions};
 use super::request::related;
-use super::request::review::{Earlier, Review};
+use super::request::review::Review;
 use super::resolve::Resolution;
 use super::verdict::{Hook, Operation, Request, Verdict};
 use crate::kubernetes::{Inventory, ObjectRef, Snapshot};
@@ -34,5 +36,13 @@ pub(crate) fn decide(policies: &Policies, hook: Hook, request: &Request, invento
 pub(crate) fn review<'a>(hook: Hook, request: &'a Request, snapshot: &'a Snapshot) -> Review<'a> {
     let candidates = related::candidates(RequestKind::of(request), request, snapshot);
     let inventory: &dyn Inventory = snapshot;
-    Review::read(hook, request, inventory.into(), Earlier { candidates: candidates.as_deref(), ..Earlier::default() })
+    let options = ReviewOptions {
+        scope: Scope::All,
+        now: None,
+        is_dry_run: false,
+        is_lone_edit: false,
+        prior: PriorSource::Inventory,
+    };
+    let cached = CachedReads { candidates: candidates.as_deref(), ..CachedReads::default() };
+    Review::read(hook, request, inventory.into(), options, cached)
 }

@@ -9,8 +9,9 @@ use crate::engine::assess::assessor::Assessor;
 use crate::engine::findings::evaluate::Scope;
 use crate::engine::mutate::mutate;
 use crate::engine::request::maker::usual_user;
-use crate::engine::request::past::{Past, describe_used_claim, has_orphan};
-use crate::engine::request::review::{Earlier, Review};
+use crate::engine::request::options::{CachedReads, PriorSource, ReviewOptions};
+use crate::engine::request::past::{Past, describe_used_claim};
+use crate::engine::request::review::Review;
 use crate::engine::resource::Part;
 use crate::engine::validate::validate;
 use crate::engine::verdict::{Hook, Judged, Operation, Request, Verdict};
@@ -41,27 +42,24 @@ impl Creation {
         };
         // The model of a plain workload holds what other manifests add to it, so it is not read again.
         let mut model = Arc::clone(&part.model);
-        let earlier = Earlier { model: Some(&model), ..Earlier::default() };
-        let mut review = Review::read(Hook::Mutate, &request, surroundings, earlier);
-        review.past.lifecycle = lifecycle;
-        review.scope = Scope::Outcome(&ids);
-        let mutated = mutate(policies, review);
+        let options = simulation_options(&ids, PriorSource::InventoryWithLifecycle(lifecycle));
+        let cached = CachedReads { model: Some(&model), ..CachedReads::default() };
+        let mutated = mutate(policies, Review::read(Hook::Mutate, &request, surroundings, options, cached));
         let is_patched =
             !mutated.patch.is_empty() && json_patch::patch(Arc::make_mut(&mut request.object), &mutated.patch).is_ok();
         if is_patched && part.expanded.is_none() {
             model = read_patched(&model, object, &request.object, surroundings).map_or(model, Arc::new);
         }
-        let earlier = Earlier { model: Some(&model), ..Earlier::default() };
-        let mut review = Review::read(Hook::Validate, &request, surroundings, earlier);
         // A finding that is denied at creation is also reported for a running workload.
-        review.past = Past { is_unseen: has_orphan(&review.new, surroundings.inventory), ..Past::nothing() };
+        let mut past = Past::nothing();
         // Only the old claims beside a manifest count, as they will when it is applied.
         if json::at(object, "/metadata/uid").is_none() && part.model.live.is_empty() {
-            review.past.lifecycle = lifecycle;
-            let inventory = surroundings.inventory;
-            review.past.recovery = describe_used_claim(&part.model.object, part.object(object), inventory, None);
+            past.lifecycle = lifecycle;
+            past.recovery = describe_used_claim(&part.model.object, part.object(object), surroundings.inventory, None);
         }
-        review.scope = Scope::Outcome(&ids);
+        let options = simulation_options(&ids, PriorSource::Simulated(past));
+        let cached = CachedReads { model: Some(&model), ..CachedReads::default() };
+        let review = Review::read(Hook::Validate, &request, surroundings, options, cached);
         let validated = validate(policies, &review).verdict;
         Self { mutated, validated }
     }
@@ -90,6 +88,11 @@ impl Creation {
         let is_hidden = part.expanded.is_some() && one.added_directive().is_some() && is_unpatched;
         if is_hidden { Action::Warn } else { Action::Mutate }
     }
+}
+
+/// Returns the options of a simulated create, which also runs the rules in `rule_ids`.
+fn simulation_options<'a>(rule_ids: &'a [&'a str], prior: PriorSource) -> ReviewOptions<'a> {
+    ReviewOptions { scope: Scope::Outcome(rule_ids), now: None, is_dry_run: false, is_lone_edit: false, prior }
 }
 
 /// Returns true if admission has every finding of the rule that files have. Rules after 0.1 may also speak of objects that

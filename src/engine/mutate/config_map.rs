@@ -27,7 +27,7 @@ use crate::workload::{Container, ExternalSetting, Workload};
 const MAXMEMORY: &str = "maxmemory";
 
 /// The lines that were owned before a request.
-struct Earlier {
+struct OwnedLines {
     lines: Vec<Line>,
     /// Whether they are only kept, not derived anew: under `warn` and `observe`, and when they come back. A rollback applies
     /// the ConfigMap while the workload still has the later limit.
@@ -43,7 +43,7 @@ pub(crate) fn patch_config_map(policies: &Policies, review: &Review) -> Verdict 
     let present = patch::lines(stored);
     let is_created = request.operation == Operation::Create;
     let are_kept = !is_enforced || present.is_empty();
-    let earlier = Earlier { lines: if is_created { present } else { patch::marked_lines(stored) }, are_kept };
+    let earlier = OwnedLines { lines: if is_created { present } else { patch::marked_lines(stored) }, are_kept };
     if earlier.lines.is_empty() && !(is_enforced && is_created && policy.adds_to_config_map(MAXMEMORY)) {
         return Verdict::default();
     }
@@ -96,7 +96,13 @@ pub(crate) fn choose_policy<'a>(policies: &'a Policies, review: &Review) -> &'a 
 }
 
 /// The lines that `object` should end with, based on the one workload that reads it. `object` has no owned lines.
-fn wanted_lines(policies: &Policies, policy: &Policy, review: &Review, earlier: &Earlier, object: &Value) -> Vec<Line> {
+fn wanted_lines(
+    policies: &Policies,
+    policy: &Policy,
+    review: &Review,
+    earlier: &OwnedLines,
+    object: &Value,
+) -> Vec<Line> {
     let Some((maxmemory, workload)) = maxmemory_line(policy, review, earlier, object) else { return Vec::new() };
     let before = &earlier.lines;
     if before.is_empty() && wakes_eviction(policies, policy, review, &workload) {
@@ -159,7 +165,7 @@ fn policy_lines(policies: &Policies, review: &Review, workload: &Workload, maxme
 fn maxmemory_line(
     policy: &Policy,
     review: &Review,
-    earlier: &Earlier,
+    earlier: &OwnedLines,
     object: &Value,
 ) -> Option<(Line, Arc<Workload>)> {
     let lines = &earlier.lines;

@@ -18,7 +18,8 @@ use crate::engine::message;
 use crate::engine::message::changes::sum_up_fixes;
 use crate::engine::message::warning::{Applied, warn_briefly, warn_of_fixed, warn_of_unfixed};
 use crate::engine::operator::rollout::FieldChanges;
-use crate::engine::request::review::{Earlier, Review};
+use crate::engine::request::options::{CachedReads, PriorSource, ReviewOptions};
+use crate::engine::request::review::Review;
 use crate::engine::verdict::{Hook, Judged, Request, Verdict};
 use crate::patch::ownership::receipt::has_receipt;
 use crate::patch::ownership::{self, Record, Update};
@@ -49,8 +50,15 @@ fn answer_again(policies: &Policies, review: &Review) -> Option<Verdict> {
     };
     let object = Arc::new(before.object);
     let first = Request { object: Arc::clone(&object), ..request.clone() };
-    let earlier = Earlier { now: review.now, intent: Some(review.intent.clone()), ..Earlier::default() };
-    let answer = patch_workload(policies, Review::read(Hook::Mutate, &first, review.surroundings, earlier));
+    let options = ReviewOptions {
+        scope: Scope::All,
+        now: review.now,
+        is_dry_run: false,
+        is_lone_edit: false,
+        prior: PriorSource::Inventory,
+    };
+    let cached = CachedReads { intent: Some(review.intent.clone()), ..CachedReads::default() };
+    let answer = patch_workload(policies, Review::read(Hook::Mutate, &first, review.surroundings, options, cached));
     let mut patched = (*object).clone();
     json_patch::patch(&mut patched, &answer.patch).ok()?;
     let owned =

@@ -7,6 +7,7 @@ pub(super) mod kind;
 mod lookups;
 pub(super) mod maker;
 pub(super) mod needs;
+pub(super) mod options;
 pub(super) mod past;
 pub(super) mod related;
 pub(super) mod review;

@@ -8,7 +8,8 @@ use serde_json::Value;
 use super::intent::Intent;
 use super::kind::RequestKind;
 use super::maker::{Maker, as_its_maker_leaves_it};
-use super::past::{Past, find_last_run, has_pending_pod, request_for};
+use super::options::{CachedReads, PriorSource, ReviewOptions};
+use super::past::{Past, find_last_run, has_orphan, has_pending_pod, request_for};
 use super::related::{self, RelatedWorkload};
 use super::sentinels::OtherWorkloads;
 use crate::engine::assess::assessor::{Assessor, Compared, LastRun, Room};
@@ -47,7 +48,7 @@ pub(crate) struct Review<'a> {
     pub(crate) owners: Vec<ObjectRef>,
     /// What was there before.
     pub(crate) past: Past,
-    /// When it was asked. The core has no clock: nothing where nobody says it.
+    /// The time of the request; `None` if the door passes none.
     pub(crate) now: Option<Timestamp>,
     /// For a mutation, what an update does to owned values.
     pub(crate) update: Option<Update>,
@@ -69,57 +70,67 @@ pub(crate) struct Review<'a> {
     pub(crate) passes: bool,
 }
 
-/// Results of an earlier reading of this request that no look-up changes; empty by default.
-#[derive(Default)]
-pub(crate) struct Earlier<'a> {
-    /// The workloads that say the name of a ConfigMap, Service or claim.
-    pub(crate) candidates: Option<&'a [Arc<Value>]>,
-    /// For a mutation, what an update does to owned values.
-    pub(crate) update: Option<Update>,
-    pub(crate) intent: Option<Intent>,
-    /// True if the workload is to be taken for a new one, whatever is left of it.
-    pub(crate) is_new: bool,
-    /// The model of a plain workload.
-    pub(crate) model: Option<&'a Arc<Workload>>,
-    /// When it was asked.
-    pub(crate) now: Option<Timestamp>,
-}
-
 impl<'a> Review<'a> {
     /// Reads all that the request touches, as far as the surroundings hold it.
-    pub(crate) fn read(hook: Hook, request: &'a Request, surroundings: Surroundings<'a>, earlier: Earlier<'_>) -> Self {
-        let (candidates, model, is_new) = (earlier.candidates, earlier.model.cloned(), earlier.is_new);
-        let mut review = Self::begin(hook, request, surroundings, earlier);
-        if review.passes {
-            return review;
+    pub(crate) fn read(
+        hook: Hook,
+        request: &'a Request,
+        surroundings: Surroundings<'a>,
+        options: ReviewOptions<'a>,
+        cached: CachedReads<'_>,
+    ) -> Self {
+        let (candidates, model) = (cached.candidates, cached.model.cloned());
+        let mut review = Self::begin(hook, request, surroundings, &options, cached);
+        if !review.passes {
+            review.read_models(model, candidates, matches!(options.prior, PriorSource::NewWorkload));
         }
-        if review.operator.is_some() {
-            review.read_components(is_new);
+        match options.prior {
+            PriorSource::Inventory | PriorSource::NewWorkload => review,
+            PriorSource::InventoryWithLifecycle(lifecycle) => {
+                Self { past: Past { lifecycle, ..review.past }, ..review }
+            }
+            PriorSource::Simulated(past) => {
+                let is_unseen = has_orphan(&review.new, surroundings.inventory);
+                Self { past: Past { is_unseen, ..past }, ..review }
+            }
+        }
+    }
+
+    /// Reads the models of the object under review, or of the workloads that it belongs to.
+    fn read_models(&mut self, model: Option<Arc<Workload>>, candidates: Option<&[Arc<Value>]>, is_new: bool) {
+        let Self { request, surroundings, .. } = *self;
+        if self.operator.is_some() {
+            self.read_components(is_new);
         } else if let Some(model) = model {
-            review.new = vec![Part::plain(model)];
-        } else if review.kind.is_workload() {
-            review.read_template();
+            self.new = vec![Part::plain(model)];
+        } else if self.kind.is_workload() {
+            self.read_template();
         } else if let Some(candidates) = candidates {
-            (review.related, review.has_unread) = related::related(review.kind, request, surroundings, candidates);
+            (self.related, self.has_unread) = related::related(self.kind, request, surroundings, candidates);
         }
-        if review.kind == RequestKind::Workload && !is_new {
-            review.past.assume_data_on_volumes(&request.object, &review.new);
+        if self.kind == RequestKind::Workload && !is_new {
+            self.past.assume_data_on_volumes(&request.object, &self.new);
         }
-        review.read_last_runs();
-        review
+        self.read_last_runs();
     }
 
     /// What can be decided before any model is read.
-    fn begin(hook: Hook, request: &'a Request, surroundings: Surroundings<'a>, earlier: Earlier<'_>) -> Self {
+    fn begin(
+        hook: Hook,
+        request: &'a Request,
+        surroundings: Surroundings<'a>,
+        options: &ReviewOptions<'a>,
+        cached: CachedReads<'_>,
+    ) -> Self {
         let kind = RequestKind::of(request);
         let operator = operator_of(&request.target);
-        let intent = earlier.intent.unwrap_or_else(|| Intent::read(request, None));
+        let intent = cached.intent.unwrap_or_else(|| Intent::read(request, None));
         let past = match operator {
-            _ if earlier.is_new => Past::nothing(),
+            _ if matches!(options.prior, PriorSource::NewWorkload) => Past::nothing(),
             Some(_) if request.operation == Operation::Create => Past::nothing(), // Its components tell.
-            _ => Past::read(request, surroundings.inventory, earlier.now),
+            _ => Past::read(request, surroundings.inventory, options.now),
         };
-        let update = match (earlier.update, &past.object) {
+        let update = match (cached.update, &past.object) {
             (None, Some(old)) if hook == Hook::Mutate && kind == RequestKind::Workload && operator.is_none() => {
                 Some(intent.update(old, &request.object))
             }
@@ -140,15 +151,15 @@ impl<'a> Review<'a> {
             has_unread: kind.is_judged_by_workloads(),
             owners: Vec::new(),
             past,
-            now: earlier.now,
+            now: options.now,
             update,
             intent,
             last_runs: Vec::new(),
             undecided: Vec::new(),
             sentinel_lookups: Vec::new(),
-            is_dry_run: false,
-            is_lone_edit: false,
-            scope: Scope::All,
+            is_dry_run: options.is_dry_run,
+            is_lone_edit: options.is_lone_edit,
+            scope: options.scope,
             passes: is_kept || is_part_of_deletion(request) || (operator.is_some() && is_bookkeeping(request)),
         }
     }

@@ -7,10 +7,12 @@
 use serde_json::Value;
 
 use super::ratchet::part_at_last_rollout;
+use crate::engine::findings::evaluate::Scope;
 use crate::engine::mutate::bounds::bound_of;
 use crate::engine::mutate::config_map::{choose_policy, patch_config_map};
 use crate::engine::request::kind::RequestKind;
-use crate::engine::request::review::{Earlier, Review};
+use crate::engine::request::options::{CachedReads, PriorSource, ReviewOptions};
+use crate::engine::request::review::Review;
 use crate::engine::verdict::{Hook, Verdict};
 use crate::kubernetes::{field, printable, shell_word};
 use crate::operators::Operator;
@@ -112,9 +114,15 @@ fn dropped_fields(policies: &Policies, review: &Review, operator: &dyn Operator)
 
 /// The object under review as the mutating webhook would leave it; `None` if that changes nothing.
 fn mutate_again(policies: &Policies, review: &Review) -> Option<Value> {
-    let earlier = Earlier { now: review.now, ..Earlier::default() };
-    let mutation = Review::read(Hook::Mutate, review.request, review.surroundings, earlier).decide(policies);
-    apply_patch(&review.request.object, &mutation)
+    let options = ReviewOptions {
+        scope: Scope::All,
+        now: review.now,
+        is_dry_run: false,
+        is_lone_edit: false,
+        prior: PriorSource::Inventory,
+    };
+    let mutation = Review::read(Hook::Mutate, review.request, review.surroundings, options, CachedReads::default());
+    apply_patch(&review.request.object, &mutation.decide(policies))
 }
 
 /// Whether an update of a marked workload changes its Pod template or its mark, without proof that it was mutated.

@@ -5,9 +5,11 @@
 use super::action::action_without_fix;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::hold::Hold;
+use crate::engine::findings::evaluate::Scope;
 use crate::engine::mutate::mutate;
 use crate::engine::request::kind::RequestKind;
-use crate::engine::request::review::{Earlier, Review};
+use crate::engine::request::options::{CachedReads, PriorSource, ReviewOptions};
+use crate::engine::request::review::Review;
 use crate::engine::verdict::{Hook, Operation};
 use crate::policy::{Action, Policies};
 use crate::rules::{Lifecycle, ruleset};
@@ -23,8 +25,15 @@ pub(super) fn mark_withheld(policies: &Policies, review: &Review, found: &mut [A
     if review.past.recovery.is_none() && ruleset::bounds_every_new_server(review.answering_policy(policies).ruleset) {
         return;
     }
-    let earlier = Earlier { now: review.now, is_new: true, ..Earlier::default() };
-    let as_new = mutate(policies, Review::read(Hook::Mutate, review.request, review.surroundings, earlier));
+    let options = ReviewOptions {
+        scope: Scope::All,
+        now: review.now,
+        is_dry_run: false,
+        is_lone_edit: false,
+        prior: PriorSource::NewWorkload,
+    };
+    let mutation = Review::read(Hook::Mutate, review.request, review.surroundings, options, CachedReads::default());
+    let as_new = mutate(policies, mutation);
     for one in found {
         let mut fixed = as_new.judged.iter().filter(|judged| judged.action == Action::Mutate);
         if fixed.any(|judged| judged.finding.rule == one.violation.rule) {

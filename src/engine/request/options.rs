@@ -1,0 +1,50 @@
+//! The inputs of a review besides its request: options that change the verdict, and cached reads that only save time.
+
+use std::sync::Arc;
+
+use jiff::Timestamp;
+use serde_json::Value;
+
+use super::intent::Intent;
+use super::past::Past;
+use crate::engine::findings::evaluate::Scope;
+use crate::patch::ownership::Update;
+use crate::rules::Lifecycle;
+use crate::workload::Workload;
+
+/// The circumstances of a review. It has no default, so that each caller states all of them.
+pub(crate) struct ReviewOptions<'a> {
+    /// The rules that run. A simulation needs fewer than a user's request does.
+    pub(crate) scope: Scope<'a>,
+    /// The time of the request. The core has no clock, so this is `None` unless the door passes one.
+    pub(crate) now: Option<Timestamp>,
+    /// True for the dry run of an apply, which may change other objects too.
+    pub(crate) is_dry_run: bool,
+    /// True if a person edits this one object with kubectl, so that no other object of a release follows it.
+    pub(crate) is_lone_edit: bool,
+    pub(crate) prior: PriorSource,
+}
+
+/// The source of a review's prior state.
+pub(crate) enum PriorSource {
+    /// The request and the inventory.
+    Inventory,
+    /// No source: the workload counts as new, even if its Pods or claims remain.
+    NewWorkload,
+    /// The request and the inventory, but with the lifecycle that a simulation has found in the manifests.
+    InventoryWithLifecycle(Lifecycle),
+    /// A simulation's own state. Only the orphaned workloads of an operator still come from the inventory.
+    Simulated(Past),
+}
+
+/// Results of an earlier round of the same request that no look-up changes; empty by default.
+#[derive(Default)]
+pub(crate) struct CachedReads<'a> {
+    /// The workloads that mention the name of the ConfigMap, Service or claim under review.
+    pub(crate) candidates: Option<&'a [Arc<Value>]>,
+    /// For a mutation, the effect of the update on the owned values.
+    pub(crate) update: Option<Update>,
+    pub(crate) intent: Option<Intent>,
+    /// The model of a plain workload.
+    pub(crate) model: Option<&'a Arc<Workload>>,
+}
