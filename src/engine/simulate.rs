@@ -14,7 +14,7 @@ use super::verdict::{FIXED, Hook, Judged, Operation, Request};
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Snapshot, is_updated_in_place};
 use crate::patch::{ownership, plan};
 use crate::policy::{Action, Mode, Policies, Policy};
-use crate::rules::{self, Finding};
+use crate::rules::{self, Finding, SettingGroup, settings_of};
 
 /// What it does, by the ids of the rules.
 #[derive(Debug, Default)]
@@ -155,7 +155,7 @@ pub(crate) fn adopted(object: &Value) -> Arc<Value> {
 
 fn is_kept_request(finding: &Finding) -> bool {
     finding.fix.as_ref().and_then(|fix| fix.withheld.as_ref()).is_some_and(|withheld| withheld.is_adoptable)
-        && rules::entry(&finding.rule).is_some_and(|entry| entry.info.stage == Some(rules::Stage::Request))
+        && settings_of(&finding.rule) == Some(SettingGroup::Request)
 }
 
 fn awaits_adoption(finding: &Finding) -> bool {

@@ -116,6 +116,7 @@ pub(crate) use self::scene::{
 };
 pub(crate) use self::step::Step;
 pub(crate) use self::step_edits::Recipient;
+pub(crate) use self::traits::SettingGroup;
 pub(crate) use self::transition::{
     Applier, ApplyMode, DroppedObject, OnRefusal, Relocation, Teardown, TeardownCause, Tool, Transition,
 };
@@ -155,6 +156,11 @@ pub fn all() -> Vec<RuleInfo> {
 /// Returns the id that findings carry, for an id or an alias that a user wrote.
 pub(crate) fn resolve_alias(id: &str) -> &str {
     entry(id).map_or(id, |entry| entry.info.id)
+}
+
+/// Returns the settings that the rule of this id checks; `None` for a custom rule, and for one on other settings.
+pub(crate) fn settings_of(id: &str) -> Option<SettingGroup> {
+    entry(id)?.traits.settings
 }
 
 /// The rule of this id or alias.

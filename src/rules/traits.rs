@@ -12,12 +12,27 @@ use super::rule::ConfiguredRule;
 use super::same_cause::SameCause;
 use crate::operators::Feature;
 
+/// The group of settings that a rule checks and fixes. The engine recognises rules by it, whatever their stage is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum SettingGroup {
+    /// The memory limit, and the directives that must be settled with it before a maxmemory is derived.
+    Limit,
+    /// A container's request for memory or CPU.
+    Request,
+    /// The value of a maxmemory that is set, and may be too high for the limit.
+    MaxmemoryValue,
+    /// A missing maxmemory, or a directive that goes with it: the eviction policy or a limit on output buffers.
+    MaxmemoryDirective,
+}
+
 /// The private facts of a rule.
 #[derive(Debug, Clone, Copy)]
 #[expect(clippy::struct_excessive_bools, reason = "the traits are independent")]
 pub(crate) struct RuleTraits {
     /// Another name that users may write for it.
     pub(crate) alias: Option<&'static str>,
+    /// The settings that it checks and fixes.
+    pub(crate) settings: Option<SettingGroup>,
     /// The harm that its findings lead to.
     pub(crate) harm: Option<Harm>,
     /// The faults of a running server that its findings explain.
@@ -55,6 +70,7 @@ pub(crate) struct RuleTraits {
 impl RuleTraits {
     pub(crate) const DEFAULT: Self = Self {
         alias: None,
+        settings: None,
         harm: None,
         explains: &[],
         change_harm: None,

@@ -11,10 +11,9 @@ use crate::engine::resource::Part;
 use crate::kubernetes::capacity::bytes;
 use crate::patch::Key;
 use crate::patch::ownership::LIMIT;
-use crate::patch::stages::stage_of;
 use crate::policy::{Action, Mode, Replaces};
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{Door, Edit, Stage};
+use crate::rules::{Door, Edit, SettingGroup, settings_of};
 
 impl Assessor<'_, '_> {
     /// Trusts the fixes that give a server over its old data what it ran with before its workload was deleted.
@@ -31,7 +30,7 @@ impl Assessor<'_, '_> {
                 let before = ran.config.as_ref().map(|config| config.directive(name));
                 before.is_some_and(|before| before.value().is_some_and(|before| before.value == *value))
             }
-            [Edit::Set { value, .. }, ..] if stage_of(&one.violation) == Some(Stage::Limit) => {
+            [Edit::Set { value, .. }, ..] if settings_of(&one.violation.rule) == Some(SettingGroup::Limit) => {
                 ran.memory.limit_bytes().is_some_and(|before| Some(before) <= bytes(value))
             }
             _ => false,
@@ -45,7 +44,7 @@ impl Assessor<'_, '_> {
     /// that turns out to be below the data.
     pub(super) fn keep_revision(&self, one: &mut Assessment) {
         let Some(revision) = self.revision else { return };
-        let is_limit = stage_of(&one.violation) == Some(Stage::Limit) && one.is_asked_for();
+        let is_limit = settings_of(&one.violation.rule) == Some(SettingGroup::Limit) && one.is_asked_for();
         let Some(path) = one.added_directive().or(is_limit.then_some(LIMIT)) else { return };
         if revision.ran_without(&Key { container: one.violation.subject.clone(), path: path.to_owned() }) {
             one.hold(Hold::OldData);

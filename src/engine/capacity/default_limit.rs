@@ -8,7 +8,7 @@ use crate::kubernetes::capacity::{allows_memory, bytes, limit_ranges_of};
 use crate::kubernetes::{Inventory, Pointer, Quantity};
 use crate::patch::Entry;
 use crate::policy::{Action, Policy};
-use crate::rules::Stage;
+use crate::rules::{SettingGroup, settings_of};
 use crate::workload::Memory;
 
 /// The owned memory of a container whose new manifest has no limit.
@@ -58,6 +58,6 @@ impl OwnedMemory<'_> {
 
 /// Returns true if a policy denies a low request, so that opting out removes neither the request nor its limit.
 pub(crate) fn demands_request(policy: &Policy) -> bool {
-    let mut on_requests = policy.fixing().filter(|setting| setting.info.stage == Some(Stage::Request));
+    let mut on_requests = policy.fixing().filter(|setting| settings_of(setting.info.id) == Some(SettingGroup::Request));
     on_requests.any(|setting| setting.may_respond(|response| response.otherwise == Action::Deny))
 }

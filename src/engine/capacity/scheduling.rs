@@ -15,10 +15,9 @@ use crate::engine::resource::{Part, Resource, find_part};
 use crate::kubernetes::capacity::{Pods, bytes};
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, plain, text};
 use crate::patch::ownership::REQUEST;
-use crate::patch::stages::stage_of;
 use crate::patch::{self, Mark};
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{Edit, Existing, MemoryScaler, Remark, Stage};
+use crate::rules::{Edit, Existing, MemoryScaler, Remark, SettingGroup, settings_of};
 
 pub(crate) fn autoscaler_lookup(namespace: &str) -> Lookup {
     Lookup::All(&Kind::VERTICAL_POD_AUTOSCALER, namespace.to_owned())
@@ -102,7 +101,7 @@ impl<'a> Assessor<'_, 'a> {
 
     fn refusal_by_autoscaler(&self, one: &Assessment, part: &Part) -> Option<String> {
         let scaler = self.find_autoscaler(part, &one.violation.subject)?;
-        let sets_limit = stage_of(&one.violation) == Some(Stage::Limit);
+        let sets_limit = settings_of(&one.violation.rule) == Some(SettingGroup::Limit);
         let name = text(scaler.autoscaler, "/metadata/name");
         (scaler.moves_limit || !sets_limit).then(|| format!("VerticalPodAutoscaler {name} sets its memory"))
     }
@@ -124,7 +123,7 @@ impl<'a> Assessor<'_, 'a> {
         let is_applied = one.is_allowed(self.policies);
         let why = try_fix(one, held, nodes, is_applied)?;
         let mut as_stored = one.clone();
-        let can_be_cut = one.edits().len() == 1 || stage_of(&one.violation) == Some(Stage::Request);
+        let can_be_cut = one.edits().len() == 1 || settings_of(&one.violation.rule) == Some(SettingGroup::Request);
         if let (Some(fix), Some(stored), true) = (&mut as_stored.violation.fix, stored, is_lowered && can_be_cut)
             && let [Edit::Set { value, .. }, ..] = fix.edits.as_mut_slice()
             && bytes(stored) < bytes(value)

@@ -11,7 +11,8 @@ use crate::kubernetes::{Place, text};
 use crate::policy::{Action, Facts, MemorySize, Policies, Policy, RuleSetting, Target};
 use crate::purpose::KnownPurpose;
 use crate::rules::{
-    Door, Edit, Harm, Identity, Message, Remark, Scene, Severity, Stage, UNKNOWN_FACT, Urgency, Violation, ruleset,
+    Door, Edit, Harm, Identity, Message, Remark, Scene, SettingGroup, Severity, UNKNOWN_FACT, Urgency, Violation,
+    ruleset, settings_of,
 };
 use crate::workload::{Container, FactName, Needs, Workload};
 
@@ -57,7 +58,7 @@ impl Scope<'_> {
             }
             Self::Outcome(ids) => {
                 rule.adds_directive.is_some()
-                    || rule.stage == Some(Stage::Request)
+                    || settings_of(rule.id) == Some(SettingGroup::Request)
                     || setting.may_respond(|response| matches!(response.action, Action::Mutate | Action::Deny))
                     || ids.contains(&rule.id)
             }

@@ -7,9 +7,8 @@ use crate::engine::verdict::Request;
 use crate::kubernetes::{plain, shell_word};
 use crate::operators::operator_of;
 use crate::patch::ownership::{self, OverwrittenRequest, REQUEST};
-use crate::patch::stages::stage_of;
 use crate::patch::{Mark, resource};
-use crate::rules::{Edit, Fix, Stage, Violation};
+use crate::rules::{Edit, Fix, SettingGroup, Violation, settings_of};
 
 /// Says which values stay against the update's wish. `patched` is the object to store, and `fixed` its reported fixes.
 pub(super) fn warn_of_overridden(
@@ -46,7 +45,8 @@ pub(super) fn warn_of_overridden(
         }
     }
     let replaces = fixed.iter().any(|finding| finding.fix.as_ref().is_some_and(replaces_directive));
-    let raises = intent.lowers_request && fixed.iter().any(|finding| stage_of(finding) == Some(Stage::Request));
+    let raises =
+        intent.lowers_request && fixed.iter().any(|finding| settings_of(&finding.rule) == Some(SettingGroup::Request));
     if (replaces || raises || !warnings.is_empty()) && !is_opted_out(received) {
         let [kind, name, namespace] =
             [&request.target.kind.to_lowercase(), &request.target.name, &request.target.namespace]

@@ -11,11 +11,10 @@ use crate::engine::assess::assessor::{Assessor, Owned};
 use crate::engine::findings::evaluate::Scope;
 use crate::engine::request::review::Review;
 use crate::patch::ownership::{Record, Rollout};
-use crate::patch::stages::stage_of;
 use crate::patch::{self, Key};
 use crate::policy::{Action, Policies};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{OwnedValues, Stage};
+use crate::rules::{OwnedValues, SettingGroup, settings_of};
 use crate::workload::{Container, Workload};
 
 /// Lists the findings on a maxmemory that is too high and comes from another object. `bare` holds no owned one.
@@ -30,7 +29,7 @@ pub(crate) fn find_unfit_maxmemory<'p>(
     let none = OwnedValues::default();
     let mut found = Assessor { owned: Owned::InTemplate(&none), ..*assessor }.assess_workload(bare, model);
     found.retain(|one| {
-        let is_on_value = stage_of(&one.violation) == Some(Stage::Maxmemory) && one.added_directive().is_none();
+        let is_on_value = settings_of(&one.violation.rule) == Some(SettingGroup::MaxmemoryValue);
         is_on_value && one.violation.at.object != model.object
     });
     found

@@ -20,7 +20,7 @@ use crate::patch::first_limits::{self, FirstLimits};
 use crate::patch::ownership::LIMIT;
 use crate::patch::resource::{Draft, Entries, Marked, exposes_mark, hide_mark, holds, order_hidden_annotations};
 use crate::patch::stages::{by_stage, settle, stage_of};
-use crate::rules::{Stage, ruleset};
+use crate::rules::{SettingGroup, ruleset, settings_of};
 
 /// The result of a mutation.
 pub(crate) struct FieldChanges<'p> {
@@ -186,7 +186,7 @@ fn write_stage<'p>(draft: &mut Draft, due: Vec<&Assessment<'p>>, applied: &mut V
     }
     for one in due {
         let mut fixed = draft.clone();
-        let is_of_request = stage_of(&one.violation) == Some(Stage::Request);
+        let is_of_request = settings_of(&one.violation.rule) == Some(SettingGroup::Request);
         let mut put = |Write { field, value, derived }: &Write| {
             if is_of_request && field.name() == LIMIT {
                 fixed.put_default_limit(field, value)

@@ -6,7 +6,7 @@ use crate::engine::verdict::{Hook, Operation, Request};
 use crate::kubernetes::{Kind, KindRole, Lookup};
 use crate::patch::{self, ownership};
 use crate::policy::{Action, Mode, Policies, Policy, Replaces, custom_rules};
-use crate::rules::{self, Door, FixSafety, Stage, ruleset};
+use crate::rules::{self, Door, FixSafety, SettingGroup, ruleset, settings_of};
 use crate::workload;
 
 /// What the active rules of a policy need beyond a workload and its configuration.
@@ -164,7 +164,9 @@ fn fixes_new_data(policy: &Policy) -> bool {
 
 /// Whether a policy has fixes made that change how much memory Pods ask for: then it matters what the namespace holds.
 pub(crate) fn fixes_amounts(policy: &Policy) -> bool {
-    policy.fixing().any(|setting| matches!(setting.info.stage, Some(Stage::Limit | Stage::Request)))
+    policy
+        .fixing()
+        .any(|setting| matches!(settings_of(setting.info.id), Some(SettingGroup::Limit | SettingGroup::Request)))
 }
 
 #[cfg(test)]

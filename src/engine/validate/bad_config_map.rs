@@ -7,8 +7,7 @@ use crate::engine::request::kind::{RequestKind, is_by_operator};
 use crate::engine::request::related::RelatedWorkload;
 use crate::engine::request::review::Review;
 use crate::kubernetes::{ObjectRef, json, printable};
-use crate::patch::stages::stage_of;
-use crate::rules::{self, Door, Finding, Harm, Severity, Stage, WhenLoaded, ruleset};
+use crate::rules::{self, Door, Finding, Harm, SettingGroup, Severity, WhenLoaded, ruleset, settings_of};
 
 /// Words in the names of the annotations by which charts restart Pods when a ConfigMap changes.
 const CHECKSUM_WORDS: [&str; 4] = ["checksum", "hash", "sha", "digest"];
@@ -43,7 +42,7 @@ pub(super) fn is_edit_that_stops_start(review: &Review, one: &Assessment) -> boo
 }
 
 fn is_on_maxmemory(finding: &Finding) -> bool {
-    stage_of(finding) == Some(Stage::Maxmemory)
+    matches!(settings_of(&finding.rule), Some(SettingGroup::MaxmemoryValue | SettingGroup::MaxmemoryDirective))
 }
 
 fn stops_start(finding: &Finding) -> bool {

@@ -7,9 +7,9 @@ use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
 use crate::engine::verdict::Operation;
 use crate::kubernetes::{Pointer, printable};
-use crate::patch::stages::stage_of;
 use crate::rules::{
-    ADOPT, Decision, Finding, Lifecycle, Proposal, Recipient, Remark, Remedy, Stage, Step, Violation, is_unbounded,
+    ADOPT, Decision, Finding, Lifecycle, Proposal, Recipient, Remark, Remedy, SettingGroup, Step, Violation,
+    is_unbounded, settings_of,
 };
 use crate::workload::{ChartRelease, Workload};
 
@@ -124,7 +124,7 @@ impl Denial<'_> {
         let server = workload.servers().find(|server| server.name == violation.subject);
         self.review.request.operation == Operation::Create
             && self.review.past.lifecycle == Lifecycle::MayHoldData
-            && stage_of(violation) == Some(Stage::Limit)
+            && settings_of(&violation.rule) == Some(SettingGroup::Limit)
             && server.is_some_and(is_unbounded)
     }
 }

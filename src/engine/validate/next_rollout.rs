@@ -13,7 +13,7 @@ use crate::kubernetes::{Layered, ObjectRef, json};
 use crate::operators::operator_of;
 use crate::policy::{Action, Policies, Target};
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{self, Stage, ruleset};
+use crate::rules::{self, SettingGroup, ruleset, settings_of};
 
 /// What `kubectl rollout restart` changes.
 const RESTARTED: &str = "kubectl.kubernetes.io/restartedAt";
@@ -62,8 +62,7 @@ pub(crate) fn warn_of_next_rollouts(policies: &Policies, review: &Review, judged
 
 /// Returns true for the rule on a maxmemory that is too high.
 fn is_too_high(rule: &str) -> bool {
-    rules::entry(rule)
-        .is_some_and(|entry| entry.info.stage == Some(Stage::Maxmemory) && entry.info.adds_directive.is_none())
+    settings_of(rule) == Some(SettingGroup::MaxmemoryValue)
 }
 
 /// Returns true for the rule on a missing maxmemory.

@@ -9,15 +9,14 @@ use crate::kubernetes::capacity::bytes;
 use crate::kubernetes::plain;
 use crate::patch::ownership::receipt::has_receipt;
 use crate::patch::ownership::{REQUEST, Record};
-use crate::patch::stages::stage_of;
 use crate::patch::{Key, Mark, resource};
 use crate::policy::Action;
-use crate::rules::Stage;
+use crate::rules::{SettingGroup, settings_of};
 use crate::workload::Amount;
 
 /// Replaces the advice of such findings. Their actions stay as they are.
 pub(super) fn advise_on_requests(review: &Review, before: &Before, found: &mut [Assessment]) {
-    for one in found.iter_mut().filter(|one| stage_of(&one.violation) == Some(Stage::Request)) {
+    for one in found.iter_mut().filter(|one| settings_of(&one.violation.rule) == Some(SettingGroup::Request)) {
         let Some(part) = review.new.get(one.part).filter(|_| !one.edits().is_empty() && one.no_room().is_none()) else {
             continue;
         };

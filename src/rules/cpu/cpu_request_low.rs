@@ -14,6 +14,7 @@ use crate::rules::remedy::Suggestion;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Millicores, Scene};
 use crate::rules::step::Step;
+use crate::rules::traits::SettingGroup;
 use crate::rules::violation::{Message, Violation};
 use crate::workload::FactName;
 
@@ -76,6 +77,7 @@ rule! {
         since: (0, 2),
     }
     RuleTraits {
+        settings: Some(SettingGroup::Request),
         follows_resources: true,
     }
 }

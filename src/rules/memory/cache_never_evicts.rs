@@ -9,6 +9,7 @@ use crate::rules::registry::rule;
 use crate::rules::remark::Remark;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
+use crate::rules::traits::SettingGroup;
 use crate::rules::violation::{Message, Violation};
 
 rule! {
@@ -53,6 +54,9 @@ rule! {
         adds_directive: Some(MAXMEMORY_POLICY),
         reported_with: Some(MAXMEMORY),
         since: (0, 4),
+    }
+    RuleTraits {
+        settings: Some(SettingGroup::MaxmemoryDirective),
     }
 }
 

@@ -10,6 +10,7 @@ use crate::rules::proposal::Proposal;
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, evicting_policy};
+use crate::rules::traits::SettingGroup;
 use crate::rules::violation::{Message, Violation};
 
 rule! {
@@ -57,6 +58,7 @@ rule! {
         since: (0, 4),
     }
     RuleTraits {
+        settings: Some(SettingGroup::Limit),
         loses_data: Some(Severity::Low),
     }
 }

@@ -18,6 +18,7 @@ use crate::rules::remedy::Remedy;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::step::Step;
+use crate::rules::traits::SettingGroup;
 use crate::rules::violation::{Message, Violation};
 use crate::rules::weak_points::FullServer;
 use crate::workload::Container;
@@ -82,6 +83,7 @@ rule! {
         since: (0, 2),
     }
     RuleTraits {
+        settings: Some(SettingGroup::MaxmemoryValue),
         harm: Some(Harm::OomKill),
         chart_topic: Some(ChartTopic::Resources),
         follows_resources: true,

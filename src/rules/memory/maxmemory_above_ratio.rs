@@ -17,6 +17,7 @@ use crate::rules::rule::ModelRule;
 use crate::rules::ruleset::{admits_up_to_ratio, judges_by_resilient_line};
 use crate::rules::scene::Scene;
 use crate::rules::step::Step;
+use crate::rules::traits::SettingGroup;
 use crate::rules::violation::{Message, Violation, WhenLoaded};
 use crate::workload::{Container, FactName, Workload};
 
@@ -65,6 +66,7 @@ rule! {
         at_resize: AtResize { high: Strongest::Deny, lower: Strongest::Warn },
     }
     RuleTraits {
+        settings: Some(SettingGroup::MaxmemoryValue),
         harm: Some(Harm::OomKill),
         input: Some(Input::Fact(FactName::MaxmemoryBytes)),
         follows_resources: true,

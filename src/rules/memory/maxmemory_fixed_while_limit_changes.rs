@@ -11,6 +11,7 @@ use crate::rules::registry::rule;
 use crate::rules::resource_fix::ResourceFix;
 use crate::rules::rule::ModelRule;
 use crate::rules::step::Step;
+use crate::rules::traits::SettingGroup;
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Workload};
 
@@ -65,6 +66,9 @@ rule! {
         follows_limit: Some(size::MAXMEMORY),
         doors: Doors::ADMISSION,
         at_resize: AtResize { high: Strongest::Warn, lower: Strongest::Warn },
+    }
+    RuleTraits {
+        settings: Some(SettingGroup::MaxmemoryValue),
     }
 }
 

@@ -18,6 +18,7 @@ use crate::rules::rule::{Described, ModelRule};
 use crate::rules::same_cause::SameCause;
 use crate::rules::scene::Scene;
 use crate::rules::step::Step;
+use crate::rules::traits::SettingGroup;
 use crate::rules::violation::{Message, Violation, WhenLoaded};
 use crate::workload::{Container, Fact, FactName, Workload, Wrong};
 
@@ -71,6 +72,7 @@ rule! {
         adds_directive: Some("maxmemory"),
     }
     RuleTraits {
+        settings: Some(SettingGroup::MaxmemoryDirective),
         harm: Some(Harm::OomKill),
         input: Some(Input::Fact(FactName::MaxmemoryBytes)),
         same_cause: Some(SameCause::AsInContainer(MemoryLimitMissing::INFO.id)),

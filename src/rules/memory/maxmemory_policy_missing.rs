@@ -18,6 +18,7 @@ use crate::rules::rule::{Described, ModelRule};
 use crate::rules::same_cause::SameCause;
 use crate::rules::scene::Scene;
 use crate::rules::step::Step;
+use crate::rules::traits::SettingGroup;
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Persistence, Workload};
 
@@ -113,6 +114,7 @@ rule! {
         reported_with: Some(size::MAXMEMORY),
     }
     RuleTraits {
+        settings: Some(SettingGroup::MaxmemoryDirective),
         same_cause: Some(SameCause::After(MaxmemoryMissing::INFO.id)),
         chart_topic: Some(ChartTopic::Directive(DIRECTIVE)),
     }

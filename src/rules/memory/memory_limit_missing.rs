@@ -23,6 +23,7 @@ use crate::rules::remedy::Decision;
 use crate::rules::rule::{ConfiguredRule, ModelRule};
 use crate::rules::scene::Scene;
 use crate::rules::step::Step;
+use crate::rules::traits::SettingGroup;
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Persistence, Storage, Workload};
 
@@ -86,6 +87,7 @@ rule! {
         stage: Some(Stage::Limit),
     }
     RuleTraits {
+        settings: Some(SettingGroup::Limit),
         harm: Some(Harm::OomKill),
         chart_topic: Some(ChartTopic::Resources),
         with_first_limit: Some(with_first_limit),

@@ -14,6 +14,7 @@ use crate::rules::rule::ModelRule;
 use crate::rules::ruleset::lowers_minor_resources;
 use crate::rules::scene::Scene;
 use crate::rules::step::Step;
+use crate::rules::traits::SettingGroup;
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Role, Workload};
 
@@ -68,6 +69,7 @@ rule! {
         stage: Some(Stage::Request),
     }
     RuleTraits {
+        settings: Some(SettingGroup::Request),
         follows_resources: true,
         is_essential: true,
     }

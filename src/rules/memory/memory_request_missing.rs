@@ -11,6 +11,7 @@ use crate::rules::remedy::Decision;
 use crate::rules::rule::{Described, ModelRule};
 use crate::rules::same_cause::SameCause;
 use crate::rules::step::Step;
+use crate::rules::traits::SettingGroup;
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Role, Workload};
 
@@ -57,6 +58,7 @@ rule! {
         stage: Some(Stage::Request),
     }
     RuleTraits {
+        settings: Some(SettingGroup::Request),
         same_cause: Some(SameCause::AsInContainer(MemoryLimitMissing::INFO.id)),
         follows_resources: true,
     }

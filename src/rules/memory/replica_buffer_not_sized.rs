@@ -13,6 +13,7 @@ use crate::rules::remark::Remark;
 use crate::rules::rule::SceneRule;
 use crate::rules::ruleset::answers_briefly;
 use crate::rules::scene::Scene;
+use crate::rules::traits::SettingGroup;
 use crate::rules::violation::{Message, Violation};
 use crate::rules::weak_points::FullServer;
 use crate::workload::{Container, Topology};
@@ -68,6 +69,7 @@ rule! {
         since: (0, 3),
     }
     RuleTraits {
+        settings: Some(SettingGroup::MaxmemoryDirective),
         follows_resources: true,
     }
 }

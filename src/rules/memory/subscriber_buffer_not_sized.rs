@@ -9,6 +9,7 @@ use crate::rules::profile::{MUTATE_OR_WARN, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
+use crate::rules::traits::SettingGroup;
 use crate::rules::violation::{Message, Violation};
 
 rule! {
@@ -63,6 +64,7 @@ rule! {
         since: (0, 3),
     }
     RuleTraits {
+        settings: Some(SettingGroup::MaxmemoryDirective),
         follows_resources: true,
     }
 }

@@ -13,6 +13,7 @@ use crate::rules::registry::rule;
 use crate::rules::remark::Remark;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
+use crate::rules::traits::SettingGroup;
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Delivery, Persistence, Topology, VolumeSource};
 
@@ -64,6 +65,9 @@ rule! {
         stage: Some(Stage::Limit),
         adds_directive: Some(SAVE),
         since: (0, 3),
+    }
+    RuleTraits {
+        settings: Some(SettingGroup::Limit),
     }
 }
 
