@@ -25,7 +25,7 @@ pub(super) fn answer_review(policies: &Policies, review: Review, sent: &Arc<Valu
         return review.answer(policies);
     }
     let ran_redis = !review.old.is_empty() || review.has_owned_values();
-    let is_guarded = review.kind == RequestKind::Workload && review.is_worded() && ran_redis;
+    let is_guarded = review.kind == RequestKind::Workload && !review.is_simulation() && ran_redis;
     let runs_redis = !review.new.is_empty();
     let operator = review.operator;
     let stored = review.past.object.clone();

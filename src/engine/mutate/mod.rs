@@ -5,7 +5,6 @@ pub(super) mod config_map;
 mod default_limit;
 mod kept;
 mod order;
-mod overridden;
 pub(super) mod overruled;
 mod owned;
 pub(super) mod patched;

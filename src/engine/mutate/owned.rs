@@ -3,7 +3,7 @@
 
 use serde_json::Value;
 
-use super::overridden::replaces_directive;
+use crate::engine::message::overridden::replaces_directive;
 use crate::patch::ownership::{self, ObjectStates, Rollout};
 use crate::patch::{self, DeliveryPath, Entry, Key, Mark};
 use crate::policy::Policy;

@@ -5,6 +5,7 @@ use serde_json::Value;
 
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::verdict::{FIXED, Judged, Verdict};
+use crate::patch;
 use crate::policy::Action;
 use crate::rules::Violation;
 
@@ -24,6 +25,11 @@ impl Mutation<'_> {
     /// Returns a mutation that fixes nothing.
     pub(crate) fn storing(object: Value) -> Self {
         Self { object: Some(object), ..Self::default() }
+    }
+
+    /// Returns the JSON patch from the received object to the one to store.
+    pub(crate) fn diff(&self, received: &Value) -> Vec<PatchOperation> {
+        self.object.as_ref().map_or_else(Vec::new, |object| patch::diff(received, object))
     }
 }
 

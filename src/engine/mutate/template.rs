@@ -32,15 +32,19 @@ use crate::rules::{Edit, Lifecycle, SAVE, Violation};
 use crate::workload::{Surroundings, Workload};
 
 /// Returns the changes to a workload; `None` if the fixes do not settle.
-pub(super) fn patch_template<'p>(policies: &'p Policies, mut review: Review) -> Option<Mutation<'p>> {
+pub(super) fn patch_template<'p>(
+    policies: &'p Policies,
+    review: &Review,
+    update: Option<Update>,
+) -> Option<Mutation<'p>> {
     let received = &review.request.object;
-    let part = review.new.pop().filter(|part| !part.model.is_dragonfly());
-    let Some(part) = part else { return Some(take_back(policies, review)) };
+    let part = review.new.first().filter(|part| !part.model.is_dragonfly());
+    let Some(part) = part else { return Some(take_back(policies, review, update)) };
     let policy = part.policy(policies, received);
     if !may_be_patched(&part.model) || (policies.mode(policy) != Mode::Enforce && !review.has_owned_values()) {
         return Some(Mutation::default());
     }
-    let rollout = match review.update.take() {
+    let rollout = match update {
         Some(Update::Unchanged(kept)) => {
             let is_silent = policies.mode(policy) == Mode::Observe;
             let warnings = if is_silent { Vec::new() } else { warn_of_order(received, &kept) };
@@ -51,13 +55,13 @@ pub(super) fn patch_template<'p>(policies: &'p Policies, mut review: Review) -> 
     };
     let may_get_buffers = review.past.lifecycle != Lifecycle::Creating && policy.derivation.is_resilient();
     let again = may_get_buffers.then(|| (Arc::clone(&part.model), rollout.clone()));
-    let mut mutation = patch_rollout(policies, policy, &review, part.model, rollout)?;
+    let mut mutation = patch_rollout(policies, policy, review, Arc::clone(&part.model), rollout)?;
     if let Some((model, mut rollout)) = again
         && mutation.object.as_ref().is_some_and(|patched| await_new_buffers(&mut rollout, patched))
     {
-        mutation = patch_rollout(policies, policy, &review, model, rollout)?;
+        mutation = patch_rollout(policies, policy, review, model, rollout)?;
     }
-    Some(find_needless_rollout(&review, &mutation).map_or(mutation, Mutation::storing))
+    Some(find_needless_rollout(review, &mutation).map_or(mutation, Mutation::storing))
 }
 
 /// Returns the object with its stored Pod template, if the update only asked to be rid of owned values and they all stay.
@@ -219,7 +223,7 @@ fn apply_fixes<'p>(
     if !is_settled {
         return None;
     }
-    if review.is_worded() {
+    if !review.is_simulation() {
         let parts = Vec::from_iter(model.clone().map(Part::plain));
         ChartWording::rewrite_all(assessor, Resource { object: &rollout.object, parts: &parts }, &mut left);
     }
@@ -259,7 +263,7 @@ fn write_mark(
     }
     // Only later requests read the record, and a simulated object is never stored.
     if let Some(model) = model
-        && review.is_worded()
+        && !review.is_simulation()
     {
         let findings = record_findings(policies, review, object, model);
         record_rollout(object, model, review.past.object.as_ref(), review.surroundings, findings);
@@ -281,14 +285,13 @@ fn begin_rollout(received: &Value, lifecycle: Lifecycle) -> Rollout {
 }
 
 /// Removes the owned server values when an update leaves a workload without Redis.
-fn take_back<'p>(policies: &Policies, review: Review) -> Mutation<'p> {
+fn take_back<'p>(policies: &Policies, review: &Review, update: Option<Update>) -> Mutation<'p> {
     let is_enforced =
         review.old.iter().any(|old| policies.mode(old.policy(policies, &review.request.object)) == Mode::Enforce);
-    let is_undecided = review.is_undecided();
-    match review.update {
+    match update {
         // A policy may have dropped the image from its `images`. That alone must not restart the server.
         Some(Update::Unchanged(kept)) => Mutation::storing(kept),
-        Some(Update::Rollout(Rollout { mut object, .. })) if is_enforced && !is_undecided => {
+        Some(Update::Rollout(Rollout { mut object, .. })) if is_enforced && !review.is_undecided() => {
             Mark::remove(&mut object);
             Mutation::storing(object)
         }

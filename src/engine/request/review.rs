@@ -164,9 +164,9 @@ impl<'a> Review<'a> {
         }
     }
 
-    /// Returns false for a simulation whose warnings and denial nobody reads.
-    pub(crate) fn is_worded(&self) -> bool {
-        self.scope == Scope::All
+    /// Returns true for a simulation: no user reads its warnings or its denial, and its object is never stored.
+    pub(crate) fn is_simulation(&self) -> bool {
+        self.scope != Scope::All
     }
 
     /// Returns true if the answer is the short one.

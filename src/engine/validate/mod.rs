@@ -63,7 +63,7 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Answer {
         RequestKind::ConfigMap | RequestKind::Service | RequestKind::Claim => neighbour_findings(policies, review),
         RequestKind::Other => return Answer::default(),
     };
-    if !review.is_worded() {
+    if review.is_simulation() {
         let mut judged = judge_findings(policies, review, findings, &mut Vec::new());
         defer_denials(policies, review, &mut judged);
         return Verdict { judged, ..Verdict::default() }.into();
@@ -129,7 +129,10 @@ fn judge_findings(
         }
         let suppressed_by = one.exception(policies);
         let violation = one.into_violation();
-        if review.is_worded() && action >= Action::Warn && (action == Action::Deny || !violation.remarks.is_empty()) {
+        if !review.is_simulation()
+            && action >= Action::Warn
+            && (action == Action::Deny || !violation.remarks.is_empty())
+        {
             violations.push(violation.clone());
         }
         judged.push(Judged::new(violation.into_finding(), action, suppressed_by));

@@ -2,8 +2,8 @@
 
 use serde_json::Value;
 
-use crate::engine::request::intent::{Intent, OPT_OUT, is_opted_out};
-use crate::engine::verdict::Request;
+use crate::engine::request::intent::{OPT_OUT, is_opted_out};
+use crate::engine::request::review::Review;
 use crate::kubernetes::{plain, shell_word};
 use crate::operators::operator_of;
 use crate::patch::ownership::{self, OverwrittenRequest, REQUEST};
@@ -11,12 +11,8 @@ use crate::patch::{Mark, resource};
 use crate::rules::{Edit, Fix, SettingGroup, Violation, settings_of};
 
 /// Says which values stay against the update's wish. `patched` is the object to store, and `fixed` its reported fixes.
-pub(super) fn warn_of_overridden(
-    request: &Request,
-    intent: &Intent,
-    patched: &Value,
-    fixed: &[Violation],
-) -> Vec<String> {
+pub(super) fn warn_of_overridden(review: &Review, patched: &Value, fixed: &[Violation]) -> Vec<String> {
+    let Review { request, intent, .. } = review;
     let (Some(stored), received) = (request.old.as_deref(), &*request.object) else { return Vec::new() };
     let is_resource = operator_of(&request.target).is_some();
     let still_owned = if is_resource { resource::still_owned } else { ownership::still_owned };
@@ -60,7 +56,7 @@ pub(super) fn warn_of_overridden(
 }
 
 /// Returns true for a fix that overrides the user's own value of a directive, such as `maxmemory 0`.
-pub(super) fn replaces_directive(fix: &Fix) -> bool {
+pub(crate) fn replaces_directive(fix: &Fix) -> bool {
     fix.replaces && matches!(fix.edits[..], [Edit::Directive { .. }])
 }
 
