@@ -2,21 +2,23 @@
 
 use serde_json::Value;
 
-use crate::patch::ownership::{Rollout, order};
-use crate::patch::{Entry, Mark};
-use crate::rules::Buffer;
+use crate::patch::ownership::order;
+use crate::rules::maxmemory::size::MAXMEMORY;
+use crate::rules::{Buffer, Edit, Violation};
 
-/// Lets a running server await the buffer limits that `patched` gives it first. Their fixes then come in the same rounds as for a
-/// new server. Returns false if there are none.
-pub(super) fn await_new_buffers(rollout: &mut Rollout, patched: &Value) -> bool {
-    let mut has_new = false;
-    for key in Mark::of(patched).entries.into_keys().filter(|key| Buffer::of_directive(&key.path).is_some()) {
-        if !rollout.carried.entries.contains_key(&key) && !rollout.waiting.entries.contains_key(&key) {
-            rollout.waiting.entries.insert(key, Entry::awaited());
-            has_new = true;
-        }
+/// Moves the limit on subscribers' buffers before the other fixes, if the last round wrote a maxmemory.
+///
+/// A new server gets that limit in the same round as its maxmemory. A running server qualifies only once it has the
+/// maxmemory, and its options must still end up in the same order.
+pub(super) fn order_as_for_new_server(applicable: &mut [Violation], last_round: &[Violation]) {
+    if last_round.iter().any(|violation| writes_directive(violation, MAXMEMORY)) {
+        applicable.sort_by_key(|violation| !writes_directive(violation, Buffer::Subscriber.directive()));
     }
-    has_new
+}
+
+fn writes_directive(violation: &Violation, directive: &str) -> bool {
+    let mut edits = violation.fix.iter().flat_map(|fix| &fix.edits);
+    edits.any(|edit| matches!(edit, Edit::Directive { name, .. } if name == directive))
 }
 
 /// Tells the user that `kept` has the options of `received` in another order.

@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::bounds::Bounds;
 use super::default_limit::keep_default_limits;
 use super::kept::keep_owned;
-use super::order::{await_new_buffers, warn_of_order};
+use super::order::{order_as_for_new_server, warn_of_order};
 use super::overruled::overrule_denied;
 use super::owned::{restore_unseen, restores_previous};
 use super::patched::Mutation;
@@ -53,14 +53,7 @@ pub(super) fn patch_template<'p>(
         Some(Update::Rollout(rollout)) => rollout,
         None => begin_rollout(received, review.past.lifecycle),
     };
-    let may_get_buffers = review.past.lifecycle != Lifecycle::Creating && policy.derivation.is_resilient();
-    let again = may_get_buffers.then(|| (Arc::clone(&part.model), rollout.clone()));
-    let mut mutation = patch_rollout(policies, policy, review, Arc::clone(&part.model), rollout)?;
-    if let Some((model, mut rollout)) = again
-        && mutation.object.as_ref().is_some_and(|patched| await_new_buffers(&mut rollout, patched))
-    {
-        mutation = patch_rollout(policies, policy, review, model, rollout)?;
-    }
+    let mutation = patch_rollout(policies, policy, review, Arc::clone(&part.model), rollout)?;
     Some(find_needless_rollout(review, &mutation).map_or(mutation, Mutation::storing))
 }
 
@@ -215,10 +208,11 @@ fn apply_fixes<'p>(
         let parts = Vec::from_iter(model.clone().map(Part::plain));
         let resource = Resource { object, parts: &parts };
         left = assessor.assess(resource);
-        let due = left.extract_if(.., |one| one.is_due(assessor.policies)).map(Assessment::into_violation).collect();
-        left.retain(|one| one.reported_with().is_some());
-
-        (model.clone(), due)
+        let applicable = left.extract_if(.., |assessment| assessment.is_due(assessor.policies));
+        let mut applicable: Vec<Violation> = applicable.map(Assessment::into_violation).collect();
+        order_as_for_new_server(&mut applicable, fixed);
+        left.retain(|assessment| assessment.reported_with().is_some());
+        (model.clone(), applicable)
     });
     if !is_settled {
         return None;
