@@ -11,10 +11,10 @@ use super::request::options::{CachedReads, PriorSource, ReviewOptions};
 use super::request::review::Review;
 use super::verdict::{Answer, FIXED, Hook, Judged, Request, Verdict};
 use super::{message, planned};
-use crate::kubernetes::field;
-use crate::patch::ownership::receipt::{issue_receipt, keep_receipt, keeps_ownership};
+use crate::patch::ownership::receipt::{keeps_ownership, receipt_for};
+use crate::patch::ownership::{MarkContent, MarkedObject, ParsedMark};
 use crate::patch::resource::{exposes_mark, hide_mark};
-use crate::patch::{self, MARK_ANNOTATION, plan};
+use crate::patch::{self, plan};
 use crate::policy::Policies;
 use crate::rules::ruleset;
 use crate::workload::Surroundings;
@@ -28,7 +28,7 @@ pub(super) fn answer_review(policies: &Policies, review: Review, sent: &Arc<Valu
     let is_guarded = review.kind == RequestKind::Workload && !review.is_simulation() && ran_redis;
     let runs_redis = !review.new.is_empty();
     let operator = review.operator;
-    let stored = review.past.object.clone();
+    let stored = review.past.object.clone().zip(review.prior_mark.clone());
     let is_alone = ruleset::denies_alone(review.answering_policy(policies).ruleset);
     let next = (is_alone && review.kind == RequestKind::Workload).then(|| Validation::after(&review));
     let mut verdict = planned::decide(policies, review, sent);
@@ -39,26 +39,40 @@ pub(super) fn answer_review(policies: &Policies, review: Review, sent: &Arc<Valu
     if is_alone && (!verdict.audit_annotations.contains_key(FIXED) || !runs_redis) {
         message::sign(&mut verdict.warnings); // The list of changes names Plimsoll itself.
     }
-    let Some(stored) = stored else { return verdict.into() };
-    if !is_guarded || verdict.patch.is_empty() || field(&stored, "/metadata/annotations", MARK_ANNOTATION).is_none() {
+    let Some(stored) = stored.as_ref().map(|(object, mark)| mark.on(object)) else { return verdict.into() };
+    if !is_guarded || verdict.patch.is_empty() || !stored.has_mark() {
         return verdict.into();
     }
     let mut object = Arc::clone(sent);
     if json_patch::patch(Arc::make_mut(&mut object), &verdict.patch).is_err() {
         return verdict.into();
     }
-    if keeps_ownership(&stored, &plan::unfolded(&object)) {
-        keep_receipt(&stored, Arc::make_mut(&mut object));
-    } else if runs_redis {
-        issue_receipt(&stored, Arc::make_mut(&mut object));
-    }
+    write_receipt(stored, &mut object, runs_redis);
     if let Some(operator) = operator
-        && !exposes_mark(operator, &stored)
+        && !exposes_mark(operator, stored.object)
     {
         hide_mark(operator, Arc::make_mut(&mut object));
     }
     verdict.patch = patch::diff(sent, &object);
     verdict.into()
+}
+
+/// Writes the receipt into the patched object of an update. An update that changes no ownership keeps the stored receipt.
+fn write_receipt(stored: MarkedObject, patched: &mut Arc<Value>, runs_redis: bool) {
+    let mark = ParsedMark::read(patched);
+    let keeps_ownership = if plan::has_plan(patched) {
+        let unfolded = plan::unfolded(patched);
+        keeps_ownership(stored, ParsedMark::read(&unfolded).on(&unfolded))
+    } else {
+        keeps_ownership(stored, mark.on(patched))
+    };
+    if !keeps_ownership && !runs_redis {
+        return;
+    }
+    let receipt = if keeps_ownership { stored.mark.content.receipt.clone() } else { Some(receipt_for(stored.object)) };
+    if receipt != mark.content.receipt {
+        MarkContent { receipt, ..mark.content }.write(Arc::make_mut(patched));
+    }
 }
 
 /// The validation that follows a mutation.

@@ -12,11 +12,12 @@ use super::message;
 use super::request::exempt::is_exempt;
 use super::request::intent::Intent;
 use super::request::kind::{RequestKind, why_never_patched};
+use super::request::marks::RequestMarks;
 use super::request::review::Review;
 use super::request::sender::{Sender, read_last_applied};
 use super::verdict::{FIXED, Hook, Operation, Request, Verdict};
 use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen, Snapshot, is_updated_in_place};
-use crate::patch::ownership::{same_template, still_owned};
+use crate::patch::ownership::{MarkContent, ParsedMark, same_template};
 use crate::patch::plan::{self, PLAN, has_plan, is_unfolded, unfolded, without_plan};
 use crate::patch::{self, Mark};
 use crate::policy::{Mode, Policies};
@@ -40,7 +41,7 @@ pub(super) fn unfold_request(hook: Hook, sent: &Request) -> Request {
             let mut written = without_plan(&sent.object);
             if same_template(&written, &without_plan(stored)) {
                 // The request may bring our first answer, to a template that another webhook has changed back since.
-                Mark::copy(stored, &mut written);
+                MarkContent::read(stored).write(&mut written);
                 unfolded(&Arc::new(plan::with_plan_of(written, stored)))
             } else {
                 Arc::new(written)
@@ -61,14 +62,16 @@ pub(super) fn unfold_found(seen: &mut Snapshot, lookup: Lookup) {
 }
 
 /// Reads the wishes of an update. Beside a plan no patch touches the Pod template, so all of that is the user's manifest.
-pub(super) fn read_intent(sent: &Request, request: &Request, sender: Option<&Sender>) -> Intent {
+pub(super) fn read_intent(sent: &Request, request: &Request, marks: &RequestMarks, sender: Option<&Sender>) -> Intent {
     let Some(stored) = sent.old.as_deref().filter(|stored| has_plan(stored) || has_plan(&sent.object)) else {
-        return Intent::read(request, sender);
+        return Intent::read(request, marks, sender);
     };
     // Without a plan it may be a revision from before the plans, or hold the patch that ends them.
-    let is_users = has_plan(&sent.object)
-        || (still_owned(&sent.object).entries.is_empty() && Mark::of(&sent.object) != Mark::of(stored));
-    Intent::read_planned(request, is_users.then(|| without_plan(&sent.object)))
+    let is_users = has_plan(&sent.object) || {
+        let mark = ParsedMark::read(&sent.object);
+        mark.owned.entries.is_empty() && mark.content.listed != Mark::of(stored)
+    };
+    Intent::read_planned(request, marks, is_users.then(|| without_plan(&sent.object)))
 }
 
 /// Answers a Pod that gets its plan as it is. Its webhook fails open, so no look-up may hold that answer up.

@@ -10,6 +10,7 @@ use super::findings::evaluate::Scope;
 use super::planned;
 use super::request::intent::Intent;
 use super::request::kind::RequestKind;
+use super::request::marks::RequestMarks;
 use super::request::options::{CachedReads, PriorSource, ReviewOptions};
 use super::request::related;
 use super::request::review::Review;
@@ -58,6 +59,8 @@ pub struct Resolution {
     /// For a mutation, what an update does to owned values, once computed.
     update: Option<Update>,
     sender: Option<Arc<Sender>>,
+    /// The marks of `request`, once parsed.
+    marks: Option<RequestMarks>,
     /// The wishes of an update, once computed.
     intent: Option<Intent>,
     cache: WorkloadCache,
@@ -80,6 +83,7 @@ impl Resolution {
             candidates: None,
             update: None,
             sender: None,
+            marks: None,
             intent: None,
             cache: WorkloadCache::default(),
             is_dry_run: false,
@@ -173,9 +177,10 @@ impl Resolution {
         }
         let surroundings = Surroundings::new(&self.seen, &self.cache.0).with_aliases(self.policies.image_aliases());
         let (candidates, update) = (self.candidates.as_deref(), self.update.take());
+        let marks = self.marks.get_or_insert_with(|| RequestMarks::read(&self.request)).clone();
         let intent = self
             .intent
-            .get_or_insert_with(|| planned::read_intent(sent, &self.request, self.sender.as_deref()))
+            .get_or_insert_with(|| planned::read_intent(sent, &self.request, &marks, self.sender.as_deref()))
             .clone();
         let options = ReviewOptions {
             scope: self.scope,
@@ -184,7 +189,7 @@ impl Resolution {
             is_lone_edit: self.sender.as_ref().is_some_and(|sender| sender.edits_one_object()),
             prior: PriorSource::Inventory,
         };
-        let cached = CachedReads { candidates, update, intent: Some(intent), ..CachedReads::default() };
+        let cached = CachedReads { candidates, update, marks: Some(marks), intent: Some(intent), model: None };
         let review = Review::read(self.hook, &self.request, surroundings, options, cached);
         let missing = self.rounds.begin(review.missing(&self.policies), &self.seen);
         if missing.is_empty() {

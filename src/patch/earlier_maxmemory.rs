@@ -5,20 +5,21 @@
 
 use serde_json::{Map, Value};
 
-use super::ownership::mark::{Entry, read_record, write_record};
+use super::ownership::MarkedObject;
+use super::ownership::mark::Entry;
 use super::resource::Marked;
 use crate::operators::Field;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 
 /// Returns the earlier maxmemory of a field, in bytes.
-pub(crate) fn read(stored: &Value, field: &Field) -> Option<u64> {
-    size::of_directive(read_record(stored)?.get(field.path())?.as_str()?)
+pub(crate) fn read(stored: MarkedObject, field: &Field) -> Option<u64> {
+    size::of_directive(stored.mark.content.record.as_ref()?.get(field.path())?.as_str()?)
 }
 
-/// Records it in the result of an update. The record that the request brings counts for nothing.
-pub(crate) fn record(stored: &Value, new: &mut Value) {
-    let before = Marked::of(stored).owned;
-    let Marked { owned, waiting } = Marked::of(new);
+/// Returns the record after an update whose result has the entries `new`. The record that the request brings is ignored.
+pub(crate) fn record_after_update(stored: MarkedObject, new: &Marked) -> Option<Value> {
+    let before = Marked::from_parsed(stored).owned;
+    let Marked { owned, waiting } = new;
     let mut record = Map::new();
     for field in owned.keys().chain(waiting.keys()) {
         if field.name() != MAXMEMORY {
@@ -31,8 +32,5 @@ pub(crate) fn record(stored: &Value, new: &mut Value) {
             record.insert(field.path(), size::directive(bytes).into());
         }
     }
-    let record = if record.is_empty() { None } else { Some(Value::Object(record)) };
-    if record != read_record(new) {
-        write_record(new, record);
-    }
+    if record.is_empty() { None } else { Some(Value::Object(record)) }
 }

@@ -7,7 +7,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::ownership::mark::{read_record, write_record};
+use super::ownership::MarkContent;
 use crate::kubernetes::capacity::bytes;
 use crate::kubernetes::{Snapshot, json};
 use crate::operators::{CONTAINER, expand};
@@ -22,8 +22,8 @@ pub(crate) struct FirstLimits {
 }
 
 impl FirstLimits {
-    pub(crate) fn of(resource: &Value) -> Option<Self> {
-        serde_json::from_value(read_record(resource)?.get_mut(MEMBER)?.take()).ok()
+    pub(crate) fn of(mark: &MarkContent) -> Option<Self> {
+        Self::deserialize(mark.record.as_ref()?.get(MEMBER)?).ok()
     }
 
     /// Returns the record of a resource that is being created.
@@ -44,15 +44,11 @@ impl FirstLimits {
 }
 
 /// Writes the record into a mark, or takes it out.
-pub(crate) fn write(resource: &mut Value, limits: Option<&FirstLimits>) {
-    let before = read_record(resource);
-    let mut record = before.as_ref().and_then(Value::as_object).cloned().unwrap_or_default();
+pub(crate) fn write(mark: &mut MarkContent, limits: Option<&FirstLimits>) {
+    let mut record = mark.record.as_ref().and_then(Value::as_object).cloned().unwrap_or_default();
     record.shift_remove(MEMBER);
     record.extend(limits.map(|limits| (MEMBER.to_owned(), json!(limits))));
-    let record = if record.is_empty() { None } else { Some(Value::Object(record)) };
-    if record != before {
-        write_record(resource, record);
-    }
+    mark.record = if record.is_empty() { None } else { Some(Value::Object(record)) };
 }
 
 fn read_generation(resource: &Value) -> u64 {
@@ -97,9 +93,8 @@ mod tests {
 
     #[test]
     fn the_other_members_of_the_record_stay() {
-        let mut marked = resource("1Gi", 1);
-        write_record(&mut marked, Some(json!({"spec.config": "116mb"})));
-        let (before, limits) = (marked.clone(), FirstLimits::of_new(&marked));
+        let mut marked = MarkContent { record: Some(json!({"spec.config": "116mb"})), ..MarkContent::default() };
+        let (before, limits) = (marked.clone(), FirstLimits::of_new(&resource("1Gi", 1)));
         write(&mut marked, Some(&limits));
         assert_eq!(FirstLimits::of(&marked), Some(limits));
         write(&mut marked, None);

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::edit;
 use super::ownership::mark::{ANNOTATION, Entry, Key, Mark, same};
-use super::ownership::{OverwrittenRequest, REQUEST, WithoutResubmitted};
+use super::ownership::{MarkedObject, OverwrittenRequest, REQUEST, WithoutResubmitted};
 use crate::kubernetes::{ObjectRef, Pointer, field as annotation, list, plain};
 use crate::operators::{Field, Operator, operator_of};
 use crate::rules::Derived;
@@ -29,16 +29,31 @@ pub(crate) struct Marked {
 
 impl Marked {
     pub(crate) fn of(resource: &Value) -> Self {
+        Self::new(resource, &Mark::of(resource))
+    }
+
+    pub(crate) fn from_parsed(resource: MarkedObject) -> Self {
+        Self::new(resource.object, resource.listed())
+    }
+
+    /// Compares the `listed` entries with a resource, whatever its own annotation is.
+    pub(crate) fn new(resource: &Value, listed: &Mark) -> Self {
         let mut marked = Self::default();
-        for (key, entry) in Mark::of(resource).entries {
+        for (key, entry) in &listed.entries {
             let Some(field) = Field::parse(&key.container, &key.path, entry.via.as_deref()) else { continue };
-            if holds(resource, &field, &entry) {
-                marked.owned.insert(field, entry);
+            if holds(resource, &field, entry) {
+                marked.owned.insert(field, entry.clone());
             } else if entry.is_directive() {
-                marked.waiting.insert(field, entry);
+                marked.waiting.insert(field, entry.clone());
             }
         }
         marked
+    }
+
+    /// Returns the entries to store: the owned and the waiting ones.
+    pub(crate) fn to_mark(&self) -> Mark {
+        let entries = self.waiting.iter().chain(&self.owned);
+        Mark { entries: entries.map(|(field, entry)| (key_of(field), entry.clone())).collect() }
     }
 }
 
@@ -63,40 +78,45 @@ pub(crate) fn key_of(field: &Field) -> Key {
     Key { container: field.block().to_owned(), path: field.name().to_owned() }
 }
 
-/// Returns the entries of a resource's mark whose values it holds.
-pub(crate) fn still_owned(resource: &Value) -> Mark {
-    let mut mark = Mark::default();
-    mark.entries.extend(Marked::of(resource).owned.into_iter().map(|(field, entry)| (key_of(&field), entry)));
-    mark
+/// Returns the entries whose values a plain workload or an operator's resource still has.
+pub(crate) fn still_owned(marked: MarkedObject, is_resource: bool) -> Mark {
+    if !is_resource {
+        return marked.mark.owned.clone();
+    }
+    Marked { waiting: Entries::new(), ..Marked::from_parsed(marked) }.to_mark()
 }
 
 /// Takes out the values that the mark of a request claims and the stored one does not; `None` if there are none.
 pub(crate) fn take_out_resubmitted(
     operator: &'static dyn Operator,
-    received: &Value,
-    stored: &Value,
+    received: MarkedObject,
+    stored: MarkedObject,
 ) -> Option<WithoutResubmitted> {
-    let (stored, mut brought) = (Marked::of(stored).owned, Marked::of(received).owned);
+    let (stored, mut brought) = (Marked::from_parsed(stored).owned, Marked::from_parsed(received).owned);
     brought.retain(|field, entry| stored.get(field) != Some(entry));
     if brought.is_empty() {
         return None;
     }
-    let object = Draft::new(operator, received.clone()).without(&brought).object;
+    let object = Draft::new(operator, received.object.clone()).without(&brought).object;
     Some(WithoutResubmitted { object, keys: brought.keys().map(key_of).collect() })
 }
 
 /// Lists the requests that an edit returns to their original and `patched` does not. An update that lacks the mark or other
 /// owned values is the user's manifest again.
-pub(crate) fn overwritten_requests(stored: &Value, received: &Value, patched: &Value) -> Vec<OverwrittenRequest> {
-    let mut lacking = Marked::of(stored).owned;
-    lacking.retain(|field, entry| !holds(received, field, entry));
-    if lacking.keys().any(|field| field.name() != REQUEST) || Mark::of(received).entries.is_empty() {
+pub(crate) fn overwritten_requests(
+    stored: MarkedObject,
+    received: MarkedObject,
+    patched: &Value,
+) -> Vec<OverwrittenRequest> {
+    let mut lacking = Marked::from_parsed(stored).owned;
+    lacking.retain(|field, entry| !holds(received.object, field, entry));
+    if lacking.keys().any(|field| field.name() != REQUEST) || received.listed().entries.is_empty() {
         return Vec::new();
     }
     let mut overwritten = Vec::new();
     for (field, entry) in &lacking {
         if let Some(was) = &entry.was
-            && has_original(received, field, entry)
+            && has_original(received.object, field, entry)
             && holds(patched, field, entry)
         {
             overwritten.push(OverwrittenRequest { place: field.path(), asked: plain(was), kept: plain(&entry.set) });
@@ -212,18 +232,6 @@ impl Draft {
                 let _ = edit::set(&mut self.object, &at, list.clone()); // The place holds an owned directive.
             }
         }
-    }
-
-    /// Returns the resource with its mark.
-    pub(crate) fn into_marked(mut self) -> Value {
-        let mut mark = Mark::default();
-        for (field, entry) in self.marked.waiting.into_iter().chain(self.marked.owned) {
-            mark.entries.insert(key_of(&field), entry);
-        }
-        if mark != Mark::of(&self.object) {
-            mark.write(&mut self.object);
-        }
-        self.object
     }
 }
 

@@ -11,7 +11,7 @@ use crate::engine::resource::{Part, Resource, find_part};
 use crate::kubernetes::json;
 use crate::patch::first_limits::FirstLimits;
 use crate::patch::ownership::owned::list_values;
-use crate::patch::ownership::{self, PastRevision, Record};
+use crate::patch::ownership::{self, MarkContent, MarkedObject, ParsedMark, PastRevision, Record};
 use crate::patch::resource::{Entries, Marked};
 use crate::patch::{Key, Mark};
 use crate::policy::{Policies, Policy};
@@ -31,7 +31,7 @@ pub(crate) struct Assessor<'p, 'a> {
     /// The Pod or claim that may hold data, in the words of messages.
     pub(crate) leftover: Option<&'a str>,
     /// The object before: the stored one, or the one whose Pods still run.
-    pub(crate) stored: Option<&'a Value>,
+    pub(crate) stored: Option<MarkedObject<'a>>,
     /// The components of `stored`.
     pub(crate) old: &'a [Part],
     /// The state that the rules on changes compare with.
@@ -78,6 +78,8 @@ pub(crate) struct LastRun {
 pub(crate) enum Owned<'a> {
     /// The mark of the object.
     AsMarked,
+    /// The entries of the object's mark, which is parsed already.
+    Listed(&'a Mark),
     /// Those of a Pod template that is being patched.
     InTemplate(&'a OwnedValues),
     /// Those of an operator's resource that is being patched.
@@ -121,6 +123,11 @@ impl<'p, 'a> Assessor<'p, 'a> {
         }
     }
 
+    /// Returns the prior object without its parsed mark.
+    pub(crate) fn stored_value(&self) -> Option<&'a Value> {
+        Some(self.stored?.object)
+    }
+
     pub(crate) fn is_new(&self) -> bool {
         self.lifecycle == Lifecycle::Creating
     }
@@ -129,14 +136,15 @@ impl<'p, 'a> Assessor<'p, 'a> {
     /// object was changed before and nothing records how.
     pub(crate) fn may_go_back(&self, policy: &Policy) -> bool {
         let Some(stored) = self.stored else { return false };
-        let was_changed = json::at(stored, "/metadata/generation").and_then(Value::as_u64) > Some(1);
+        let was_changed = json::at(stored.object, "/metadata/generation").and_then(Value::as_u64) > Some(1);
         let has_first_limits = || {
             ruleset::records_first_limits(policy.ruleset)
-                && FirstLimits::of(stored).is_some_and(|limits| limits.were_always_those_of(stored))
+                && FirstLimits::of(&stored.mark.content)
+                    .is_some_and(|limits| limits.were_always_those_of(stored.object))
         };
         self.revision.is_some()
             || self.room == Room::ForNewPods
-            || (was_changed && Record::of(stored).is_none() && !has_first_limits())
+            || (was_changed && Record::from_mark(&stored.mark.content).is_none() && !has_first_limits())
     }
 
     pub(crate) fn policy_of(&self, resource: &Value, part: &Part) -> &'p Policy {
@@ -150,7 +158,7 @@ impl<'p, 'a> Assessor<'p, 'a> {
             Compared::Files(before) => Some(before),
             Compared::Stored => {
                 let old = find_part(self.old, part.name())?;
-                Some(Before::new(&old.model, old.object(self.stored?), self.surroundings.inventory))
+                Some(Before::new(&old.model, old.object(self.stored_value()?), self.surroundings.inventory))
             }
         }
     }
@@ -173,6 +181,10 @@ impl<'p, 'a> Assessor<'p, 'a> {
     pub(crate) fn context(&self, resource: &Value, part: &Part) -> Context<'a> {
         let owned = match (self.owned, &part.expanded) {
             (Owned::InTemplate(owned), _) => owned.clone(),
+            (Owned::Listed(listed), None) => {
+                ParsedMark::new(resource, MarkContent { listed: listed.clone(), ..MarkContent::default() })
+                    .owned_values()
+            }
             (_, None) => ownership::owned_values(resource),
             (_, Some(_)) => {
                 let Marked { owned, waiting } = self.marked(resource);
@@ -194,6 +206,7 @@ impl<'p, 'a> Assessor<'p, 'a> {
     pub(crate) fn marked(&self, resource: &Value) -> Marked {
         match self.owned {
             Owned::InFields(marked) => marked.clone(),
+            Owned::Listed(listed) => Marked::new(resource, listed),
             Owned::AsMarked | Owned::InTemplate(_) => Marked::of(resource),
         }
     }
@@ -203,7 +216,7 @@ impl<'p, 'a> Assessor<'p, 'a> {
         let mut mark = Mark::default();
         let Some(container) = part.container() else { return mark };
         for (field, entry) in entries {
-            if self.stored.into_iter().chain([resource]).any(|state| part.reads(state, field)) {
+            if self.stored_value().into_iter().chain([resource]).any(|state| part.reads(state, field)) {
                 let key = Key { container: container.name.clone(), path: field.container_path() };
                 mark.entries.insert(key, entry.clone());
             }

@@ -54,7 +54,7 @@ impl Assessor<'_, '_> {
 
     /// Warns of an update that adopts a server by hand, while there is still time to measure it.
     pub(crate) fn warn_of_adoption(&self, resource: &Value) -> Option<String> {
-        let (stored, old) = (self.stored?, self.old.first().filter(|old| old.expanded.is_none())?);
+        let (stored, old) = (self.stored_value()?, self.old.first().filter(|old| old.expanded.is_none())?);
         let is_blind = is_adopted(resource)
             && !is_adopted(stored)
             && Measurement::of(resource).is_none()
@@ -79,13 +79,13 @@ impl Assessor<'_, '_> {
             _ => None,
         })?;
         let old = find_part(self.old, part.name()).map(|old| &*old.model);
-        let is_owned = self.stored.is_some_and(|stored| ownership::owned_values(stored).contains(container, MAXMEMORY));
+        let is_owned = self.stored.is_some_and(|stored| stored.mark.owned_values().contains(container, MAXMEMORY));
         (!self.is_new() && !is_owned && bound_of(old, container).is_none()).then_some((container, bytes))
     }
 
     /// Falls back on the stored object, because `kubectl replace` drops the annotation.
     fn find_measurement(&self, resource: &Value) -> Option<Measurement> {
-        Measurement::of(resource).or_else(|| Measurement::of(self.stored?))
+        Measurement::of(resource).or_else(|| Measurement::of(self.stored_value()?))
     }
 }
 

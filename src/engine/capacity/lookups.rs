@@ -8,23 +8,19 @@ use crate::engine::request::review::Review;
 use crate::engine::resource::Part;
 use crate::engine::verdict::{Hook, Operation, Request};
 use crate::kubernetes::capacity::Pods;
-use crate::kubernetes::{Inventory, Kind, Lookup, Quantity, Snapshot};
+use crate::kubernetes::{Kind, Lookup, Quantity, Snapshot};
 use crate::operators::operator_of;
-use crate::patch::Mark;
-use crate::patch::ownership::{same_template, still_owned};
+use crate::patch::ownership::same_template;
+use crate::patch::{Key, Mark};
 use crate::policy::Policies;
 use crate::workload::Workload;
 
 /// What has to be looked up to know whether a namespace holds what a hook may raise.
-pub(crate) fn capacity_lookups(
-    hook: Hook,
-    request: &Request,
-    workload: &Workload,
-    seen: &dyn Inventory,
-) -> Vec<Lookup> {
+pub(crate) fn capacity_lookups(review: &Review, request: &Request, workload: &Workload) -> Vec<Lookup> {
+    let seen = review.surroundings.inventory;
     // An amount that validation finds already raised is not new. A request that replaces the object has no mark.
-    let may_return =
-        hook == Hook::Mutate && request.old.iter().chain([&request.object]).any(|object| owns_amounts(object));
+    let mut objects = review.marks.stored(review.request).into_iter().chain([review.received()]);
+    let may_return = review.hook == Hook::Mutate && objects.any(|object| has_amounts(&object.mark.owned));
     if !may_return && !may_be_raised(workload) {
         return Vec::new();
     }
@@ -42,9 +38,8 @@ pub(crate) fn capacity_lookups(
 
 /// What has to be looked up to know whether a component's Pods can run with what a hook may raise.
 pub(crate) fn scheduling_lookups(policies: &Policies, review: &Review, part: &Part) -> Vec<Lookup> {
-    let mut objects = review.past.object.iter().chain([&review.request.object]);
-    let may_return = review.hook == Hook::Mutate
-        && objects.any(|object| Mark::of(object).entries.keys().any(|key| key.path.starts_with("resources.")));
+    let mut objects = review.stored().into_iter().chain([review.received()]);
+    let may_return = review.hook == Hook::Mutate && objects.any(|object| has_amounts(object.listed()));
     if !may_return && !may_be_raised(&part.model) {
         return Vec::new();
     }
@@ -76,9 +71,9 @@ fn may_be_raised(workload: &Workload) -> bool {
     })
 }
 
-/// Whether a request or a limit is owned.
-fn owns_amounts(object: &Value) -> bool {
-    still_owned(object).entries.keys().any(|key| key.path.starts_with("resources."))
+/// Returns true if a mark has an entry for a request or a limit.
+fn has_amounts(mark: &Mark) -> bool {
+    mark.entries.keys().any(Key::is_amount)
 }
 
 /// Whether quotas refuse each raise by what they have given out: then it does not matter who else waits for Pods.

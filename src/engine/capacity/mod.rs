@@ -75,7 +75,7 @@ impl Assessor<'_, '_> {
         let stored = match self.room {
             Room::Unchecked => return None,
             Room::ForNewPods => None,
-            Room::ForRollout => self.stored,
+            Room::ForRollout => self.stored_value(),
         };
         Namespace::read(&ObjectRef::of(object), stored, self.surroundings.inventory)
     }

@@ -10,7 +10,7 @@ use crate::engine::findings::derivation::derivation_for;
 use crate::engine::resource::{Part, find_part};
 use crate::kubernetes::capacity::bytes;
 use crate::kubernetes::{Pointer, json, plain};
-use crate::patch::ownership::{self, REQUEST};
+use crate::patch::ownership::{MarkContent, MarkedObject, ParsedMark, REQUEST};
 use crate::patch::{self, Key, Mark};
 use crate::rules::{Edit, Existing, Finding, Remark, Violation};
 
@@ -28,20 +28,20 @@ impl Assessor<'_, '_> {
         for one in found.iter_mut().filter(|one| one.is_safe()) {
             let Some((key, at)) = raised_request(&one.violation, object) else { continue };
             let request = at.find(object).and_then(bytes);
-            if self.obeys_request && request < stored_request(old.object(stored), &key) {
+            if self.obeys_request && request < stored_request(old.object(stored.object), &key) {
                 one.withhold("a Pod waits for a node; delete it if it stays Pending", false);
                 continue;
             }
             let Some(revision) = self.revision else {
                 let is_adopted = derivation_for(one.policy, resource).existing == Existing::AtRollout;
                 let is_given_back = self.context(resource, part).owned.is_waiting(&key.container, REQUEST)
-                    && request < stored_request(old.object(stored), &key);
+                    && request < stored_request(old.object(stored.object), &key);
                 if !is_adopted
                     && !is_given_back
                     && !self.owned_in_stored(stored, resource, old).entries.contains_key(&key)
                 {
                     one.withhold("it might then fit on no node", true);
-                    if stored_request(old.object(stored), &key).is_some_and(|old| request >= Some(old)) {
+                    if stored_request(old.object(stored.object), &key).is_some_and(|old| request >= Some(old)) {
                         one.hold(Hold::RanAsItIs);
                     }
                 }
@@ -69,11 +69,10 @@ impl Assessor<'_, '_> {
     }
 
     /// Returns the owned values that a stored component holds.
-    fn owned_in_stored(&self, stored: &Value, resource: &Value, old: &Part) -> Mark {
-        let Some(component) = old.component() else { return ownership::still_owned(stored) };
-        let mut object = Value::clone(&component.object);
-        self.mark_of(resource, old, &self.marked(resource).owned).write(&mut object);
-        ownership::still_owned(&object)
+    fn owned_in_stored(&self, stored: MarkedObject, resource: &Value, old: &Part) -> Mark {
+        let Some(component) = old.component() else { return stored.mark.owned.clone() };
+        let listed = self.mark_of(resource, old, &self.marked(resource).owned);
+        ParsedMark::new(&component.object, MarkContent { listed, ..MarkContent::default() }).owned
     }
 }
 

@@ -96,7 +96,7 @@ impl<'a> Assessor<'_, 'a> {
     }
 
     fn owns_request(&self) -> bool {
-        self.stored.is_some_and(|stored| Mark::of(stored).entries.keys().any(|key| key.path == REQUEST))
+        self.stored.is_some_and(|stored| stored.listed().entries.keys().any(|key| key.path == REQUEST))
     }
 
     fn refusal_by_autoscaler(&self, one: &Assessment, part: &Part) -> Option<String> {
@@ -150,7 +150,7 @@ impl<'a> Assessor<'_, 'a> {
     }
 
     fn stored_object(&self, part: &Part) -> Option<&'a Value> {
-        let stored = self.stored?;
+        let stored = self.stored_value()?;
         if part.expanded.is_some() { Some(find_part(self.old, part.name())?.object(stored)) } else { Some(stored) }
     }
 }

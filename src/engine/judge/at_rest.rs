@@ -4,6 +4,7 @@ use crate::engine::assess::assessor::{Assessor, Room};
 use crate::engine::request::past::describe_old_claims;
 use crate::engine::resource::Resource;
 use crate::kubernetes::{Inventory, json};
+use crate::patch::ownership::ParsedMark;
 use crate::policy::Policies;
 use crate::rules::{Door, Lifecycle};
 use crate::workload::{ModelCache, Surroundings};
@@ -19,10 +20,11 @@ pub(super) fn with_assessor<'p, T>(
     let cache = ModelCache::default();
     let new = Assessor::new(policies, Surroundings::new(inventory, &cache).with_aliases(policies.image_aliases()));
     if json::at(object, "/metadata/uid").is_some() || parts.iter().any(|part| !part.model.live.is_empty()) {
+        let mark = ParsedMark::read(object);
         return assess(Assessor {
             door: Door::Cluster,
             lifecycle: Lifecycle::MayHoldData,
-            stored: Some(object),
+            stored: Some(mark.on(object)),
             old: parts,
             keeps_requests: true,
             room: Room::ForRollout,

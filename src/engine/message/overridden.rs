@@ -5,18 +5,16 @@ use serde_json::Value;
 use crate::engine::request::intent::{OPT_OUT, is_opted_out};
 use crate::engine::request::review::Review;
 use crate::kubernetes::{plain, shell_word};
-use crate::operators::operator_of;
-use crate::patch::ownership::{self, OverwrittenRequest, REQUEST};
+use crate::patch::ownership::{self, OverwrittenRequest, ParsedMark, REQUEST};
 use crate::patch::{Mark, resource};
 use crate::rules::{Edit, Fix, SettingGroup, Violation, settings_of};
 
 /// Says which values stay against the update's wish. `patched` is the object to store, and `fixed` its reported fixes.
 pub(super) fn warn_of_overridden(review: &Review, patched: &Value, fixed: &[Violation]) -> Vec<String> {
     let Review { request, intent, .. } = review;
-    let (Some(stored), received) = (request.old.as_deref(), &*request.object) else { return Vec::new() };
-    let is_resource = operator_of(&request.target).is_some();
-    let still_owned = if is_resource { resource::still_owned } else { ownership::still_owned };
-    let kept = still_owned(patched);
+    let (Some(stored), received) = (review.marks.stored(request), review.received()) else { return Vec::new() };
+    let is_resource = review.operator.is_some();
+    let kept = resource::still_owned(ParsedMark::read(patched).on(patched), is_resource);
     if intent.opts_out && !kept.entries.is_empty() {
         return vec![format!(
             "the policy demands {}: they stay until a rollback, or an exception and a rollout",
@@ -29,7 +27,8 @@ pub(super) fn warn_of_overridden(review: &Review, patched: &Value, fixed: &[Viol
         warnings.clear(); // The user's request is in the Pod template all along.
     }
     if intent.is_edit {
-        let (before, brought) = (still_owned(stored), still_owned(received));
+        let (before, brought) =
+            (resource::still_owned(stored, is_resource), resource::still_owned(received, is_resource));
         let mut put_back = kept;
         put_back.entries.retain(|key, entry| {
             let is_named = key.path == REQUEST && !warnings.is_empty();
@@ -43,7 +42,7 @@ pub(super) fn warn_of_overridden(review: &Review, patched: &Value, fixed: &[Viol
     let replaces = fixed.iter().any(|finding| finding.fix.as_ref().is_some_and(replaces_directive));
     let raises =
         intent.lowers_request && fixed.iter().any(|finding| settings_of(&finding.rule) == Some(SettingGroup::Request));
-    if (replaces || raises || !warnings.is_empty()) && !is_opted_out(received) {
+    if (replaces || raises || !warnings.is_empty()) && !is_opted_out(received.object) {
         let [kind, name, namespace] =
             [&request.target.kind.to_lowercase(), &request.target.name, &request.target.namespace]
                 .map(|it| shell_word(it));

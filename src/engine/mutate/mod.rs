@@ -17,7 +17,7 @@ mod workload;
 use super::request::brought_back::is_restored_pod;
 use super::request::kind::{RequestKind, is_by_operator, why_never_patched};
 use super::request::review::Review;
-use super::verdict::{Operation, Request, Verdict};
+use super::verdict::{Operation, Verdict};
 use crate::patch::{self, ownership};
 use crate::policy::Policies;
 
@@ -25,7 +25,7 @@ pub(crate) fn mutate(policies: &Policies, review: Review) -> Verdict {
     let request = review.request;
     let is_created = request.operation == Operation::Create;
     match review.kind {
-        RequestKind::Workload if request.target.kind == "Pod" && !is_created => keep_pod(request),
+        RequestKind::Workload if request.target.kind == "Pod" && !is_created => keep_pod(&review),
         RequestKind::Workload if is_restored_pod(&request.object) => Verdict::default(),
         RequestKind::Workload if why_never_patched(&request.target).is_some() => Verdict::default(),
         RequestKind::Workload => workload::patch_once(policies, review),
@@ -37,10 +37,8 @@ pub(crate) fn mutate(policies: &Policies, review: Review) -> Verdict {
 }
 
 /// Puts the owned values back into a bare Pod. Its spec can't change, so an apply without them would be refused.
-fn keep_pod(request: &Request) -> Verdict {
-    let Some(stored) = &request.old else { return Verdict::default() };
-    Verdict {
-        patch: patch::diff(&request.object, &ownership::with_owned(stored, &request.object)),
-        ..Verdict::default()
-    }
+fn keep_pod(review: &Review) -> Verdict {
+    let Some(stored) = review.marks.stored(review.request) else { return Verdict::default() };
+    let kept = ownership::with_owned(stored, review.received());
+    Verdict { patch: patch::diff(&review.request.object, &kept), ..Verdict::default() }
 }

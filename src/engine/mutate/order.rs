@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use crate::patch::Mark;
 use crate::patch::ownership::order;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{Buffer, Edit, Violation};
@@ -24,7 +25,7 @@ fn writes_directive(violation: &Violation, directive: &str) -> bool {
 /// Tells the user that `kept` has the options of `received` in another order.
 pub(super) fn warn_of_order(received: &Value, kept: &Value) -> Vec<String> {
     let mut warnings = Vec::new();
-    for order::Reordered { container, names, .. } in order::find_reordered(kept, received) {
+    for order::Reordered { container, names, .. } in order::find_reordered(kept, &Mark::of(kept), received) {
         warnings.push(format!(
             "container {container}: its options keep their order, so no Pod restarts; before you remove Plimsoll, write them \
              as --{}",

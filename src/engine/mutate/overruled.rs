@@ -85,13 +85,13 @@ fn has_external_maxmemory(model: &Workload, server: &Container) -> bool {
 
 /// Returns true if the update goes back to a revision that ran with this server's maxmemory.
 fn has_run(review: &Review, model: &Workload, server: &Container) -> bool {
-    let Some(stored) = review.past.object.as_deref() else { return false };
-    let Some(record) = Record::of(stored) else { return false };
+    let Some(stored) = review.stored() else { return false };
+    let Some(record) = Record::from_mark(&stored.mark.content) else { return false };
     let facts = model.outside_facts();
     let Some(maxmemory) = facts.iter().find(|fact| fact.container == server.name && fact.name == MAXMEMORY) else {
         return false;
     };
-    record.settings_that_ran(stored, &review.request.object).iter().any(|settings| settings.contains(maxmemory))
+    record.settings_that_ran(stored, review.received()).iter().any(|settings| settings.contains(maxmemory))
 }
 
 fn describe_overruled(one: &Assessment, server: &Container, kept: &str) -> Option<String> {

@@ -55,8 +55,7 @@ fn find_pod_and_owner<'r>(review: &'r Review) -> Option<(&'r Workload, &'r Value
 
 /// Returns the mark of a Pod's plan, which is that of its own revision, or else the owner's.
 fn read_mark(review: &Review, owner: &Value) -> Mark {
-    let pod = &*review.request.object;
-    Mark::of(if plan::is_unfolded(pod) { pod } else { owner })
+    if plan::is_unfolded(&review.request.object) { review.received().listed().clone() } else { Mark::of(owner) }
 }
 
 /// Finds the server of an owned maxmemory, if that was derived from another limit than the server has.

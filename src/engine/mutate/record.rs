@@ -2,39 +2,40 @@
 
 use std::sync::Arc;
 
-use serde_json::Value;
-
+use crate::engine::request::review::Review;
+use crate::engine::validate::recorded_findings::record_findings;
 use crate::patch::Key;
-use crate::patch::ownership::{self, Record, RolloutFindings};
-use crate::workload::{Surroundings, Workload};
+use crate::patch::ownership::{self, MarkedObject, Record};
+use crate::policy::Policies;
+use crate::workload::Workload;
 
-/// Writes the record of a rollout into `object`, of which this is the model. `stored` is what was there before; what the
-/// request brings along counts for nothing.
-pub(crate) fn record_rollout(
-    object: &mut Value,
-    workload: &Workload,
-    stored: Option<&Arc<Value>>,
-    surroundings: Surroundings,
-    findings: Option<RolloutFindings>,
-) {
+/// Returns the record of the rollout to `patched`, whose model is `workload`; `None` for a Pod, which never rolls out again.
+/// The record that the request brings is ignored.
+pub(super) fn record_rollout(
+    policies: &Policies,
+    review: &Review,
+    patched: MarkedObject,
+    workload: &Arc<Workload>,
+) -> Option<Record> {
     if workload.object.kind == "Pod" {
-        return; // It never rolls out again.
+        return None;
     }
-    // Nobody has looked at what came with an object that ran no Redis.
-    let stored = stored.filter(|stored| surroundings.read_workload(stored).is_some());
-    let earlier = stored.and_then(|stored| Record::of(stored));
-    if let Some(earlier) = &earlier
-        && stored.is_some_and(|stored| ownership::same_template(stored, object))
-    {
-        return earlier.write(object); // The fixes have led to the stored template again.
+    // The mutation never checked the mark of an object that ran no Redis.
+    let ran_redis =
+        review.past.object.as_ref().is_some_and(|stored| review.surroundings.read_workload(stored).is_some());
+    let stored = if ran_redis { review.stored() } else { None };
+    let earlier = stored.and_then(|stored| Record::from_mark(&stored.mark.content));
+    if earlier.is_some() && stored.is_some_and(|stored| ownership::same_template(stored.object, patched.object)) {
+        return earlier; // The fixes have led to the stored template again.
     }
-    let owned = ownership::still_owned(object);
+    let owned = &patched.mark.owned;
     let mut facts = workload.outside_facts();
     // Owned values are in the template for as long as it lasts.
     facts.retain(|fact| !owned.entries.contains_key(&Key::directive(&fact.container, &fact.name)));
-    let record = Record::of_rollout(object, &owned, facts, earlier).with_findings(findings);
-    match stored {
-        Some(stored) => record.replacing(stored).write(object),
-        None => record.write(object),
-    }
+    let findings = record_findings(policies, review, patched, workload);
+    let record = Record::of_rollout(patched.object, owned, facts, earlier).with_findings(findings);
+    Some(match stored {
+        Some(stored) => record.replacing(stored),
+        None => record,
+    })
 }

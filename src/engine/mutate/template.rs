@@ -23,10 +23,11 @@ use crate::engine::request::intent::is_opted_out;
 use crate::engine::request::review::Review;
 use crate::engine::resource::{Part, Resource};
 use crate::engine::validate::ratchet::part_at_last_rollout;
-use crate::engine::validate::recorded_findings::record_findings;
-use crate::kubernetes::{Inventory, KindRole, Lookup, field, is_updated_in_place, json};
-use crate::patch::ownership::{self, ObjectStates, PastRevision, REQUEST, Record, Rollout, Update};
-use crate::patch::{self, Entry, Key, MARK_ANNOTATION, Mark};
+use crate::kubernetes::{Inventory, KindRole, Lookup, is_updated_in_place, json};
+use crate::patch::ownership::{
+    self, MarkContent, MarkedObject, ObjectStates, ParsedMark, PastRevision, REQUEST, Record, Rollout, Update,
+};
+use crate::patch::{self, Entry, Key, Mark};
 use crate::policy::{Mode, Policies, Policy};
 use crate::rules::{Edit, Lifecycle, SAVE, Violation};
 use crate::workload::{Surroundings, Workload};
@@ -46,12 +47,12 @@ pub(super) fn patch_template<'p>(
     }
     let rollout = match update {
         Some(Update::Unchanged(kept)) => {
-            let is_silent = policies.mode(policy) == Mode::Observe;
-            let warnings = if is_silent { Vec::new() } else { warn_of_order(received, &kept) };
+            let warnings =
+                if policies.mode(policy) == Mode::Observe { Vec::new() } else { warn_of_order(received, &kept) };
             return Some(Mutation { warnings, ..Mutation::storing(kept) });
         }
         Some(Update::Rollout(rollout)) => rollout,
-        None => begin_rollout(received, review.past.lifecycle),
+        None => begin_rollout(review.received(), review.past.lifecycle),
     };
     let mutation = patch_rollout(policies, policy, review, Arc::clone(&part.model), rollout)?;
     Some(find_needless_rollout(review, &mutation).map_or(mutation, Mutation::storing))
@@ -62,10 +63,10 @@ fn find_needless_rollout(review: &Review, mutation: &Mutation) -> Option<Value> 
     if !review.intent.may_roll_out() {
         return None;
     }
-    let stored = review.intent.before(review.past.object.as_deref()?);
+    let stored = review.intent.before(review.stored()?);
     let kept = ownership::still_owned(mutation.object.as_ref()?);
-    let keeps_all = ownership::still_owned(stored).entries.keys().all(|key| kept.entries.contains_key(key));
-    match ownership::update(stored, &review.request.object) {
+    let keeps_all = stored.mark.owned.entries.keys().all(|key| kept.entries.contains_key(key));
+    match ownership::classify_update(stored, review.received()) {
         Update::Unchanged(kept) if keeps_all => Some(kept),
         _ => None,
     }
@@ -80,7 +81,7 @@ fn patch_rollout<'p>(
     mut rollout: Rollout,
 ) -> Option<Mutation<'p>> {
     let received = &*review.request.object;
-    let stored = review.past.object.as_deref();
+    let stored = review.stored();
 
     // The user's wishes come first, because they hold in every mode.
     let revision = stored.and_then(|stored| Record::revision_returned_to(stored, received));
@@ -94,12 +95,13 @@ fn patch_rollout<'p>(
         old: old.first().map(|old| &*old.model),
         is_old_uncertain: at_rollout.is_none() && old.iter().any(|old| !old.model.outside_facts().is_empty()),
         revision: revision.as_ref(),
-        is_marked: stored.is_some_and(|stored| field(stored, "/metadata/annotations", MARK_ANNOTATION).is_some()),
+        is_marked: stored.is_some_and(MarkedObject::has_mark),
     };
 
     // A new value would turn an update in place into a restart.
     let mode = policies.mode(policy);
-    let only_keeps = mode != Mode::Enforce || stored.is_some_and(|stored| is_updated_in_place(stored, &rollout.object));
+    let only_keeps =
+        mode != Mode::Enforce || stored.is_some_and(|stored| is_updated_in_place(stored.object, &rollout.object));
     let mut warnings = Vec::new();
     if mode == Mode::Enforce || !is_opted_out(received) {
         warnings = overrule_denied(policies, review, &bounds, &mut rollout);
@@ -250,30 +252,31 @@ fn write_mark(
     model: Option<&Arc<Workload>>,
     review: &Review,
 ) -> Option<Mark> {
-    let mark = rollout.mark_to_store(&|key| may_be_set(model.map(Arc::as_ref), key));
-    let object = &mut rollout.object;
-    if mark != Mark::of(object) {
-        mark.write(object);
-    }
+    let received = &review.received().mark.content;
+    let listed = rollout.mark_to_store(&|key| may_be_set(model.map(Arc::as_ref), key));
+    let mut content = MarkContent { listed, ..received.clone() };
     // Only later requests read the record, and a simulated object is never stored.
     if let Some(model) = model
         && !review.is_simulation()
     {
-        let findings = record_findings(policies, review, object, model);
-        record_rollout(object, model, review.past.object.as_ref(), review.surroundings, findings);
+        let patched = ParsedMark::new(&rollout.object, content.clone());
+        if let Some(record) = record_rollout(policies, review, patched.on(&rollout.object), model) {
+            content.record = Some(record.to_json());
+        }
     }
-    (Mark::of(object).entries.len() >= mark.entries.len()).then_some(mark)
+    let is_readable = content == *received || content.write(&mut rollout.object);
+    is_readable.then_some(content.listed)
 }
 
 /// The rollout of a workload of which nothing is stored.
-fn begin_rollout(received: &Value, lifecycle: Lifecycle) -> Rollout {
-    let mark = ownership::still_owned(received);
+fn begin_rollout(received: MarkedObject, lifecycle: Lifecycle) -> Rollout {
+    let mark = received.mark.owned.clone();
     match lifecycle {
-        Lifecycle::Creating => ownership::roll_out(received, mark),
+        Lifecycle::Creating => ownership::roll_out(received.object, mark),
         // It exists already, whatever the request says: nothing in it counts as owned.
         Lifecycle::MayHoldData => {
             let none = Mark::default();
-            Rollout { object: received.clone(), carried: none.clone(), waiting: none, mark }
+            Rollout { object: received.object.clone(), carried: none.clone(), waiting: none, mark }
         }
     }
 }

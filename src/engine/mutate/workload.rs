@@ -18,8 +18,8 @@ use crate::engine::request::options::{CachedReads, PriorSource, ReviewOptions};
 use crate::engine::request::review::Review;
 use crate::engine::verdict::{Hook, Request, Verdict};
 use crate::patch::ownership::receipt::has_receipt;
-use crate::patch::ownership::{self, Record, Update};
-use crate::patch::{self, Entry, Mark, resource};
+use crate::patch::ownership::{self, MarkedObject, ParsedMark, Record, Update};
+use crate::patch::{self, Entry, resource};
 use crate::policy::Policies;
 
 /// The patch of a workload, which may hold that patch already.
@@ -41,11 +41,11 @@ pub(crate) fn patch_once(policies: &Policies, mut review: Review) -> Verdict {
 
 /// The answer to an update that brings our patch along; nothing for any other request. Who asks has been warned before.
 fn answer_again(policies: &Policies, review: &Review) -> Option<Verdict> {
-    let (request, stored) = (review.request, review.past.object.as_deref()?);
+    let (request, stored) = (review.request, review.stored()?);
     let before = match review.operator {
-        Some(operator) => resource::take_out_resubmitted(operator, &request.object, stored)?,
-        None if is_taken_over_copy(stored, &request.object) => return None,
-        None => ownership::take_out_resubmitted(&request.object, stored)?,
+        Some(operator) => resource::take_out_resubmitted(operator, review.received(), stored)?,
+        None if is_taken_over_copy(stored, review.received()) => return None,
+        None => ownership::remove_resubmitted(review.received(), stored.mark)?,
     };
     let object = Arc::new(before.object);
     let first = Request { object: Arc::clone(&object), ..request.clone() };
@@ -62,10 +62,9 @@ fn answer_again(policies: &Policies, review: &Review) -> Option<Verdict> {
     let operations = patch_workload(policies, &first, update).map(|mutation| mutation.diff(&object));
     let mut patched = (*object).clone();
     json_patch::patch(&mut patched, &operations.unwrap_or_default()).ok()?;
-    let owned =
-        if review.operator.is_some() { resource::still_owned(&patched) } else { ownership::still_owned(&patched) };
+    let owned = resource::still_owned(ParsedMark::read(&patched).on(&patched), review.operator.is_some());
     let is_owned = before.keys.iter().all(|key| owned.entries.contains_key(key));
-    let keeps_pods = review.operator.is_none() && ownership::same_template(&patched, stored);
+    let keeps_pods = review.operator.is_none() && ownership::same_template(&patched, stored.object);
     // The mark in a copy is outdated from its first apply on, and must not cause a second rollout.
     if !keeps_pods && matches!(review.update, Some(Update::Unchanged(_))) {
         return None;
@@ -76,14 +75,14 @@ fn answer_again(policies: &Policies, review: &Review) -> Option<Verdict> {
 }
 
 /// Returns true for a copied manifest whose first apply made its directives the user's. Our own answer would have a receipt.
-fn is_taken_over_copy(stored: &Value, received: &Value) -> bool {
-    let (marked, claimed) = (Mark::of(stored), ownership::still_owned(received));
+fn is_taken_over_copy(stored: MarkedObject, received: MarkedObject) -> bool {
+    let claimed = &received.mark.owned;
     let is_taken_over = claimed.entries.iter().any(|(key, entry)| {
         entry.is_directive()
-            && marked.entries.get(key) == Some(&Entry::awaited())
-            && ownership::holds(stored, &claimed, key)
+            && stored.listed().entries.get(key) == Some(&Entry::awaited())
+            && ownership::holds(stored.object, claimed, key)
     });
-    is_taken_over && !has_receipt(stored, received)
+    is_taken_over && !has_receipt(stored.object, received.mark)
 }
 
 /// Decides the changes to a workload or an operator's resource; `None` if the fixes do not settle.
@@ -92,5 +91,5 @@ fn patch_workload<'p>(policies: &'p Policies, review: &Review, update: Option<Up
     let assessor = review.assessor(policies);
     let stored = assessor.stored.map(|stored| review.intent.before(stored));
     let assessor = Assessor { scope: Scope::Builtin, stored, ..assessor };
-    FieldChanges::new(&assessor, operator, &review.request.object).map(FieldChanges::into_mutation)
+    FieldChanges::new(&assessor, operator, review.received()).map(FieldChanges::into_mutation)
 }

@@ -40,7 +40,7 @@ impl Assessor<'_, '_> {
         }
         let parts = expand_parts(received, self.surroundings);
         let may_list = self.may_patch(received, &parts, ruleset::hides_annotations_from_pods);
-        let listed = self.stored.map_or(&[][..], |stored| list(stored, at));
+        let listed = self.stored_value().map_or(&[][..], |stored| list(stored, at));
         let mut hidden = None;
         for name in names {
             if listed.iter().any(|listed| listed == name) || (may_list && !self.is_in_template(operator, &parts, name))
@@ -53,14 +53,14 @@ impl Assessor<'_, '_> {
 
     /// Returns true if a resource lists one of the annotations that the stored one does not. That raises its generation.
     pub(super) fn lists_new_annotation(&self, operator: &dyn Operator, resource: &Value) -> bool {
-        let Some((stored, at)) = self.stored.zip(operator.ignored_annotations()) else { return false };
+        let Some((stored, at)) = self.stored_value().zip(operator.ignored_annotations()) else { return false };
         let lists = |object: &Value, name: &str| list(object, at).iter().any(|listed| listed == name);
         WITHOUT_RESTART.into_iter().any(|name| lists(resource, name) && !lists(stored, name))
     }
 
     /// Returns true if the Pods have an annotation: those of the stored resource, or of a workload that a new one takes over.
     fn is_in_template(&self, operator: &dyn Operator, parts: &[Part], name: &str) -> bool {
-        if let Some(stored) = self.stored {
+        if let Some(stored) = self.stored_value() {
             return copied_annotation(operator, stored, name).is_some();
         }
         let mut orphans = parts.iter().filter_map(|part| find_orphan(part, self.surroundings.inventory));
@@ -69,7 +69,7 @@ impl Assessor<'_, '_> {
 
     /// Warns of an update that changes one of Plimsoll's annotations in the Pod templates.
     pub(crate) fn warn_of_copied_annotations(&self, resource: &Value) -> Option<String> {
-        let (stored, old) = (self.stored?, self.old.first().filter(|old| old.expanded.is_some())?);
+        let (stored, old) = (self.stored_value()?, self.old.first().filter(|old| old.expanded.is_some())?);
         let object = ObjectRef::of(resource);
         let operator = operator_of(&object)?;
         let mut changed = Vec::from(WITHOUT_RESTART);

@@ -9,6 +9,7 @@ use crate::engine::request::intent::is_opted_out;
 use crate::kubernetes::capacity::bytes;
 use crate::kubernetes::{Snapshot, json};
 use crate::operators::{CONTAINER, Component, Field, Operator, expand, operator_of, same_meaning};
+use crate::patch::ownership::MarkedObject;
 use crate::patch::ownership::report::lowest_limit;
 use crate::patch::resource::{Draft, Marked, has_original, holds};
 use crate::patch::{Entry, Mark};
@@ -32,8 +33,9 @@ pub(crate) struct Carried {
 }
 
 impl Carried {
-    pub(crate) fn new(operator: &'static dyn Operator, stored: Option<&Value>, received: &Value) -> Self {
-        let mut before = Marked::of(stored.unwrap_or(received));
+    pub(crate) fn new(operator: &'static dyn Operator, stored: Option<MarkedObject>, received: MarkedObject) -> Self {
+        let mut before = Marked::from_parsed(stored.unwrap_or(received));
+        let (stored, received) = (stored.map(|stored| stored.object), received.object);
         if stored.is_none() {
             before.waiting.clear();
         }

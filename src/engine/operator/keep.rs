@@ -41,7 +41,7 @@ pub(super) fn keep_default_limits(assessor: &Assessor, draft: &mut Draft, releas
         let owned = OwnedMemory {
             limit: released.get(limit),
             request: staying.or(returning),
-            had_limit: assessor.stored.is_some_and(|stored| limit.get(stored).is_some()),
+            had_limit: assessor.stored_value().is_some_and(|stored| limit.get(stored).is_some()),
             keeps_request: staying.is_some() || (returning.is_some() && !is_enforced),
         };
         let inventory = assessor.surroundings.inventory;

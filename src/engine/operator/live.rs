@@ -36,9 +36,10 @@ impl Assessor<'_, '_> {
         }
         let bounded = match write.maxmemory() {
             Some(_) => self.bound_maxmemory(&write, resource, one.policy.derivation, marked),
-            None => {
-                self.stored.filter(|old| write.field.get(old).as_ref() == Some(&write.value)).map(|_| write.clone())
-            }
+            None => self
+                .stored_value()
+                .filter(|old| write.field.get(old).as_ref() == Some(&write.value))
+                .map(|_| write.clone()),
         };
         let Some(bounded) = bounded.filter(|bounded| write.field.get(resource.object).as_ref() != Some(&bounded.value))
         else {
@@ -79,7 +80,7 @@ impl Assessor<'_, '_> {
 
     /// Warns of a maxmemory that reaches the old Pods at once, and that their limit can't hold.
     pub(crate) fn warn_of_early_raise(&self, resource: &Value) -> Option<String> {
-        let stored = self.stored?;
+        let stored = self.stored_value()?;
         for old in self.old {
             let Some(memory) = old.server().map(|server| &server.memory) else { continue };
             let fields = old.directive_fields(resource, MAXMEMORY);
@@ -109,7 +110,7 @@ impl Assessor<'_, '_> {
         let Some(stored) = self.stored else { return Vec::new() };
         let mut lookups = Vec::new();
         for (field, entry) in marked.owned.iter().filter(|(field, _)| field.is_live() && field.name() == MAXMEMORY) {
-            let readers = find_readers(stored, self.old, field);
+            let readers = find_readers(stored.object, self.old, field);
             if lowest_limit(&readers) > entry.limit_bytes() || earlier_maxmemory::read(stored, field).is_some() {
                 lookups.extend(readers.iter().flat_map(|(_, part)| part.children()).map(Lookup::Object));
             }
@@ -119,7 +120,7 @@ impl Assessor<'_, '_> {
 
     /// Returns true if an update lowers the memory limit under which a field's directive runs.
     pub(super) fn lowers_limit(&self, resource: Resource, field: &Field) -> bool {
-        let before = self.stored.and_then(|stored| lowest_limit(&find_readers(stored, self.old, field)));
+        let before = self.stored_value().and_then(|stored| lowest_limit(&find_readers(stored, self.old, field)));
         lowest_limit(&find_readers(resource.object, resource.parts, field))
             .is_some_and(|now| before.is_none_or(|before| now < before))
     }
@@ -127,7 +128,7 @@ impl Assessor<'_, '_> {
     /// Returns the maxmemory nearest to `write` that is safe for running servers; `None` if they have none.
     fn bound_maxmemory(&self, write: &Write, new: Resource, derivation: Derivation, marked: &Marked) -> Option<Write> {
         let (field, wanted) = (&write.field, write.maxmemory()?);
-        let old = find_readers(self.stored?, self.old, field);
+        let old = find_readers(self.stored_value()?, self.old, field);
         let bounds: Option<Vec<u64>> =
             old.iter().map(|(_, part)| Some(bound_of(Some(&part.model), &part.server()?.name)?.0)).collect();
         let running = bounds?.into_iter().max()?;
@@ -165,16 +166,18 @@ impl Assessor<'_, '_> {
         if wanted > earlier || (wanted < running && wanted != earlier) {
             return None;
         }
-        let old = find_readers(stored, self.old, &write.field);
+        let old = find_readers(stored.object, self.old, &write.field);
         // The stored limit says nothing of the Pods that a raise has not replaced yet.
-        let lags =
-            Marked::of(stored).owned.get(&write.field).is_some_and(|entry| lowest_limit(&old) > entry.limit_bytes());
+        let lags = Marked::from_parsed(stored)
+            .owned
+            .get(&write.field)
+            .is_some_and(|entry| lowest_limit(&old) > entry.limit_bytes());
         if write.field.is_live() && lags && old.iter().any(|(_, part)| self.has_older_pods(part)) {
             return None;
         }
         let most = lowest_limit(&old).map_or(wanted, most_data_under).max(running);
         if write.field.is_live() && wanted > most && old.iter().all(|(_, part)| self.serves_under_stored_limit(part)) {
-            return Some(hold_at(most, &write.field, &Marked::of(stored)));
+            return Some(hold_at(most, &write.field, &Marked::from_parsed(stored)));
         }
         Some(write.clone())
     }

@@ -14,6 +14,7 @@ use crate::kubernetes::capacity::{bytes, count_updated};
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Seen};
 use crate::operators::Field;
 use crate::patch;
+use crate::patch::ownership::ParsedMark;
 use crate::patch::ownership::REQUEST;
 
 /// An inventory whose list of StatefulSets also holds the components that do not exist yet.
@@ -75,7 +76,7 @@ impl Assessor<'_, '_> {
     /// Returns the memory field that a fix raises above what is stored.
     fn raised_amount(&self, one: &Assessment) -> Option<Field> {
         let write = one.writes.first().filter(|write| write.field.name().starts_with("resources."))?;
-        let stored = self.stored.and_then(|stored| bytes(&write.field.get(stored)?));
+        let stored = self.stored_value().and_then(|stored| bytes(&write.field.get(stored)?));
         (bytes(&write.value) > stored).then(|| write.field.clone())
     }
 
@@ -106,7 +107,9 @@ impl Assessor<'_, '_> {
                 json!({"updatedReplicas": children.iter().map(|child| count_updated(child)).sum::<u64>()});
             stored
         });
-        let assessor = Assessor { surroundings: self.surroundings.with(&inventory), stored: stored.as_ref(), ..*self };
+        let no_mark = ParsedMark::default();
+        let stored = stored.as_ref().map(|stored| no_mark.on(stored));
+        let assessor = Assessor { surroundings: self.surroundings.with(&inventory), stored, ..*self };
         let mut one = one.clone();
         assessor.check_room(std::slice::from_mut(&mut one), &object, &part.model);
         one.no_room().map(str::to_owned)

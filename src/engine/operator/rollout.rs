@@ -17,7 +17,7 @@ use crate::kubernetes::Pointer;
 use crate::operators::{Field, Operator, same_meaning};
 use crate::patch;
 use crate::patch::first_limits::{self, FirstLimits};
-use crate::patch::ownership::LIMIT;
+use crate::patch::ownership::{LIMIT, MarkContent, MarkedObject};
 use crate::patch::resource::{Draft, Entries, Marked, exposes_mark, hide_mark, holds, order_hidden_annotations};
 use crate::patch::stages::{by_stage, settle, stage_of};
 use crate::rules::{SettingGroup, ruleset, settings_of};
@@ -28,6 +28,8 @@ pub(crate) struct FieldChanges<'p> {
     object: Value,
     /// The mark before.
     before: Marked,
+    /// The mark of `object`.
+    after: Marked,
     /// The findings that were fixed, also by a value that was owned before.
     pub(crate) applied: Vec<Assessment<'p>>,
     /// The findings that are left on a resource that restarts Pods.
@@ -36,15 +38,19 @@ pub(crate) struct FieldChanges<'p> {
 
 impl<'p> FieldChanges<'p> {
     /// Computes the resource to store; `None` if the fixes do not settle.
-    pub(crate) fn new(assessor: &Assessor<'p, '_>, operator: &'static dyn Operator, received: &Value) -> Option<Self> {
-        let hidden = assessor.hide_annotations(operator, received);
-        let received = hidden.as_ref().unwrap_or(received);
+    pub(crate) fn new(
+        assessor: &Assessor<'p, '_>,
+        operator: &'static dyn Operator,
+        received: MarkedObject,
+    ) -> Option<Self> {
+        let hidden = assessor.hide_annotations(operator, received.object);
+        let received = received.mark.on(hidden.as_ref().unwrap_or(received.object));
         let mut carried = Carried::new(operator, assessor.stored, received);
         let before = carried.before.clone();
         let assessor = Assessor { owned: Owned::InFields(&before), ..*assessor };
         let (mut applied, mut left) = (Vec::new(), Vec::new());
         if carried.may_be_fixed() {
-            let released = release(&assessor, &mut carried, received);
+            let released = release(&assessor, &mut carried, received.object);
             let mut limits = list_open_limits(&carried.draft, &released);
             limits.retain(|limit| carried.may_change(limit) && (assessor.stored.is_some() || assessor.is_new()));
             keep_default_limits(&assessor, &mut carried.draft, &released, &limits);
@@ -53,31 +59,37 @@ impl<'p> FieldChanges<'p> {
             if let Some(stored) = assessor.stored
                 && carried.rolling.is_empty()
             {
-                keep_reopened(&mut carried.draft, &released, stored);
+                keep_reopened(&mut carried.draft, &released, stored.object);
             }
         }
-        let mut object = carried.draft.into_marked();
+        let mut object = carried.draft.object;
+        let mut mark = MarkContent { listed: carried.draft.marked.to_mark(), ..received.mark.content.clone() };
+        let after = Marked::new(&object, &mark.listed);
         if let Some(stored) = assessor.stored {
-            patch::earlier_maxmemory::record(stored, &mut object);
+            mark.record = patch::earlier_maxmemory::record_after_update(stored, &after);
         }
         if operator.raises_generation() {
-            let is_patched = !carried.rolling.is_empty() || assessor.lists_new_annotation(operator, received);
-            let limits = find_first_limits(&assessor, &object, is_patched);
-            first_limits::write(&mut object, limits.as_ref());
+            let is_patched = !carried.rolling.is_empty() || assessor.lists_new_annotation(operator, received.object);
+            first_limits::write(&mut mark, find_first_limits(&assessor, &object, is_patched).as_ref());
+        }
+        if mark != received.mark.content {
+            mark.write(&mut object);
         }
         // Hiding a mark that the Pods already carry would restart them.
-        if !carried.rolling.is_empty() || !assessor.stored.is_some_and(|stored| exposes_mark(operator, stored)) {
+        if !carried.rolling.is_empty() || !assessor.stored_value().is_some_and(|stored| exposes_mark(operator, stored))
+        {
             hide_mark(operator, &mut object);
         }
-        if let Some(stored) = assessor.stored.filter(|_| hidden.is_some()) {
+        if let Some(stored) = assessor.stored_value()
+            && hidden.is_some()
+        {
             order_hidden_annotations(operator, stored, &mut object);
         }
-        Some(Self { object, before, applied, left })
+        Some(Self { object, before, after, applied, left })
     }
 
     /// Keeps the fixes that are news, once for each field: they write another value than was owned, or replace another.
     pub(crate) fn into_mutation(self) -> Mutation<'p> {
-        let owned = Marked::of(&self.object).owned;
         let mut warnings = Vec::new();
         for hold in self.applied.iter().flat_map(|one| &one.holds) {
             if let Hold::KeptLower(warning) = hold {
@@ -87,7 +99,7 @@ impl<'p> FieldChanges<'p> {
         let mut fixed: Vec<Assessment> = Vec::new();
         for one in self.applied {
             let is_known = one.writes.iter().all(|write| {
-                restores(write, &self.before.owned, &owned)
+                restores(write, &self.before.owned, &self.after.owned)
                     || fixed
                         .iter()
                         .any(|other| other.violation.rule == one.violation.rule && other.writes_to(&write.field))
@@ -109,8 +121,8 @@ fn find_first_limits(assessor: &Assessor, object: &Value, is_patched: bool) -> O
         let parts = if assessor.is_new() { expand_parts(object, assessor.surroundings) } else { Vec::new() };
         return assessor.may_patch(object, &parts, ruleset::records_first_limits).then(|| FirstLimits::of_new(object));
     };
-    let limits = FirstLimits::of(stored).filter(|_| !is_opted_out(object))?;
-    if is_patched { limits.after_update(stored, object) } else { Some(limits) }
+    let limits = FirstLimits::of(&stored.mark.content).filter(|_| !is_opted_out(object))?;
+    if is_patched { limits.after_update(stored.object, object) } else { Some(limits) }
 }
 
 /// Returns true if a write only puts back what was owned before, over the same value of the user's.

@@ -4,13 +4,14 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use super::marks::RequestMarks;
 use super::sender::{Sender, read_last_applied};
 use crate::engine::verdict::Request;
 use crate::kubernetes::capacity::bytes;
 use crate::kubernetes::field;
 use crate::operators::{Field, operator_of};
 use crate::patch::ownership::owned::value_of;
-use crate::patch::ownership::{self, REQUEST, Update};
+use crate::patch::ownership::{self, MarkContent, MarkedObject, ParsedMark, REQUEST, Update};
 use crate::patch::{Entry, Mark, resource};
 
 /// The annotation by which the owner of a workload gives Plimsoll's values back, with the value `true`.
@@ -32,35 +33,35 @@ pub(crate) struct Intent {
     pub(crate) opts_out: bool,
     /// True if it lowers an owned request, and not merely by bringing the old manifest again.
     pub(crate) lowers_request: bool,
-    /// The stored object with a mark that no longer claims what the user has written since; `None` if that is nothing.
-    taken_over: Option<Arc<Value>>,
+    /// The stored mark without the values that the user has written since; `None` if there are no such values.
+    taken_over: Option<Arc<ParsedMark>>,
     /// The user's manifest, by each source that shows it.
     manifests: Arc<[Value]>,
 }
 
 impl Intent {
-    pub(crate) fn read(request: &Request, sender: Option<&Sender>) -> Self {
-        Self::read_with(request, sender, None)
+    pub(crate) fn read(request: &Request, marks: &RequestMarks, sender: Option<&Sender>) -> Self {
+        Self::read_with(request, marks, sender, None)
     }
 
     /// Reads an update of a workload with a plan. `manifest` is its object, if all of that is the user's.
-    pub(crate) fn read_planned(request: &Request, manifest: Option<Value>) -> Self {
-        Self { is_planned: true, ..Self::read_with(request, None, manifest) }
+    pub(crate) fn read_planned(request: &Request, marks: &RequestMarks, manifest: Option<Value>) -> Self {
+        Self { is_planned: true, ..Self::read_with(request, marks, None, manifest) }
     }
 
-    fn read_with(request: &Request, sender: Option<&Sender>, manifest: Option<Value>) -> Self {
-        let Some(stored) = request.old.as_deref() else { return Self::default() };
+    fn read_with(request: &Request, marks: &RequestMarks, sender: Option<&Sender>, manifest: Option<Value>) -> Self {
+        let Some(stored) = marks.stored(request) else { return Self::default() };
         let (received, is_resource) = (&*request.object, operator_of(&request.target).is_some());
-        let owned = if is_resource { resource::still_owned(stored) } else { ownership::still_owned(stored) };
-        let (mut mark, brought) = (Mark::of(stored), Mark::of(received));
+        let owned = resource::still_owned(stored, is_resource);
+        let (mut mark, brought) = (stored.listed().clone(), marks.received(request).listed());
         if owned.entries.is_empty() && mark.entries.is_empty() {
             return Self::default();
         }
         let is_edit = sender.is_some_and(|sender| sender.edits(request));
-        let opts_out = is_opted_out(received) && !is_opted_out(stored);
+        let opts_out = is_opted_out(received) && !is_opted_out(stored.object);
         let mut manifests: Vec<Value> = read_last_applied(received).into_iter().chain(manifest).collect();
         if !is_resource {
-            manifests.extend(sender.and_then(|sender| sender.manifest(request, opts_out)));
+            manifests.extend(sender.and_then(|sender| sender.manifest(stored, marks.received(request), opts_out)));
         }
         let mut is_taken_over = !is_resource && forget_written(&mut mark, &owned, &manifests);
         if owned.entries.is_empty() && !is_taken_over {
@@ -95,9 +96,8 @@ impl Intent {
             }
         }
         let taken_over = is_taken_over.then(|| {
-            let mut stored = stored.clone();
-            mark.write(&mut stored);
-            Arc::new(stored)
+            let content = MarkContent { listed: mark, ..stored.mark.content.clone() };
+            Arc::new(ParsedMark::new(stored.object, content))
         });
         Self { is_edit, is_planned: false, opts_out, lowers_request, taken_over, manifests: manifests.into() }
     }
@@ -114,19 +114,21 @@ impl Intent {
     }
 
     /// Returns the stored object with the mark that holds for this update.
-    pub(crate) fn before<'a>(&'a self, stored: &'a Value) -> &'a Value {
-        self.taken_over.as_deref().unwrap_or(stored)
+    pub(crate) fn before<'a>(&'a self, stored: MarkedObject<'a>) -> MarkedObject<'a> {
+        self.taken_over.as_ref().map_or(stored, |mark| mark.on(stored.object))
     }
 
     /// Tells a rollout from an update that leaves the Pod template alone.
-    pub(crate) fn update(&self, stored: &Value, received: &Value) -> Update {
+    pub(crate) fn update(&self, stored: MarkedObject, received: MarkedObject) -> Update {
+        let stored = self.before(stored);
         if self.may_roll_out() {
-            return Update::Rollout(ownership::begin_update(self.before(stored), received));
+            return Update::Rollout(ownership::begin_update(stored.mark, received.object));
         }
-        match ownership::update(self.before(stored), received) {
+        match ownership::classify_update(stored, received) {
             // Values that move from a plan into the Pod template restart the Pods in any order.
-            Update::Rollout(rollout) if !self.is_planned => ownership::order::keep_order(self.before(stored), received)
-                .map_or(Update::Rollout(rollout), Update::Unchanged),
+            Update::Rollout(rollout) if !self.is_planned => {
+                ownership::order::keep_order(stored, received).map_or(Update::Rollout(rollout), Update::Unchanged)
+            }
             update => update,
         }
     }

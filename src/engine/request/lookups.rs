@@ -15,7 +15,6 @@ use crate::engine::operator::carry::Carried;
 use crate::engine::resource::{Part, expand_parts, find_part};
 use crate::engine::verdict::Hook;
 use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen};
-use crate::patch::Mark;
 use crate::patch::ownership::Update;
 use crate::patch::resource::{Marked, take_out_resubmitted};
 use crate::policy::{Mode, Policies, Policy, Target};
@@ -54,7 +53,8 @@ impl Review<'_> {
         }
         let mut references = self.new.first()?.model.references.iter();
         let lookup = references.find(|lookup| lookup.kind() == Some(&Kind::SERVICE))?.clone();
-        let needs = LookupNeeds::of_hook(Hook::Validate, policies, self.policy(policies)?, self.request);
+        let needs =
+            LookupNeeds::of_hook(Hook::Validate, policies, self.policy(policies)?, self.request, self.received());
         (needs.include(&lookup) && matches!(self.surroundings.look(&lookup), Seen::Unknown(_))).then_some(lookup)
     }
 
@@ -65,16 +65,16 @@ impl Review<'_> {
             return false;
         }
         let Some(operator) = self.operator else { return true };
-        let stored = request.old.as_deref();
+        let (stored, received) = (self.marks.stored(request), self.received());
         // The API server may ask again with our own patch, which is then made anew.
-        Carried::new(operator, stored, &request.object).may_be_fixed()
-            || stored.is_some_and(|stored| take_out_resubmitted(operator, &request.object, stored).is_some())
+        Carried::new(operator, stored, received).may_be_fixed()
+            || stored.is_some_and(|stored| take_out_resubmitted(operator, received, stored).is_some())
     }
 
     fn component_lookups(&self, policies: &Policies, part: &Part, wanted: &mut BTreeSet<Lookup>) {
         let (inventory, request) = (self.surroundings.inventory, request_for(part, self.request));
         let policy = part.policy(policies, &self.request.object);
-        let mut needs = LookupNeeds::of_hook(self.hook, policies, policy, self.request);
+        let mut needs = LookupNeeds::of_hook(self.hook, policies, policy, self.request, self.received());
         match self.hook {
             Hook::Mutate => wanted.extend(self.owners.iter().cloned().map(Lookup::Object).chain(resize_lookup(self))),
             Hook::Validate => wanted.extend(shortage_lookup(self.kind, self.request)),
@@ -119,15 +119,15 @@ impl Review<'_> {
             wanted.insert(Lookup::Object(request.target.clone())); // It may have outlived an earlier resource.
         }
         if !matches!(self.update, Some(Update::Unchanged(_))) && needs::fixes_amounts(policy) {
-            wanted.extend(capacity_lookups(self.hook, &request, &part.model, inventory));
+            wanted.extend(capacity_lookups(self, &request, &part.model));
             wanted.extend(scheduling_lookups(policies, self, part));
         }
     }
 
     /// Returns true if the object may roll out with an owned limit from a default. Its model then names no LimitRange.
     fn may_need_default_limit(&self) -> bool {
-        let mut objects = self.past.object.iter().chain([&self.request.object]);
-        !matches!(self.update, Some(Update::Unchanged(_))) && objects.any(|it| Mark::of(it).has_default_limit())
+        let mut objects = self.stored().into_iter().chain([self.received()]);
+        !matches!(self.update, Some(Update::Unchanged(_))) && objects.any(|object| object.listed().has_default_limit())
     }
 
     fn has_open_server(&self, part: &Part) -> bool {
@@ -139,8 +139,8 @@ impl Review<'_> {
     /// Adds the look-ups for the owned fields of an operator's resource.
     fn field_lookups(&self, policies: &Policies, wanted: &mut BTreeSet<Lookup>) {
         let request = self.request;
-        let (marked, brought) =
-            (Marked::of(request.old.as_ref().unwrap_or(&request.object)), Marked::of(&request.object));
+        let marked = Marked::from_parsed(self.marks.stored(request).unwrap_or(self.received()));
+        let brought = Marked::from_parsed(self.received());
         // An owned amount is taken out and fixed again, so the components as received don't tell what is raised.
         if marked.owned.keys().chain(brought.owned.keys()).any(|field| field.name().starts_with("resources.")) {
             wanted.extend(namespace_lookups(&request.target.namespace, self.surroundings.inventory));
@@ -161,7 +161,7 @@ impl Review<'_> {
         wanted.extend(related::workload_lookups(&self.request.target.namespace));
         for RelatedWorkload { workload, object } in &self.related {
             let policy = policies.of(&Target::workload(workload, object));
-            let needs = LookupNeeds::of_hook(self.hook, policies, policy, self.request);
+            let needs = LookupNeeds::of_hook(self.hook, policies, policy, self.request, self.received());
             wanted.extend(workload.references.iter().filter(|lookup| needs.include(lookup)).cloned());
         }
         if self.hook == Hook::Mutate {

@@ -6,6 +6,7 @@ pub(super) mod intent;
 pub(super) mod kind;
 mod lookups;
 pub(super) mod maker;
+pub(super) mod marks;
 pub(super) mod needs;
 pub(super) mod options;
 pub(super) mod past;

@@ -4,7 +4,8 @@ use super::brought_back::is_restored_pod;
 use super::kind::RequestKind;
 use crate::engine::verdict::{Hook, Operation, Request};
 use crate::kubernetes::{Kind, KindRole, Lookup};
-use crate::patch::{self, ownership};
+use crate::patch;
+use crate::patch::ownership::MarkedObject;
 use crate::policy::{Action, Mode, Policies, Policy, Replaces, custom_rules};
 use crate::rules::{self, Door, FixSafety, SettingGroup, ruleset, settings_of};
 use crate::workload;
@@ -27,10 +28,16 @@ pub(crate) struct LookupNeeds {
 
 impl LookupNeeds {
     /// What a hook needs under a policy for a workload, or for one that the object under review belongs to.
-    pub(crate) fn of_hook(hook: Hook, policies: &Policies, policy: &Policy, request: &Request) -> Self {
+    pub(crate) fn of_hook(
+        hook: Hook,
+        policies: &Policies,
+        policy: &Policy,
+        request: &Request,
+        received: MarkedObject,
+    ) -> Self {
         match hook {
             Hook::Mutate => {
-                let mut needs = Self::of_fixes(policy, request);
+                let mut needs = Self::of_fixes(policy, received);
                 if judges_at_mutation(policy) {
                     needs.add_denials(policy);
                 }
@@ -48,7 +55,7 @@ impl LookupNeeds {
     }
 
     /// For a mutation: what the fixes need that may be applied.
-    fn of_fixes(policy: &Policy, request: &Request) -> Self {
+    fn of_fixes(policy: &Policy, received: MarkedObject) -> Self {
         let mut needs = Self::default();
         for setting in policy.fixing() {
             // Pods that run are not rolled out by any fix.
@@ -57,7 +64,7 @@ impl LookupNeeds {
             needs.kinds.extend(setting.info.needs);
         }
         // A mark's claims count only on a new workload.
-        needs.claims = needs.claims || !ownership::still_owned(&request.object).entries.is_empty();
+        needs.claims = needs.claims || !received.mark.owned.entries.is_empty();
         needs
     }
 

@@ -6,6 +6,7 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use super::intent::Intent;
+use super::marks::RequestMarks;
 use super::past::Past;
 use crate::engine::findings::evaluate::Scope;
 use crate::patch::ownership::Update;
@@ -44,6 +45,7 @@ pub(crate) struct CachedReads<'a> {
     pub(crate) candidates: Option<&'a [Arc<Value>]>,
     /// For a mutation, the effect of the update on the owned values.
     pub(crate) update: Option<Update>,
+    pub(crate) marks: Option<RequestMarks>,
     pub(crate) intent: Option<Intent>,
     /// The model of a plain workload.
     pub(crate) model: Option<&'a Arc<Workload>>,

@@ -8,18 +8,18 @@ use serde_json::Value;
 use super::intent::Intent;
 use super::kind::RequestKind;
 use super::maker::{Maker, as_its_maker_leaves_it};
+use super::marks::RequestMarks;
 use super::options::{CachedReads, PriorSource, ReviewOptions};
 use super::past::{Past, find_last_run, has_orphan, has_pending_pod, request_for};
 use super::related::{self, RelatedWorkload};
 use super::sentinels::OtherWorkloads;
-use crate::engine::assess::assessor::{Assessor, Compared, LastRun, Room};
+use crate::engine::assess::assessor::{Assessor, Compared, LastRun, Owned, Room};
 use crate::engine::findings::evaluate::Scope;
 use crate::engine::resource::{Part, Resource, expand_parts};
 use crate::engine::verdict::{Hook, Operation, Request};
 use crate::kubernetes::{Lookup, ObjectRef, is_being_deleted, json};
 use crate::operators::{Operator, operator_of, same_meaning};
-use crate::patch::Mark;
-use crate::patch::ownership::Update;
+use crate::patch::ownership::{MarkedObject, ParsedMark, Update};
 use crate::patch::resource::Marked;
 use crate::policy::{Policies, Policy, Target, WriteTo};
 use crate::rules::{Lifecycle, ruleset};
@@ -48,6 +48,9 @@ pub(crate) struct Review<'a> {
     pub(crate) owners: Vec<ObjectRef>,
     /// What was there before.
     pub(crate) past: Past,
+    pub(crate) marks: RequestMarks,
+    /// The mark of the object in `past`. After a create over running Pods, that object is not one of the request's.
+    pub(crate) prior_mark: Option<Arc<ParsedMark>>,
     /// The time of the request; `None` if the door passes none.
     pub(crate) now: Option<Timestamp>,
     /// For a mutation, what an update does to owned values.
@@ -124,15 +127,23 @@ impl<'a> Review<'a> {
     ) -> Self {
         let kind = RequestKind::of(request);
         let operator = operator_of(&request.target);
-        let intent = cached.intent.unwrap_or_else(|| Intent::read(request, None));
+        let marks = cached.marks.unwrap_or_else(|| RequestMarks::read(request));
+        let intent = cached.intent.unwrap_or_else(|| Intent::read(request, &marks, None));
         let past = match operator {
             _ if matches!(options.prior, PriorSource::NewWorkload) => Past::nothing(),
             Some(_) if request.operation == Operation::Create => Past::nothing(), // Its components tell.
             _ => Past::read(request, surroundings.inventory, options.now),
         };
-        let update = match (cached.update, &past.object) {
-            (None, Some(old)) if hook == Hook::Mutate && kind == RequestKind::Workload && operator.is_none() => {
-                Some(intent.update(old, &request.object))
+        let prior_mark = match (&past.object, request.operation) {
+            (None, _) => None,
+            (Some(_), Operation::Update) => marks.stored.clone(),
+            (Some(object), _) => Some(Arc::new(ParsedMark::read(object))),
+        };
+        let update = match (cached.update, past.object.as_ref().zip(prior_mark.as_ref())) {
+            (None, Some((old, mark)))
+                if hook == Hook::Mutate && kind == RequestKind::Workload && operator.is_none() =>
+            {
+                Some(intent.update(mark.on(old), marks.received(request)))
             }
             (known, _) => known,
         };
@@ -151,6 +162,8 @@ impl<'a> Review<'a> {
             has_unread: kind.is_judged_by_workloads(),
             owners: Vec::new(),
             past,
+            marks,
+            prior_mark,
             now: options.now,
             update,
             intent,
@@ -184,12 +197,21 @@ impl<'a> Review<'a> {
         !self.undecided.is_empty()
     }
 
+    /// Returns the object under review with its mark.
+    pub(crate) fn received(&self) -> MarkedObject<'_> {
+        self.marks.received(self.request)
+    }
+
+    /// Returns the prior object with its mark: the stored one, or for a create the one whose Pods still run.
+    pub(crate) fn stored(&self) -> Option<MarkedObject<'_>> {
+        Some(self.prior_mark.as_ref()?.on(self.past.object.as_ref()?))
+    }
+
     /// Whether the mark of the stored object names any value. A new resource of an operator may bring its own.
     pub(crate) fn has_owned_values(&self) -> bool {
-        let stored = self.past.object.as_deref();
         match self.operator {
-            Some(_) => !Marked::of(stored.unwrap_or(&self.request.object)).owned.is_empty(),
-            None => stored.is_some_and(|stored| !Mark::of(stored).entries.is_empty()),
+            Some(_) => !Marked::from_parsed(self.stored().unwrap_or(self.received())).owned.is_empty(),
+            None => self.stored().is_some_and(|stored| !stored.listed().entries.is_empty()),
         }
     }
 
@@ -210,9 +232,9 @@ impl<'a> Review<'a> {
     }
 
     /// Returns the object before and its model, if it has a Pod template: only there a mark records rollouts.
-    pub(crate) fn old_template(&self) -> Option<(&Arc<Value>, &Workload)> {
+    pub(crate) fn old_template(&self) -> Option<(MarkedObject<'_>, &Workload)> {
         let old = self.old.first().filter(|old| old.expanded.is_none())?;
-        Some((self.past.object.as_ref()?, &old.model))
+        Some((self.stored()?, &old.model))
     }
 
     /// Returns the assessor of the object under review.
@@ -224,7 +246,8 @@ impl<'a> Review<'a> {
             scope: self.scope,
             lifecycle: self.past.lifecycle,
             leftover: self.past.leftover.as_deref(),
-            stored: self.past.object.as_deref(),
+            stored: self.stored(),
+            owned: Owned::Listed(self.received().listed()),
             old: &self.old,
             compared: if self.request.old.is_some() { Compared::Stored } else { Compared::Nothing },
             keeps_requests: is_applied,

@@ -8,7 +8,7 @@ use serde_json::{Map, Value, json};
 use crate::engine::verdict::Request;
 use crate::kubernetes::{field, parse_object, text, tree_bytes};
 use crate::patch::MARK_ANNOTATION;
-use crate::patch::ownership::{self, Update, same_template};
+use crate::patch::ownership::{MarkedObject, Update, classify_update, mark_text, same_template};
 
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 /// The field managers of the commands that change a stored object, and send no manifest.
@@ -40,7 +40,7 @@ impl Sender {
 
     /// Returns true if a person changes the stored object, as opposed to applying a manifest again.
     pub(crate) fn edits(&self, request: &Request) -> bool {
-        EDITORS.contains(&self.manager.as_str()) && mark_of(&request.object).is_some()
+        EDITORS.contains(&self.manager.as_str()) && mark_text(&request.object).is_some()
     }
 
     /// Returns the part of a Pod template's workload that comes from the sender's manifest.
@@ -48,28 +48,27 @@ impl Sender {
     /// When the API server asks a second time, Plimsoll's own patch is in the sender's fields. So this holds only for a
     /// rollout whose mark is still the stored one. An update that only lacks owned values is none: another webhook may
     /// have just replaced one of them.
-    pub(crate) fn manifest(&self, request: &Request, opts_out: bool) -> Option<Value> {
-        let (stored, received) = (request.old.as_deref()?, &*request.object);
-        if same_template(stored, received) {
+    pub(crate) fn manifest(&self, stored: MarkedObject, received: MarkedObject, opts_out: bool) -> Option<Value> {
+        let object = received.object;
+        if same_template(stored.object, object) {
             return None;
         }
-        if mark_of(received).is_none() && self.manager == "kubectl-replace" {
-            return Some(received.clone());
+        if !received.has_mark() && self.manager == "kubectl-replace" {
+            return Some(object.clone());
         }
         // Helm 3 resets each field of its manifest, but only in built-in kinds.
-        let sends_all =
-            self.is_apply || (self.manager.starts_with("helm") && text(received, "/apiVersion") == "apps/v1");
-        if !sends_all || mark_of(received).is_some_and(|mark| Some(mark) != mark_of(stored)) {
+        let sends_all = self.is_apply || (self.manager.starts_with("helm") && text(object, "/apiVersion") == "apps/v1");
+        if !sends_all || (received.has_mark() && mark_text(object) != mark_text(stored.object)) {
             return None;
         }
         // A manifest with a mark is a copy of a stored object, and the values in it are still Plimsoll's.
         if self.fields["f:metadata"]["f:annotations"].get(format!("f:{MARK_ANNOTATION}")).is_some() {
             return None;
         }
-        if !opts_out && matches!(ownership::update(stored, received), Update::Unchanged(_)) {
+        if !opts_out && matches!(classify_update(stored, received), Update::Unchanged(_)) {
             return None;
         }
-        Some(json!({"kind": received["kind"], "spec": select(&received["spec"], &self.fields["f:spec"])?}))
+        Some(json!({"kind": object["kind"], "spec": select(&object["spec"], &self.fields["f:spec"])?}))
     }
 }
 
@@ -79,11 +78,7 @@ pub(crate) fn read_last_applied(object: &Value) -> Option<Value> {
     if tree_bytes(text) > Sender::MAX_TREE_BYTES {
         return None;
     }
-    parse_object(text).ok().filter(|manifest| mark_of(manifest).is_none())
-}
-
-fn mark_of(object: &Value) -> Option<&str> {
-    field(object, "/metadata/annotations", MARK_ANNOTATION)
+    parse_object(text).ok().filter(|manifest| mark_text(manifest).is_none())
 }
 
 /// Copies the parts of a value that a `fieldsV1` tree names.

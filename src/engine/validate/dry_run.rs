@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::action::action_without_fix;
 use crate::engine::assess::assessment::Assessment;
-use crate::engine::assess::assessor::{Assessor, Room};
+use crate::engine::assess::assessor::{Assessor, Owned, Room};
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
 use crate::engine::request::sentinels::OtherWorkloads;
@@ -26,6 +26,8 @@ pub(super) fn defer_denials(policies: &Policies, review: &Review, judged: &mut [
     let hidden = hide_objects(review);
     let assessor = Assessor {
         surroundings: review.surroundings.with(&hidden),
+        // The workloads around a ConfigMap have their own marks.
+        owned: Owned::AsMarked,
         keeps_requests: false,
         room: Room::Unchecked,
         ..review.assessor(policies)

@@ -1,7 +1,5 @@
 //! The cost of an update that lowers a maxmemory, whoever wrote it.
 
-use serde_json::Value;
-
 use super::ratchet::part_at_last_rollout;
 use crate::engine::message::warning::{name_object, pack_list};
 use crate::engine::mutate::bounds::bound_of;
@@ -10,6 +8,7 @@ use crate::engine::request::review::Review;
 use crate::engine::resource::{Part, find_part};
 use crate::kubernetes::shell_word;
 use crate::patch::ownership;
+use crate::patch::ownership::ParsedMark;
 use crate::policy::{Action, Policies};
 use crate::rules::maxmemory::size;
 use crate::workload::{Container, Fact};
@@ -18,10 +17,10 @@ use crate::workload::{Container, Fact};
 pub(super) fn warn_of_lower_maxmemory(policies: &Policies, review: &Review) -> Vec<String> {
     let request = review.request;
     let mut warnings = Vec::new();
-    let (Some(stored), Some(policy)) = (review.past.object.as_deref(), review.policy(policies)) else {
+    let (Some(stored), Some(policy)) = (review.stored(), review.policy(policies)) else {
         return warnings;
     };
-    let may_fall = review.operator.is_some() || !ownership::same_template(stored, &request.object);
+    let may_fall = review.operator.is_some() || !ownership::same_template(stored.object, &request.object);
     if review.kind != RequestKind::Workload || !may_fall || policies.mode(policy).cap() < Action::Warn {
         return warnings;
     }
@@ -30,8 +29,8 @@ pub(super) fn warn_of_lower_maxmemory(policies: &Policies, review: &Review) -> V
     for part in &review.new {
         let Some(old) = at_rollout.as_ref().or(find_part(&review.old, part.name())) else { continue };
         for server in part.model.servers() {
-            if let Some(before) = read_maxmemory(stored, old, server)
-                && let Some(now) = read_maxmemory(&request.object, part, server)
+            if let Some(before) = read_maxmemory(stored.mark, old, server)
+                && let Some(now) = read_maxmemory(review.received().mark, part, server)
                 && now < before
             {
                 let now = size::directive(now);
@@ -55,10 +54,10 @@ pub(super) fn warn_of_lower_maxmemory(policies: &Policies, review: &Review) -> V
 }
 
 /// Returns a server's maxmemory in bytes. The mark has it where the configuration can't be read.
-fn read_maxmemory(object: &Value, part: &Part, server: &Container) -> Option<u64> {
+fn read_maxmemory(mark: &ParsedMark, part: &Part, server: &Container) -> Option<u64> {
     match bound_of(Some(&part.model), &server.name) {
         Some((bytes, _)) => Some(bytes),
-        None => Some(ownership::still_owned(object).owned_values().maxmemory(&server.name)?.bytes),
+        None => Some(mark.owned.owned_values().maxmemory(&server.name)?.bytes),
     }
 }
 

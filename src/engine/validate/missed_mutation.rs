@@ -27,8 +27,8 @@ pub(super) fn explain_unmutated(policies: &Policies, review: &Review, found: &mu
         return;
     }
     if let Some(operator) = review.operator {
-        let Some(plan) = FieldChanges::new(&review.assessor(policies), operator, &request.object) else { return };
-        let lost = Marked::of(&request.object).waiting;
+        let Some(plan) = FieldChanges::new(&review.assessor(policies), operator, review.received()) else { return };
+        let lost = Marked::from_parsed(review.received()).waiting;
         for one in
             found.iter_mut().filter(|one| plan.applied.iter().any(|fixed| fixed.violation.is_same(&one.violation)))
         {
@@ -38,7 +38,7 @@ pub(super) fn explain_unmutated(policies: &Policies, review: &Review, found: &mu
         return;
     }
     // A Pod is never marked.
-    if request.target.kind == "Pod" || Record::of(&request.object).is_some() {
+    if request.target.kind == "Pod" || Record::from_mark(&review.received().mark.content).is_some() {
         return;
     }
     for one in found.iter_mut().filter(|one| one.is_due(policies)) {

@@ -14,12 +14,12 @@ use crate::engine::request::kind::RequestKind;
 use crate::engine::request::options::{CachedReads, PriorSource, ReviewOptions};
 use crate::engine::request::review::Review;
 use crate::engine::verdict::{Hook, Verdict};
-use crate::kubernetes::{field, printable, shell_word};
+use crate::kubernetes::{printable, shell_word};
 use crate::operators::Operator;
 use crate::patch::ownership::receipt::{has_receipt, has_unbound_receipt};
-use crate::patch::ownership::{self, Record};
+use crate::patch::ownership::{self, MarkedObject, ParsedMark, Record, mark_text};
 use crate::patch::resource::{Marked, exposes_mark, holds};
-use crate::patch::{self, MARK_ANNOTATION, Mark, plan};
+use crate::patch::{self, plan};
 use crate::policy::{Mode, Policies};
 use crate::rules::maxmemory::size::MAXMEMORY;
 
@@ -32,7 +32,7 @@ pub(super) enum MissedUpdate {
 /// Refuses an update that would drop owned values; under `warn` it only warns.
 pub(super) fn check_missed_update(policies: &Policies, review: &Review) -> Option<MissedUpdate> {
     let request = review.request;
-    if review.past.object.as_deref().is_some_and(|stored| has_receipt(stored, &request.object)) {
+    if review.past.object.as_deref().is_some_and(|stored| has_receipt(stored, review.received().mark)) {
         return None;
     }
     let (policy, mut dropped) = match (review.kind, review.policy(policies), review.operator) {
@@ -65,25 +65,22 @@ pub(super) fn check_missed_update(policies: &Policies, review: &Review) -> Optio
 
 /// The names of the owned values that a mutation would keep, and that the workload under review lacks.
 fn dropped_values(policies: &Policies, review: &Review) -> Vec<String> {
-    let new = &*review.request.object;
-    let Some(stored) = review.past.object.as_deref().filter(|stored| may_have_missed(stored, new)) else {
-        return Vec::new();
-    };
+    let new = review.received();
+    let Some(stored) = review.stored().filter(|stored| may_have_missed(*stored, new)) else { return Vec::new() };
     let Some(mutated) = mutate_again(policies, review) else { return Vec::new() };
-    let (before, brought, owned) = (Mark::of(stored), Mark::of(new), ownership::still_owned(&mutated));
+    let ParsedMark { content, owned, .. } = ParsedMark::read(&mutated);
     let at_rollout = part_at_last_rollout(review);
     let old = at_rollout.as_ref().or(review.old.first()).map(|old| &*old.model);
     let mut dropped = Vec::new();
-    let has_mark = field(new, "/metadata/annotations", MARK_ANNOTATION).is_some();
-    for (key, entry) in Mark::of(&mutated).entries {
+    for (key, entry) in content.listed.entries {
         let had_bound = key.path == MAXMEMORY && bound_of(old, &key.container).is_some();
-        let was_there = before.entries.contains_key(&key) || had_bound;
-        let marked = brought.entries.get(&key);
+        let was_there = stored.listed().entries.contains_key(&key) || had_bound;
+        let marked = new.listed().entries.get(&key);
         let is_dropped = if !owned.entries.contains_key(&key) {
             was_there && marked.is_none() && !key.is_amount() // A directive that waits is only in the mark.
-        } else if ownership::holds(new, &owned, &key) {
+        } else if ownership::holds(new.object, &owned, &key) {
             // An undo brings values that the mark does not name: the next sync would take them away.
-            has_mark && marked.is_none_or(|marked| marked.set != entry.set)
+            new.has_mark() && marked.is_none_or(|marked| marked.set != entry.set)
         } else {
             was_there
         };
@@ -96,13 +93,13 @@ fn dropped_values(policies: &Policies, review: &Review) -> Vec<String> {
 
 /// The same for the fields of an operator's resource.
 fn dropped_fields(policies: &Policies, review: &Review, operator: &dyn Operator) -> Vec<String> {
-    let (new, Some(stored)) = (&*review.request.object, review.past.object.as_deref()) else { return Vec::new() };
-    let (mut lacking, brought) = (Marked::of(stored).owned, Marked::of(new).owned);
+    let (new, Some(stored)) = (review.received(), review.stored()) else { return Vec::new() };
+    let (mut lacking, brought) = (Marked::from_parsed(stored).owned, Marked::from_parsed(new).owned);
     let mut dropped = Vec::new();
-    if !lacking.is_empty() && exposes_mark(operator, new) && !exposes_mark(operator, stored) {
+    if !lacking.is_empty() && exposes_mark(operator, new.object) && !exposes_mark(operator, stored.object) {
         dropped.extend(operator.ignored_annotations().and_then(|at| at.rsplit('/').next()).map(str::to_owned));
     }
-    lacking.retain(|field, entry| !holds(new, field, entry) && !brought.contains_key(field));
+    lacking.retain(|field, entry| !holds(new.object, field, entry) && !brought.contains_key(field));
     if !lacking.is_empty()
         && let Some(mutated) = mutate_again(policies, review)
     {
@@ -121,29 +118,30 @@ fn mutate_again(policies: &Policies, review: &Review) -> Option<Value> {
         is_lone_edit: false,
         prior: PriorSource::Inventory,
     };
-    let mutation = Review::read(Hook::Mutate, review.request, review.surroundings, options, CachedReads::default());
+    let cached = CachedReads { marks: Some(review.marks.clone()), ..CachedReads::default() };
+    let mutation = Review::read(Hook::Mutate, review.request, review.surroundings, options, cached);
     apply_patch(&review.request.object, &mutation.decide(policies))
 }
 
 /// Whether an update of a marked workload changes its Pod template or its mark, without proof that it was mutated.
-fn may_have_missed(stored: &Value, new: &Value) -> bool {
-    let [before, now] = [stored, new].map(|object| field(object, "/metadata/annotations", MARK_ANNOTATION));
+fn may_have_missed(stored: MarkedObject, new: MarkedObject) -> bool {
+    let [before, now] = [stored, new].map(|marked| mark_text(marked.object));
     match before {
         None => false,
         // Its user may have written the values of the plan into the template, which only a mutation can tell.
-        _ if plan::is_unfolded(stored) && ownership::same_template(stored, new) => false,
-        _ if before == now => !ownership::same_template(stored, new),
+        _ if plan::is_unfolded(stored.object) && ownership::same_template(stored.object, new.object) => false,
+        _ if before == now => !ownership::same_template(stored.object, new.object),
         _ => !is_mutated_by_earlier_release(stored, new),
     }
 }
 
 /// Returns true for the answer of a replica that writes other receipts or none, as there are during an upgrade. A mark that
 /// was copied from another object may look the same, but its values are missing.
-fn is_mutated_by_earlier_release(stored: &Value, new: &Value) -> bool {
-    let is_marked =
-        has_unbound_receipt(stored, new) || Record::of(new).is_some_and(|record| record.is_of_rollout(stored, new));
-    let mark = Mark::of(new);
-    is_marked && mark.entries.iter().all(|(key, entry)| entry.set.is_null() || ownership::holds(new, &mark, key))
+fn is_mutated_by_earlier_release(stored: MarkedObject, new: MarkedObject) -> bool {
+    let is_marked = has_unbound_receipt(stored.object, new.mark)
+        || Record::from_mark(&new.mark.content).is_some_and(|record| record.is_of_rollout(stored, new));
+    let mark = new.listed();
+    is_marked && mark.entries.iter().all(|(key, entry)| entry.set.is_null() || ownership::holds(new.object, mark, key))
 }
 
 /// The names of the owned lines that a mutation would keep, and that the ConfigMap under review lacks.

@@ -41,7 +41,7 @@ use self::recorded_findings::ConfigMapChange;
 use self::requests::advise_on_requests;
 use self::withheld::mark_withheld;
 use super::assess::assessment::Assessment;
-use super::assess::assessor::{Assessor, Room};
+use super::assess::assessor::{Assessor, Owned, Room};
 use super::capacity::shortage::warn_of_shortage;
 use super::findings::charts::ChartWording;
 use super::message::quotes::Quotes;
@@ -191,10 +191,10 @@ fn is_withheld(judged: &Judged) -> bool {
 fn workload_findings<'p>(policies: &'p Policies, review: &Review) -> Findings<'p> {
     let Some(policy) = review.policy(policies) else { return Findings::default() };
     let request = review.request;
-    let stored = if review.operator.is_none() { review.past.object.as_deref() } else { None };
+    let stored = if review.operator.is_none() { review.stored() } else { None };
     // The same apply may have changed a ConfigMap a moment ago; its dry run has not.
     let rolls_out =
-        stored.is_some_and(|stored| !review.is_dry_run && !ownership::same_template(stored, &request.object));
+        stored.is_some_and(|stored| !review.is_dry_run && !ownership::same_template(stored.object, &request.object));
     let at_rollout = if rolls_out { part_at_last_rollout(review) } else { None };
     let mut assessor = review.assessor(policies);
     assessor.old = at_rollout.as_ref().map_or(assessor.old, std::slice::from_ref);
@@ -206,7 +206,9 @@ fn workload_findings<'p>(policies: &'p Policies, review: &Review) -> Findings<'p
     // What no active rule needs was not looked up, so nobody has to hear that it could not be seen.
     now.retain(|one| {
         let unseen = one.violation.needs.as_ref();
-        unseen.is_none_or(|it| LookupNeeds::of_hook(Hook::Validate, policies, one.policy, request).include_unseen(it))
+        unseen.is_none_or(|it| {
+            LookupNeeds::of_hook(Hook::Validate, policies, one.policy, request, review.received()).include_unseen(it)
+        })
     });
     ChartWording::rewrite_all(&assessor, review.resource(), &mut now);
     let waiting = find_missing_config_maps(policies, review);
@@ -225,22 +227,28 @@ fn workload_findings<'p>(policies: &'p Policies, review: &Review) -> Findings<'p
 /// The findings on the stored object, which an update may keep. They are found with today's ConfigMaps. At a rollout
 /// they are also found with the settings of its last rollout, and of a revision that it returns to.
 fn find_before(policies: &Policies, review: &Review, now: &[Assessment]) -> Before {
-    let Some(stored) = review.past.object.as_deref() else { return Before::default() };
+    let Some(stored) = review.stored() else { return Before::default() };
     // The ratchet only lowers denials.
     let denied: Vec<&Assessment> = now.iter().filter(|one| action_without_fix(one) == Action::Deny).collect();
     if denied.is_empty() || review.past.is_forgeable {
         return Before::default();
     }
     let purpose_from = Some(review.resource());
-    let assessor =
-        Assessor { stored: None, old: &[], purpose_from, room: Room::Unchecked, ..review.assessor(policies) };
+    let assessor = Assessor {
+        stored: None,
+        old: &[],
+        owned: Owned::Listed(stored.listed()),
+        purpose_from,
+        room: Room::Unchecked,
+        ..review.assessor(policies)
+    };
     let mut old = review.old.clone();
     for old in &mut old {
         if let Some(new) = find_part(&review.new, old.name()) {
             Arc::make_mut(&mut old.model).fill_unknown(&new.model);
         }
     }
-    let mut before = Before { found: find(&assessor, stored, &old), ..Before::default() };
+    let mut before = Before { found: find(&assessor, stored.object, &old), ..Before::default() };
     // A component that is added, such as embedded Sentinels, may have what the same field gave others.
     for Assessment { part, violation, .. } in now {
         let is_added = review.new.get(*part).is_some_and(|part| find_part(&old, part.name()).is_none());
@@ -257,7 +265,7 @@ fn find_before(policies: &Policies, review: &Review, now: &[Assessment]) -> Befo
         return before;
     }
     let (Some(rollout), Some(old)) = (RolloutHistory::of(review), old.first()) else { return before };
-    before.at_rollout = rollout.part_at_rollout(&old.model).map(|part| find(&assessor, stored, &[part]));
+    before.at_rollout = rollout.part_at_rollout(&old.model).map(|part| find(&assessor, stored.object, &[part]));
     // Today's ConfigMaps make the stored object look as bad as the update.
     let change = ConfigMapChange::since_last_rollout(policies, review);
     if let Some(change) = &change {

@@ -13,7 +13,7 @@ use crate::engine::request::review::Review;
 use crate::engine::resource::Part;
 use crate::kubernetes::json;
 use crate::patch;
-use crate::patch::ownership::{self, Record};
+use crate::patch::ownership::{self, MarkedObject, Record};
 use crate::rules::Finding;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::workload::{ExternalSetting, Workload};
@@ -51,7 +51,7 @@ fn is_no_worse(before: &[Finding], finding: &Finding) -> bool {
 /// What the record in the stored object's mark says about an update that rolls out.
 pub(crate) struct RolloutHistory<'a> {
     review: &'a Review<'a>,
-    stored: &'a Value,
+    stored: MarkedObject<'a>,
     record: Record,
 }
 
@@ -60,14 +60,14 @@ impl<'a> RolloutHistory<'a> {
     pub(crate) fn of(review: &'a Review) -> Option<Self> {
         // A record that came with an object which ran no Redis is somebody else's.
         let (stored, _) = review.old_template()?;
-        let record = Record::of(stored)?;
-        let rolls_out = !ownership::same_template(stored, &review.request.object);
+        let record = Record::from_mark(&stored.mark.content)?;
+        let rolls_out = !ownership::same_template(stored.object, &review.request.object);
         rolls_out.then_some(Self { review, stored, record })
     }
 
     /// Returns true if the update changes only labels or annotations of the Pods, and goes back to no revision.
     pub(crate) fn is_restart(&self) -> bool {
-        Record::is_restart(self.stored, &self.review.request.object)
+        Record::is_restart(self.stored, self.review.received())
     }
 
     /// The stored workload with what held when it rolled out.
@@ -103,8 +103,8 @@ impl<'a> RolloutHistory<'a> {
     pub(crate) fn returned_parts(&self) -> Vec<(Arc<Value>, Part)> {
         let new = &self.review.request.object;
         let mut models = Vec::new();
-        for mut settings in self.record.settings_that_ran(self.stored, new) {
-            let mut object = self.stored.clone();
+        for mut settings in self.record.settings_that_ran(self.stored, self.review.received()) {
+            let mut object = self.stored.object.clone();
             let template = json::at(new, "/spec/template").cloned().unwrap_or_default();
             if let Some(spec) = object.get_mut("spec").and_then(Value::as_object_mut) {
                 spec.insert("template".to_owned(), template);
@@ -123,8 +123,8 @@ impl<'a> RolloutHistory<'a> {
 /// A stored workload with what held when it rolled out last; nothing where that is not known.
 pub(crate) fn part_at_last_rollout(review: &Review) -> Option<Part> {
     let (stored, old) = review.old_template()?;
-    let record = Record::of(stored)?;
-    Some(assume_settings(old.clone(), record.facts_of_stored(stored)?))
+    let record = Record::from_mark(&stored.mark.content)?;
+    Some(assume_settings(old.clone(), record.external_settings_at_last_rollout(stored)?))
 }
 
 /// Returns true for a maxmemory that the Pod template itself decides.

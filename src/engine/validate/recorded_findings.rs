@@ -8,11 +8,11 @@ use std::sync::Arc;
 use serde_json::{Value, json};
 
 use super::action::action_without_fix;
-use crate::engine::assess::assessor::Assessor;
+use crate::engine::assess::assessor::{Assessor, Owned};
 use crate::engine::findings::evaluate::Scope;
 use crate::engine::request::review::Review;
 use crate::kubernetes::{Inventory as _, Kind, Lookup, Seen, field};
-use crate::patch::ownership::{Record, RolloutFindings, digest};
+use crate::patch::ownership::{MarkedObject, Record, RolloutFindings, digest};
 use crate::policy::{Action, Policies, Policy, Target};
 use crate::purpose::PURPOSE;
 use crate::rules::{self, Finding, Lifecycle, exposes, ruleset};
@@ -25,9 +25,10 @@ const CONFIG_MAP_DIGITS: usize = 4;
 pub(crate) fn record_findings(
     policies: &Policies,
     review: &Review,
-    object: &Value,
+    patched: MarkedObject,
     model: &Arc<Workload>,
 ) -> Option<RolloutFindings> {
+    let object = patched.object;
     let policy = policies.of(&Target::workload(model, object));
     if !ruleset::records_findings(policy.ruleset) {
         return None;
@@ -36,6 +37,7 @@ pub(crate) fn record_findings(
     let assessor = Assessor {
         policy: Some(policy),
         scope: Scope::Denying,
+        owned: Owned::Listed(patched.listed()),
         lifecycle: Lifecycle::MayHoldData,
         ..Assessor::new(policies, review.surroundings)
     };
@@ -61,14 +63,14 @@ impl ConfigMapChange {
     /// Returns `None` if they are unchanged, or if the recorded findings can't be compared with today's.
     pub(super) fn since_last_rollout(policies: &Policies, review: &Review) -> Option<Self> {
         let (stored, model) = review.old_template()?;
-        let recorded = Record::of(stored)?.into_findings_of(stored)?;
-        let settings = digest_settings(review.policy(policies)?, stored, &review.request.object);
+        let recorded = Record::from_mark(&stored.mark.content)?.into_findings_of(stored)?;
+        let settings = digest_settings(review.policy(policies)?, stored.object, &review.request.object);
         if settings != recorded.settings || digest_config_maps(review, model)? == recorded.config_maps {
             return None;
         }
         // Services are listed only for a server without a password, so the rollout may have seen just the governing one.
         let keeps_services = recorded.services == digest_governing_service(review, model)
-            || Some(recorded.services) == digest_exposed_services(review, stored, model);
+            || Some(recorded.services) == digest_exposed_services(review, stored.object, model);
         Some(Self { denied: recorded.denied, keeps_services })
     }
 

@@ -9,7 +9,7 @@ use crate::kubernetes::capacity::bytes;
 use crate::kubernetes::plain;
 use crate::patch::ownership::receipt::has_receipt;
 use crate::patch::ownership::{REQUEST, Record};
-use crate::patch::{Key, Mark, resource};
+use crate::patch::{Key, resource};
 use crate::policy::Action;
 use crate::rules::{SettingGroup, settings_of};
 use crate::workload::Amount;
@@ -49,16 +49,16 @@ fn is_lowered(review: &Review, one: &Assessment, request: &Amount) -> bool {
 
 /// Returns the request that the mutation of this very request wrote, if the object has a lower one by now.
 fn find_overwritten(review: &Review, one: &Assessment, request: &Amount) -> Option<String> {
-    let object = &*review.request.object;
+    let received = review.received();
     // Any other mark may be older than the user's own change.
     let is_mutated = match review.request.old.as_deref() {
-        Some(stored) => has_receipt(stored, object),
-        None => review.operator.is_some() || Record::of(object).is_some(),
+        Some(stored) => has_receipt(stored, received.mark),
+        None => review.operator.is_some() || Record::from_mark(&received.mark.content).is_some(),
     };
     let key = match one.writes.first() {
         Some(write) => resource::key_of(&write.field),
         None => Key::directive(&one.violation.subject, REQUEST),
     };
-    let set = Mark::of(object).entries.remove(&key).filter(|_| is_mutated)?.set;
-    (bytes(&set)? > request.bytes).then(|| plain(&set))
+    let set = &received.listed().entries.get(&key)?.set;
+    (is_mutated && bytes(set)? > request.bytes).then(|| plain(set))
 }

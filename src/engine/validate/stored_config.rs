@@ -18,7 +18,7 @@ const MAX_NAMES: usize = 3;
 
 /// Returns the last line of a denial, where the running Pods may load a ConfigMap that has changed since their rollout.
 pub(super) fn explain_stored_config(policies: &Policies, review: &Review, judged: &[Judged]) -> Option<String> {
-    let (stored, old) = (review.past.object.as_ref()?, &*review.old.first()?.model);
+    let (stored, old) = (review.stored()?, &*review.old.first()?.model);
     if review.kind != RequestKind::Workload {
         return None;
     }
@@ -26,8 +26,8 @@ pub(super) fn explain_stored_config(policies: &Policies, review: &Review, judged
     let denied = judged.iter().filter(|judged| judged.action == Action::Deny && judged.suppressed_by.is_none());
     let places: Vec<&ObjectRef> = denied.map(|judged| &judged.finding.at.object).collect();
     let blamed: BTreeSet<&ObjectRef> = read.iter().copied().filter(|name| places.contains(name)).collect();
-    let record = Record::of(stored);
-    let at_rollout = record.as_ref().and_then(|record| record.facts_of_stored(stored));
+    let record = Record::from_mark(&stored.mark.content);
+    let at_rollout = record.as_ref().and_then(|record| record.external_settings_at_last_rollout(stored));
     let changed = at_rollout.map(|settings| changed_directives(settings, old));
     // Without a record nobody knows whether it has changed: it is named where a denial points into it.
     let is_unchanged = changed.as_ref().map_or(blamed.is_empty(), Vec::is_empty);

@@ -32,7 +32,8 @@ pub(super) fn mark_withheld(policies: &Policies, review: &Review, found: &mut [A
         is_lone_edit: false,
         prior: PriorSource::NewWorkload,
     };
-    let mutation = Review::read(Hook::Mutate, review.request, review.surroundings, options, CachedReads::default());
+    let cached = CachedReads { marks: Some(review.marks.clone()), ..CachedReads::default() };
+    let mutation = Review::read(Hook::Mutate, review.request, review.surroundings, options, cached);
     let as_new = mutate(policies, mutation);
     for one in found {
         let mut fixed = as_new.judged.iter().filter(|judged| judged.action == Action::Mutate);

@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
 use super::mark::Mark;
+use super::marked::MarkedObject;
 use super::resubmitted::take_out;
 use crate::kubernetes::Quantity;
 use crate::patch::container_path;
@@ -17,6 +18,11 @@ pub(super) struct Digests {
 }
 
 impl Digests {
+    /// Computes the digests of an object's Pod template without the values that the object owns.
+    pub(super) fn of_marked(marked: MarkedObject) -> Self {
+        Self::of(marked.object, &marked.mark.owned)
+    }
+
     /// Computed from an object's template, without owned values.
     pub(super) fn of(object: &Value, owned: &Mark) -> Self {
         let template_at = container_path::template(object);

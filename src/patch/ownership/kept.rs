@@ -2,8 +2,9 @@
 
 use serde_json::Value;
 
-use super::mark::{Entry, Key, Mark, same};
-use super::owned::{holds, still_owned, value_of};
+use super::mark::{Entry, Key, same};
+use super::marked::MarkedObject;
+use super::owned::{holds, value_of};
 use super::past_revision::PastRevision;
 use super::rollout::{LIMIT, REQUEST, Rollout, lower_requests, read_amount};
 use super::startup_probe::is_stale;
@@ -69,18 +70,22 @@ pub(crate) struct OverwrittenRequest {
 
 /// The requests that `received` lowers and `patched` does not, if all other owned values came along, as they do with
 /// `kubectl set resources`. An update that lacks others too is the user's manifest again.
-pub(crate) fn overwritten_requests(stored: &Value, received: &Value, patched: &Value) -> Vec<OverwrittenRequest> {
-    let owned = still_owned(stored);
-    let lacking: Vec<_> = owned.entries.iter().filter(|(key, _)| !holds(received, &owned, key)).collect();
-    if lacking.iter().any(|(key, _)| key.path != REQUEST) || Mark::of(received).entries.is_empty() {
+pub(crate) fn overwritten_requests(
+    stored: MarkedObject,
+    received: MarkedObject,
+    patched: &Value,
+) -> Vec<OverwrittenRequest> {
+    let owned = &stored.mark.owned;
+    let lacking: Vec<_> = owned.entries.iter().filter(|(key, _)| !holds(received.object, owned, key)).collect();
+    if lacking.iter().any(|(key, _)| key.path != REQUEST) || received.listed().entries.is_empty() {
         return Vec::new();
     }
     let mut overwritten = Vec::new();
     for (key, entry) in lacking {
         // Any other amount than the original is reported as a fix.
         if let Some(was) = &entry.was
-            && has_original(received, key, entry)
-            && holds(patched, &owned, key)
+            && has_original(received.object, key, entry)
+            && holds(patched, owned, key)
         {
             let place = format!("container {}", key.container);
             overwritten.push(OverwrittenRequest { place, asked: plain(was), kept: plain(&entry.set) });

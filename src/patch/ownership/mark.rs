@@ -9,27 +9,14 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value, json};
+use serde_json::Value;
 
-use crate::kubernetes::{Pointer, Quantity, json, parse_object, tree_bytes};
-use crate::patch::edit;
+use crate::kubernetes::Quantity;
 use crate::rules::maxmemory::size;
 use crate::rules::{Derived, OwnedMaxmemory, OwnedValue, OwnedValues};
 
 /// The annotation on the workload.
 pub const ANNOTATION: &str = "plimsoll.dev/applied";
-
-const VERSION: u64 = 1;
-/// The memory of a mark that is read: some 200 values. Anybody can write one, and a review's budget counts it as a mere text.
-const MAX_TREE_BYTES: usize = 256 << 10;
-/// Directives of a mark that is read, and of one container in it. An update compares each with all others of its container.
-const MAX_DIRECTIVES: usize = 64;
-const MAX_OF_CONTAINER: usize = 8;
-
-/// The member that holds no owned value, but what held at the last rollouts.
-const RECORD: &str = "revisions";
-/// The member that proves that an update was mutated.
-const RECEIPT: &str = "receipt";
 
 /// The `derive` of a limit that a LimitRange's default gave.
 const FROM_DEFAULT: &str = "limit-range";
@@ -83,43 +70,6 @@ pub struct Entry {
 }
 
 impl Mark {
-    /// Reads the mark of an object. Anything unreadable counts as no mark: then nothing is owned.
-    #[must_use]
-    pub fn of(object: &Value) -> Self {
-        let members = read_members(object).unwrap_or_default();
-        let mark = Self { entries: members.into_iter().filter_map(|(key, value)| parse_entry(&key, value)).collect() };
-        if mark.has_too_many_directives() { Self::default() } else { mark }
-    }
-
-    fn has_too_many_directives(&self) -> bool {
-        let directives = self.entries.iter().filter(|(key, entry)| entry.is_directive() && !key.is_amount());
-        let containers: Vec<&String> = directives.map(|(key, _)| &key.container).collect();
-        containers.len() > MAX_DIRECTIVES
-            || containers.chunk_by(PartialEq::eq).any(|of_one| of_one.len() > MAX_OF_CONTAINER)
-    }
-
-    /// Writes the mark into an object, or takes it out where nothing is owned. The record and the receipt stay.
-    pub fn write(&self, object: &mut Value) {
-        let mut members = Map::new();
-        for (key, entry) in &self.entries {
-            members.insert(format!("{}/{}", key.container, key.path), json!(entry));
-        }
-        let mut before = read_members(object).unwrap_or_default();
-        members.extend(before.remove_entry(RECORD));
-        members.extend(before.remove_entry(RECEIPT));
-        write_members(object, members);
-    }
-
-    /// Takes the mark out of an object, with what was written down there of its last rollout.
-    pub fn remove(object: &mut Value) {
-        write_members(object, Map::new());
-    }
-
-    /// Gives an object the whole mark of another.
-    pub(crate) fn copy(from: &Value, object: &mut Value) {
-        write_members(object, read_members(from).unwrap_or_default());
-    }
-
     /// What the rules need to know of it.
     #[must_use]
     pub fn owned_values(&self) -> OwnedValues {
@@ -135,57 +85,6 @@ impl Mark {
         let mut others = self.entries.iter().filter(|(other, _)| *other != key && other.container == key.container);
         others.find(|(_, entry)| entry.via.as_deref() == Some(via)).map(|(_, entry)| entry)
     }
-}
-
-/// The record of revisions in an object's mark.
-pub(crate) fn read_record(object: &Value) -> Option<Value> {
-    read_members(object)?.remove(RECORD)
-}
-
-/// Writes a record of revisions into an object's mark, or takes it out.
-pub(crate) fn write_record(object: &mut Value, record: Option<Value>) {
-    let mut members = read_members(object).unwrap_or_default();
-    let receipt = members.shift_remove_entry(RECEIPT);
-    members.shift_remove(RECORD);
-    members.extend(record.map(|record| (RECORD.to_owned(), record)));
-    members.extend(receipt);
-    write_members(object, members);
-}
-
-pub(super) fn read_receipt(object: &Value) -> Option<Value> {
-    read_members(object)?.remove(RECEIPT)
-}
-
-/// Writes a receipt into an object's mark, or takes it out.
-pub(super) fn write_receipt(object: &mut Value, receipt: Option<Value>) {
-    let mut members = read_members(object).unwrap_or_default();
-    if members.shift_remove(RECEIPT) != receipt {
-        members.extend(receipt.map(|receipt| (RECEIPT.to_owned(), receipt)));
-        write_members(object, members);
-    }
-}
-
-/// What an object's mark says, without its version.
-fn read_members(object: &Value) -> Option<Map<String, Value>> {
-    let text = json::at(object, "/metadata/annotations")?.get(ANNOTATION)?.as_str()?;
-    if text.len() > MAX_TREE_BYTES / 4 || tree_bytes(text) > MAX_TREE_BYTES {
-        return None;
-    }
-    let Value::Object(mut members) = parse_object(text).ok()? else { return None };
-    (members.shift_remove("v")?.as_u64() == Some(VERSION)).then_some(members)
-}
-
-/// Writes what a mark says into an object, or takes the mark out where it says nothing.
-fn write_members(object: &mut Value, members: Map<String, Value>) {
-    let at = Pointer::new("/metadata/annotations").key(ANNOTATION);
-    if members.is_empty() {
-        edit::remove(object, &at);
-        return;
-    }
-    let mut mark = Map::from_iter([("v".to_owned(), Value::from(VERSION))]);
-    mark.extend(members);
-    // An object whose metadata is not an object can't be stored anyway.
-    let _ = edit::set(object, &at, Value::from(Value::Object(mark).to_string()));
 }
 
 /// An entry under `container/path`; nothing where it is none.
@@ -261,42 +160,9 @@ fn parse_quantity(value: &Value) -> Option<Quantity> {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
-
-    #[test]
-    fn reads_what_it_wrote() {
-        let mut mark = Mark::default();
-        let key = Key::directive("redis", "maxmemory");
-        let entry = Entry {
-            via: Some("args".into()),
-            set: json!("768mb"),
-            was: None,
-            limit: Some("1Gi".into()),
-            derive: Some("ratio:0.75".into()),
-        };
-        mark.entries.insert(key, entry);
-        let mut object = json!({"metadata": {"name": "x"}});
-        mark.write(&mut object);
-        assert_eq!(
-            object["metadata"]["annotations"][ANNOTATION],
-            r#"{"v":1,"redis/maxmemory":{"via":"args","set":"768mb","limit":"1Gi","derive":"ratio:0.75"}}"#
-        );
-        assert_eq!(Mark::of(&object), mark);
-        assert_eq!(
-            mark.owned_values().maxmemory("redis"),
-            Some(OwnedMaxmemory { bytes: 768 << 20, limit_bytes: 1 << 30 })
-        );
-        Mark::default().write(&mut object);
-        assert_eq!(Mark::of(&object), Mark::default());
-    }
-
-    #[test]
-    fn an_unreadable_mark_is_none() {
-        for text in ["", "{", "[]", r#"{"v":2,"a/b":{"set":1}}"#, r#"{"v":1,"a":{"set":1},"b/c":3}"#] {
-            let object = json!({"metadata": {"annotations": {ANNOTATION: text}}});
-            assert_eq!(Mark::of(&object), Mark::default(), "{text}");
-        }
-    }
 
     #[test]
     fn amounts_are_the_same_by_value() {

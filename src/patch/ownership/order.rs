@@ -4,6 +4,7 @@
 use serde_json::Value;
 
 use super::mark::Mark;
+use super::marked::MarkedObject;
 use super::template::same_template;
 use super::update::with_owned;
 use crate::kubernetes::{Pointer, list};
@@ -25,21 +26,20 @@ pub(crate) struct Reordered {
 }
 
 /// Returns the new object with the stored order of options, if its Pod template then is the stored one.
-pub(crate) fn keep_order(stored: &Value, new: &Value) -> Option<Value> {
+pub(crate) fn keep_order(stored: MarkedObject, new: MarkedObject) -> Option<Value> {
     let mut copy = with_owned(stored, new);
-    for Reordered { at, .. } in find_reordered(stored, &copy) {
+    for Reordered { at, .. } in find_reordered(stored.object, stored.listed(), &copy) {
         for field in FIELDS.map(|field| at.key(field)) {
             if let Some(words) = copy.pointer_mut(field.as_str()) {
-                words.clone_from(field.find(stored)?);
+                words.clone_from(field.find(stored.object)?);
             }
         }
     }
-    same_template(&copy, stored).then_some(copy)
+    same_template(&copy, stored.object).then_some(copy)
 }
 
 /// Compares the options that the stored mark names, whether they are owned or were taken over.
-pub(crate) fn find_reordered(stored: &Value, new: &Value) -> Vec<Reordered> {
-    let mark = Mark::of(stored);
+pub(crate) fn find_reordered(stored: &Value, mark: &Mark, new: &Value) -> Vec<Reordered> {
     let keys: Vec<_> = mark.entries.iter().filter(|(_, entry)| entry.is_directive()).map(|(key, _)| key).collect();
     let mut reordered = Vec::new();
     for keys in keys.chunk_by(|one, other| one.container == other.container) {
@@ -128,6 +128,11 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::patch::ownership::ParsedMark;
+
+    fn keep_order(stored: &Value, new: &Value) -> Option<Value> {
+        super::keep_order(ParsedMark::read(stored).on(stored), ParsedMark::read(new).on(new))
+    }
 
     const SIZE: &str = "--maxmemory 116mb";
     const REPLICA: &str = "--client-output-buffer-limit replica 64mb 0 0";

@@ -10,29 +10,6 @@ use crate::patch::delivery::path::Via;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{OwnedValue, OwnedValues};
 
-/// The entries of an object's mark that it still holds.
-#[must_use]
-pub fn still_owned(object: &Value) -> Mark {
-    split_mark(object).0
-}
-
-/// What the rules need to know of an object's mark.
-#[must_use]
-pub fn owned_values(object: &Value) -> OwnedValues {
-    let (present, waiting) = split_mark(object);
-    list_values(&present, &waiting)
-}
-
-/// The entries of an object's mark that it still holds, and the directives that it does not: the user has set another value, or
-/// somebody rolled out without us. Those wait until nobody else sets them.
-pub(super) fn split_mark(object: &Value) -> (Mark, Mark) {
-    let mut owned = Mark::of(object);
-    let gone: Vec<Key> = owned.entries.keys().filter(|key| !holds(object, &owned, key)).cloned().collect();
-    let gone = gone.iter().filter_map(|key| owned.entries.remove_entry(key));
-    let waiting = Mark { entries: gone.filter(|(_, entry)| entry.is_directive()).collect() };
-    (owned, waiting)
-}
-
 /// Lists the present values and the waiting directives.
 pub(crate) fn list_values(present: &Mark, waiting: &Mark) -> OwnedValues {
     let entries = present.entries.iter().filter(|(key, _)| key.path == MAXMEMORY);

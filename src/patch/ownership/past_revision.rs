@@ -8,7 +8,8 @@ use serde_json::{Value, json};
 
 use super::digests::Digests;
 use super::mark::{Key, Mark, parse_entry};
-use super::owned::{holds, still_owned};
+use super::marked::MarkedObject;
+use super::owned::holds;
 use super::rollout::{ObjectStates, Rollout, roll_out};
 
 /// An earlier revision of a workload.
@@ -24,9 +25,9 @@ pub(crate) struct PastRevision {
 
 impl PastRevision {
     /// The revision that a stored object runs.
-    pub(super) fn of(stored: &Value) -> Self {
-        let mut mark = still_owned(stored);
-        let Digests { template, pod } = Digests::of(stored, &mark);
+    pub(super) fn of(stored: MarkedObject) -> Self {
+        let Digests { template, pod } = Digests::of_marked(stored);
+        let mut mark = stored.mark.owned.clone();
         mark.entries.retain(|key, entry| entry.is_directive() || key.is_amount());
         Self { template, pod, mark, configured: None }
     }
@@ -53,13 +54,13 @@ impl PastRevision {
 
     /// Finds the revision to which `new` goes back: the one with the same template, else the newest with the same Pod
     /// spec. `helm rollback` keeps the annotation of a later `kubectl rollout restart`, so the template may differ.
-    pub(super) fn find(revisions: Vec<Self>, stored: &Value, new: &Value) -> Option<Self> {
+    pub(super) fn find(revisions: Vec<Self>, stored: MarkedObject, new: &Value) -> Option<Self> {
         if revisions.is_empty() {
             return None;
         }
-        let marked = Mark::of(stored);
-        let usual = digest_without(new, &marked);
-        let running = Digests::of(stored, &still_owned(stored)).pod;
+        let marked = stored.listed();
+        let usual = digest_without(new, marked);
+        let running = Digests::of_marked(stored).pod;
         let mut same_pods = None;
         for revision in revisions {
             // `kubectl rollout undo` sends the old template with the values that were owned then.

@@ -6,63 +6,65 @@
 
 use serde_json::{Value, json};
 
+use super::annotation::mark_text;
 use super::digests::digest;
-use super::mark::{ANNOTATION, Mark, read_receipt, read_record, write_receipt};
+use super::marked::{MarkedObject, ParsedMark};
 use super::template::same_template;
-use crate::kubernetes::{field, json};
+use crate::kubernetes::json;
 
 /// Returns true if `new` is the result of a mutation of an update to `stored`.
-pub(crate) fn has_receipt(stored: &Value, new: &Value) -> bool {
-    read_receipt(new) == Some(receipt_for(stored))
+pub(crate) fn has_receipt(stored: &Value, new: &ParsedMark) -> bool {
+    new.content.receipt == Some(receipt_for(stored))
 }
 
 /// Returns true if `new` has the receipt that 0.5.0 gives, which may also be copied from another object.
-pub(crate) fn has_unbound_receipt(stored: &Value, new: &Value) -> bool {
-    read_receipt(new) == Some(digest(&Value::from(list_state(stored))).into())
+pub(crate) fn has_unbound_receipt(stored: &Value, new: &ParsedMark) -> bool {
+    new.content.receipt == Some(digest(&Value::from(list_state(stored))).into())
 }
 
-/// Returns true if an update leaves the Pod template and the owned values as they are. It then needs no receipt.
-pub(crate) fn keeps_ownership(stored: &Value, new: &Value) -> bool {
-    same_template(stored, new) && Mark::of(stored) == Mark::of(new) && read_record(stored) == read_record(new)
+/// Returns true if an update leaves the Pod template and the owned values as they are. It then keeps the stored receipt, so
+/// that a manifest that is applied twice stores one object.
+pub(crate) fn keeps_ownership(stored: MarkedObject, new: MarkedObject) -> bool {
+    same_template(stored.object, new.object)
+        && stored.listed() == new.listed()
+        && stored.mark.content.record == new.mark.content.record
 }
 
-pub(crate) fn issue_receipt(stored: &Value, new: &mut Value) {
-    write_receipt(new, Some(receipt_for(stored)));
-}
-
-/// Gives `new` the stored receipt, so that a manifest that is applied twice stores one object.
-pub(crate) fn keep_receipt(stored: &Value, new: &mut Value) {
-    write_receipt(new, read_receipt(stored));
-}
-
-fn receipt_for(stored: &Value) -> Value {
+/// Returns the receipt for an update of `stored`.
+pub(crate) fn receipt_for(stored: &Value) -> Value {
     let mut state = list_state(stored);
     state.extend(json::at(stored, "/metadata/uid").cloned());
     digest(&Value::from(state)).into()
 }
 
 fn list_state(stored: &Value) -> Vec<Value> {
-    vec![json!(field(stored, "/metadata/annotations", ANNOTATION)), json!(json::at(stored, "/metadata/generation"))]
+    vec![json!(mark_text(stored)), json!(json::at(stored, "/metadata/generation"))]
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::patch::ownership::MarkContent;
+    use crate::patch::{MARK_ANNOTATION as ANNOTATION, Mark};
+
+    fn issue_receipt(stored: &Value, new: &mut Value) {
+        MarkContent { receipt: Some(receipt_for(stored)), ..MarkContent::read(new) }.write(new);
+    }
 
     #[test]
     fn a_receipt_holds_for_one_update() {
         let mark = r#"{"v":1,"redis/readinessProbe.timeoutSeconds":{"set":5}}"#;
         let first = json!({"metadata": {"generation": 1, "annotations": {ANNOTATION: mark}}});
         let mut second = first.clone();
-        assert!(!has_receipt(&first, &second));
+        assert!(!has_receipt(&first, &ParsedMark::read(&second)));
         issue_receipt(&first, &mut second);
         assert_eq!(Mark::of(&second), Mark::of(&first));
         Mark::default().write(&mut second);
-        assert!(has_receipt(&first, &second));
-        assert!(!has_receipt(&second, &second), "an apply brings the stored mark along");
+        assert!(has_receipt(&first, &ParsedMark::read(&second)));
+        assert!(!has_receipt(&second, &ParsedMark::read(&second)), "an apply brings the stored mark along");
         let mut returned = first;
         returned["metadata"]["generation"] = json!(3);
-        assert!(!has_receipt(&returned, &second), "a rollback brings an earlier mark along");
+        assert!(!has_receipt(&returned, &ParsedMark::read(&second)), "a rollback brings an earlier mark along");
     }
 
     #[test]
@@ -70,7 +72,10 @@ mod tests {
         let [one, other] = ["a", "b"].map(|uid| json!({"metadata": {"uid": uid, "generation": 1}}));
         let mut updated = one.clone();
         issue_receipt(&one, &mut updated);
-        assert!(has_receipt(&one, &updated));
-        assert!(!has_receipt(&other, &updated) && !has_unbound_receipt(&other, &updated));
+        assert!(has_receipt(&one, &ParsedMark::read(&updated)));
+        assert!(
+            !has_receipt(&other, &ParsedMark::read(&updated))
+                && !has_unbound_receipt(&other, &ParsedMark::read(&updated))
+        );
     }
 }

@@ -11,9 +11,10 @@
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use super::annotation::MarkContent;
 use super::digests::Digests;
-use super::mark::{Key, Mark, read_record, write_record};
-use super::owned::still_owned;
+use super::mark::{Key, Mark};
+use super::marked::{MarkedObject, ParsedMark};
 use super::past_revision::PastRevision;
 use crate::kubernetes::list;
 use crate::rules::maxmemory::size::MAXMEMORY;
@@ -59,16 +60,21 @@ impl Record {
     /// The record in an object's mark, as far as it can be read.
     #[must_use]
     pub fn of(object: &Value) -> Option<Self> {
-        let member = read_record(object).filter(|member| member.to_string().len() <= MAX_BYTES)?;
+        Self::from_mark(&MarkContent::read(object))
+    }
+
+    /// Returns the record in a parsed mark; `None` if it has none that can be read.
+    pub(crate) fn from_mark(content: &MarkContent) -> Option<Self> {
+        let member = content.record.as_ref().filter(|member| member.to_string().len() <= MAX_BYTES)?;
         let seen = member.get("seen")?.as_array()?;
         let revisions = seen.iter().take(MAX_REVISIONS).filter_map(Revision::parse).collect();
-        let ran = list(&member, "/ran").iter().take(MAX_REVISIONS).cloned().collect();
+        let ran = list(member, "/ran").iter().take(MAX_REVISIONS).cloned().collect();
         let findings = member.get("found").and_then(|found| RolloutFindings::deserialize(found).ok());
         Some(Self { template: member.get("template")?.as_str()?.to_owned(), revisions, ran, findings })
     }
 
     /// The record of an object that rolls out, with what its servers take from other objects now. `owned` is what it
-    /// [still holds](still_owned) of its mark, `earlier` the record of the stored object.
+    /// [still holds](super::still_owned) of its mark, `earlier` the record of the stored object.
     #[must_use]
     pub fn of_rollout(object: &Value, owned: &Mark, facts: Vec<ExternalSetting>, earlier: Option<Self>) -> Self {
         let Digests { template, pod } = Digests::of(object, owned);
@@ -87,22 +93,23 @@ impl Record {
     }
 
     /// Returns the findings that the stored object rolled out with; `None` if somebody has rolled it out without us.
-    pub(crate) fn into_findings_of(self, stored: &Value) -> Option<RolloutFindings> {
+    pub(crate) fn into_findings_of(self, stored: MarkedObject) -> Option<RolloutFindings> {
         let findings = self.findings?;
-        (Digests::of(stored, &still_owned(stored)).template == self.template).then_some(findings)
+        (Digests::of_marked(stored).template == self.template).then_some(findings)
     }
 
     /// Returns true if an update changes only labels or annotations of the Pods, and has the template of no earlier revision.
-    pub(crate) fn is_restart(stored: &Value, new: &Value) -> bool {
-        let pod = |object| Digests::of(object, &still_owned(object)).pod;
-        pod(stored) == pod(new) && Self::revision_returned_to(stored, new).is_none()
+    pub(crate) fn is_restart(stored: MarkedObject, new: MarkedObject) -> bool {
+        Digests::of_marked(stored).pod == Digests::of_marked(new).pod
+            && Self::revision_returned_to(stored, new.object).is_none()
     }
 
     /// Adds the revision that this rollout replaces.
-    pub(crate) fn replacing(mut self, stored: &Value) -> Self {
+    pub(crate) fn replacing(mut self, stored: MarkedObject) -> Self {
         let mut replaced = PastRevision::of(stored);
-        if let Some(earlier) = Self::of(stored) {
-            replaced.configured = earlier.facts_of_stored(stored).map(|facts| set_directives(facts.iter()));
+        if let Some(earlier) = Self::from_mark(&stored.mark.content) {
+            replaced.configured =
+                earlier.external_settings_at_last_rollout(stored).map(|facts| set_directives(facts.iter()));
         }
         let replaced = replaced.to_json();
         self.ran.retain(|revision| revision.get("template") != replaced.get("template"));
@@ -112,14 +119,14 @@ impl Record {
     }
 
     /// Whether this record was written for the rollout from `stored` to `new`.
-    pub(crate) fn is_of_rollout(&self, stored: &Value, new: &Value) -> bool {
-        let digest = |object| Digests::of(object, &still_owned(object)).template;
-        self.ran.first().is_some_and(|replaced| replaced["template"] == digest(stored)) && self.template == digest(new)
+    pub(crate) fn is_of_rollout(&self, stored: MarkedObject, new: MarkedObject) -> bool {
+        self.ran.first().is_some_and(|replaced| replaced["template"] == Digests::of_marked(stored).template)
+            && self.template == Digests::of_marked(new).template
     }
 
     /// The earlier revision of `stored` to which `new` goes back.
-    pub(crate) fn revision_returned_to(stored: &Value, new: &Value) -> Option<PastRevision> {
-        let record = Self::of(stored)?;
+    pub(crate) fn revision_returned_to(stored: MarkedObject, new: &Value) -> Option<PastRevision> {
+        let record = Self::from_mark(&stored.mark.content)?;
         let mut revision =
             PastRevision::find(record.ran.iter().filter_map(PastRevision::parse).collect(), stored, new)?;
         if revision.configured.is_none() {
@@ -142,43 +149,52 @@ impl Record {
         self
     }
 
-    /// Writes it into the mark of an object.
+    /// Writes the record into the mark of an object.
     pub fn write(&self, object: &mut Value) {
-        write_record(object, Some(self.to_json()));
+        MarkContent { record: Some(self.to_json()), ..MarkContent::read(object) }.write(object);
     }
 
-    /// What the servers of the stored object took from other objects when it rolled out; nothing where that is not known,
-    /// since somebody has rolled it out without us.
+    /// Returns the settings that the stored object's servers took from other objects when it rolled out; `None` if they
+    /// took none, or if it has rolled out without Plimsoll since.
     #[must_use]
     pub fn facts_of_stored(&self, stored: &Value) -> Option<&[ExternalSetting]> {
-        let newest = self.revisions.first().filter(|newest| !newest.facts.is_empty())?;
-        (Digests::of(stored, &still_owned(stored)).template == self.template).then_some(&newest.facts)
+        self.external_settings_at_last_rollout(ParsedMark::read(stored).on(stored))
     }
 
-    /// The same for each revision that ran the Pods of this object.
+    /// Does the work of [`Self::facts_of_stored`] with a mark that is parsed already.
+    pub(crate) fn external_settings_at_last_rollout(&self, stored: MarkedObject) -> Option<&[ExternalSetting]> {
+        let newest = self.revisions.first().filter(|newest| !newest.facts.is_empty())?;
+        (Digests::of_marked(stored).template == self.template).then_some(&newest.facts)
+    }
+
+    /// Lists the settings from other objects for each recorded revision that had the Pod spec of `object`.
     pub fn facts_of_returned(&self, object: &Value) -> impl Iterator<Item = &[ExternalSetting]> {
-        let pod = Digests::of(object, &still_owned(object)).pod;
-        self.revisions.iter().filter(move |revision| revision.pod == pod).map(|revision| revision.facts.as_slice())
+        self.external_settings_of_pod(Digests::of_marked(ParsedMark::read(object).on(object)).pod)
+    }
+
+    fn external_settings_of_pod(&self, pod_digest: String) -> impl Iterator<Item = &[ExternalSetting]> {
+        let revisions = self.revisions.iter().filter(move |revision| revision.pod == pod_digest);
+        revisions.map(|revision| revision.facts.as_slice())
     }
 
     /// Lists the settings that the Pods of `new` have run with. An update that changes only labels or annotations goes
     /// back to no earlier revision, unless it has the very template of one.
-    pub(crate) fn settings_that_ran(&self, stored: &Value, new: &Value) -> Vec<Vec<ExternalSetting>> {
-        let pod = Digests::of(new, &still_owned(new)).pod;
+    pub(crate) fn settings_that_ran(&self, stored: MarkedObject, new: MarkedObject) -> Vec<Vec<ExternalSetting>> {
+        let pod = Digests::of_marked(new).pod;
         let running = PastRevision::of(stored);
         let mut revisions = std::iter::once(running).chain(self.ran.iter().filter_map(PastRevision::parse));
         let owned = revisions.find(|revision| revision.pod == pod && !list_maxmemory(&revision.mark).is_empty());
         let owned = owned.map(|revision| revision.mark).unwrap_or_default();
         let count = if Self::is_restart(stored, new) { 1 } else { MAX_REVISIONS };
-        self.facts_of_returned(new).take(count).map(|facts| with_owned_maxmemory(facts, &owned)).collect()
+        self.external_settings_of_pod(pod).take(count).map(|facts| with_owned_maxmemory(facts, &owned)).collect()
     }
 
     /// Lists the settings that the Pods of the stored object are known to have started with.
-    pub(crate) fn settings_of_stored(&self, stored: &Value) -> Vec<ExternalSetting> {
-        with_owned_maxmemory(self.facts_of_stored(stored).unwrap_or_default(), &still_owned(stored))
+    pub(crate) fn settings_of_stored(&self, stored: MarkedObject) -> Vec<ExternalSetting> {
+        with_owned_maxmemory(self.external_settings_at_last_rollout(stored).unwrap_or_default(), &stored.mark.owned)
     }
 
-    fn to_json(&self) -> Value {
+    pub(crate) fn to_json(&self) -> Value {
         let seen: Vec<Value> = self.revisions.iter().map(Revision::to_json).collect();
         let mut record = json!({"template": self.template, "seen": seen});
         if !self.ran.is_empty() {
@@ -239,16 +255,9 @@ fn set_directives<'a>(facts: impl Iterator<Item = &'a ExternalSetting>) -> Vec<K
 
 /// Takes the record out of an object that anybody may have written.
 pub fn forget_record(object: &mut Value) {
-    if read_record(object).is_some() {
-        write_record(object, None);
-    }
-}
-
-/// Puts the record of the stored object back into a new one, whatever that brings.
-pub(crate) fn put_back(object: &mut Value, stored: &Value) {
-    let record = read_record(stored);
-    if read_record(object) != record {
-        write_record(object, record);
+    let mut content = MarkContent::read(object);
+    if content.record.take().is_some() {
+        content.write(object);
     }
 }
 
@@ -256,6 +265,7 @@ pub(crate) fn put_back(object: &mut Value, stored: &Value) {
 mod tests {
     use super::*;
     use crate::patch::ownership::mark::ANNOTATION;
+    use crate::patch::ownership::still_owned;
 
     fn set(args: &[&str], checksum: &str) -> Value {
         json!({
@@ -314,11 +324,13 @@ mod tests {
         for (checksum, maxmemory) in [("2", "100mb"), ("3", "0")] {
             let mut object = set(&["/conf"], checksum);
             let record = Record::of_rollout(&object, &Mark::default(), facts(maxmemory), Record::of(&stored));
-            record.replacing(&stored).write(&mut object);
+            record.replacing(ParsedMark::read(&stored).on(&stored)).write(&mut object);
             stored = object;
         }
         for (checksum, was_unbounded) in [("1", true), ("2", false)] {
-            let revision = Record::revision_returned_to(&stored, &set(&["/conf"], checksum)).unwrap();
+            let revision =
+                Record::revision_returned_to(ParsedMark::read(&stored).on(&stored), &set(&["/conf"], checksum))
+                    .unwrap();
             assert_eq!(revision.ran_without(&Key::directive("redis", "maxmemory")), was_unbounded, "{checksum}");
         }
     }
@@ -351,20 +363,8 @@ mod tests {
                 .write(&mut object);
             stored = Some(object);
         }
-        let record = read_record(&stored.unwrap()).unwrap();
+        let record = MarkContent::read(&stored.unwrap()).record.unwrap();
         assert!(record.to_string().len() <= MAX_BYTES);
         assert!(record["seen"].as_array().unwrap().len() > 5);
-    }
-
-    #[test]
-    fn one_that_is_submitted_is_replaced() {
-        let stored = roll_out(set(&["/conf"], "1"), "100mb", None);
-        let forged = roll_out(set(&["/conf"], "1"), "4gb", None);
-        let mut object = forged.clone();
-        put_back(&mut object, &stored);
-        assert_eq!(object, stored);
-        let bare = set(&["/conf"], "1");
-        put_back(&mut object, &bare);
-        assert_eq!(object["metadata"]["annotations"], json!({}));
     }
 }

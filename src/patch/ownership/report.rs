@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::mark::{self, Entry, Key, Mark};
-use super::owned::still_owned;
+use super::marked::ParsedMark;
 use crate::kubernetes::capacity::bytes;
 use crate::kubernetes::{ObjectRef, Snapshot, json};
 use crate::operators::{CONTAINER, Field, expand, operator_of};
@@ -34,10 +34,10 @@ pub fn applied_values(object: &Value) -> Vec<AppliedValue> {
 }
 
 fn applied_to_template(object: &Value) -> Vec<AppliedValue> {
-    let owned = still_owned(object);
+    let ParsedMark { content, owned, .. } = ParsedMark::read(object);
     let value = |key: &Key| container_path::of_key(object, key)?.find(object).cloned();
     let mut values = Vec::new();
-    for (key, entry) in Mark::of(object).entries {
+    for (key, entry) in content.listed.entries {
         let limit = Key { container: key.container.clone(), path: "resources.limits.memory".to_owned() };
         values.push(AppliedValue {
             holds: owned.entries.contains_key(&key),

@@ -3,8 +3,10 @@
 
 use serde_json::Value;
 
+use super::annotation::MarkContent;
 use super::mark::{Key, Mark};
-use super::owned::{delivered, directive, still_owned};
+use super::marked::{MarkedObject, ParsedMark};
+use super::owned::{delivered, directive};
 use crate::patch::container_path;
 use crate::patch::delivery::overlay;
 use crate::patch::edit;
@@ -21,21 +23,21 @@ pub struct WithoutResubmitted {
 /// Takes out of a received object what it brings along; nothing where there is nothing of the kind.
 #[must_use]
 pub fn take_out_resubmitted(received: &Value, stored: &Value) -> Option<WithoutResubmitted> {
-    let owned = still_owned(received);
-    if owned.entries.is_empty() {
-        return None;
-    }
-    let stored_mark = still_owned(stored);
-    let mut resubmitted = owned.clone();
-    resubmitted.entries.retain(|key, entry| stored_mark.entries.get(key) != Some(entry));
+    remove_resubmitted(ParsedMark::read(received).on(received), &ParsedMark::read(stored))
+}
+
+/// Removes the values that the received object owns and the stored one does not; `None` if there are none.
+pub(crate) fn remove_resubmitted(received: MarkedObject, stored: &ParsedMark) -> Option<WithoutResubmitted> {
+    let mut resubmitted = received.mark.owned.clone();
+    resubmitted.entries.retain(|key, entry| stored.owned.entries.get(key) != Some(entry));
     if resubmitted.entries.is_empty() {
         return None;
     }
-    let mut object = received.clone();
-    take_out(&mut object, &owned, &resubmitted);
-    let mut rest = Mark::of(received);
-    rest.entries.retain(|key, _| !resubmitted.entries.contains_key(key));
-    rest.write(&mut object);
+    let mut object = received.object.clone();
+    take_out(&mut object, &received.mark.owned, &resubmitted);
+    let mut listed = received.listed().clone();
+    listed.entries.retain(|key, _| !resubmitted.entries.contains_key(key));
+    MarkContent { listed, ..received.mark.content.clone() }.write(&mut object);
     Some(WithoutResubmitted { object, keys: resubmitted.entries.into_keys().collect() })
 }
 

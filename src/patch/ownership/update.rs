@@ -3,10 +3,11 @@
 
 use serde_json::Value;
 
+use super::annotation::MarkContent;
 use super::kept::has_original;
 use super::mark::{Entry, Key, Mark};
-use super::owned::{delivered, directive, holds, split_mark, value_of};
-use super::record;
+use super::marked::{MarkedObject, ParsedMark};
+use super::owned::{delivered, directive, holds, value_of};
 use super::rollout::{Rollout, roll_out};
 use super::template::same_template;
 use crate::patch::{container_path, edit};
@@ -23,44 +24,53 @@ pub enum Update {
 /// Tells a rollout from an update that leaves the Pod template alone. `stored` is the object before the update.
 #[must_use]
 pub fn update(stored: &Value, new: &Value) -> Update {
+    classify_update(ParsedMark::read(stored).on(stored), ParsedMark::read(new).on(new))
+}
+
+/// Tells a rollout from an update that leaves the Pod template alone, by marks that are parsed already.
+pub(crate) fn classify_update(stored: MarkedObject, new: MarkedObject) -> Update {
     let copy = with_owned(stored, new);
-    if same_template(&copy, stored) { Update::Unchanged(copy) } else { Update::Rollout(begin_update(stored, new)) }
+    if same_template(&copy, stored.object) {
+        Update::Unchanged(copy)
+    } else {
+        Update::Rollout(begin_update(stored.mark, new.object))
+    }
 }
 
 /// Begins the rollout from the stored object to the new one.
-pub(crate) fn begin_update(stored: &Value, new: &Value) -> Rollout {
-    let (carried, waiting) = split_mark(stored);
-    Rollout { waiting, ..roll_out(new, carried) }
+pub(crate) fn begin_update(stored: &ParsedMark, new: &Value) -> Rollout {
+    Rollout { waiting: stored.waiting.clone(), ..roll_out(new, stored.owned.clone()) }
 }
 
-/// Returns the new object with the owned values and the mark of the stored one.
-pub(crate) fn with_owned(stored: &Value, new: &Value) -> Value {
-    let mut copy = put_back(stored, new, &split_mark(stored).0);
-    record::put_back(&mut copy, stored);
+/// Returns the new object with the owned values and the record of the stored one, whatever record the request brings.
+pub(crate) fn with_owned(stored: MarkedObject, new: MarkedObject) -> Value {
+    let mut copy = new.object.clone();
+    let listed = put_back(&mut copy, stored);
+    let content =
+        MarkContent { listed, record: stored.mark.content.record.clone(), receipt: new.mark.content.receipt.clone() };
+    if content != new.mark.content {
+        content.write(&mut copy);
+    }
     copy
 }
 
-/// A copy of the new object with owned values restored from the stored one, unless the user changed them. The entries
-/// that the stored object does not hold stay as they are.
-fn put_back(stored: &Value, new: &Value, carried: &Mark) -> Value {
-    let mut copy = new.clone();
-    take_out_incomplete(&mut copy, carried);
-    let mut kept = Mark::of(stored);
-    kept.entries.retain(|key, _| !carried.entries.contains_key(key));
-    for (key, entry) in in_stored_order(stored, carried) {
-        let is_back = holds(&copy, carried, key)
+/// Restores the owned values of the stored object in `copy`, unless the user changed them, and returns the entries to
+/// store. The entries that the stored object does not hold stay as they are.
+fn put_back(copy: &mut Value, stored: MarkedObject) -> Mark {
+    let owned = &stored.mark.owned;
+    take_out_incomplete(copy, owned);
+    let mut kept = stored.listed().clone();
+    for (key, entry) in in_stored_order(stored.object, owned) {
+        let is_back = holds(copy, owned, key)
             || match entry.via {
-                Some(_) => put_back_directive(&mut copy, stored, carried, key),
-                None => put_back_value(&mut copy, stored, key, entry),
+                Some(_) => put_back_directive(copy, stored.object, owned, key),
+                None => put_back_value(copy, stored.object, key, entry),
             };
-        if is_back {
-            kept.entries.insert(key.clone(), entry.clone());
+        if !is_back {
+            kept.entries.remove(key);
         }
     }
-    if kept != Mark::of(&copy) {
-        kept.write(&mut copy);
-    }
-    copy
+    kept
 }
 
 /// The entries, with directives in stored order, so that restoring them keeps that order.
@@ -263,10 +273,22 @@ mod tests {
     }
 
     #[test]
+    fn a_submitted_record_is_replaced_by_the_stored_one() {
+        let with_record = |record: Option<Value>| {
+            let mut object = stored();
+            MarkContent { record, ..MarkContent::read(&object) }.write(&mut object);
+            object
+        };
+        let forged = with_record(Some(json!({"template": "forged"})));
+        for stored in [with_record(Some(json!({"template": "real"}))), with_record(None)] {
+            assert!(matches!(update(&stored, &forged), Update::Unchanged(copy) if copy == stored));
+        }
+    }
+
+    #[test]
     fn a_mark_that_no_longer_holds_is_dropped() {
         let mut object = stored();
         object["spec"]["template"]["spec"]["containers"][0]["args"] = json!(["--maxmemory", "1gb"]);
-        let (owned, _) = split_mark(&object);
-        assert_eq!(owned.entries.len(), 1);
+        assert_eq!(ParsedMark::read(&object).owned.entries.len(), 1);
     }
 }

@@ -8,7 +8,7 @@ use super::format::{PLAN, Plan, annotations_at};
 use crate::kubernetes::{Pointer, controller, field, text};
 use crate::patch::edit;
 use crate::patch::ownership::mark::{Key, Mark};
-use crate::patch::ownership::owned::still_owned;
+use crate::patch::ownership::still_owned;
 
 /// The annotation of a Pod that got values of its plan. A template may have it too, so nothing here relies on it.
 pub(super) const PLAN_APPLIED: &str = "plimsoll.dev/plan-applied";

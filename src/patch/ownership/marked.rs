@@ -1,0 +1,78 @@
+//! An object with its parsed mark. A request parses each of its objects' marks once, and passes the result on.
+
+use serde_json::Value;
+
+use super::annotation::{MarkContent, mark_text};
+use super::mark::Mark;
+use super::owned::{holds, list_values};
+use crate::rules::OwnedValues;
+
+/// The mark of an object, compared with that object's Pod template.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct ParsedMark {
+    pub(crate) content: MarkContent,
+    /// The entries whose values the Pod template still has.
+    pub(crate) owned: Mark,
+    /// The directives that the Pod template lacks: the user has set another value, or it rolled out without Plimsoll.
+    pub(crate) waiting: Mark,
+}
+
+impl ParsedMark {
+    pub(crate) fn read(object: &Value) -> Self {
+        Self::new(object, MarkContent::read(object))
+    }
+
+    /// Compares `content` with an object, whatever the object's own annotation is.
+    pub(crate) fn new(object: &Value, content: MarkContent) -> Self {
+        let (mut owned, mut waiting) = (Mark::default(), Mark::default());
+        for (key, entry) in &content.listed.entries {
+            if holds(object, &content.listed, key) {
+                owned.entries.insert(key.clone(), entry.clone());
+            } else if entry.is_directive() {
+                waiting.entries.insert(key.clone(), entry.clone());
+            }
+        }
+        Self { content, owned, waiting }
+    }
+
+    /// Pairs the mark with the object that it was compared with.
+    pub(crate) fn on<'a>(&'a self, object: &'a Value) -> MarkedObject<'a> {
+        MarkedObject { object, mark: self }
+    }
+
+    /// Returns the owned and the waiting values in the form that rules read.
+    pub(crate) fn owned_values(&self) -> OwnedValues {
+        list_values(&self.owned, &self.waiting)
+    }
+}
+
+/// An object with its parsed mark.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct MarkedObject<'a> {
+    pub(crate) object: &'a Value,
+    pub(crate) mark: &'a ParsedMark,
+}
+
+impl<'a> MarkedObject<'a> {
+    /// Returns all entries of the mark, whether or not the object still has their values.
+    pub(crate) fn listed(self) -> &'a Mark {
+        &self.mark.content.listed
+    }
+
+    /// Returns true if the object has the annotation, even an unreadable one.
+    pub(crate) fn has_mark(self) -> bool {
+        mark_text(self.object).is_some()
+    }
+}
+
+/// Returns the entries of an object's mark whose values the object still has.
+#[must_use]
+pub fn still_owned(object: &Value) -> Mark {
+    ParsedMark::read(object).owned
+}
+
+/// Returns the owned and the waiting values of an object in the form that rules read.
+#[must_use]
+pub fn owned_values(object: &Value) -> OwnedValues {
+    ParsedMark::read(object).owned_values()
+}
