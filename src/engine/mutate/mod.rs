@@ -10,6 +10,7 @@ mod owned;
 pub(super) mod patched;
 pub(super) mod pod;
 mod record;
+mod resubmitted;
 mod service;
 mod template;
 mod workload;
@@ -28,7 +29,7 @@ pub(crate) fn mutate(policies: &Policies, review: Review) -> Verdict {
         RequestKind::Workload if request.target.kind == "Pod" && !is_created => keep_pod(&review),
         RequestKind::Workload if is_restored_pod(&request.object) => Verdict::default(),
         RequestKind::Workload if why_never_patched(&request.target).is_some() => Verdict::default(),
-        RequestKind::Workload => workload::patch_once(policies, review),
+        RequestKind::Workload => workload::mutate_workload(policies, review),
         RequestKind::Child if is_created && review.operator.is_none() => pod::patch_pod(policies, &review),
         RequestKind::ConfigMap => config_map::patch_config_map(policies, &review),
         RequestKind::Service if is_created && !is_by_operator(request) => service::patch_service(policies, &review),
