@@ -136,10 +136,20 @@ pub(super) fn ask_for_purpose(
         part.model.servers().find(|server| sets_policy && one.violation.container.as_ref() == Some(&server.name))?;
     server.config.as_ref()?.maxmemory_policy.value()?;
     let Some(purpose) = find_purpose() else { return Some(format!("first declare its purpose with `{PURPOSE}`")) };
-    let other = purpose.other_clients.first();
-    let others = other.map_or(String::new(), |client| format!(", and {client} uses it too, perhaps as a cache"));
+    let others = describe_other_clients(&purpose.other_clients);
     let question = format!("the purpose of {} is a guess{others}. If it is right, declare", purpose.name_server());
     (!purpose.is_declared()).then(|| format!("{question} `{PURPOSE}: {}`", purpose.value))
+}
+
+/// Names up to two clients that share a server. Of more, it names the first and counts the rest.
+fn describe_other_clients(clients: &[String]) -> String {
+    let users = match clients {
+        [] => return String::new(),
+        [client] => format!("{client} uses"),
+        [first, second] => format!("{first} and {second} use"),
+        [first, rest @ ..] => format!("{first} and {} other clients use", rest.len()),
+    };
+    format!(", and {users} it too, perhaps as a cache")
 }
 
 fn list_fields(one: &Assessment) -> Vec<(Field, Value)> {

@@ -85,6 +85,20 @@ fn only_a_declared_purpose_replaces_an_eviction_policy() {
 }
 
 #[test]
+fn the_question_on_a_purpose_names_or_counts_all_other_clients() {
+    let mut manifest = input("sessions-and-cache");
+    let client = manifest.rsplit_once("---\n").unwrap().1.to_owned();
+    for (name, expected) in [
+        ("billing", "Deployment bank/accounts and Deployment bank/billing use it too"),
+        ("cards", "Deployment bank/accounts and 2 other clients use it too"),
+    ] {
+        manifest = [manifest, client.replace("accounts", name)].join("---\n");
+        let (said, _) = fix(&manifest, "--suggested --new");
+        assert!(said.contains(expected), "{said}");
+    }
+}
+
+#[test]
 fn a_base_keeps_what_would_restart_the_queue_of_one_overlay() {
     let base = input("queue-without-volume").replace("  annotations: {plimsoll.dev/purpose: queue}\n", "");
     let overlay = |purpose| {
