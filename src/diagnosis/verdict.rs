@@ -50,12 +50,17 @@ pub(crate) struct Verdict {
 
 impl ServingState {
     /// Returns its name in JSON and in metrics.
-    pub(crate) fn name(self) -> String {
-        serde_json::json!(self).as_str().unwrap_or_default().to_owned()
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::NotServing => "not-serving",
+            Self::Degraded => "degraded",
+            Self::Unknown => "unknown",
+            Self::Serving => "serving",
+        }
     }
 
-    pub(crate) fn words(self) -> String {
-        self.name().replace('-', " ")
+    pub(crate) fn words(self) -> &'static str {
+        if self == Self::NotServing { "not serving" } else { self.name() }
     }
 }
 
@@ -110,6 +115,18 @@ impl Verdict {
     pub(crate) fn worsen(&mut self, diagnosis: &Diagnosis) {
         if diagnosis.state < self.diagnosis.state {
             self.diagnosis = diagnosis.clone();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::ServingState;
+
+    #[test]
+    fn a_state_has_the_same_name_in_metrics_and_in_json() {
+        for state in [ServingState::NotServing, ServingState::Degraded, ServingState::Unknown, ServingState::Serving] {
+            assert_eq!(serde_json::json!(state), state.name());
         }
     }
 }

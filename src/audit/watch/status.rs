@@ -61,7 +61,7 @@ pub(super) struct OutageLabels {
     kind: String,
     workload: String,
     state: &'static str,
-    obstacle: String,
+    obstacle: &'static str,
 }
 
 impl OutageLabels {
@@ -82,7 +82,7 @@ pub(super) struct VerdictLabels {
     namespace: String,
     kind: String,
     workload: String,
-    state: String,
+    state: &'static str,
     reason: String,
 }
 

@@ -137,7 +137,7 @@ impl Page<'_> {
             self.wrapped(&format!("{workload}: {}: {}", diagnosis.state.words(), diagnosis.message), 2)?;
         }
         for alike in folded.chunk_by(|one, other| one.diagnosis.state == other.diagnosis.state) {
-            let state = alike.first().map(|verdict| verdict.diagnosis.state.words()).unwrap_or_default();
+            let state = alike.first().map_or("", |verdict| verdict.diagnosis.state.words());
             writeln!(self.out, "  and {} more: {state}", alike.len())?;
         }
         writeln!(self.out)

@@ -107,8 +107,18 @@ pub(crate) enum Obstacle {
 
 impl Obstacle {
     /// Returns its name in JSON and in metrics.
-    pub(crate) fn name(self) -> String {
-        serde_json::json!(self).as_str().unwrap_or_default().to_owned()
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Node => "node",
+            Self::Operator => "operator",
+            Self::Creation => "creation",
+            Self::Volume => "volume",
+            Self::Scheduling => "scheduling",
+            Self::Container => "container",
+            Self::Probe => "probe",
+            Self::Termination => "termination",
+            Self::Unknown => "unknown",
+        }
     }
 }
 
@@ -212,4 +222,26 @@ pub(in crate::report) fn is_outage<'a>(
     // A server that has just left its crash loop serves again.
     let serves = verdict.is_some_and(|verdict| verdict.diagnosis.state == ServingState::Serving);
     !serves && u64::try_from(failing.len()).is_ok_and(|failing| failing >= replicas.unwrap_or(1).max(1))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Obstacle;
+
+    #[test]
+    fn an_obstacle_has_the_same_name_in_metrics_and_in_json() {
+        for obstacle in [
+            Obstacle::Node,
+            Obstacle::Operator,
+            Obstacle::Creation,
+            Obstacle::Volume,
+            Obstacle::Scheduling,
+            Obstacle::Container,
+            Obstacle::Probe,
+            Obstacle::Termination,
+            Obstacle::Unknown,
+        ] {
+            assert_eq!(serde_json::json!(obstacle), obstacle.name());
+        }
+    }
 }
