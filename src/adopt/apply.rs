@@ -8,7 +8,7 @@ use futures_util::{StreamExt as _, stream};
 use jiff::Timestamp;
 use serde_json::{Map, Value};
 
-use super::decide::Course;
+use super::decide::AdoptionStep;
 use super::eviction::list_dormant;
 use super::plan::{Entry, Plan, measure};
 use super::rollout::Outlook;
@@ -86,7 +86,7 @@ impl Entry {
     /// Returns true if it is to be annotated. An adopted workload that has outgrown its limit gets the new measurement alone,
     /// by which the webhook withholds the maxmemory.
     pub(super) fn is_due(&self) -> bool {
-        let is_outgrown = matches!(self.decision.step, Course::RaiseLimit | Course::NeedsLimit)
+        let is_outgrown = matches!(self.decision.step, AdoptionStep::RaiseLimit | AdoptionStep::NeedsLimit)
             && self.subject.is_adopted
             && self.subject.resource.is_none()
             && self.subject.rollout.outlook != Outlook::Configured

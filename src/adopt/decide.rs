@@ -23,7 +23,7 @@ const REFILL_SECONDS: u64 = 24 * 60 * 60;
 
 /// A next step, in the order in which they are printed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Course {
+pub(super) enum AdoptionStep {
     AdoptNow,
     /// It fits, but its servers refuse `CONFIG`.
     AdoptAtRollout,
@@ -46,7 +46,7 @@ pub(super) enum Course {
 /// The decision on a workload.
 #[derive(Debug, Clone)]
 pub(super) struct NextStep {
-    pub(super) step: Course,
+    pub(super) step: AdoptionStep,
     pub(super) message: String,
     /// The limit that it needs, in bytes.
     pub(super) limit: Option<u64>,
@@ -66,7 +66,7 @@ struct Asked<'a> {
     target: Option<u64>,
 }
 
-impl Course {
+impl AdoptionStep {
     /// Returns its name in JSON.
     pub(super) fn name(self) -> &'static str {
         match self {
@@ -91,12 +91,12 @@ impl Course {
 }
 
 impl NextStep {
-    fn new(step: Course, message: String) -> Self {
+    fn new(step: AdoptionStep, message: String) -> Self {
         Self { step, message, limit: None, targets: BTreeMap::new(), restored: BTreeSet::new(), needs_consent: false }
     }
 
     fn cannot_ask(why: &str) -> Self {
-        Self::new(Course::CannotAsk, format!("skipped: {why}"))
+        Self::new(AdoptionStep::CannotAsk, format!("skipped: {why}"))
     }
 }
 
@@ -118,7 +118,7 @@ pub(super) fn decide(subject: &Subject, servers: &[Server]) -> NextStep {
         .or_else(|| judge_own_values(subject, &asked))
         .or_else(|| find_misfit(subject, &asked))
         .unwrap_or_else(|| choose_adoption(subject, &asked));
-    if decision.step == Course::RaiseLimit {
+    if decision.step == AdoptionStep::RaiseLimit {
         decision.restored = list_restorable(subject, &asked);
     }
     if let Some(policy) = find_unallowed(subject, servers) {
@@ -134,7 +134,7 @@ fn find_unfit_eviction(subject: &Subject, servers: &[Server]) -> Option<NextStep
     let server = purpose.name_server();
     let message =
         format!("set `maxmemory-policy noeviction` first: with a maxmemory, {server} {}", describe_when_full(&policy));
-    Some(NextStep::new(Course::Configure, message))
+    Some(NextStep::new(AdoptionStep::Configure, message))
 }
 
 /// Lists the runs of the servers that a restart has cost their maxmemory, and whose data is still below it.
@@ -152,8 +152,8 @@ fn list_restorable(subject: &Subject, asked: &[Asked]) -> BTreeSet<String> {
 /// Holds back whatever would wake this eviction policy.
 fn wait_for_consent(decision: &mut NextStep, policy: &str) {
     let cost = format!("a maxmemory wakes {policy}, and a full server then {}", describe_when_full(policy));
-    if matches!(decision.step, Course::AdoptNow | Course::AdoptAtRollout | Course::RollOut) {
-        decision.step = Course::NeedsConsent;
+    if matches!(decision.step, AdoptionStep::AdoptNow | AdoptionStep::AdoptAtRollout | AdoptionStep::RollOut) {
+        decision.step = AdoptionStep::NeedsConsent;
         decision.message = format!("add --allow-eviction, or set `maxmemory-policy noeviction` first: {cost}");
         decision.needs_consent = true;
     } else if !decision.restored.is_empty() {
@@ -183,7 +183,7 @@ fn find_small_replica(subject: &Subject, asked: &[Asked]) -> Option<NextStep> {
 }
 
 fn find_exclusion(subject: &Subject) -> Option<NextStep> {
-    subject.exclusion.as_ref().map(|why| NextStep::new(Course::Excluded, format!("left alone: {why}")))
+    subject.exclusion.as_ref().map(|why| NextStep::new(AdoptionStep::Excluded, format!("left alone: {why}")))
 }
 
 /// A server that was killed for its size restarts small, so its present data proves nothing.
@@ -257,7 +257,7 @@ fn judge_own_values(subject: &Subject, asked: &[Asked]) -> Option<NextStep> {
             }
             Some(_) if is_unconfigured(one) && subject.resource.is_none() => {
                 let fix = subject.describe_fix(&one.server.container, one.sample.maxmemory);
-                return Some(NextStep::new(Course::Configure, format!("{fix}: {reason}, which a restart loses")));
+                return Some(NextStep::new(AdoptionStep::Configure, format!("{fix}: {reason}, which a restart loses")));
             }
             Some(_) => {}
         }
@@ -269,9 +269,9 @@ fn judge_own_values(subject: &Subject, asked: &[Asked]) -> Option<NextStep> {
             "{} holds more than its maxmemory, and evicts keys or refuses writes: raise the limit, or delete keys",
             full.server.pod
         );
-        return Some(NextStep::new(Course::Bounded, message));
+        return Some(NextStep::new(AdoptionStep::Bounded, message));
     }
-    Some(NextStep::new(Course::Bounded, "nothing to do: it runs with a maxmemory".to_owned()))
+    Some(NextStep::new(AdoptionStep::Bounded, "nothing to do: it runs with a maxmemory".to_owned()))
 }
 
 /// Finds the server that needs the highest limit, among those whose data does not fit.
@@ -293,7 +293,7 @@ fn find_misfit(subject: &Subject, asked: &[Asked]) -> Option<NextStep> {
     if container.and_then(configured_maxmemory) == Some(target) {
         if limit <= now {
             return Some(NextStep::new(
-                Course::Configure,
+                AdoptionStep::Configure,
                 format!("raise the maxmemory in its configuration: {reason}"),
             ));
         }
@@ -312,24 +312,29 @@ fn choose_adoption(subject: &Subject, asked: &[Asked]) -> NextStep {
     let is_marked = subject.is_adopted && subject.measurement.is_some();
     let Some(first) = due.first() else {
         return if is_marked {
-            NextStep::new(Course::Adopted, "adopted".to_owned())
+            NextStep::new(AdoptionStep::Adopted, "adopted".to_owned())
         } else {
-            NextStep::new(Course::AdoptNow, "adopt now".to_owned())
+            NextStep::new(AdoptionStep::AdoptNow, "adopt now".to_owned())
         };
     };
     let fix = subject.describe_fix(&first.server.container, first.target.unwrap_or(0));
     if let Some(resource) = &subject.resource {
-        return NextStep::new(Course::Configure, format!("{fix}: its data fits, and {resource} decides its settings"));
+        return NextStep::new(
+            AdoptionStep::Configure,
+            format!("{fix}: its data fits, and {resource} decides its settings"),
+        );
     }
     let refusing = format!("{} refuses CONFIG", first.server.pod);
     let (step, message) = match (due.iter().any(|one| one.server.takes_config), is_marked) {
-        (true, false) => (Course::AdoptNow, "adopt now".to_owned()),
-        (true, true) => (Course::RollOut, "adopted; set its maxmemory with --apply --now, or roll it out".to_owned()),
-        (false, _) if matches!(subject.rollout.outlook, Outlook::Lost(_)) => {
-            (Course::Configure, format!("{fix}: its data fits, but {refusing}"))
+        (true, false) => (AdoptionStep::AdoptNow, "adopt now".to_owned()),
+        (true, true) => {
+            (AdoptionStep::RollOut, "adopted; set its maxmemory with --apply --now, or roll it out".to_owned())
         }
-        (false, false) => (Course::AdoptAtRollout, format!("adopt, then roll it out: {refusing}")),
-        (false, true) => (Course::RollOut, format!("adopted; roll it out: {refusing}")),
+        (false, _) if matches!(subject.rollout.outlook, Outlook::Lost(_)) => {
+            (AdoptionStep::Configure, format!("{fix}: its data fits, but {refusing}"))
+        }
+        (false, false) => (AdoptionStep::AdoptAtRollout, format!("adopt, then roll it out: {refusing}")),
+        (false, true) => (AdoptionStep::RollOut, format!("adopted; roll it out: {refusing}")),
     };
     NextStep::new(step, message)
 }
@@ -346,9 +351,9 @@ impl Asked<'_> {
 fn advise_limit(subject: &Subject, server: &Server, limit: u64, reason: &str) -> NextStep {
     let amount = Quantity::of_bytes(limit);
     let decision = if subject.limit_of(server).is_some() {
-        NextStep::new(Course::RaiseLimit, format!("raise the limit to {amount} first: {reason}"))
+        NextStep::new(AdoptionStep::RaiseLimit, format!("raise the limit to {amount} first: {reason}"))
     } else {
-        NextStep::new(Course::NeedsLimit, format!("needs a limit of {amount}: {reason}"))
+        NextStep::new(AdoptionStep::NeedsLimit, format!("needs a limit of {amount}: {reason}"))
     };
     NextStep { limit: Some(limit), ..decision }
 }

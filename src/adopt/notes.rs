@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::decide::Course;
+use super::decide::AdoptionStep;
 use super::eviction::describe_when_full;
 use super::plan::Entry;
 use super::rollout::Outlook;
@@ -26,12 +26,12 @@ pub(super) fn list_notes(entry: &Entry, command: &str) -> Vec<String> {
     }
     for server in &entry.servers {
         let Ok(sample) = &server.sample else { continue };
-        if entry.may_bound(server) || decision.step == Course::Configure {
+        if entry.may_bound(server) || decision.step == AdoptionStep::Configure {
             for policy in [&sample.policy].into_iter().chain(subject.rollout.policies.get(&server.container)) {
                 notes.insert(format!("under {policy}, a server at its maxmemory {}.", describe_when_full(policy)));
             }
         }
-        let looks_bounded = decision.step.fits() || decision.step == Course::Bounded;
+        let looks_bounded = decision.step.fits() || decision.step == AdoptionStep::Bounded;
         let has_bounded_master = subject.masters.of(sample).is_some_and(|master| master.is_bounded);
         if looks_bounded && subject.ignores_maxmemory(server) && !has_bounded_master {
             notes.insert(

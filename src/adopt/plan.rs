@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use futures_util::{StreamExt as _, stream};
 use jiff::Timestamp;
 
-use super::decide::{Course, NextStep, decide};
+use super::decide::{AdoptionStep, NextStep, decide};
 use super::masters::Master;
 use super::rollout::{NextRollout, Outlook};
 use super::server::Server;
@@ -163,7 +163,9 @@ impl Entry {
 
     /// Returns true if the user has to know the effects of an adoption: it is made, or only a flag away.
     pub(super) fn shows_effects(&self) -> bool {
-        self.decision.step.fits() || self.decision.step == Course::NeedsConsent || !self.decision.restored.is_empty()
+        self.decision.step.fits()
+            || self.decision.step == AdoptionStep::NeedsConsent
+            || !self.decision.restored.is_empty()
     }
 
     /// Returns the bytes that the next rollout adds to the memory requests of all its Pods.

@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use super::apply::Timing;
-use super::decide::Course;
+use super::decide::AdoptionStep;
 use super::notes::list_notes;
 use super::plan::{Entry, link_replicas};
 use super::rollout::Outlook;
@@ -82,7 +82,7 @@ fn after_apply(mut entry: Entry, servers: Vec<Server>) -> Entry {
 }
 
 #[track_caller]
-fn is_left_alone(entry: &Entry, step: Course, words: &str) {
+fn is_left_alone(entry: &Entry, step: AdoptionStep, words: &str) {
     assert_eq!(entry.decision.step, step, "{}", entry.decision.message);
     assert!(entry.decision.message.contains(words), "{}", entry.decision.message);
     assert!(!entry.is_due() && entry.list_to_set(Timing::Now).is_empty());
@@ -91,23 +91,26 @@ fn is_left_alone(entry: &Entry, step: Course, words: &str) {
 #[test]
 fn data_fits_up_to_four_fifths_of_the_maxmemory() {
     let fitting = plan(set(1), vec![server(0, 76)]);
-    assert_eq!((fitting.decision.step, fitting.list_to_set(Timing::Now)), (Course::AdoptNow, vec![(0, 96 * MIB)]));
+    assert_eq!(
+        (fitting.decision.step, fitting.list_to_set(Timing::Now)),
+        (AdoptionStep::AdoptNow, vec![(0, 96 * MIB)])
+    );
     assert!(fitting.is_due() && fitting.list_to_set(Timing::AtRollout).is_empty());
-    is_left_alone(&plan(set(1), vec![server(0, 77)]), Course::RaiseLimit, "raise the limit to 160Mi first");
+    is_left_alone(&plan(set(1), vec![server(0, 77)]), AdoptionStep::RaiseLimit, "raise the limit to 160Mi first");
     let peaked = with(server(0, 10), |sample| sample.peak = 100 * MIB);
-    is_left_alone(&plan(set(1), vec![peaked]), Course::RaiseLimit, "100mb at its peak");
+    is_left_alone(&plan(set(1), vec![peaked]), AdoptionStep::RaiseLimit, "100mb at its peak");
 }
 
 #[test]
 fn the_advised_limit_holds_the_data() {
     for data in [1, 30, 143, 1000, 70_000] {
         let unlimited = plan(set_with("resources", json!({})), vec![Server { limit: None, ..server(0, data) }]);
-        is_left_alone(&unlimited, Course::NeedsLimit, "needs a limit of");
+        is_left_alone(&unlimited, AdoptionStep::NeedsLimit, "needs a limit of");
         let limit = unlimited.decision.limit.unwrap();
         assert!(limit <= data * MIB * 2 + 32 * MIB, "{data}: {limit}");
         let limited = set_with("resources", json!({"limits": {"memory": limit.to_string()}}));
         let entry = plan(limited, vec![Server { limit: Some(limit), ..server(0, data) }]);
-        assert_eq!(entry.decision.step, Course::AdoptNow, "{data}");
+        assert_eq!(entry.decision.step, AdoptionStep::AdoptNow, "{data}");
     }
 }
 
@@ -116,11 +119,15 @@ fn every_pod_must_answer_and_fit() {
     let silent = Server { sample: Err("a password for a-1".to_owned()), ..server(1, 1) };
     let looping = Server { restarts: Restarts { count: 5, ..Restarts::default() }, ..server(1, 1) };
     for (others, step, words) in [
-        (vec![server(1, 90)], Course::RaiseLimit, "a-1 holds 90mb"),
-        (vec![silent], Course::CannotAsk, "a password for a-1"),
-        (vec![], Course::CannotAsk, "only 1 of its 2 Pods"),
-        (vec![with(server(1, 1), |sample| sample.is_loading = true)], Course::CannotAsk, "has not loaded"),
-        (vec![with(looping, |sample| sample.uptime_seconds = 5)], Course::CannotAsk, "a-1 keeps ending (5 restarts)"),
+        (vec![server(1, 90)], AdoptionStep::RaiseLimit, "a-1 holds 90mb"),
+        (vec![silent], AdoptionStep::CannotAsk, "a password for a-1"),
+        (vec![], AdoptionStep::CannotAsk, "only 1 of its 2 Pods"),
+        (vec![with(server(1, 1), |sample| sample.is_loading = true)], AdoptionStep::CannotAsk, "has not loaded"),
+        (
+            vec![with(looping, |sample| sample.uptime_seconds = 5)],
+            AdoptionStep::CannotAsk,
+            "a-1 keeps ending (5 restarts)",
+        ),
     ] {
         is_left_alone(&plan(set(2), [vec![server(0, 1)], others].concat()), step, words);
     }
@@ -129,11 +136,11 @@ fn every_pod_must_answer_and_fit() {
 #[test]
 fn a_server_that_was_oom_killed_is_small_only_for_now() {
     let killed = Server { restarts: Restarts { count: 1, is_down: false, was_oom_killed: true }, ..server(0, 1) };
-    assert_eq!(plan(set(1), vec![killed.clone()]).decision.step, Course::AdoptNow, "it was long ago");
+    assert_eq!(plan(set(1), vec![killed.clone()]).decision.step, AdoptionStep::AdoptNow, "it was long ago");
     let recent = with(killed, |sample| sample.uptime_seconds = 60);
-    is_left_alone(&plan(set(1), vec![recent.clone()]), Course::RaiseLimit, "a-0 was OOM-killed at 128Mi");
+    is_left_alone(&plan(set(1), vec![recent.clone()]), AdoptionStep::RaiseLimit, "a-0 was OOM-killed at 128Mi");
     let cache = with(recent, |sample| sample.policy = "allkeys-lru".to_owned());
-    assert_eq!(plan(set(1), vec![cache]).decision.step, Course::NeedsConsent);
+    assert_eq!(plan(set(1), vec![cache]).decision.step, AdoptionStep::NeedsConsent);
 }
 
 #[test]
@@ -142,16 +149,20 @@ fn replicas_come_first_and_a_running_value_of_the_user_stays() {
     let own = with(replica(2), |sample| sample.maxmemory = 50 * MIB);
     let entry = plan(set(3), vec![server(0, 1), replica(1), own.clone()]);
     assert_eq!(entry.list_to_set(Timing::Now), [(1, 96 * MIB), (0, 96 * MIB)]);
-    is_left_alone(&plan(set(1), vec![own.clone()]), Course::Configure, "maxmemory 50mb, which a restart loses");
-    is_left_alone(&plan(set_with("args", json!(["--maxmemory", "50mb"])), vec![own]), Course::Bounded, "nothing to do");
+    is_left_alone(&plan(set(1), vec![own.clone()]), AdoptionStep::Configure, "maxmemory 50mb, which a restart loses");
+    is_left_alone(
+        &plan(set_with("args", json!(["--maxmemory", "50mb"])), vec![own]),
+        AdoptionStep::Bounded,
+        "nothing to do",
+    );
     let full = with(server(0, 60), |sample| sample.maxmemory = 50 * MIB);
     is_left_alone(
         &plan(set_with("args", json!(["--maxmemory", "50mb"])), vec![full]),
-        Course::Bounded,
+        AdoptionStep::Bounded,
         "holds more than",
     );
     let above = with(server(0, 1), |sample| sample.maxmemory = 1024 * MIB);
-    is_left_alone(&plan(set(1), vec![above]), Course::RaiseLimit, "its limit can't hold");
+    is_left_alone(&plan(set(1), vec![above]), AdoptionStep::RaiseLimit, "its limit can't hold");
 }
 
 #[test]
@@ -169,16 +180,16 @@ fn the_value_of_the_webhook_wins_over_the_policy_that_is_known_here() {
     let mut entry = plan(set(1), vec![server(0, 60)]);
     entry.subject.rollout.maxmemory.insert("redis".to_owned(), 64 * MIB);
     entry.decide();
-    is_left_alone(&entry, Course::RaiseLimit, "raise the limit to 160Mi first: a-0 holds 60mb; maxmemory 64mb");
+    is_left_alone(&entry, AdoptionStep::RaiseLimit, "raise the limit to 160Mi first: a-0 holds 60mb; maxmemory 64mb");
 }
 
 #[test]
 fn a_server_that_refuses_config_waits_for_a_rollout_that_helps() {
     let mut entry = plan(set(1), vec![Server { takes_config: false, ..server(0, 1) }]);
-    assert_eq!((entry.decision.step, entry.list_to_set(Timing::Now)), (Course::AdoptAtRollout, vec![]));
+    assert_eq!((entry.decision.step, entry.list_to_set(Timing::Now)), (AdoptionStep::AdoptAtRollout, vec![]));
     entry.subject.rollout.outlook = Outlook::Lost("no webhook");
     entry.decide();
-    is_left_alone(&entry, Course::Configure, "set `maxmemory 96mb`");
+    is_left_alone(&entry, AdoptionStep::Configure, "set `maxmemory 96mb`");
 }
 
 #[test]
@@ -186,13 +197,13 @@ fn an_owner_or_an_operator_decides() {
     for (name, value) in [(ADOPT, "false"), ("plimsoll.dev/opt-out", "true")] {
         let mut set = set(1);
         set["metadata"]["annotations"] = json!({name: value});
-        is_left_alone(&plan(set, vec![server(0, 1)]), Course::Excluded, name);
+        is_left_alone(&plan(set, vec![server(0, 1)]), AdoptionStep::Excluded, name);
     }
     for maxmemory in [0, 96 * MIB] {
         let mut entry = plan(set(2), vec![server(0, 1), with(server(1, 1), |sample| sample.maxmemory = maxmemory)]);
         entry.subject.resource = Some("Redis shop/a".to_owned());
         entry.decide();
-        is_left_alone(&entry, Course::Configure, "Redis shop/a decides");
+        is_left_alone(&entry, AdoptionStep::Configure, "Redis shop/a decides");
     }
 }
 
@@ -230,7 +241,7 @@ fn an_adopted_server_that_has_grown_gets_only_a_new_measurement() {
     for (maxmemory, recorded) in [(0, 97), (96, 96)] {
         let grown = with(server(0, 97), |sample| sample.maxmemory = maxmemory * MIB);
         let entry = after_apply(plan(set(1), vec![server(0, 1)]), vec![grown]);
-        assert_eq!(entry.decision.step, Course::RaiseLimit);
+        assert_eq!(entry.decision.step, AdoptionStep::RaiseLimit);
         assert!(entry.is_due() && entry.list_to_set(Timing::Now).is_empty());
         assert_eq!(entry.to_record(Timing::Now, Timestamp::UNIX_EPOCH).data["redis"], recorded * MIB);
     }
@@ -247,14 +258,18 @@ fn restarted(server: Server) -> Server {
 #[test]
 fn a_dormant_policy_needs_a_consent_which_is_kept_for_that_policy_alone() {
     let mut entry = plan(set(1), vec![evicting(1, "volatile-lru")]);
-    is_left_alone(&entry, Course::NeedsConsent, "wakes volatile-lru");
+    is_left_alone(&entry, AdoptionStep::NeedsConsent, "wakes volatile-lru");
     entry.subject.allows_eviction = true;
     entry.decide();
     let mut entry = after_apply(entry, vec![restarted(evicting(1, "volatile-lru"))]);
     entry.subject.allows_eviction = false;
     entry.decide();
     assert_eq!(entry.list_to_set(Timing::Now), [(0, 96 * MIB)]);
-    is_left_alone(&after_apply(entry, vec![evicting(1, "allkeys-lfu")]), Course::NeedsConsent, "a queue loses jobs");
+    is_left_alone(
+        &after_apply(entry, vec![evicting(1, "allkeys-lfu")]),
+        AdoptionStep::NeedsConsent,
+        "a queue loses jobs",
+    );
 }
 
 #[test]
@@ -262,7 +277,7 @@ fn a_policy_that_the_rollout_adds_needs_consent_too() {
     let mut entry = plan(set(1), vec![server(0, 1)]);
     entry.subject.rollout.policies.insert("redis".to_owned(), "allkeys-lru".to_owned());
     entry.decide();
-    is_left_alone(&entry, Course::NeedsConsent, "wakes allkeys-lru");
+    is_left_alone(&entry, AdoptionStep::NeedsConsent, "wakes allkeys-lru");
 }
 
 #[test]
@@ -276,11 +291,11 @@ fn a_replica_has_to_hold_a_full_master() {
         replica
     };
     for own_maxmemory in [0, 50 * MIB] {
-        is_left_alone(&follow(Some(256 * MIB), own_maxmemory), Course::RaiseLimit, "to 256Mi first: replica a-1");
+        is_left_alone(&follow(Some(256 * MIB), own_maxmemory), AdoptionStep::RaiseLimit, "to 256Mi first: replica a-1");
     }
     let warns = |entry: &Entry| list_notes(entry, "").concat().contains("grows with its master");
     let equal = follow(Some(128 * MIB), 0);
-    assert!(equal.decision.step == Course::AdoptNow && !warns(&equal));
+    assert!(equal.decision.step == AdoptionStep::AdoptNow && !warns(&equal));
     assert!(warns(&follow(None, 0)));
 }
 
@@ -288,7 +303,7 @@ fn a_replica_has_to_hold_a_full_master() {
 fn a_grown_server_gets_its_lost_bound_back() {
     let adopted = || plan(set(1), vec![server(0, 1)]);
     let mut entry = after_apply(adopted(), vec![restarted(server(0, 82))]);
-    assert_eq!((entry.decision.step, entry.list_to_set(Timing::Now)), (Course::RaiseLimit, vec![(0, 96 * MIB)]));
+    assert_eq!((entry.decision.step, entry.list_to_set(Timing::Now)), (AdoptionStep::RaiseLimit, vec![(0, 96 * MIB)]));
     entry.subject.measurement = Some(entry.to_record(Timing::AtRollout, Timestamp::UNIX_EPOCH));
     entry.decide();
     assert_eq!(entry.list_to_set(Timing::Now), [(0, 96 * MIB)], "a new measurement keeps the bound");

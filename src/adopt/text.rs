@@ -5,7 +5,7 @@ use std::io;
 
 use anstyle::Style;
 
-use super::decide::Course;
+use super::decide::AdoptionStep;
 use super::notes::{list_notes, note_on_undo};
 use super::plan::{Entry, Plan};
 use super::rollout::{Change, Outlook};
@@ -121,15 +121,15 @@ impl Plan {
 }
 
 fn summarise(entries: &[&Entry]) -> String {
-    let groups: [(&[Course], &str); 8] = [
-        (&[Course::AdoptNow, Course::AdoptAtRollout], "to adopt"),
-        (&[Course::RollOut], "adopted but not yet bounded"),
-        (&[Course::NeedsConsent], "waiting for --allow-eviction"),
-        (&[Course::RaiseLimit, Course::NeedsLimit], "waiting for a limit"),
-        (&[Course::Configure], "to configure"),
-        (&[Course::CannotAsk], "not asked"),
-        (&[Course::Excluded], "left alone"),
-        (&[Course::Adopted, Course::Bounded], "bounded"),
+    let groups: [(&[AdoptionStep], &str); 8] = [
+        (&[AdoptionStep::AdoptNow, AdoptionStep::AdoptAtRollout], "to adopt"),
+        (&[AdoptionStep::RollOut], "adopted but not yet bounded"),
+        (&[AdoptionStep::NeedsConsent], "waiting for --allow-eviction"),
+        (&[AdoptionStep::RaiseLimit, AdoptionStep::NeedsLimit], "waiting for a limit"),
+        (&[AdoptionStep::Configure], "to configure"),
+        (&[AdoptionStep::CannotAsk], "not asked"),
+        (&[AdoptionStep::Excluded], "left alone"),
+        (&[AdoptionStep::Adopted, AdoptionStep::Bounded], "bounded"),
     ];
     let mut parts = Vec::new();
     for (steps, words) in groups {
@@ -138,7 +138,8 @@ fn summarise(entries: &[&Entry]) -> String {
             parts.push(format!("{count} {words}"));
         }
     }
-    let is_open = entries.iter().any(|entry| entry.decision.step == Course::AdoptNow && entry.failures.is_empty());
+    let is_open =
+        entries.iter().any(|entry| entry.decision.step == AdoptionStep::AdoptNow && entry.failures.is_empty());
     let hint = if is_open { " With --apply --now, those that fit get their maxmemory without a restart." } else { "" };
     let shown = entries.iter().filter(|entry| entry.shows_effects());
     let requests = match shown.map(|entry| entry.added_request()).fold(0, u64::saturating_add) {
