@@ -19,10 +19,10 @@ impl ChartEntry {
     }
 
     pub(crate) fn list_lines(&self) -> Vec<String> {
-        let mut lines = vec!["[[chart]]".to_owned(), format!("path = {}", quote(&self.path))];
+        let mut lines = vec!["[[chart]]".to_owned(), format!("path = {}", quote_toml(&self.path))];
         for (key, texts) in [("values", &self.values), ("set", &self.set)] {
             if !texts.is_empty() {
-                let quoted: Vec<String> = texts.iter().map(|text| quote(text)).collect();
+                let quoted: Vec<String> = texts.iter().map(|text| quote_toml(text)).collect();
                 lines.push(format!("{key} = [{}]", quoted.join(", ")));
             }
         }
@@ -35,6 +35,6 @@ impl ChartEntry {
 }
 
 /// Quotes a text for TOML and YAML, which both read JSON's strings but for a raw DEL.
-pub(crate) fn quote(text: &str) -> String {
+pub(crate) fn quote_toml(text: &str) -> String {
     Value::from(text).to_string().replace('\x7f', "\\u007f")
 }

@@ -45,7 +45,7 @@ mod wrong_types;
 
 pub(crate) use self::base_checkout::{BaseCheckout, name_from_here};
 pub(crate) use self::boundary::{Boundary, find_link_out, find_repository};
-pub(crate) use self::chart_entry::{ChartEntry, quote};
+pub(crate) use self::chart_entry::{ChartEntry, quote_toml};
 pub(crate) use self::document::Document;
 pub(crate) use self::excludes::Excludes;
 pub(crate) use self::files::folder_of;

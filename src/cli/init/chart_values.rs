@@ -10,7 +10,7 @@ use super::settings_text::OFFERED_MEMORY;
 use crate::cli::args::ruleset_notes::warn_of_unknown;
 use crate::cli::args::settings::Settings;
 use crate::cli::failure::Failure;
-use crate::manifests::{Boundary, list_sources, quote, read_file};
+use crate::manifests::{Boundary, list_sources, quote_toml, read_file};
 use crate::report::counted;
 
 pub(super) const VALUES: &str = "plimsoll-values.yaml";
@@ -27,7 +27,7 @@ pub(super) fn write(file: &NewFile, settings: &Settings, top: &Path) -> Result<(
     let write_to = if application.is_some() { "pods" } else { "workload" };
     let mut images = Vec::new();
     for alias in &settings.file.images {
-        images.push(format!("  - {{match: {}, like: {}}}\n", quote(&alias.pattern), quote(&alias.like)));
+        images.push(format!("  - {{match: {}, like: {}}}\n", quote_toml(&alias.pattern), quote_toml(&alias.like)));
     }
     if !images.is_empty() {
         images.insert(0, "\n# The copies of public images, as in plimsoll.toml.\nimages:\n".to_owned());

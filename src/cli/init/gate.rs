@@ -4,7 +4,7 @@ use super::questions::{Questions, say, say_below};
 use super::servers::Survey;
 use crate::cli::failure::Failure;
 use crate::kubernetes::printable;
-use crate::manifests::{ChartEntry, Gap, Project, Settlement, quote};
+use crate::manifests::{ChartEntry, Gap, Project, Settlement, quote_toml};
 use crate::yaml::Diagnostic;
 
 /// The patterns for `exclude`.
@@ -57,7 +57,7 @@ impl Exclusions {
     pub(super) fn format(&self) -> Option<String> {
         let mut lines = Vec::new();
         for Exclusion { pattern, reason, is_chosen } in &self.0 {
-            lines.push(format!("  # {reason}\n  {}{},\n", if *is_chosen { "" } else { "# " }, quote(pattern)));
+            lines.push(format!("  # {reason}\n  {}{},\n", if *is_chosen { "" } else { "# " }, quote_toml(pattern)));
         }
         let comment = "# Plimsoll can't compare these. A change that reaches one fails, unless it is excluded here.\n\
                        # Then it passes unseen, even if it loses data.";

@@ -10,7 +10,7 @@ use super::workflow::list_paths;
 use crate::cli::args::settings_file::SettingsFile;
 use crate::cli::failure::Failure;
 use crate::kubernetes::{list, text};
-use crate::manifests::{quote, read_file};
+use crate::manifests::{quote_toml, read_file};
 use crate::yaml::read_documents;
 
 pub(super) const FILE: &str = ".gitlab/plimsoll.yml";
@@ -43,7 +43,7 @@ pub(super) fn write(
     }
     let stages: Vec<&str> = list(pipeline, "/stages").iter().filter_map(Value::as_str).collect();
     if let Some(stage) = stages.iter().find(|stage| !stage.starts_with('.') && !stages.contains(&"test")) {
-        job = job.replacen("stage: test", &format!("stage: {}", quote(stage)), 1);
+        job = job.replacen("stage: test", &format!("stage: {}", quote_toml(stage)), 1);
     }
     if file.write(&job, "checks each merge request")? {
         say_below("In it, replace OWNER with the owner of the repository that you take Plimsoll from.")?;

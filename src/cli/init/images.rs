@@ -2,7 +2,7 @@
 
 use super::questions::{Questions, say, say_below};
 use crate::cli::failure::Failure;
-use crate::manifests::quote;
+use crate::manifests::quote_toml;
 use crate::policy::ImageAlias;
 use crate::workload::split_image;
 
@@ -53,8 +53,9 @@ impl Images {
 
     /// Formats the sections of plimsoll.toml. Open guesses become comments.
     pub(super) fn format(&self) -> Vec<String> {
-        let entry =
-            |alias: &ImageAlias| format!("[[image]]\nmatch = {}\nlike = {}", quote(&alias.pattern), quote(&alias.like));
+        let entry = |alias: &ImageAlias| {
+            format!("[[image]]\nmatch = {}\nlike = {}", quote_toml(&alias.pattern), quote_toml(&alias.like))
+        };
         let mut sections = Vec::new();
         for alias in &self.declared {
             sections.push(format!("# This image starts as the public one does.\n{}", entry(alias)));

@@ -7,7 +7,7 @@ use super::gate::Exclusions;
 use super::images::Images;
 use super::servers::Server;
 use crate::kubernetes::printable;
-use crate::manifests::{ChartEntry, quote};
+use crate::manifests::{ChartEntry, quote_toml};
 use crate::policy::MemorySize;
 use crate::purpose::Purpose;
 use crate::rules::Ruleset;
@@ -45,7 +45,7 @@ pub(super) fn format(
         format!("# The memory limit of a new server that names no memory.\n{default_memory}"),
     ];
     if !charts.is_empty() {
-        let folders: Vec<String> = charts.iter().map(|folder| quote(&folder.to_string_lossy())).collect();
+        let folders: Vec<String> = charts.iter().map(|folder| quote_toml(&folder.to_string_lossy())).collect();
         sections.push(format!("# The charts that your releases use.\ncharts = [{}]", folders.join(", ")));
     }
     sections.extend(exclusions.format());
@@ -87,15 +87,15 @@ fn format_chart(entry: &ChartEntry) -> String {
 /// Formats an entry that matches this server and no other.
 fn format_entry(server: &Server, value: &str, all: &[Server]) -> String {
     if server.name.is_empty() {
-        return format!("[[purpose]]\nvalue = \"{value}\"\npaths = [{}]", quote(&server.file));
+        return format!("[[purpose]]\nvalue = \"{value}\"\npaths = [{}]", quote_toml(&server.file));
     }
     let mut name = server.full_name();
     // A bare name would also match the namespaced servers of the same file.
     if all.iter().any(|other| other.name == name && other.file == server.file && !other.namespace.is_empty()) {
         name.insert(0, '/');
     }
-    let entry = format!("[[purpose]]\nvalue = \"{value}\"\nworkloads = [{}]", quote(&name));
-    if server.needs_file { format!("{entry}\npaths = [{}]", quote(&server.file)) } else { entry }
+    let entry = format!("[[purpose]]\nvalue = \"{value}\"\nworkloads = [{}]", quote_toml(&name));
+    if server.needs_file { format!("{entry}\npaths = [{}]", quote_toml(&server.file)) } else { entry }
 }
 
 /// Lists the servers without a declaration, and shows how to write one.

@@ -7,7 +7,7 @@ use super::questions::say_below;
 use crate::cli::args::settings_file::SettingsFile;
 use crate::cli::failure::Failure;
 use crate::kubernetes::shell_word;
-use crate::manifests::{normalize, quote};
+use crate::manifests::{normalize, quote_toml};
 
 pub(super) const FILE: &str = ".github/workflows/plimsoll.yml";
 
@@ -35,7 +35,7 @@ const DOWNLOAD: &str = "allow-download: ${{ github.event.pull_request.head.repo.
 pub(super) fn write(file: &NewFile, settings: &SettingsFile, folder: &Path, downloads: bool) -> Result<(), Failure> {
     let mut inputs = Vec::new();
     if !folder.as_os_str().is_empty() {
-        inputs.push(format!("paths: {}", quote(&list_paths(settings, folder))));
+        inputs.push(format!("paths: {}", quote_toml(&list_paths(settings, folder))));
     }
     inputs.push("# For remote charts and bases; off for pull requests from forks.".to_owned());
     inputs.push(if downloads { DOWNLOAD.to_owned() } else { format!("# {DOWNLOAD}") });

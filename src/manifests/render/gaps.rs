@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use super::helm::environment::names_stage;
 use super::kustomize::unnamed::is_in_kustomization;
 use super::project::Project;
-use crate::manifests::chart_entry::{ChartEntry, quote};
+use crate::manifests::chart_entry::{ChartEntry, quote_toml};
 use crate::manifests::files::{CHART, KUSTOMIZATIONS, folder_of};
 use crate::manifests::set::ManifestSet;
 use crate::manifests::unjudged_inputs::UnjudgedCause;
@@ -41,7 +41,7 @@ impl Gap {
             Some(Settlement::Sample(pattern) | Settlement::Exclude(pattern)) => {
                 format!(
                     "to leave it out, write `exclude = [{}]` at the top of plimsoll.toml, or extend that list",
-                    quote(pattern)
+                    quote_toml(pattern)
                 )
             }
         };
