@@ -65,19 +65,31 @@ impl Exclusions {
         let sign = if self.0.iter().any(|one| one.is_chosen) { "" } else { "# " };
         (!lines.is_empty()).then(|| format!("{comment}\n{sign}exclude = [\n{}{sign}]", lines.concat()))
     }
+}
 
-    /// Prints the last sentence. `has_old_excludes` says that files were left out unread.
-    pub(super) fn print_coverage(&self, project: &Project, has_old_excludes: bool) -> Result<(), Failure> {
+/// The servers that the gate does not compare under the settings.
+pub(super) struct Coverage {
+    lines: Vec<String>,
+    has_servers: bool,
+}
+
+impl Coverage {
+    pub(super) fn new(project: &Project, excluded: &Exclusions) -> Self {
         let mut lines: Vec<String> = project.list_gaps().into_iter().map(|gap| gap.advise().to_string()).collect();
-        for Exclusion { pattern, reason, .. } in self.0.iter().filter(|one| one.is_chosen) {
+        for Exclusion { pattern, reason, .. } in excluded.0.iter().filter(|one| one.is_chosen) {
             lines.push(format!("{reason}; plimsoll.toml excludes {pattern}, so changes to it pass unseen"));
         }
+        Self { lines, has_servers: project.sets().any(|set| !set.workloads().is_empty()) }
+    }
+
+    /// Prints the last sentence. `has_old_excludes` says that files were left out unread.
+    pub(super) fn print(&self, has_old_excludes: bool) -> Result<(), Failure> {
         let scope = if has_old_excludes { " outside the `exclude` of plimsoll.toml" } else { "" };
         say("")?;
-        if !lines.is_empty() {
+        if !self.lines.is_empty() {
             say(&format!("`check --before` compares every server{scope} but these:"))?;
-            lines.iter().try_for_each(|line| say_below(line))
-        } else if project.sets().any(|set| !set.workloads().is_empty()) {
+            self.lines.iter().try_for_each(|line| say_below(line))
+        } else if self.has_servers {
             say(&format!("`check --before` compares every server{scope}."))
         } else {
             say(&format!("`check --before` has no server to compare{scope}."))

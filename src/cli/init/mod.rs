@@ -20,7 +20,7 @@ use clap::Args;
 
 use self::chart_values::VALUES;
 use self::charts::Pairing;
-use self::gate::Exclusions;
+use self::gate::{Coverage, Exclusions};
 use self::images::Images;
 use self::new_file::NewFile;
 use self::questions::{Questions, say, say_below};
@@ -32,7 +32,7 @@ use super::failure::Failure;
 use super::output::print;
 use super::purposes::note_older_ruleset;
 use crate::kubernetes::shell_word;
-use crate::manifests::{Project, find_repository, folder_of};
+use crate::manifests::{find_repository, folder_of};
 use crate::policy::{ALL_PROFILE_NAMES, Defaults, ImageAlias, MemorySize};
 use crate::rules::ruleset::{BadRuleset, Ruleset, follows_purposes, shares_settings};
 
@@ -105,11 +105,11 @@ impl Init {
         }
         let mut steps = Vec::new();
         let is_kept = Path::new(FILE).exists();
-        let (project, exclusions) = if is_kept {
+        let coverage = if is_kept {
             let settings = input.load_settings()?;
             self.refuse_changes(&settings)?;
             say(&format!("Kept {settings_file}, which exists already."))?;
-            (input.read_quietly(&settings)?, Exclusions::default())
+            Coverage::new(&input.read_quietly(&settings)?, &Exclusions::default())
         } else {
             let own_charts: Vec<&Path> = charts.iter().filter_map(|chart| chart.strip_prefix(&folder).ok()).collect();
             self.write_settings(&settings_file, &input, &own_charts, &mut steps)?
@@ -132,7 +132,7 @@ impl Init {
             steps.insert(0, format!("cd {}", quote_path(folder.strip_prefix(&start).unwrap_or(&folder))));
         }
         print(|page| writeln!(page.out, "\nNext steps\n  {}", steps.join("\n  ")))?;
-        exclusions.print_coverage(&project, is_kept && settings.excludes.has_written())?;
+        coverage.print(is_kept && settings.excludes.has_written())?;
         Ok(ExitCode::SUCCESS)
     }
 
@@ -175,9 +175,9 @@ impl Init {
         input: &ProjectArgs,
         charts: &[&Path],
         steps: &mut Vec<String>,
-    ) -> Result<(Project, Exclusions), Failure> {
+    ) -> Result<Coverage, Failure> {
         let ruleset = self.ruleset.unwrap_or(Ruleset::CURRENT);
-        let mut questions = Questions::new(!self.yes);
+        let mut questions = if self.yes { Questions::unasked() } else { Questions::at_terminal() };
         let mut survey = read_servers(input, ruleset, Vec::new(), &[])?;
         let mut pairing = Pairing { entries: std::mem::take(&mut survey.guessed), ..Pairing::default() };
         let guessed = pairing.entries.len();
@@ -233,7 +233,7 @@ impl Init {
             say_below(&paragraph)?;
         }
         steps.append(&mut pairing.commands);
-        Ok((survey.project, exclusions))
+        Ok(Coverage::new(&survey.project, &exclusions))
     }
 
     /// Lists commands that all run under the same ruleset and profile.

@@ -27,9 +27,14 @@ pub(super) struct Questions {
 }
 
 impl Questions {
-    /// Asks only at a terminal, and only if the user `wants` to be asked.
-    pub(super) fn new(wants: bool) -> Self {
-        Self { is_open: wants && io::stdin().is_terminal() && io::stdout().is_terminal() }
+    /// Asks only if input and output are a terminal.
+    pub(super) fn at_terminal() -> Self {
+        Self { is_open: io::stdin().is_terminal() && io::stdout().is_terminal() }
+    }
+
+    /// Takes every default without asking.
+    pub(super) fn unasked() -> Self {
+        Self { is_open: false }
     }
 
     /// Asks for each purpose that the webhook could not tell. A guess is shown, but is never the default.
