@@ -38,6 +38,11 @@ pub(super) struct Forecast<'a> {
 }
 
 impl Outlook {
+    /// Returns true if the webhook fixes it as things are.
+    pub(super) fn is_fixed(self) -> bool {
+        matches!(self, Self::FixedAtCreation | Self::FixedAtRollout)
+    }
+
     /// Returns its description for people.
     pub(super) fn words(self) -> &'static str {
         match self {

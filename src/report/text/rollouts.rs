@@ -136,15 +136,19 @@ impl Page<'_> {
 
 /// What the nodes have, and what is left of it once these bytes are requested too.
 fn describe_nodes(nodes: NodeMemory, added: i64) -> String {
-    let (has, asked) = (nodes.allocatable >> 20, size::rounded_up(nodes.requested));
+    let (has, asked) = (rounded_down(nodes.allocatable), size::rounded_up(nodes.requested));
     let left = nodes.left_after(added);
     let then = match u64::try_from(left) {
         Err(_) if nodes.left_after(0) < 0 => {
             let missing = format!("{} are missing already", size::rounded_up(nodes.left_after(0).unsigned_abs()));
             if added == 0 { missing } else { format!("{missing}, and {} then", size::rounded_up(left.unsigned_abs())) }
         }
-        Ok(left) => format!("{}Mi will be left", left >> 20),
+        Ok(left) => format!("{} will be left", rounded_down(left)),
         Err(_) => format!("{} will be missing", size::rounded_up(left.unsigned_abs())),
     };
-    format!("nodes that take Pods have {has}Mi; {asked} requested now, {then}")
+    format!("nodes that take Pods have {has}; {asked} requested now, {then}")
+}
+
+fn rounded_down(bytes: u64) -> String {
+    format!("{}Mi", bytes >> 20)
 }

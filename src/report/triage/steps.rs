@@ -7,7 +7,7 @@ use super::commands::Commands;
 use super::incident::{Incident, IncidentKind, Obstacle};
 use super::ranking::{Assessed, Growth, NextStep, Risk};
 use crate::diagnosis::{Cure, ServingState, has_data_in_pod};
-use crate::kubernetes::{ObjectRef, shell_word};
+use crate::kubernetes::ObjectRef;
 use crate::report::CheckedWorkload;
 use crate::report::page::counted;
 use crate::rules::maxmemory::size;
@@ -167,8 +167,7 @@ impl Subject<'_> {
         let delete =
             if object.kind == "StatefulSet" { format!(" (delete Pod {} afterwards)", pod.name) } else { String::new() };
         let doubled = size::rounded_up(limit.saturating_mul(2));
-        let (set, name) = (commands.kubectl("set resources", object), shell_word(&container.name));
-        let command = format!("{set} -c {name} --limits=memory={doubled} --requests=memory={doubled}");
+        let command = commands.set_memory(object, &container.name, &doubled);
         (format!("{raise}{delete}{then}; make the same change in Git, and {CONFLICTS}"), command)
     }
 

@@ -34,6 +34,11 @@ impl DisruptionBudget<'_> {
         }
     }
 
+    /// Returns true if it allows the same number of evictions however many Pods it selects.
+    fn is_absolute(self) -> bool {
+        self.field("maxUnavailable").is_some_and(Value::is_u64)
+    }
+
     fn field(&self, name: &str) -> Option<&Value> {
         self.object.get("spec")?.get(name).filter(|value| !value.is_null())
     }
@@ -110,8 +115,7 @@ impl<'a> Scene<'a> {
         let workload = self.workload();
         let declared = if workload.object.kind == "Pod" { 1 } else { *workload.replicas.value()? };
         let own = self.horizontal_autoscaler().filter(|_| declared > 0).map_or(declared, |(_, fewest)| fewest);
-        // This number allows the same evictions however many Pods the budget selects.
-        if budget.field("maxUnavailable").is_some_and(Value::is_u64) {
+        if budget.is_absolute() {
             return Some(CountedPods { own, all: own, may_be_more: false });
         }
         let mut all = own;

@@ -81,11 +81,7 @@ impl<'a> Renderer<'a> {
         }
         self.tools.prefetch(jobs.iter().filter(|job| job.release.invocation.is_ok()).flat_map(list_remote_charts));
         self.add_signs_of_remote_charts(&mut jobs);
-        // One guessed environment is enough for a chart that barely suggests Redis.
-        let mut seen = BTreeSet::new();
-        jobs.retain(|job| {
-            job.release.sign != Sign::Faint || !job.is_guess() || seen.insert(folder_of_job(job).cloned())
-        });
+        drop_faint_guesses(&mut jobs);
         let jobs = self.spare_unrelated(jobs);
         self.render_weighed(jobs);
     }
@@ -328,4 +324,10 @@ fn find_empty_stand_in(set: &ManifestSet) -> Option<&Assumption> {
 
 fn merge_values(set: &ManifestSet) -> Value {
     set.origin().and_then(|origin| origin.merge_values()).unwrap_or_default()
+}
+
+/// Keeps one guessed environment of each chart that barely suggests Redis.
+fn drop_faint_guesses(jobs: &mut Vec<Job>) {
+    let mut charts = BTreeSet::new();
+    jobs.retain(|job| job.release.sign != Sign::Faint || !job.is_guess() || charts.insert(folder_of_job(job).cloned()));
 }

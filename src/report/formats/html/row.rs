@@ -179,8 +179,7 @@ impl Row<'_> {
         let object = &self.standing.workload.object;
         let outlooks: Vec<Outlook> =
             self.standing.findings.iter().filter_map(|finding| forecast.outlook(finding)).collect();
-        let fixed =
-            outlooks.iter().filter(|it| matches!(it, Outlook::FixedAtCreation | Outlook::FixedAtRollout)).count();
+        let fixed = outlooks.iter().filter(|outlook| outlook.is_fixed()).count();
         match forecast.rollout(object) {
             _ if forecast.why_excluded(object).is_some() => "webhook off".to_owned(),
             Some(rollout) if !rollout.denied.is_empty() => "denied".to_owned(),
