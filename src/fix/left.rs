@@ -99,6 +99,7 @@ impl Left {
 
 /// Writes each danger and each piece of advice once, with the workloads that share it.
 pub(super) fn write_left_once(page: &mut Page<'_>, left: &[Left]) -> io::Result<()> {
+    let all_files = index_files(left);
     for reason in Reason::ALL {
         let mut groups: BTreeMap<&String, Vec<&Left>> = BTreeMap::new();
         for one in left.iter().filter(|one| one.reason == reason) {
@@ -111,18 +112,26 @@ pub(super) fn write_left_once(page: &mut Page<'_>, left: &[Left]) -> io::Result<
         for (text, group) in groups {
             let rules: BTreeSet<&str> = group.iter().map(|one| one.rule.as_str()).collect();
             page.wrapped(&format!("{}: {text}", Vec::from_iter(rules).join(", ")), 2)?;
+            let group_files = index_files(group.iter().copied());
             let mut names = BTreeSet::new();
-            for Left { workload, file, .. } in &group {
+            for Left { workload, file, .. } in group {
                 // Namesakes need their files only if the text is not for all of them.
-                let is_in_group =
-                    |other: &Left| group.iter().any(|one| one.workload == *workload && one.file == other.file);
-                let is_for_all = left.iter().filter(|other| other.workload == *workload).all(is_in_group);
+                let is_for_all = group_files.get(workload) == all_files.get(workload);
                 names.insert(if is_for_all { workload.to_string() } else { format!("{workload} in {file}") });
             }
             page.wrapped(&Vec::from_iter(names).join(", "), 4)?;
         }
     }
     Ok(())
+}
+
+/// Returns the files of these findings, by workload.
+fn index_files<'a>(findings: impl IntoIterator<Item = &'a Left>) -> BTreeMap<&'a ObjectRef, BTreeSet<&'a str>> {
+    let mut files: BTreeMap<&ObjectRef, BTreeSet<&str>> = BTreeMap::new();
+    for finding in findings {
+        files.entry(&finding.workload).or_default().insert(&finding.file);
+    }
+    files
 }
 
 pub(super) fn write_left(page: &mut Page<'_>, left: &[Left]) -> io::Result<()> {
