@@ -48,7 +48,7 @@ pub(super) async fn ask_server(session: &mut Session<'_>, directives: &[String])
         let deciding = list_deciding_directives(session, &answers);
         let _ = ask_config(session, &deciding, &mut answers).await;
         let pattern = if mode == "cluster" { "cluster-*" } else { "replica-announce-*" };
-        announced = session.ask(Command::ConfigGet(pattern)).await.map(|it| read_pairs(&it)).unwrap_or_default();
+        announced = ask_announced(session, pattern).await;
         // INFO tells of forks, which matter most: without the right to ask for more that is enough.
         answers.pauses =
             session.ask(Command::LatencyLatest).await.map(|events| read_pauses(&events)).unwrap_or_default();
@@ -100,6 +100,11 @@ async fn ask_config(session: &mut Session<'_>, directives: &[String], answers: &
         }
     }
     Ok(())
+}
+
+/// Asks for the addresses that a server announces. A refusal leaves them unknown, and affects no rule.
+async fn ask_announced(session: &mut Session<'_>, pattern: &str) -> Fields {
+    session.ask(Command::ConfigGet(pattern)).await.map(|reply| read_pairs(&reply)).unwrap_or_default()
 }
 
 async fn ask_cluster(
