@@ -8,6 +8,7 @@ use std::sync::Mutex;
 use std::thread;
 
 use serde_json::{Value, json};
+use sha2::{Digest as _, Sha256};
 
 use super::suggested::release;
 use crate::support::command::root;
@@ -18,6 +19,8 @@ use crate::support::repository::Repository;
 const PROFILES: [&str; 4] = ["resilient", "production", "baseline", "cache"];
 const PURPOSES: [&str; 4] = ["queue", "", "cache", "store"];
 const SETTINGS: usize = PROFILES.len() * PURPOSES.len();
+/// The number of fixtures that the sample takes beside the chosen ones.
+const SAMPLE_SIZE: usize = 53;
 /// The outcomes of the gate that keep all keys, or that it can't judge.
 const KEPT: [&str; 4] = ["untouched", "from-master", "loaded", "unknown"];
 
@@ -49,6 +52,17 @@ fn list_manifests(folder: &Path) -> Vec<PathBuf> {
             files.push(path);
         }
     }
+    files
+}
+
+/// Takes the other fixtures whose paths have the lowest hashes, so that a new fixture replaces at most one of them.
+fn sample_fixtures(chosen: &[PathBuf]) -> Vec<PathBuf> {
+    let folder = root().join("tests/fixtures");
+    let mut files = list_manifests(&folder);
+    files.retain(|file| !chosen.contains(file));
+    files.sort_by_cached_key(|file| Sha256::digest(file.strip_prefix(&folder).unwrap().to_str().unwrap()).to_vec());
+    files.truncate(SAMPLE_SIZE);
+    assert_eq!(files.len(), SAMPLE_SIZE);
     files
 }
 
@@ -218,7 +232,8 @@ fn a_sample_of_manifests_is_not_harmed() {
     let mut files = list_manifests(&root().join("tests/fixtures/deployed"));
     // The settings of the first file declare a queue. This one has no Pods.
     files.insert(0, root().join("tests/fixtures/harm/velero-old-replicaset.yaml"));
-    files.extend(list_manifests(&root().join("tests/fixtures")).into_iter().step_by(30));
+    let sample = sample_fixtures(&files);
+    files.extend(sample);
     follow_manifests("sample_of_manifests", &files, 1);
 }
 
