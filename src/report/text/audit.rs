@@ -79,7 +79,7 @@ impl Page<'_> {
             writeln!(self.out, "  {style}{}{style:#}", printable(&reported.title()))?;
             let mut explained = None;
             for incident in &assessed.incidents {
-                if is_short && is_secondary(incident, &assessed.incidents) {
+                if is_short && follows_from_crash(incident, &assessed.incidents) {
                     continue;
                 }
                 self.wrapped(&incident.message, 4)?;
@@ -221,14 +221,11 @@ fn is_serving(verdict: &Verdict) -> bool {
     verdict.diagnosis.state == ServingState::Serving
 }
 
-/// Returns true for an incident that adds little to another: the verdict that a crashed server is down, or the placement of
-/// Sentinels whose set has a fault already.
-fn is_secondary(incident: &Incident, all: &[Incident]) -> bool {
-    let is_verdict = incident.kind == IncidentKind::NotServing && incident.fault == Some(Fault::ServerDown);
-    all.iter().filter(|other| other.kind != incident.kind).any(|other| match incident.kind {
-        IncidentKind::SentinelsOnOneNode => other.is_down || other.kind == IncidentKind::Degraded,
-        _ => is_verdict && other.is_down && other.container.is_some(),
-    })
+/// Returns true for the verdict that a server is down, if another incident says what stopped its container.
+fn follows_from_crash(incident: &Incident, all: &[Incident]) -> bool {
+    incident.kind == IncidentKind::NotServing
+        && incident.fault == Some(Fault::ServerDown)
+        && all.iter().any(|other| other.kind != incident.kind && other.is_down && other.container.is_some())
 }
 
 /// Breaks the message of a step, which follows its number.

@@ -347,7 +347,7 @@ impl Page<'_> {
             writeln!(self.out, "{DIM}`-n NAMESPACE` audits another namespace, `-A` all of them.{DIM:#}")?;
         }
         self.fixable(report)?;
-        if report.counted().any(|found| !found.is_unknown()) && !(text.is_folded && report.is_of_fleet()) {
+        if report.counted().any(|found| !found.is_unknown()) {
             let offer = if text.is_brief {
                 "how to fix or silence one; `--details` shows more"
             } else {

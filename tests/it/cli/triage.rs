@@ -206,6 +206,37 @@ fn a_fleet_has_one_line_a_workload_in_the_order_of_its_page() {
 }
 
 #[test]
+fn the_audit_of_a_fleet_says_how_to_look_up_a_rule() {
+    let out = audit(&fleet(11), &[]).out;
+    assert!(out.contains("`plimsoll explain RULE` says"), "{out}");
+}
+
+#[test]
+fn the_audit_of_a_fleet_names_failing_sentinels_on_one_node() {
+    let start = "echo 'sentinel monitor m db 6379 2' > /tmp/s.conf; exec redis-sentinel /tmp/s.conf";
+    let sentinels = set("watch").replicas(3).command(&["sh", "-c", start]);
+    let mut objects = fleet(11);
+    objects.extend((0..3).map(|ordinal| pod_of(&sentinels, ordinal, looping("Error", 1))));
+    objects.push(sentinels.build());
+    let out = audit(&objects, &[]).out;
+    assert!(out.contains("exited with code 1") && out.contains("all 3 Sentinels run on node a"), "{out}");
+}
+
+#[test]
+fn a_healthy_workload_adds_nothing_but_its_row_of_the_table() {
+    let [few, many] = [10, 100].map(|healthy| {
+        let mut objects = fleet(11);
+        for number in 0..healthy {
+            objects.extend(with_pod(&bounded(&format!("healthy-{number}")), running()));
+        }
+        let out = audit(&objects, &[]).out;
+        assert!(out.starts_with("What has happened\n  StatefulSet shop/wiki\n"), "{out}");
+        out.lines().count() - healthy
+    });
+    assert_eq!(few, many);
+}
+
+#[test]
 fn many_deaths_leave_a_step_for_each_other_risk() {
     let mut objects = fleet(5);
     objects.push(statefulset("far").namespace("other").build());

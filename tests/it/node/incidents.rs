@@ -108,11 +108,14 @@ fn the_audit_of_a_fleet_begins_with_its_dying_servers() {
     let text = audit_when_settled(&node, &["audit", "-A", "--live"]);
     let first_screen = text.lines().take(24).collect::<Vec<_>>().join("\n");
     assert!(first_screen.contains("shop/wiki\n    container redis was OOMKilled"), "{text}");
-    assert!(text.lines().count() < 80, "{text}");
+    for outage in ["StatefulSet shop/probed\n", "StatefulSet shop/typo\n"] {
+        assert!(first_screen.contains(outage), "{text}");
+    }
+    assert!(text.contains("all 3 Sentinels run on node") && text.contains("`plimsoll explain RULE`"), "{text}");
     assert!(text.contains(" sets of servers are serving."), "{text}");
     let all = audit_when_settled(&node, &["audit", "-A", "--live", "--all"]);
     assert!(all.contains("shop/votes: serving: ") && all.contains("its log: kubectl logs pod/typo-0"), "{all}");
-    assert!(all.contains("all 3 Sentinels run on node") && all.contains("nodes that take Pods have"), "{all}");
+    assert!(all.contains("nodes that take Pods have"), "{all}");
     let will_die = text.lines().find(|line| line.starts_with("will die")).unwrap();
     assert!(will_die.contains("sts/votes") && will_die.contains("% full"), "{text}");
     for command in ["plimsoll adopt sts/wiki -n shop", "kubectl edit service/public -n shop", "plimsoll adopt -A"] {
