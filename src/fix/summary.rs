@@ -195,7 +195,7 @@ fn write_workload(page: &mut Page<'_>, fixes: &[Applied], label: &str) -> io::Re
         page.wrapped(&format!("{} ({}{trust})", finding.rule, finding.subject), 2)?;
         let elsewhere = if changed_file == file { String::new() } else { format!(", in {changed_file}") };
         page.wrapped(&format!("{}{elsewhere}", chosen.words), 4)?;
-        if let Some(in_values) = fixable.alternatives.get(1).filter(|_| chosen.trust <= FixTrust::Unsafe)
+        if let Some(in_values) = fixable.fix_in_values()
             && in_values.trust == chosen.trust
         {
             page.wrapped(&format!("or {}", in_values.words), 4)?;

@@ -45,7 +45,7 @@ fn follow_release(walk: &mut Walk, helm: &Path, chart: &Path, values: &Value, se
             let (model, object) = (&workload.workload, workload.object());
             let found = find_fixable(policies, model, object, workload.inventory(), &provenance, FixTrust::Conditional);
             for advised in found.iter().filter(|it| it.action.is_some()) {
-                for alternative in advised.alternatives.iter().filter(|alternative| !alternative.values.is_empty()) {
+                for alternative in advised.suggestions().filter(|alternative| !alternative.values.is_empty()) {
                     let purpose = setting.purpose.filter(|_| !alternative.precautions.is_empty());
                     if !walk.is_due(&format!("{name} {purpose:?}"), &workload, &shape_of(advised, alternative)) {
                         continue;

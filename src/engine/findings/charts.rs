@@ -87,15 +87,8 @@ impl<'a> ChartWording<'a> {
         }
     }
 
-    /// Returns the values that do what the fix of a finding does; `None` if the chart has none.
-    pub(crate) fn values_for(&self, finding: &Violation) -> Option<String> {
-        match self.advice(finding)? {
-            Advice::Set { words: values, .. } => Some(values),
-            Advice::Note(_) => None,
-        }
-    }
-
-    fn advice(&self, finding: &Violation) -> Option<Advice> {
+    /// Returns the advice on a finding in terms of the chart's values.
+    pub(crate) fn advice(&self, finding: &Violation) -> Option<Advice> {
         rules::entry(&finding.rule)?.in_values(&self.chart_fix(finding)?)
     }
 

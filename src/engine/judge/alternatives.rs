@@ -15,7 +15,7 @@ use crate::patch::resource::write_fields;
 use crate::policy::DeliveryMode;
 use crate::purpose::{KnownPurpose, PURPOSE};
 use crate::rules::{
-    Applicability, Cost, Edit, MAXMEMORY_POLICY, Precaution, Recipient, Remedy, Scene, Step, Suggestion,
+    Advice, Applicability, Cost, Edit, MAXMEMORY_POLICY, Precaution, Recipient, Remedy, Scene, Step, Suggestion,
 };
 use crate::workload::ValueEdit;
 
@@ -84,8 +84,11 @@ pub(super) fn list_fixes(one: &Assessment, chart: Option<&ChartWording>) -> Opti
         needs_config_map: !one.is_delivered(),
         ..Alternative::default()
     }];
-    if let Some(words) = chart.and_then(|chart| chart.values_for(&one.violation)) {
-        alternatives.push(Alternative { trust, words, ..Alternative::default() });
+    if let Some(Advice::Set { words, remedies }) = chart.and_then(|chart| chart.advice(&one.violation))
+        && let Some(first) = remedies.iter().find_map(Remedy::suggestion)
+    {
+        let values = first.steps.iter().flat_map(Step::value_edits).cloned().collect();
+        alternatives.push(Alternative { trust, words, values, ..Alternative::default() });
     }
     Some(alternatives)
 }

@@ -63,6 +63,13 @@ impl Fixable {
         self.alternatives.first().filter(|first| first.trust <= FixTrust::Unsafe)
     }
 
+    /// Returns the values of a known chart that do the same as its fix.
+    pub(crate) fn fix_in_values(&self) -> Option<&Alternative> {
+        self.alternatives
+            .iter()
+            .find(|alternative| alternative.trust <= FixTrust::Unsafe && !alternative.values.is_empty())
+    }
+
     pub(crate) fn suggestions(&self) -> impl Iterator<Item = &Alternative> {
         self.alternatives.iter().filter(|alternative| alternative.trust > FixTrust::Unsafe)
     }

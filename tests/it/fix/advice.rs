@@ -81,3 +81,15 @@ fn sizes_for_keydb_leave_its_data_directory_and_persistence_alone() {
     assert!(values.contains("\n  appendonly yes\n  save \"\"\nmaster:"), "{values}");
     assert!(values.contains("\n  maxmemory ") && !values.contains(" configuration:"), "{values}");
 }
+
+#[test]
+fn the_fix_of_a_saved_rendering_names_the_values_that_do_the_same() {
+    let rendering = include_str!("../../fixtures/releases/wrapped-sentinel.yaml");
+    let repository = Repository::new(&[("redis.yaml", rendering)]);
+    let answer = repository.plimsoll("fix redis.yaml --diff --unsafe --profile resilient --ruleset 0.6");
+    let said = format!("{}{}", answer.out, answer.err);
+    for values in ["or set `maxmemory 481mb` in replica.configuration", "or set replica.readinessProbe.timeoutSeconds"]
+    {
+        assert!(said.contains(values), "{said}");
+    }
+}
