@@ -1,4 +1,4 @@
-//! The serving certificate: read from files, made in memory, or issued and renewed in a Secret.
+//! The webhook's TLS certificate, which is read from files, generated in memory, or issued and renewed in a Secret.
 
 pub(super) mod managed;
 pub(super) mod reload;

@@ -1,4 +1,5 @@
-//! Polls the serving certificate's files and reports its state.
+//! Polls the serving certificate's files, and reports the certificate's validity to the readiness probe, the metrics
+//! and the log.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,40 +11,40 @@ use super::serving::{Reloaded, ServingCertificate};
 use super::validity::Worth;
 use crate::admission::http::router::AppState;
 
-/// Reads the certificate files again and again.
+/// The background task that reloads the certificate files periodically.
 pub(crate) struct CertificateReload {
     certificate: ServingCertificate,
     state: Arc<AppState>,
-    /// What was logged last, so that only changes are.
+    /// The certificate's status at the last check, kept so that only changes are logged.
     worth: Worth,
     is_refused: bool,
 }
 
 impl CertificateReload {
-    /// Says at once whether the certificate is valid.
+    /// Creates the task, and immediately updates the readiness and the metrics from the certificate's validity.
     pub(crate) fn new(certificate: ServingCertificate, state: Arc<AppState>) -> Self {
-        let mut reload = Self { certificate, state, worth: Worth::Good, is_refused: false };
-        reload.report_validity();
-        reload
+        let mut reloader = Self { certificate, state, worth: Worth::Good, is_refused: false };
+        reloader.report_validity();
+        reloader
     }
 
-    /// Until nobody serves any more.
+    /// Reloads the certificate files every `poll_interval`, until the server stops and aborts this task.
     pub(crate) async fn run(mut self, poll_interval: Duration) {
         loop {
             sleep(poll_interval).await;
-            let reading = tokio::task::spawn_blocking(move || {
-                let reloaded = self.certificate.reload(Timestamp::now().as_second());
-                (self, reloaded)
+            let reload_task = tokio::task::spawn_blocking(move || {
+                let outcome = self.certificate.reload(Timestamp::now().as_second());
+                (self, outcome)
             });
-            let Ok((read, reloaded)) = reading.await else { return };
-            self = read;
-            let was_refused = std::mem::replace(&mut self.is_refused, matches!(reloaded, Ok(Reloaded::Refused)));
-            match reloaded {
+            let Ok((reloader, outcome)) = reload_task.await else { return };
+            self = reloader;
+            let was_rejected = std::mem::replace(&mut self.is_refused, matches!(outcome, Ok(Reloaded::Refused)));
+            match outcome {
                 Ok(Reloaded::Replaced) => tracing::info!("serving a new certificate"),
                 Ok(Reloaded::Unchanged) => {}
                 Ok(Reloaded::Refused) => {
                     self.state.metrics().count_reload_failure();
-                    if !was_refused {
+                    if !was_rejected {
                         tracing::warn!(
                             "the certificate in the files has expired, will soon or is not valid yet; the better one stays"
                         );
@@ -61,18 +62,18 @@ impl CertificateReload {
     fn report_validity(&mut self) {
         let validity = self.certificate.validity();
         let expires = Timestamp::from_second(validity.not_after).unwrap_or(Timestamp::MIN);
-        let worth = validity.worth(Timestamp::now().as_second());
+        let status = validity.worth(Timestamp::now().as_second());
         self.state.metrics().set_certificate_expiry(validity.not_after);
-        self.state.readiness().set_certificate_valid(worth > Worth::Invalid);
-        if worth != self.worth {
-            match worth {
+        self.state.readiness().set_certificate_valid(status > Worth::Invalid);
+        if status != self.worth {
+            match status {
                 Worth::Good => {}
                 Worth::ExpiresSoon => tracing::warn!(%expires, "the serving certificate expires soon"),
                 Worth::Invalid => {
                     tracing::error!(%expires, "the serving certificate is not valid now: the API server can't call us");
                 }
             }
-            self.worth = worth;
+            self.worth = status;
         }
     }
 }

@@ -1,7 +1,8 @@
-//! The serving certificate: read from files and read again while we serve, or made in memory.
+//! Loads the serving certificate from files and reloads it while the server runs, or generates it in memory.
 //!
-//! A kubelet swaps mounted files by a link, which file watchers miss the second time: so the files are read and hashed
-//! every few seconds. A pair that can't be used never replaces one that can, nor one that is over, or soon, a better one.
+//! The kubelet updates mounted files by swapping a symlink, and file watchers miss the second swap. So the files are
+//! polled and hashed instead. An unusable certificate and key never replace a usable pair, and a certificate that has
+//! expired or expires soon never replaces a better certificate.
 
 use std::fs::File;
 use std::io::{self, Read as _};
@@ -20,27 +21,28 @@ use super::tls::{CurrentCertificate, make_loopback_certificate, provider, server
 use super::tls_error::TlsError;
 use super::validity::Validity;
 
-/// Bytes of a file with certificates that are read.
+/// The maximum size of a certificate or key file.
 const MAX_FILE: u64 = 4 << 20;
 
-/// Where the serving certificate comes from.
+/// The source of the webhook's TLS certificate.
 #[derive(Debug, Clone)]
 pub enum Certificate {
-    /// PEM files: the leaf first, then its chain; the key in PKCS#8, PKCS#1 or SEC1.
+    /// A certificate and a key in PEM files. The leaf certificate comes first, then its chain. The key is in PKCS#8,
+    /// PKCS#1 or SEC1 format.
     Files {
-        /// The certificate and its chain.
+        /// The file with the leaf certificate and its chain.
         certificate: PathBuf,
-        /// The leaf's private key.
+        /// The file with the leaf certificate's private key.
         key: PathBuf,
     },
-    /// An authority and a leaf for the loopback addresses, made at start and never written.
+    /// A CA and a leaf certificate for the loopback addresses, generated at startup and never written to disk.
     Loopback,
 }
 
-/// Takes the certificates of clients that an authority of this PEM file has signed.
+/// Returns a verifier that accepts client certificates signed by a CA in the PEM file at `path`.
 ///
 /// # Errors
-/// When the file can't be read, or holds no authority.
+/// Fails if the file can't be read or contains no usable CA certificate.
 pub(crate) fn trust_clients(path: &Path) -> Result<Arc<dyn ClientCertVerifier>, TlsError> {
     let no_certificate = |error| TlsError::NoCertificate { path: path.to_owned(), error };
     let mut authorities = RootCertStore::empty();
@@ -54,18 +56,19 @@ pub(crate) fn trust_clients(path: &Path) -> Result<Arc<dyn ClientCertVerifier>, 
     builder.build().map_err(|error| TlsError::NoClientAuthority { path: path.to_owned(), error })
 }
 
-/// What came of reading the certificate files again.
+/// The result of reloading the certificate files.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Reloaded {
-    /// They hold what is served.
+    /// The files contain the certificate that is already served.
     Unchanged,
-    /// What they hold is served from now on.
+    /// The files contain a new certificate, which has replaced the served certificate.
     Replaced,
-    /// What they hold has expired, will soon or is not valid yet, and what is served is better.
+    /// The certificate in the files has expired, expires soon or is not valid yet, so the better, served certificate
+    /// stays.
     Refused,
 }
 
-/// The certificate in use, and where it came from.
+/// The certificate that the server presents, and the source from which it was loaded.
 #[derive(Debug)]
 pub(crate) struct ServingCertificate {
     source: Certificate,
@@ -90,22 +93,26 @@ impl ServingCertificate {
         Ok(Self { source, current, hash, authority })
     }
 
-    /// The authority of a certificate made in memory, as PEM.
+    /// Returns the CA certificate, as PEM, if the serving certificate was generated in memory; otherwise `None`.
     pub(crate) fn authority(&self) -> Option<&str> {
         self.authority.as_deref()
     }
 
-    /// The slot that handshakes take their certificate from.
+    /// Returns the shared, replaceable certificate that TLS handshakes use.
     pub(crate) fn current(&self) -> Arc<CurrentCertificate> {
         Arc::clone(&self.current)
     }
 
-    /// How handshakes are made with this certificate, and with those that replace it.
-    pub(crate) fn server_config(&self, clients: Option<Arc<dyn ClientCertVerifier>>) -> Result<ServerConfig, TlsError> {
-        server_config(Arc::clone(&self.current), clients)
+    /// Builds the rustls server configuration, which presents this certificate and any later replacement.
+    pub(crate) fn server_config(
+        &self,
+        client_verifier: Option<Arc<dyn ClientCertVerifier>>,
+    ) -> Result<ServerConfig, TlsError> {
+        server_config(Arc::clone(&self.current), client_verifier)
     }
 
-    /// Reads the files again, `now` in seconds since 1970. Blocks on files.
+    /// Reads the files again with blocking I/O, and serves their certificate if it is new and no worse than the served
+    /// certificate. `now` is a Unix timestamp in seconds.
     pub(crate) fn reload(&mut self, now: i64) -> Result<Reloaded, TlsError> {
         let Certificate::Files { certificate, key } = &self.source else { return Ok(Reloaded::Unchanged) };
         let files = PemFiles::read(certificate, key)?;
@@ -113,7 +120,9 @@ impl ServingCertificate {
         if hash == self.hash {
             return Ok(Reloaded::Unchanged);
         }
-        let pair = files.parse_pair()?; // The two may be read across a swap; then the next read is right.
+        // The certificate and the key may not match if the kubelet swapped the files between the two reads. The next
+        // reload then succeeds.
+        let pair = files.parse_pair()?;
         if !Validity::of(&pair).replaces(self.validity(), now) {
             return Ok(Reloaded::Refused);
         }
@@ -122,13 +131,13 @@ impl ServingCertificate {
         Ok(Reloaded::Replaced)
     }
 
-    /// When what is served is valid.
+    /// Returns the validity period of the served certificate.
     pub(crate) fn validity(&self) -> Validity {
         Validity::of(&self.current.get())
     }
 }
 
-/// The two files as read.
+/// The paths and contents of the certificate file and the key file.
 struct PemFiles<'a> {
     certificate: (&'a Path, Vec<u8>),
     key: (&'a Path, Vec<u8>),
@@ -166,14 +175,14 @@ impl<'a> PemFiles<'a> {
     }
 }
 
-/// All of a file, which may be a device without end.
+/// Reads a whole file. Fails above `MAX_PEM_FILE_BYTES`, because the path may be an endless device such as `/dev/zero`.
 fn read_file(path: &Path) -> Result<Vec<u8>, TlsError> {
-    let failed = |error| TlsError::Read { path: path.to_owned(), error };
+    let to_read_error = |error| TlsError::Read { path: path.to_owned(), error };
     let mut bytes = Vec::new();
-    let file = File::open(path).map_err(failed)?;
-    let read = file.take(MAX_FILE + 1).read_to_end(&mut bytes).map_err(failed)?;
-    if read as u64 > MAX_FILE {
-        return Err(failed(io::Error::other("it is larger than 4 MiB")));
+    let file = File::open(path).map_err(to_read_error)?;
+    let bytes_read = file.take(MAX_FILE + 1).read_to_end(&mut bytes).map_err(to_read_error)?;
+    if bytes_read as u64 > MAX_FILE {
+        return Err(to_read_error(io::Error::other("it is larger than 4 MiB")));
     }
     Ok(bytes)
 }
@@ -186,7 +195,7 @@ mod tests {
 
     use super::*;
 
-    fn write(folder: &Path, pair: &(String, String)) -> Certificate {
+    fn write_pem_files(folder: &Path, pair: &(String, String)) -> Certificate {
         let source = Certificate::Files { certificate: folder.join("tls.crt"), key: folder.join("tls.key") };
         fs::write(folder.join("tls.crt"), &pair.0).unwrap();
         fs::write(folder.join("tls.key"), &pair.1).unwrap();
@@ -194,19 +203,19 @@ mod tests {
     }
 
     #[test]
-    fn a_device_without_end_is_refused() {
+    fn rejects_an_endless_device_file() {
         assert!(read_file(Path::new("/dev/zero")).unwrap_err().to_string().contains("/dev/zero"));
     }
 
-    /// The day on which these tests happen, in seconds since 1970.
+    /// The current time in these tests, as a Unix timestamp in seconds.
     const TODAY: i64 = 1_800_000_000;
 
-    fn pair() -> (String, String) {
-        pair_until(2100)
+    fn valid_pem_pair() -> (String, String) {
+        pem_pair_valid_until(2100)
     }
 
-    /// Valid from 2020 to the first day of a year.
-    fn pair_until(year: i32) -> (String, String) {
+    /// Returns a PEM certificate and key that are valid from 2020 until January 1 of `year`.
+    fn pem_pair_valid_until(year: i32) -> (String, String) {
         let key = KeyPair::generate().unwrap();
         let mut params = CertificateParams::new(vec!["localhost".to_owned()]).unwrap();
         (params.not_before, params.not_after) = (date_time_ymd(2020, 1, 1), date_time_ymd(year, 1, 1));
@@ -214,27 +223,28 @@ mod tests {
     }
 
     #[test]
-    fn keeps_the_last_good_pair() {
+    fn keeps_the_served_certificate_if_the_new_key_does_not_match() {
         let folder = tempfile::tempdir().unwrap();
-        let (first, second) = (pair(), pair());
-        let mut serving = ServingCertificate::load(write(folder.path(), &first)).unwrap();
+        let (first, second) = (valid_pem_pair(), valid_pem_pair());
+        let mut serving = ServingCertificate::load(write_pem_files(folder.path(), &first)).unwrap();
         let served = |serving: &ServingCertificate| serving.current.get().cert.clone();
         let before = served(&serving);
         assert_eq!(serving.reload(TODAY).unwrap(), Reloaded::Unchanged);
-        write(folder.path(), &(second.0.clone(), first.1.clone()));
+        write_pem_files(folder.path(), &(second.0.clone(), first.1.clone()));
         assert!(matches!(serving.reload(TODAY), Err(TlsError::Unusable { .. })));
         assert_eq!(served(&serving), before);
-        write(folder.path(), &second);
+        write_pem_files(folder.path(), &second);
         assert_eq!(serving.reload(TODAY).unwrap(), Reloaded::Replaced);
         assert_ne!(served(&serving), before);
     }
 
     #[test]
-    fn what_has_expired_is_not_loaded_over_what_is_good() {
+    fn an_expired_certificate_does_not_replace_a_better_certificate() {
         let folder = tempfile::tempdir().unwrap();
-        let mut serving = ServingCertificate::load(write(folder.path(), &pair_until(2030))).unwrap();
+        let mut serving =
+            ServingCertificate::load(write_pem_files(folder.path(), &pem_pair_valid_until(2030))).unwrap();
         let mut reload = |year: i32, now: i64| {
-            write(folder.path(), &pair_until(year));
+            write_pem_files(folder.path(), &pem_pair_valid_until(year));
             serving.reload(now).unwrap()
         };
         assert_eq!(reload(2026, TODAY), Reloaded::Refused);
@@ -245,11 +255,11 @@ mod tests {
     }
 
     #[test]
-    fn says_which_file_is_wrong() {
+    fn load_errors_name_the_faulty_file() {
         let folder = tempfile::tempdir().unwrap();
-        let (certificate, key) = pair();
+        let (certificate, key) = valid_pem_pair();
         let error = |pair: (&str, &str)| {
-            ServingCertificate::load(write(folder.path(), &(pair.0.to_owned(), pair.1.to_owned())))
+            ServingCertificate::load(write_pem_files(folder.path(), &(pair.0.to_owned(), pair.1.to_owned())))
                 .unwrap_err()
                 .to_string()
         };
@@ -260,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn knows_when_the_leaf_expires() {
+    fn the_loopback_certificate_has_a_future_expiry_and_a_ca() {
         let serving = ServingCertificate::load(Certificate::Loopback).unwrap();
         assert!(serving.validity().not_after > TODAY);
         assert!(serving.authority().unwrap().contains("BEGIN CERTIFICATE"));

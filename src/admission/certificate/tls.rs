@@ -1,4 +1,5 @@
-//! TLS as we serve it: the protocol versions, the certificate that handshakes show, and one that is made in memory.
+//! The server's TLS settings: the protocol versions, the replaceable certificate, and a generated certificate for
+//! loopback.
 
 use std::sync::Arc;
 
@@ -13,7 +14,7 @@ use rustls::{ServerConfig, version};
 
 use super::tls_error::TlsError;
 
-/// The certificate that the next handshake shows.
+/// The certificate that new TLS handshakes present. It can be replaced while the server runs.
 #[derive(Debug)]
 pub(crate) struct CurrentCertificate(ArcSwap<CertifiedKey>);
 
@@ -37,14 +38,15 @@ impl ResolvesServerCert for CurrentCertificate {
     }
 }
 
-/// TLS 1.2 and 1.3, HTTP/2 preferred. Where authorities are given, a client has to show a certificate of one of them.
+/// Builds a server configuration for TLS 1.2 and 1.3 that prefers HTTP/2. If `client_verifier` is set, each client must
+/// present a certificate that the verifier accepts.
 pub(crate) fn server_config(
     certificate: Arc<CurrentCertificate>,
-    clients: Option<Arc<dyn ClientCertVerifier>>,
+    client_verifier: Option<Arc<dyn ClientCertVerifier>>,
 ) -> Result<ServerConfig, TlsError> {
     let builder =
         ServerConfig::builder_with_provider(provider()).with_protocol_versions(&[&version::TLS13, &version::TLS12])?;
-    let builder = match clients {
+    let builder = match client_verifier {
         Some(verifier) => builder.with_client_cert_verifier(verifier),
         None => builder.with_no_client_auth(),
     };
@@ -57,7 +59,8 @@ pub(crate) fn provider() -> Arc<CryptoProvider> {
     Arc::new(aws_lc_rs::default_provider())
 }
 
-/// A certificate for the loopback addresses, and its authority's PEM.
+/// Generates a CA and a certificate for the loopback addresses. Returns the certificate with its key, and the CA as
+/// PEM.
 pub(crate) fn make_loopback_certificate() -> Result<(CertifiedKey, String), TlsError> {
     let mut params = CertificateParams::new(Vec::new())?;
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);

@@ -1,58 +1,59 @@
-//! Why there is no certificate to serve with.
+//! The error type for setting up TLS.
 
 use std::path::PathBuf;
 
 use rustls::pki_types::pem;
 
-/// Why there is no certificate to serve with.
+/// An error in loading or generating the certificates for TLS.
 #[derive(Debug, thiserror::Error)]
 pub enum TlsError {
     /// A file can't be read.
     #[error("{path}: {error}", path = path.display())]
     Read {
-        /// The file.
+        /// The path of the unreadable file.
         path: PathBuf,
-        /// What the operating system says.
+        /// The I/O error.
         error: std::io::Error,
     },
-    /// The certificate file holds no certificates.
+    /// The certificate file contains no readable PEM certificate.
     #[error("{path}: no PEM certificate can be read: {error}", path = path.display())]
     NoCertificate {
-        /// The file.
+        /// The path of the file.
         path: PathBuf,
-        /// What is wrong with it.
+        /// The error from parsing the file as PEM.
         error: pem::Error,
     },
-    /// The key file holds no key.
+    /// The key file contains no readable PEM private key.
     #[error("{path}: no PEM private key can be read: {error}", path = path.display())]
     NoKey {
-        /// The file.
+        /// The path of the file.
         path: PathBuf,
-        /// What is wrong with it.
+        /// The error from parsing the file as PEM.
         error: pem::Error,
     },
-    /// The key is not the certificate's, or one of them is of a kind that can't serve.
+    /// The key does not match the certificate, or rustls does not support the key or the certificate.
     #[error("{certificate} and {key} can't serve together: {error}", certificate = certificate.display(), key = key.display())]
     Unusable {
         /// The certificate file.
         certificate: PathBuf,
         /// The key file.
         key: PathBuf,
-        /// Why they can't serve.
+        /// The reason why rustls rejected the certificate and key.
         error: rustls::Error,
     },
-    /// The authorities of clients can't be used.
+    /// The CA certificates for authenticating clients can't be used.
     #[error("{path}: no client can be authenticated by it: {error}", path = path.display())]
     NoClientAuthority {
-        /// The file.
+        /// The path of the client CA file.
         path: PathBuf,
-        /// Why not.
+        /// The error from building the client certificate verifier.
         error: rustls::server::VerifierBuilderError,
     },
-    /// A certificate in memory could not be made.
+    /// Generating a certificate in memory failed.
     #[error("no certificate could be made: {0}")]
     Make(#[from] rcgen::Error),
-    /// A certificate made in memory can't serve.
+    /// The rustls library rejected a certificate that was generated in memory, a client CA certificate, or the TLS
+    /// settings.
     #[error("the certificate made in memory can't serve: {0}")]
     Made(#[from] rustls::Error),
 }

@@ -1,35 +1,36 @@
-//! How long a certificate is still good for.
+//! The validity period of a certificate, and the decisions that depend on it: expiry warnings, renewal and replacement.
 
 use rustls::sign::CertifiedKey;
 use x509_parser::parse_x509_certificate;
 
-/// A certificate expires soon from here on, in seconds before its end; for one of less than 70 days from its last tenth on.
-/// Whoever renews it in time has done so by then: cert-manager does after two thirds.
+/// A certificate counts as expiring soon during this many seconds before its expiry, or during the last tenth of its
+/// lifetime if that is under 70 days. A working issuer has renewed the certificate by then: cert-manager renews after
+/// two thirds of the lifetime.
 const SOON: i64 = 7 * 24 * 60 * 60;
 
-/// When a certificate is valid, in seconds since 1970.
+/// The validity period of a certificate, as Unix timestamps in seconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Validity {
     pub(crate) not_before: i64,
     pub(crate) not_after: i64,
 }
 
-/// What a certificate is worth at a moment. The order is that of worth.
+/// The status of a certificate at a given time. The variants are ordered from worst to best.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Worth {
-    /// It has expired, or is not valid yet: no client accepts it.
+    /// The certificate has expired or is not valid yet, so no client accepts it.
     Invalid,
     ExpiresSoon,
     Good,
 }
 
 impl Validity {
-    /// That of the leaf. What can't be read is never valid.
+    /// Returns the validity period of the leaf certificate. A certificate that can't be parsed is never valid.
     pub(crate) fn of(pair: &CertifiedKey) -> Self {
         Self::of_certificate(pair.cert.first().map(|leaf| &**leaf).unwrap_or_default())
     }
 
-    /// Reads the validity of a certificate in DER. One that can't be read is never valid.
+    /// Returns the validity period of a DER certificate. A certificate that can't be parsed is never valid.
     pub(crate) fn of_certificate(der: &[u8]) -> Self {
         parse_x509_certificate(der).map_or(Self { not_before: i64::MAX, not_after: i64::MIN }, |(_, leaf)| {
             let validity = leaf.validity();
@@ -48,15 +49,17 @@ impl Validity {
         }
     }
 
-    /// Returns true once two thirds of the lifetime are over.
+    /// Returns true once two thirds of the certificate's lifetime have passed.
     pub(crate) fn is_due(self, now: i64) -> bool {
         self.not_after.saturating_sub(now) < self.not_after.saturating_sub(self.not_before) / 3
     }
 
-    /// Whether a new certificate of this validity takes the place of the one that is served.
+    /// Returns true if a new certificate with this validity should replace the served certificate. The better status
+    /// wins. With equal status, the new certificate wins if it is `Good` or expires no earlier.
     pub(crate) fn replaces(self, served: Self, now: i64) -> bool {
-        let (new, old) = (self.worth(now), served.worth(now));
-        new > old || (new == old && (new == Worth::Good || self.not_after >= served.not_after))
+        let (new_status, served_status) = (self.worth(now), served.worth(now));
+        new_status > served_status
+            || (new_status == served_status && (new_status == Worth::Good || self.not_after >= served.not_after))
     }
 }
 
@@ -66,36 +69,42 @@ mod tests {
 
     const DAY: i64 = 24 * 60 * 60;
 
-    fn days(not_before: i64, not_after: i64) -> Validity {
+    fn validity_in_days(not_before: i64, not_after: i64) -> Validity {
         Validity { not_before: not_before * DAY, not_after: not_after * DAY }
     }
 
     #[test]
-    fn soon_is_a_week_or_the_last_tenth() {
-        let worth = |day: i64| days(0, 365).worth(day * DAY);
-        assert_eq!([-1, 0, 357, 359, 366].map(worth), {
+    fn expires_soon_in_the_last_week_or_the_last_tenth_of_the_lifetime() {
+        let status_on_day = |day: i64| validity_in_days(0, 365).worth(day * DAY);
+        assert_eq!([-1, 0, 357, 359, 366].map(status_on_day), {
             use Worth::{ExpiresSoon, Good, Invalid};
             [Invalid, Good, Good, ExpiresSoon, Invalid]
         });
-        assert_eq!(days(0, 10).worth(8 * DAY), Worth::Good);
-        assert_eq!(days(0, 10).worth(9 * DAY + 1), Worth::ExpiresSoon);
+        assert_eq!(validity_in_days(0, 10).worth(8 * DAY), Worth::Good);
+        assert_eq!(validity_in_days(0, 10).worth(9 * DAY + 1), Worth::ExpiresSoon);
     }
 
     #[test]
-    fn nothing_worse_replaces_what_is_served() {
+    fn a_worse_certificate_never_replaces_the_served_certificate() {
         let now = 50 * DAY;
-        let (good, other, soon, expired, later) = (days(0, 90), days(10, 80), days(0, 51), days(0, 40), days(60, 90));
+        let (good, other, soon, expired, not_yet_valid) = (
+            validity_in_days(0, 90),
+            validity_in_days(10, 80),
+            validity_in_days(0, 51),
+            validity_in_days(0, 40),
+            validity_in_days(60, 90),
+        );
         for (new, served, replaces) in [
             (good, other, true),
             (other, good, true),
             (soon, good, false),
             (expired, good, false),
-            (later, good, false),
+            (not_yet_valid, good, false),
             (expired, soon, false),
             (soon, expired, true),
             (good, soon, true),
-            (expired, later, false),
-            (later, expired, true),
+            (expired, not_yet_valid, false),
+            (not_yet_valid, expired, true),
         ] {
             assert_eq!(new.replaces(served, now), replaces, "{new:?} for {served:?}");
         }

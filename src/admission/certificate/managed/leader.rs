@@ -1,4 +1,4 @@
-//! The replica that holds the Lease takes the steps of the plan.
+//! Issues and renews the certificate on the leader, the replica that holds the Lease. `plan.rs` decides each step.
 
 use std::time::Duration;
 
@@ -12,14 +12,17 @@ use super::plan::{LeaderTask, PROPAGATION, Situation, next_step};
 use super::state::Webhook;
 use crate::cluster::{ApiError, Lease, replica_identity};
 
-/// Between two checks while nothing changes: renewals come due by the clock.
+/// The interval between checks while no object changes. Polling is needed because a renewal also becomes necessary as
+/// time passes.
 const CHECK_INTERVAL: Duration = Duration::from_mins(1);
-/// The pause after a step that failed.
+/// The pause before a failed step is retried.
 const RETRY_PAUSE: Duration = Duration::from_secs(2);
-/// Writes within [`CHECK_INTERVAL`]. A renewal takes three; more mean a fight with another controller.
+/// The maximum number of writes within [`CHECK_INTERVAL`]. A renewal takes three writes, so many more indicate that
+/// another controller keeps reverting them.
 const MAX_WRITES: u32 = 30;
 
-/// Competes for the Lease, and looks after the certificate while it holds it.
+/// Takes part in leader election through a Lease, and issues and renews the certificate while this replica is the
+/// leader.
 pub(crate) struct CertificateLeader {
     watch: CertificateWatch,
     lease: Lease,
@@ -32,7 +35,8 @@ impl CertificateLeader {
         Self { watch, lease }
     }
 
-    /// Runs for ever. The Lease is held only while the Secret exists, and is deleted with it.
+    /// Runs leader election and certificate renewal forever. The Lease is acquired only while the Secret exists, and an
+    /// owner reference deletes the Lease together with the Secret.
     pub(crate) async fn run(&mut self) {
         loop {
             let Some(uid) = self.watch.secret().map(|secret| secret.uid) else {
@@ -54,13 +58,13 @@ impl CertificateLeader {
         }
     }
 
-    /// Gives up the Lease, so that another replica takes over at once.
+    /// Releases the Lease, so that another replica takes over at once.
     pub(crate) async fn resign(&mut self) {
         self.lease.release().await;
     }
 }
 
-/// Takes the Lease, and works until it is lost.
+/// Acquires the Lease, and then maintains the certificate until the Lease is lost.
 async fn lead(lease: &mut Lease, term: Term) {
     lease.acquire().await;
     tokio::select! {
@@ -75,7 +79,7 @@ async fn wait_until_deleted(watch: &mut CertificateWatch, uid: &str) {
     }
 }
 
-/// Why a step could not be taken.
+/// The reason why a step of issuing or renewing the certificate failed.
 #[derive(Debug, thiserror::Error)]
 enum StepError {
     #[error(transparent)]
@@ -84,19 +88,20 @@ enum StepError {
     Make(#[from] rcgen::Error),
 }
 
-/// The result of one step.
+/// The result of one step of issuing or renewing the certificate.
 enum Progress {
     Written,
-    /// Nothing is to be done for this long, unless an object changes.
+    /// No work is needed for this duration, unless the Secret or a webhook configuration changes.
     Idle(Duration),
 }
 
-/// One replica's time as the leader.
+/// The state that a replica keeps during one term as the leader.
 struct Term {
     watch: CertificateWatch,
-    /// The webhooks as last read, and since when they are so. Only this replica's clock is used.
+    /// The webhooks from the last read, and the time at which this replica first saw them in that state. Only this
+    /// replica's clock is used.
     webhooks: Option<(Vec<Webhook>, Instant)>,
-    /// The start of the current interval, and the writes in it.
+    /// The start of the current rate-limit interval, and the number of writes in that interval.
     writes: (Instant, u32),
 }
 
@@ -106,21 +111,21 @@ impl Term {
     }
 
     async fn run(mut self) {
-        let mut logged = String::new();
+        let mut last_logged_error = String::new();
         loop {
             match self.take_step().await {
                 Ok(Progress::Written) => self.limit_writes().await,
-                // The object has changed since it was read.
+                // A 409 conflict means that the object changed after it was read, so the step is retried.
                 Err(StepError::Request(failed)) if failed.error == ApiError::Answered(409) => self.limit_writes().await,
                 Ok(Progress::Idle(pause)) => {
-                    logged.clear();
+                    last_logged_error.clear();
                     let _ = timeout(pause, self.watch.changed()).await;
                 }
                 Err(error) => {
                     let error = error.to_string();
-                    if error != logged {
+                    if error != last_logged_error {
                         tracing::warn!(error, "the certificate can't be maintained now; retrying");
-                        logged = error;
+                        last_logged_error = error;
                     }
                     sleep(RETRY_PAUSE).await;
                 }
@@ -128,16 +133,18 @@ impl Term {
         }
     }
 
-    /// Reads the objects afresh, since a watch that lags could undo another leader's step.
+    /// Decides and performs the next renewal step. The objects are read from the API server, because a decision based
+    /// on a lagging watch could undo another leader's step.
     async fn take_step(&mut self) -> Result<Progress, StepError> {
         let configurations = self.watch.objects.read_configurations().await?;
         let secret = self.watch.objects.read_secret().await?;
-        let webhooks: Vec<Webhook> = configurations.iter().flat_map(|read| read.webhooks.clone()).collect();
+        let webhooks: Vec<Webhook> =
+            configurations.iter().flat_map(|configuration| configuration.webhooks.clone()).collect();
         let unchanged_for = self.unchanged_for(&webhooks);
         let objects = &self.watch.objects;
         let (dns_name, now) = (objects.names.dns_name(), Timestamp::now().as_second());
-        let situation = Situation { secret: &secret, webhooks: &webhooks, unchanged_for, dns_name: &dns_name, now };
-        match next_step(&situation) {
+        let inputs = Situation { secret: &secret, webhooks: &webhooks, unchanged_for, dns_name: &dns_name, now };
+        match next_step(&inputs) {
             LeaderTask::Rest => return Ok(Progress::Idle(CHECK_INTERVAL)),
             LeaderTask::Wait => return Ok(Progress::Idle(PROPAGATION.saturating_sub(unchanged_for))),
             LeaderTask::AddAuthority { kept, reason } => {
@@ -163,7 +170,7 @@ impl Term {
 
     fn unchanged_for(&mut self, webhooks: &[Webhook]) -> Duration {
         match &self.webhooks {
-            Some((known, since)) if known == webhooks => since.elapsed(),
+            Some((previous_webhooks, since)) if previous_webhooks == webhooks => since.elapsed(),
             _ => {
                 self.webhooks = Some((webhooks.to_vec(), Instant::now()));
                 Duration::ZERO
@@ -171,18 +178,18 @@ impl Term {
         }
     }
 
-    /// Counts a write, and waits for the next interval after too many.
+    /// Counts a write. Once `MAX_WRITES_PER_INTERVAL` is reached, sleeps until the current interval ends.
     async fn limit_writes(&mut self) {
-        let (began, count) = &mut self.writes;
-        if began.elapsed() >= CHECK_INTERVAL {
-            (*began, *count) = (Instant::now(), 0);
+        let (interval_start, count) = &mut self.writes;
+        if interval_start.elapsed() >= CHECK_INTERVAL {
+            (*interval_start, *count) = (Instant::now(), 0);
         }
         *count += 1;
         if *count >= MAX_WRITES {
             tracing::warn!(
                 "another controller keeps changing the Secret or caBundle; remove caBundle and the Secret's data from what it applies"
             );
-            sleep_until(*began + CHECK_INTERVAL).await;
+            sleep_until(*interval_start + CHECK_INTERVAL).await;
         }
     }
 }

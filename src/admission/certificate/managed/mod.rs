@@ -3,12 +3,12 @@
 //! | file | job |
 //! |---|---|
 //! | `x509` | reads and verifies certificates |
-//! | `state` | the Secret and the `caBundle` of each webhook, as data |
-//! | `plan` | decides the next step, without I/O |
-//! | `issue` | makes keys and certificates, as changes to the Secret |
+//! | `state` | defines the data types for the Secret and for each webhook's `caBundle` |
+//! | `plan` | decides the next step of issuing or renewing, without I/O |
+//! | `issue` | generates keys and certificates, and returns them as changes to the Secret |
 //! | `objects` | reads, watches and writes the Secret and the webhook configurations |
-//! | `leader` | the replica that holds the Lease takes the steps |
-//! | `follower` | every replica serves the Secret's certificate |
+//! | `leader` | performs the steps, on the replica that holds the Lease |
+//! | `follower` | serves the Secret's certificate, on every replica |
 
 mod follower;
 mod issue;

@@ -1,4 +1,5 @@
-//! Reads, watches and writes the Secret and the two webhook configurations, each by its name alone.
+//! Reads, watches and writes the certificate Secret and the two webhook configurations. Every request selects a single
+//! object by name.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,11 +20,11 @@ use super::state::{StoredSecret, Webhook};
 use crate::cluster::{ApiError, Observed, answer_within, observed_channel, watch_kind};
 use crate::kubernetes::{list, text};
 
-/// For one request to the API server.
+/// The timeout for one request to the API server.
 const TIMEOUT: Duration = Duration::from_secs(5);
 const KINDS: [&str; 2] = ["MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"];
 
-/// The objects that belong to a managed certificate.
+/// The names of the Kubernetes objects that Plimsoll uses to manage its own certificate.
 #[derive(Debug, Clone)]
 pub(crate) struct CertificateNames {
     /// The namespace of the Secret, the Service and the Lease.
@@ -36,7 +37,7 @@ pub(crate) struct CertificateNames {
 }
 
 impl CertificateNames {
-    /// The name that API servers verify.
+    /// Returns the DNS name of the webhook's Service, which API servers verify against the certificate.
     pub(super) fn dns_name(&self) -> String {
         format!("{}.{}.svc", self.service, self.namespace)
     }
@@ -46,7 +47,7 @@ impl CertificateNames {
     }
 }
 
-/// A request about one of the objects that failed.
+/// A failed API request for the Secret or for a webhook configuration.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("can't {verb} {object}: {error}{}", advice(.error))]
 pub(super) struct RequestError {
@@ -62,20 +63,20 @@ fn advice(error: &ApiError) -> &'static str {
     }
 }
 
-/// A webhook configuration, as far as certificates are concerned.
+/// The fields of a webhook configuration that certificate management needs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Configuration {
     version: String,
     pub(super) webhooks: Vec<Webhook>,
 }
 
-/// The objects in the API server.
+/// An API client for the certificate Secret and the two webhook configurations.
 #[derive(Clone)]
 pub(super) struct Objects {
     pub(super) client: Client,
     pub(super) names: CertificateNames,
     secrets: Api<Secret>,
-    /// In the order of [`KINDS`].
+    /// The clients for the mutating and the validating configuration, in the order of [`CONFIGURATION_KINDS`].
     configurations: [Api<DynamicObject>; 2],
 }
 
@@ -95,7 +96,8 @@ impl Objects {
         Ok(to_stored(&secret.map_err(|error| self.secret_error("get", error))?))
     }
 
-    /// Reads both configurations. One that does not exist has no webhooks.
+    /// Reads the mutating and the validating webhook configuration. A missing configuration is returned without
+    /// webhooks.
     pub(super) async fn read_configurations(&self) -> Result<Vec<Configuration>, RequestError> {
         let mut configurations = Vec::new();
         for (api, kind) in self.configurations.iter().zip(KINDS) {
@@ -108,23 +110,24 @@ impl Objects {
         Ok(configurations)
     }
 
-    /// Changes the Secret, unless it has changed since it was read.
-    pub(super) async fn change_secret(&self, read: &StoredSecret, change: SecretChange) -> Result<(), RequestError> {
+    /// Applies `change` to the Secret. Fails with a conflict if the Secret has changed since `secret` was read.
+    pub(super) async fn change_secret(&self, secret: &StoredSecret, change: SecretChange) -> Result<(), RequestError> {
         let data: Map<String, Value> =
             change.data.into_iter().map(|(key, value)| (key.to_owned(), STANDARD.encode(value).into())).collect();
         let annotations: Map<String, Value> =
             change.annotations.into_iter().map(|(key, value)| (key.to_owned(), value.into())).collect();
-        let metadata = json!({"resourceVersion": read.version, "annotations": annotations});
+        let metadata = json!({"resourceVersion": secret.version, "annotations": annotations});
         let patch = Patch::Merge(json!({"metadata": metadata, "data": data}));
         let written = answer_within(TIMEOUT, self.secrets.patch(&self.names.secret, &patch_params(), &patch)).await;
         written.map(drop).map_err(|error| self.secret_error("patch", error))
     }
 
-    /// Sets every `caBundle`, unless its configuration has changed since it was read. Both are tried even if one fails.
-    pub(super) async fn publish(&self, read: &[Configuration], pem: &str) -> Result<(), RequestError> {
+    /// Sets the `caBundle` of every webhook to `pem`. A configuration that has changed since it was read fails with a
+    /// conflict. The second configuration is patched even if the first fails.
+    pub(super) async fn publish(&self, configurations: &[Configuration], pem: &str) -> Result<(), RequestError> {
         let client_config = json!({"caBundle": STANDARD.encode(pem)});
         let mut result = Ok(());
-        for ((api, kind), configuration) in self.configurations.iter().zip(KINDS).zip(read) {
+        for ((api, kind), configuration) in self.configurations.iter().zip(KINDS).zip(configurations) {
             if configuration.webhooks.iter().all(|webhook| webhook.ca_bundle == pem.as_bytes()) {
                 continue;
             }
@@ -150,7 +153,8 @@ impl Objects {
     }
 }
 
-/// The latest state of the objects. Clones share the watches, which end with the last clone.
+/// The latest watched state of the certificate Secret and the webhook configurations. Clones share the watches, which
+/// stop when the last clone is dropped.
 #[derive(Clone)]
 pub(crate) struct CertificateWatch {
     pub(super) objects: Objects,
@@ -160,7 +164,7 @@ pub(crate) struct CertificateWatch {
 }
 
 impl CertificateWatch {
-    /// Starts the watches, and waits for nothing. To be called on a tokio runtime.
+    /// Starts the watches without waiting for their first results. Must be called on a tokio runtime.
     pub(crate) fn start(client: Client, names: CertificateNames) -> Self {
         let objects = Objects::new(client, names);
         let mut tasks = JoinSet::new();
@@ -176,12 +180,12 @@ impl CertificateWatch {
         Self { objects, secret, configurations, _tasks: Arc::new(tasks) }
     }
 
-    /// The Secret; `None` if it does not exist or was never listed.
+    /// Returns the watched Secret; `None` if it does not exist or the watch has not completed its first list.
     pub(super) fn secret(&self) -> Option<StoredSecret> {
         self.secret.borrow().objects.as_ref()?.values().next().cloned()
     }
 
-    /// The webhooks of both configurations; `None` until the Secret and both were listed.
+    /// Returns the webhooks of both configurations; `None` until all three watches have completed their first list.
     pub(super) fn webhooks(&self) -> Option<Vec<Webhook>> {
         self.secret.borrow().objects.as_ref()?;
         let mut webhooks = Vec::new();
@@ -193,7 +197,7 @@ impl CertificateWatch {
         Some(webhooks)
     }
 
-    /// The first watch that fails now.
+    /// Returns the error of the first watch that is currently failing; `None` if all watches work.
     pub(super) fn failure(&self) -> Option<RequestError> {
         if let Some(error) = watch_error(&self.secret.borrow()) {
             return Some(self.objects.secret_error("watch", error));
@@ -206,7 +210,7 @@ impl CertificateWatch {
         None
     }
 
-    /// Waits until one of the objects has changed since the last call.
+    /// Waits until the Secret or a webhook configuration has changed since the last call.
     pub(super) async fn changed(&mut self) {
         let [mutating, validating] = &mut self.configurations;
         tokio::select! {
@@ -222,7 +226,8 @@ fn watch_error<T>(observed: &Observed<T>) -> Option<ApiError> {
     observed.trouble.as_ref().map(|_| observed.refusal.map_or(ApiError::Unreachable, ApiError::Answered))
 }
 
-/// Rights by `resourceNames` cover a list or watch only with this selector.
+/// Returns a watch configuration that selects one object by name. An RBAC rule with `resourceNames` allows a list or
+/// watch only with this field selector.
 fn by_name(name: &str) -> watcher::Config {
     watcher::Config::default().fields(&format!("metadata.name={name}"))
 }

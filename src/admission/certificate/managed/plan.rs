@@ -1,8 +1,8 @@
-//! Decides the next step from the Secret, the webhooks and the time.
+//! Decides the next step of certificate management from the Secret, the webhooks and the current time.
 //!
-//! A renewal adds an authority, publishes the old and the new one, waits, issues the certificate, and later drops the old
-//! authority. Every step is derived from what is stored, so another replica can take over at any point. A repair is the same
-//! sequence, entered at the first step whose result is missing.
+//! A renewal adds a new CA, publishes the old and the new CA in each `caBundle`, waits, issues the serving certificate,
+//! and later drops the old CA. Every step is derived from the stored objects, so another replica can take over at any
+//! point. A repair follows the same sequence, starting at the first step whose result is missing.
 
 use std::slice;
 use std::time::Duration;
@@ -11,47 +11,50 @@ use super::state::{Signer, StoredSecret, Webhook};
 use super::x509::{Bundle, is_trusted};
 use crate::admission::certificate::validity::Validity;
 
-/// The time for a `caBundle` to reach every API server. They watch it, which usually takes milliseconds.
+/// The time allowed for a new `caBundle` to reach every API server. API servers watch the webhook configurations, so an
+/// update usually takes milliseconds.
 pub(super) const PROPAGATION: Duration = Duration::from_secs(15);
-/// Seconds for which a replaced authority stays trusted, for a replica that can't reach the API server.
+/// The time for which a replaced CA stays trusted, because a replica that can't reach the API server still serves the
+/// old certificate.
 pub(super) const OVERLAP: i64 = 60 * 60;
-/// Seconds by which certificates start in the past, for API servers whose clocks are behind.
+/// The time by which a certificate's `notBefore` is backdated, for API servers whose clocks are behind.
 pub(super) const BACKDATING: i64 = 60 * 60;
 
-/// Everything that a step depends on.
+/// The inputs from which the next step of certificate management is decided.
 pub(super) struct Situation<'a> {
     pub(super) secret: &'a StoredSecret,
-    /// The webhooks of both configurations.
+    /// The webhooks of the mutating and the validating configuration.
     pub(super) webhooks: &'a [Webhook],
-    /// How long the webhooks have been as they are now.
+    /// The time since the leader last saw a change to `webhooks`.
     pub(super) unchanged_for: Duration,
-    /// The name that API servers verify.
+    /// The DNS name of the webhook's Service, which API servers verify against the certificate.
     pub(super) dns_name: &'a str,
-    /// Seconds since 1970.
+    /// The current time, as a Unix timestamp in seconds.
     pub(super) now: i64,
 }
 
-/// The next thing to do.
+/// The next step that the leader replica takes to issue or renew the certificate.
 pub(super) enum LeaderTask {
-    /// Store a new authority and its key, beside the authorities in `kept`.
+    /// Generate a new CA and store it in the Secret, together with the existing CAs in `kept`.
     AddAuthority { kept: Bundle, reason: &'static str },
-    /// Write this into every `caBundle`.
+    /// Write these CAs into the `caBundle` of every webhook.
     Publish(Bundle),
-    /// Give the `caBundle` time to reach the API servers.
+    /// Wait for the new `caBundle` to reach every API server.
     Wait,
-    /// Store a new serving certificate.
+    /// Issue a new serving certificate with this CA, and store the certificate in the Secret.
     Issue(Box<Signer>),
-    /// Reduce `ca.crt` to this.
+    /// Remove the replaced CAs from `ca.crt`, and keep only this bundle.
     DropOld(Bundle),
-    /// Nothing is to be done.
+    /// The certificate and every `caBundle` are up to date.
     Rest,
 }
 
-pub(super) fn next_step(situation: &Situation<'_>) -> LeaderTask {
-    let Situation { secret, webhooks, unchanged_for, dns_name, now } = *situation;
+pub(super) fn next_step(inputs: &Situation<'_>) -> LeaderTask {
+    let Situation { secret, webhooks, unchanged_for, dns_name, now } = *inputs;
     let mut bundle = secret.bundle(now);
     let Some(signer) = secret.signer(now) else {
-        // Running replicas may serve a certificate that only the webhooks still know the authority of.
+        // The CAs in each `caBundle` are kept too: running replicas may serve a certificate whose CA is missing from
+        // the Secret.
         for webhook in webhooks {
             bundle.add(&webhook.ca_bundle, now);
         }
@@ -63,9 +66,9 @@ pub(super) fn next_step(situation: &Situation<'_>) -> LeaderTask {
     }
     let pair = secret.pair(dns_name, now).filter(|pair| is_trusted(pair, slice::from_ref(&signer.authority), now));
     let Some(pair) = pair else {
-        // With a single authority no other certificate works, so waiting would protect no request.
-        let is_early = bundle.0.len() > 1 && !webhooks.is_empty() && unchanged_for < PROPAGATION;
-        return if is_early { LeaderTask::Wait } else { LeaderTask::Issue(Box::new(signer)) };
+        // If the bundle has only one CA, no older certificate is trusted, so waiting would protect no request.
+        let should_wait = bundle.0.len() > 1 && !webhooks.is_empty() && unchanged_for < PROPAGATION;
+        return if should_wait { LeaderTask::Wait } else { LeaderTask::Issue(Box::new(signer)) };
     };
     let validity = Validity::of(&pair);
     if secret.is_renewal_requested() {
@@ -74,7 +77,8 @@ pub(super) fn next_step(situation: &Situation<'_>) -> LeaderTask {
     if validity.is_due(now) || signer.authority.validity.is_due(now) {
         return LeaderTask::AddAuthority { kept: bundle, reason: "two thirds of the lifetime are over" };
     }
-    // Authorities that were there before Plimsoll took over stay until a renewal: their replicas may run for long.
+    // CAs that Plimsoll did not issue stay until the next renewal, because replicas with their certificates may still
+    // run for a long time.
     let has_predecessor = bundle.0.iter().any(|authority| authority.is_ours && *authority != signer.authority);
     if has_predecessor && now >= validity.not_before.saturating_add(BACKDATING + OVERLAP) {
         return LeaderTask::DropOld(Bundle(vec![signer.authority]));

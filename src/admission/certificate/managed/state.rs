@@ -1,4 +1,5 @@
-//! The Secret and the `caBundle` of each webhook, as data. Types that hold keys have no `Debug`, so none can be logged.
+//! The data types for the certificate Secret and for each webhook's `caBundle`. Types that contain private keys do not
+//! implement `Debug`, so that a key can't be logged.
 
 use std::collections::BTreeMap;
 
@@ -8,21 +9,22 @@ use rustls::sign::CertifiedKey;
 use super::x509::{Authority, Bundle, is_trusted, parse_pair};
 use crate::admission::certificate::validity::Worth;
 
-/// The authorities that every `caBundle` has to hold.
+/// The Secret's entry with the CA certificates that every webhook's `caBundle` must contain.
 pub(super) const CA_CRT: &str = "ca.crt";
-/// The key of the newest authority.
+/// The Secret's entry with the private key of the newest CA.
 pub(super) const CA_KEY: &str = "ca.key";
 pub(super) const TLS_CRT: &str = "tls.crt";
 pub(super) const TLS_KEY: &str = "tls.key";
 
-/// A user asks for a renewal by giving this annotation a new value.
+/// The annotation on the Secret that a user sets to a new value to request a certificate renewal.
 pub(super) const RENEW: &str = "plimsoll.dev/renew";
-/// The value of [`RENEW`] when the newest authority was made; present until that has issued the certificate.
+/// The annotation for a requested renewal in progress. It copies [`RENEW_ANNOTATION`] when a new CA is generated, and
+/// is removed once that CA has issued the serving certificate.
 pub(super) const RENEWING: &str = "plimsoll.dev/renewing";
-/// The value of [`RENEW`] for which the last renewal was completed.
+/// The annotation that records the value of [`RENEW_ANNOTATION`] for which the last renewal was completed.
 pub(super) const RENEWED: &str = "plimsoll.dev/renewed";
 
-/// The contents of the Secret.
+/// The contents of the Secret that stores the CAs and the serving certificate.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub(super) struct StoredSecret {
     pub(super) uid: String,
@@ -31,19 +33,19 @@ pub(super) struct StoredSecret {
     pub(super) annotations: BTreeMap<String, String>,
 }
 
-/// An authority with its key.
+/// A CA certificate with its private key, which can sign serving certificates.
 pub(super) struct Signer {
     pub(super) authority: Authority,
     pub(super) key: KeyPair,
 }
 
 impl StoredSecret {
-    /// The authorities in `ca.crt`.
+    /// Returns the CA certificates in `ca.crt` that have not expired.
     pub(super) fn bundle(&self, now: i64) -> Bundle {
         Bundle::parse(self.value(CA_CRT), now)
     }
 
-    /// The authority that `ca.key` belongs to, if Plimsoll issued it and it is valid now.
+    /// Returns the CA that `ca.key` belongs to; `None` unless Plimsoll issued that CA and it is valid at `now`.
     pub(super) fn signer(&self, now: i64) -> Option<Signer> {
         let key = KeyPair::from_pem(str::from_utf8(self.value(CA_KEY)).ok()?).ok()?;
         let public_key = key.subject_public_key_info();
@@ -51,13 +53,13 @@ impl StoredSecret {
         (authority.is_ours && authority.validity.worth(now) > Worth::Invalid).then_some(Signer { authority, key })
     }
 
-    /// The serving certificate, if it is valid now for this DNS name.
-    pub(super) fn pair(&self, name: &str, now: i64) -> Option<CertifiedKey> {
-        parse_pair(self.value(TLS_CRT), self.value(TLS_KEY), name, now)
+    /// Returns the serving certificate with its key; `None` unless the certificate is valid for `dns_name` at `now`.
+    pub(super) fn pair(&self, dns_name: &str, now: i64) -> Option<CertifiedKey> {
+        parse_pair(self.value(TLS_CRT), self.value(TLS_KEY), dns_name, now)
     }
 
     pub(super) fn is_renewal_requested(&self) -> bool {
-        self.annotations.get(RENEW).is_some_and(|asked| Some(asked) != self.annotations.get(RENEWED))
+        self.annotations.get(RENEW).is_some_and(|requested| Some(requested) != self.annotations.get(RENEWED))
     }
 
     fn value(&self, key: &str) -> &[u8] {
@@ -65,20 +67,20 @@ impl StoredSecret {
     }
 }
 
-/// One webhook of a configuration.
+/// One webhook of a mutating or validating webhook configuration.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Webhook {
     pub(super) name: String,
-    /// PEM; empty if it is not set.
+    /// The webhook's `clientConfig.caBundle` as PEM; empty if the field is not set.
     pub(super) ca_bundle: Vec<u8>,
 }
 
-/// How many of the webhooks accept a certificate.
+/// The share of webhooks whose `caBundle` trusts a serving certificate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Trust {
     None,
     Some,
-    /// Also if there are no webhooks.
+    /// Every webhook trusts the certificate, or there are no webhooks.
     All,
 }
 
@@ -86,10 +88,10 @@ impl Trust {
     pub(super) fn of(pair: &CertifiedKey, webhooks: &[Webhook], now: i64) -> Self {
         let mut bundles: Vec<&[u8]> = webhooks.iter().map(|webhook| webhook.ca_bundle.as_slice()).collect();
         bundles.dedup();
-        let trusting = bundles.iter().filter(|pem| is_trusted(pair, &Bundle::parse(pem, now).0, now)).count();
-        if trusting == bundles.len() {
+        let trusting_count = bundles.iter().filter(|pem| is_trusted(pair, &Bundle::parse(pem, now).0, now)).count();
+        if trusting_count == bundles.len() {
             Self::All
-        } else if trusting == 0 {
+        } else if trusting_count == 0 {
             Self::None
         } else {
             Self::Some

@@ -1,4 +1,4 @@
-//! The plan and a replica, run against objects in memory and a clock that the test moves.
+//! Tests the renewal steps and one replica against in-memory objects and a simulated clock.
 
 use std::time::Duration;
 
@@ -10,19 +10,20 @@ use super::plan::{LeaderTask, OVERLAP, PROPAGATION, Situation, next_step};
 use super::state::{CA_CRT, CA_KEY, RENEW, RENEWED, StoredSecret, TLS_CRT, TLS_KEY, Trust, Webhook};
 use super::x509::Bundle;
 
-const NAME: &str = "plimsoll.system.svc";
+const DNS_NAME: &str = "plimsoll.system.svc";
 const DAY: i64 = 24 * 60 * 60;
-const RENEWAL: [&str; 4] = ["add", "publish", "wait", "issue"];
+const RENEWAL_STEPS: [&str; 4] = ["add", "publish", "wait", "issue"];
 
 struct Cluster {
     secret: StoredSecret,
     webhooks: Vec<Webhook>,
-    /// The webhooks as the slowest API server knows them: a change reaches it only while the leader waits.
+    /// The webhooks as cached by the slowest API server, which receives a change only when the simulated clock
+    /// advances.
     propagated: Vec<Webhook>,
     unchanged_for: Duration,
     now: i64,
     replica: Serving,
-    /// The steps after which an API server would have refused the replica's certificate.
+    /// The steps after which an API server would have rejected the replica's certificate.
     refused_after: Vec<&'static str>,
 }
 
@@ -40,56 +41,60 @@ impl Cluster {
         }
     }
 
-    fn running() -> Self {
+    fn with_issued_certificate() -> Self {
         let mut cluster = Self::empty();
-        cluster.settle();
-        cluster.pass(60);
+        cluster.run_steps_until_idle();
+        cluster.advance_clock(60);
         cluster.refused_after.clear();
         cluster
     }
 
-    fn pass(&mut self, seconds: i64) {
+    fn advance_clock(&mut self, seconds: i64) {
         self.now += seconds;
         self.unchanged_for += Duration::from_secs(seconds.unsigned_abs());
         self.propagated.clone_from(&self.webhooks);
     }
 
-    /// Takes steps until none is left, and names them.
-    fn settle(&mut self) -> Vec<&'static str> {
+    /// Runs renewal steps until no work remains, and returns the names of the steps.
+    fn run_steps_until_idle(&mut self) -> Vec<&'static str> {
         let mut steps = Vec::new();
-        while let Some(step) = self.step() {
+        while let Some(step) = self.run_next_step() {
             steps.push(step);
             assert!(steps.len() < 20, "{steps:?}");
         }
         steps
     }
 
-    fn step(&mut self) -> Option<&'static str> {
-        self.follow();
+    fn run_next_step(&mut self) -> Option<&'static str> {
+        self.sync_replica();
         let (secret, unchanged_for, now) = (self.secret.clone(), self.unchanged_for, self.now);
-        let situation = Situation { secret: &secret, webhooks: &self.webhooks, unchanged_for, dns_name: NAME, now };
-        let name = match next_step(&situation) {
+        let inputs = Situation { secret: &secret, webhooks: &self.webhooks, unchanged_for, dns_name: DNS_NAME, now };
+        let name = match next_step(&inputs) {
             LeaderTask::Rest => return None,
-            LeaderTask::AddAuthority { kept, .. } => self.change("add", add_authority(&secret, &kept, now).unwrap()),
-            LeaderTask::Issue(signer) => self.change("issue", issue_certificate(&secret, *signer, NAME, now).unwrap()),
-            LeaderTask::DropOld(bundle) => self.change("drop", trust_only(&bundle)),
+            LeaderTask::AddAuthority { kept, .. } => {
+                self.apply_secret_change("add", add_authority(&secret, &kept, now).unwrap())
+            }
+            LeaderTask::Issue(signer) => {
+                self.apply_secret_change("issue", issue_certificate(&secret, *signer, DNS_NAME, now).unwrap())
+            }
+            LeaderTask::DropOld(bundle) => self.apply_secret_change("drop", trust_only(&bundle)),
             LeaderTask::Publish(bundle) => {
-                self.set_bundles(&bundle.to_pem());
+                self.set_ca_bundles(&bundle.to_pem());
                 "publish"
             }
             LeaderTask::Wait => {
-                self.pass(PROPAGATION.as_secs().try_into().unwrap());
+                self.advance_clock(PROPAGATION.as_secs().try_into().unwrap());
                 "wait"
             }
         };
-        self.follow();
-        if !self.replica.pair.as_ref().is_some_and(|pair| self.accepts(pair)) {
+        self.sync_replica();
+        if !self.replica.pair.as_ref().is_some_and(|pair| self.is_trusted_by_all_api_servers(pair)) {
             self.refused_after.push(name);
         }
         Some(name)
     }
 
-    fn change(&mut self, name: &'static str, change: SecretChange) -> &'static str {
+    fn apply_secret_change(&mut self, step_name: &'static str, change: SecretChange) -> &'static str {
         for (key, value) in change.data {
             self.secret.data.insert(key.to_owned(), value.into_bytes());
         }
@@ -99,29 +104,29 @@ impl Cluster {
                 None => self.secret.annotations.remove(key),
             };
         }
-        name
+        step_name
     }
 
-    fn set_bundles(&mut self, pem: &str) {
+    fn set_ca_bundles(&mut self, pem: &str) {
         for webhook in &mut self.webhooks {
             webhook.ca_bundle = pem.into();
         }
         self.unchanged_for = Duration::ZERO;
     }
 
-    fn follow(&mut self) {
-        self.replica.update(self.secret.pair(NAME, self.now), &self.webhooks, self.now);
+    fn sync_replica(&mut self) {
+        self.replica.update(self.secret.pair(DNS_NAME, self.now), &self.webhooks, self.now);
     }
 
-    fn accepts(&self, pair: &CertifiedKey) -> bool {
+    fn is_trusted_by_all_api_servers(&self, pair: &CertifiedKey) -> bool {
         [&self.webhooks, &self.propagated].iter().all(|webhooks| Trust::of(pair, webhooks, self.now) == Trust::All)
     }
 
-    fn served(&self) -> CertifiedKey {
+    fn served_certificate(&self) -> CertifiedKey {
         self.replica.pair.clone().unwrap()
     }
 
-    fn authorities(&self) -> usize {
+    fn count_published_authorities(&self) -> usize {
         Bundle::parse(&self.webhooks[0].ca_bundle, self.now).0.len()
     }
 
@@ -131,79 +136,83 @@ impl Cluster {
 }
 
 #[test]
-fn a_first_start_waits_for_nothing() {
+fn the_first_start_issues_a_certificate_without_waiting() {
     let mut cluster = Cluster::empty();
-    cluster.follow();
+    cluster.sync_replica();
     assert!(!cluster.replica.is_ready);
-    assert_eq!(cluster.settle(), ["add", "publish", "issue"]);
+    assert_eq!(cluster.run_steps_until_idle(), ["add", "publish", "issue"]);
     assert!(cluster.replica.is_ready);
 }
 
 #[test]
-fn ten_years_pass_without_a_refused_request() {
-    let mut cluster = Cluster::running();
+fn renewals_over_ten_years_cause_no_rejected_request() {
+    let mut cluster = Cluster::with_issued_certificate();
     let mut renewals = 0;
     for _ in 0..365 {
-        cluster.pass(10 * DAY);
-        renewals += cluster.settle().iter().filter(|step| **step == "issue").count();
-        assert!(cluster.authorities() <= 2);
-        assert!(Trust::of(&cluster.served(), &cluster.webhooks, cluster.now + 110 * DAY) == Trust::All);
+        cluster.advance_clock(10 * DAY);
+        renewals += cluster.run_steps_until_idle().iter().filter(|step| **step == "issue").count();
+        assert!(cluster.count_published_authorities() <= 2);
+        assert!(Trust::of(&cluster.served_certificate(), &cluster.webhooks, cluster.now + 110 * DAY) == Trust::All);
     }
     assert_eq!((renewals, cluster.refused_after), (14, Vec::new()));
 }
 
 #[test]
 fn a_replaced_authority_is_trusted_for_an_hour() {
-    let mut cluster = Cluster::running();
-    let old = cluster.served();
+    let mut cluster = Cluster::with_issued_certificate();
+    let old = cluster.served_certificate();
     cluster.request_renewal("1");
-    assert_eq!(cluster.settle(), RENEWAL);
+    assert_eq!(cluster.run_steps_until_idle(), RENEWAL_STEPS);
     assert_eq!(cluster.secret.annotations[RENEWED], "1");
-    cluster.pass(OVERLAP - 1);
-    assert!(cluster.settle().is_empty() && cluster.accepts(&old));
-    cluster.pass(1);
-    assert_eq!(cluster.settle(), ["drop", "publish"]);
-    assert!(!cluster.accepts(&old) && cluster.refused_after.is_empty());
+    cluster.advance_clock(OVERLAP - 1);
+    assert!(cluster.run_steps_until_idle().is_empty() && cluster.is_trusted_by_all_api_servers(&old));
+    cluster.advance_clock(1);
+    assert_eq!(cluster.run_steps_until_idle(), ["drop", "publish"]);
+    assert!(!cluster.is_trusted_by_all_api_servers(&old) && cluster.refused_after.is_empty());
 }
 
 #[test]
-fn a_request_during_a_renewal_causes_another() {
-    let mut cluster = Cluster::running();
+fn a_renewal_requested_during_a_renewal_runs_afterwards() {
+    let mut cluster = Cluster::with_issued_certificate();
     cluster.request_renewal("1");
-    cluster.step();
+    cluster.run_next_step();
     cluster.request_renewal("2");
-    assert_eq!(cluster.settle(), [&RENEWAL[1..], &RENEWAL[..]].concat());
+    assert_eq!(cluster.run_steps_until_idle(), [&RENEWAL_STEPS[1..], &RENEWAL_STEPS[..]].concat());
     assert_eq!(cluster.secret.annotations[RENEWED], "2");
     cluster.secret.annotations.remove(RENEW);
-    assert!(cluster.settle().is_empty() && cluster.refused_after.is_empty());
+    assert!(cluster.run_steps_until_idle().is_empty() && cluster.refused_after.is_empty());
 }
 
 #[test]
-fn damage_to_the_secret_at_any_step_of_a_renewal_refuses_no_request() {
-    let stranger = Cluster::running().secret;
-    let all = [CA_CRT, CA_KEY, TLS_CRT, TLS_KEY];
-    for steps in 0..=RENEWAL.len() {
-        for keys in all.chunks(1).chain([&all[2..], &all[..]]) {
+fn damage_to_the_secret_during_a_renewal_causes_no_rejected_request() {
+    let foreign_secret = Cluster::with_issued_certificate().secret;
+    let all_keys = [CA_CRT, CA_KEY, TLS_CRT, TLS_KEY];
+    for steps in 0..=RENEWAL_STEPS.len() {
+        for keys in all_keys.chunks(1).chain([&all_keys[2..], &all_keys[..]]) {
             for damage in ["removed", "garbage", "foreign"] {
-                if damage == "foreign" && keys.len() == all.len() {
+                if damage == "foreign" && keys.len() == all_keys.len() {
                     continue; // A whole valid Secret is taken as it is.
                 }
-                let mut cluster = Cluster::running();
+                let mut cluster = Cluster::with_issued_certificate();
                 cluster.request_renewal("1");
                 for _ in 0..steps {
-                    cluster.step();
+                    cluster.run_next_step();
                 }
                 for key in keys {
                     match damage {
                         "removed" => cluster.secret.data.remove(*key),
                         "garbage" => cluster.secret.data.insert((*key).to_owned(), b"-----BEGIN \xff".to_vec()),
-                        _ => cluster.secret.data.insert((*key).to_owned(), stranger.data[*key].clone()),
+                        _ => cluster.secret.data.insert((*key).to_owned(), foreign_secret.data[*key].clone()),
                     };
                 }
-                cluster.settle();
+                cluster.run_steps_until_idle();
                 let case = format!("{keys:?} {damage} after {steps} steps");
                 assert_eq!(cluster.refused_after, [""; 0], "{case}");
-                assert_eq!(cluster.served().cert, cluster.secret.pair(NAME, cluster.now).unwrap().cert, "{case}");
+                assert_eq!(
+                    cluster.served_certificate().cert,
+                    cluster.secret.pair(DNS_NAME, cluster.now).unwrap().cert,
+                    "{case}"
+                );
             }
         }
     }
@@ -211,66 +220,70 @@ fn damage_to_the_secret_at_any_step_of_a_renewal_refuses_no_request() {
 
 #[test]
 fn a_wrong_bundle_is_replaced_and_the_certificate_stays() {
-    let foreign = Cluster::running().secret.bundle(0).to_pem();
+    let foreign = Cluster::with_issued_certificate().secret.bundle(0).to_pem();
     for wrong in ["", "nonsense", &foreign] {
-        let mut cluster = Cluster::running();
-        let served = cluster.served();
-        cluster.set_bundles(wrong);
-        cluster.follow();
+        let mut cluster = Cluster::with_issued_certificate();
+        let served = cluster.served_certificate();
+        cluster.set_ca_bundles(wrong);
+        cluster.sync_replica();
         assert!(!cluster.replica.is_ready);
-        assert_eq!(cluster.settle(), ["publish"]);
-        assert!(cluster.replica.is_ready && cluster.served().cert == served.cert && cluster.authorities() == 1);
+        assert_eq!(cluster.run_steps_until_idle(), ["publish"]);
+        assert!(
+            cluster.replica.is_ready
+                && cluster.served_certificate().cert == served.cert
+                && cluster.count_published_authorities() == 1
+        );
     }
 }
 
 #[test]
-fn one_webhook_without_trust_keeps_only_new_replicas_from_being_ready() {
-    let mut cluster = Cluster::running();
+fn one_empty_ca_bundle_makes_only_new_replicas_unready() {
+    let mut cluster = Cluster::with_issued_certificate();
     cluster.webhooks[1].ca_bundle.clear();
-    cluster.follow();
+    cluster.sync_replica();
     assert!(cluster.replica.is_ready);
     cluster.replica = Serving::default();
-    cluster.follow();
+    cluster.sync_replica();
     assert!(!cluster.replica.is_ready);
 }
 
 #[test]
 fn an_inherited_authority_is_trusted_until_the_first_renewal() {
-    let inherited = rcgen::generate_simple_self_signed([NAME.to_owned()]).unwrap().cert.pem();
+    let inherited = rcgen::generate_simple_self_signed([DNS_NAME.to_owned()]).unwrap().cert.pem();
     let mut cluster = Cluster::empty();
-    cluster.set_bundles(&inherited);
-    assert_eq!(cluster.settle(), RENEWAL);
-    cluster.pass(200 * DAY);
-    assert!(cluster.settle().is_empty());
+    cluster.set_ca_bundles(&inherited);
+    assert_eq!(cluster.run_steps_until_idle(), RENEWAL_STEPS);
+    cluster.advance_clock(200 * DAY);
+    assert!(cluster.run_steps_until_idle().is_empty());
     assert!(cluster.webhooks[0].ca_bundle.ends_with(inherited.as_bytes()));
-    cluster.pass(50 * DAY);
-    assert_eq!(cluster.settle(), RENEWAL);
-    cluster.pass(OVERLAP);
-    cluster.settle();
-    assert_eq!(cluster.authorities(), 1);
+    cluster.advance_clock(50 * DAY);
+    assert_eq!(cluster.run_steps_until_idle(), RENEWAL_STEPS);
+    cluster.advance_clock(OVERLAP);
+    cluster.run_steps_until_idle();
+    assert_eq!(cluster.count_published_authorities(), 1);
 }
 
 #[test]
-fn a_cluster_that_was_off_past_the_expiry_starts_anew() {
-    let mut cluster = Cluster::running();
-    cluster.pass(LIFETIME);
-    cluster.follow();
+fn an_expired_authority_is_replaced_without_waiting() {
+    let mut cluster = Cluster::with_issued_certificate();
+    cluster.advance_clock(LIFETIME);
+    cluster.sync_replica();
     assert!(!cluster.replica.is_ready);
-    assert_eq!(cluster.settle(), ["add", "publish", "issue"]);
-    assert!(cluster.replica.is_ready && cluster.authorities() == 1);
+    assert_eq!(cluster.run_steps_until_idle(), ["add", "publish", "issue"]);
+    assert!(cluster.replica.is_ready && cluster.count_published_authorities() == 1);
 }
 
 #[test]
 fn without_webhook_configurations_a_replica_is_ready() {
     let mut cluster = Cluster::empty();
     cluster.webhooks.clear();
-    assert_eq!(cluster.settle(), ["add", "issue"]);
+    assert_eq!(cluster.run_steps_until_idle(), ["add", "issue"]);
     assert!(cluster.replica.is_ready);
 }
 
 #[test]
-fn another_service_name_gets_another_certificate() {
-    let Cluster { secret, webhooks, unchanged_for, now, .. } = Cluster::running();
-    let situation = Situation { secret: &secret, webhooks: &webhooks, unchanged_for, dns_name: "b.system.svc", now };
-    assert!(matches!(next_step(&situation), LeaderTask::Issue(_)));
+fn a_changed_service_name_causes_a_new_certificate() {
+    let Cluster { secret, webhooks, unchanged_for, now, .. } = Cluster::with_issued_certificate();
+    let inputs = Situation { secret: &secret, webhooks: &webhooks, unchanged_for, dns_name: "b.system.svc", now };
+    assert!(matches!(next_step(&inputs), LeaderTask::Issue(_)));
 }

@@ -1,4 +1,4 @@
-//! Reads and verifies certificates. Anything malformed counts as absent.
+//! Parses and verifies X.509 certificates. A malformed certificate or key is treated as absent.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -13,17 +13,17 @@ use x509_parser::parse_x509_certificate;
 use crate::admission::certificate::tls::provider;
 use crate::admission::certificate::validity::{Validity, Worth};
 
-/// The organization in the subject of the authorities that Plimsoll issues.
+/// The organization in the subject of every CA that Plimsoll issues.
 pub(super) const ORGANIZATION: &str = "plimsoll.dev";
 
-/// The certificate of an authority.
+/// The certificate of a certificate authority (CA).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Authority {
     pub(super) der: CertificateDer<'static>,
     pub(super) validity: Validity,
     /// The subject public key info, as DER.
     pub(super) public_key: Vec<u8>,
-    /// True if Plimsoll issued it.
+    /// True if Plimsoll issued this CA, judging by the organization in its subject.
     pub(super) is_ours: bool,
 }
 
@@ -45,19 +45,19 @@ impl Authority {
     }
 }
 
-/// Authorities that have not expired, each once.
+/// A list of unexpired CA certificates without duplicates.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Bundle(pub(super) Vec<Authority>);
 
 impl Bundle {
-    /// Reads PEM; `now` is in seconds since 1970.
+    /// Parses the CA certificates in `pem`, and skips any that have expired at `now`, a Unix timestamp in seconds.
     pub(super) fn parse(pem: &[u8], now: i64) -> Self {
         let mut bundle = Self::default();
         bundle.add(pem, now);
         bundle
     }
 
-    /// Appends the authorities that are not in it yet.
+    /// Appends the CA certificates in `pem`, except for duplicates and expired certificates.
     pub(super) fn add(&mut self, pem: &[u8], now: i64) {
         for der in CertificateDer::pem_slice_iter(pem).flatten() {
             if let Some(authority) = Authority::parse(&der)
@@ -74,18 +74,20 @@ impl Bundle {
     }
 }
 
-/// Reads a certificate chain and its key; `None` unless they match and are valid now for this DNS name.
-pub(super) fn parse_pair(certificate: &[u8], key: &[u8], name: &str, now: i64) -> Option<CertifiedKey> {
+/// Parses a PEM certificate chain and its key. Returns `None` unless the key matches and the certificate is valid for
+/// `dns_name` at `now`.
+pub(super) fn parse_pair(certificate: &[u8], key: &[u8], dns_name: &str, now: i64) -> Option<CertifiedKey> {
     let chain: Vec<CertificateDer<'static>> =
         CertificateDer::pem_slice_iter(certificate).collect::<Result<_, _>>().ok()?;
     let leaf = ParsedCertificate::try_from(chain.first()?).ok()?;
-    verify_server_name(&leaf, &ServerName::try_from(name).ok()?).ok()?;
+    verify_server_name(&leaf, &ServerName::try_from(dns_name).ok()?).ok()?;
     let key = PrivateKeyDer::from_pem_slice(key).ok()?;
     let pair = CertifiedKey::from_der(chain, key, &provider()).ok()?;
     (Validity::of(&pair).worth(now) > Worth::Invalid).then_some(pair)
 }
 
-/// Returns true if a client that trusts these authorities accepts the chain now. The name is not checked.
+/// Returns true if a client that trusts `authorities` accepts the certificate chain at `now`. The DNS name is not
+/// checked.
 pub(super) fn is_trusted(pair: &CertifiedKey, authorities: &[Authority], now: i64) -> bool {
     let mut roots = RootCertStore::empty();
     roots.add_parsable_certificates(authorities.iter().map(|authority| authority.der.clone()));
