@@ -1,32 +1,33 @@
-//! How long a review may take: what the API server says in `?timeout=`, less a margin for the way back.
+//! Computes the time limit of a review: the API server's `?timeout=` parameter, minus a margin for sending the
+//! response.
 
 use std::time::Duration;
 
-/// The API server's own default, for where it names none.
+/// The API server's default webhook timeout, used if the URL has no valid `timeout` parameter.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
-/// The longest that the API server accepts in a webhook configuration.
+/// The longest timeout that the API server accepts in a webhook configuration.
 const MAX_TIMEOUT: Duration = Duration::from_secs(30);
-/// At most this is kept for writing the answer and sending it back.
+/// The maximum part of the timeout that is reserved for encoding and sending the response.
 const MAX_MARGIN: Duration = Duration::from_millis(300);
 
-/// The time for a review whose URL has this query.
+/// Returns the time that a review may take: the `timeout` in the URL's query string, minus a margin for the response.
 #[must_use]
 pub(crate) fn read_budget(query: Option<&str>) -> Duration {
-    let given = query.unwrap_or_default().split('&').find_map(|pair| pair.strip_prefix("timeout="));
-    let whole = given.and_then(parse_go_duration).unwrap_or(DEFAULT_TIMEOUT).min(MAX_TIMEOUT);
-    whole.saturating_sub(MAX_MARGIN.min(whole / 10))
+    let timeout_parameter = query.unwrap_or_default().split('&').find_map(|pair| pair.strip_prefix("timeout="));
+    let timeout = timeout_parameter.and_then(parse_go_duration).unwrap_or(DEFAULT_TIMEOUT).min(MAX_TIMEOUT);
+    timeout.saturating_sub(MAX_MARGIN.min(timeout / 10))
 }
 
-/// A duration as Go prints it, such as `3s`, `1m30s`, `1.5s`, `300ms`. Nothing for other text, for zero
-/// and for what does not fit.
+/// Parses a duration in Go's format, such as `3s`, `1m30s`, `1.5s` or `300ms`. Returns `None` if the text is malformed,
+/// or if the duration is zero or overflows.
 fn parse_go_duration(text: &str) -> Option<Duration> {
     let mut seconds = 0.0_f64;
     let mut rest = text;
     while !rest.is_empty() {
-        let number = rest.find(|letter: char| !letter.is_ascii_digit() && letter != '.')?;
-        let (digits, tail) = rest.split_at(number);
-        let unit = tail.find(|letter: char| letter.is_ascii_digit() || letter == '.').unwrap_or(tail.len());
-        let (unit, tail) = tail.split_at(unit);
+        let number_end = rest.find(|letter: char| !letter.is_ascii_digit() && letter != '.')?;
+        let (digits, tail) = rest.split_at(number_end);
+        let unit_end = tail.find(|letter: char| letter.is_ascii_digit() || letter == '.').unwrap_or(tail.len());
+        let (unit, tail) = tail.split_at(unit_end);
         let scale = match unit {
             "h" => 3600.0,
             "m" => 60.0,
@@ -48,7 +49,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn reads_what_go_prints() {
+    fn parses_go_durations() {
         let cases = [("3s", 3000), ("1m30s", 90_000), ("1.5s", 1500), ("300ms", 300), ("1h2m3s", 3_723_000)];
         for (text, milliseconds) in cases {
             assert_eq!(parse_go_duration(text), Some(Duration::from_millis(milliseconds)), "{text}");
@@ -59,7 +60,7 @@ mod tests {
     }
 
     #[test]
-    fn keeps_a_margin() {
+    fn subtracts_a_margin_from_the_timeout() {
         assert_eq!(read_budget(Some("timeout=3s")), Duration::from_millis(2700));
         assert_eq!(read_budget(Some("x=1&timeout=1s")), Duration::from_millis(900));
         assert_eq!(read_budget(Some("timeout=1h")), Duration::from_millis(29_700));
@@ -68,7 +69,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn never_panics(query in ".*") {
+        fn any_query_gives_at_most_the_maximum_timeout(query in ".*") {
             let query = format!("timeout={query}");
             prop_assert!(read_budget(Some(&query)) <= MAX_TIMEOUT);
         }

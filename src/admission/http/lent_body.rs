@@ -1,7 +1,7 @@
-//! The body of an HTTP/1.1 request, lent to a handler that may answer without reading it to its end.
+//! Recovers the unread rest of an HTTP/1.1 request body if the handler responds without reading the whole body.
 //!
-//! hyper closes the connection where such a body is dropped, without saying so in the answer. The client may then get a broken pipe
-//! in place of the answer, or send its next review into the closed connection.
+//! If an unfinished body is dropped, hyper closes the connection without announcing that in the response. The client
+//! may then get a broken pipe instead of the response, or send its next request on the closed connection.
 
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
@@ -10,14 +10,15 @@ use http_body_util::{BodyExt as _, Limited};
 use hyper::body::{Body, Bytes, Frame, Incoming, SizeHint};
 use tokio::sync::oneshot;
 
-/// A body that goes back to its lender if it is dropped before its end.
+/// A request body wrapper. If the wrapper is dropped before the body's end, it sends the unread rest back through a
+/// channel.
 pub(crate) struct LentBody(Option<(Incoming, oneshot::Sender<Incoming>)>);
 
 impl LentBody {
-    /// The receiver gets what was left unread.
+    /// Wraps `body`. The returned receiver gets the unread rest if the wrapper is dropped before the body's end.
     pub(crate) fn new(body: Incoming) -> (Self, oneshot::Receiver<Incoming>) {
-        let (lender, unread) = oneshot::channel();
-        (Self(Some((body, lender))), unread)
+        let (sender, receiver) = oneshot::channel();
+        (Self(Some((body, sender))), receiver)
     }
 }
 
@@ -41,13 +42,13 @@ impl Body for LentBody {
 
 impl Drop for LentBody {
     fn drop(&mut self) {
-        if let Some((body, lender)) = self.0.take().filter(|(body, _)| !body.is_end_stream()) {
-            let _ = lender.send(body);
+        if let Some((body, sender)) = self.0.take().filter(|(body, _)| !body.is_end_stream()) {
+            let _ = sender.send(body);
         }
     }
 }
 
-/// Reads at most `max_bytes` of a body, and keeps none.
+/// Reads and discards at most `max_bytes` of `body`.
 pub(crate) async fn discard_body(body: Incoming, max_bytes: usize) {
     let mut body = Limited::new(body, max_bytes);
     while let Some(Ok(_)) = body.frame().await {}

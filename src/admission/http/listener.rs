@@ -1,6 +1,8 @@
-//! One port: accepting its connections, serving a router on them, ending them when they are old or the server stops.
+//! Accepts the connections of one port, serves a router on them, and closes them when they are too old or the server
+//! stops.
 //!
-//! A live connection outlives its certificate, so each is ended after some minutes. That also lets replicas share the load.
+//! An open connection could outlive the certificate of its handshake, so every connection is closed after some minutes.
+//! The reconnects also spread the load over the replicas.
 
 use std::hash::{BuildHasher as _, RandomState};
 use std::net::{IpAddr, Ipv4Addr};
@@ -25,28 +27,28 @@ use crate::admission::limits::open_requests::OpenRequests;
 use crate::admission::limits::slow_lane::SlowLane;
 use crate::admission::telemetry::metrics::Metrics;
 
-/// HTTP/2 streams of one connection.
+/// The maximum number of concurrent HTTP/2 streams on one connection.
 const MAX_STREAMS: u32 = 250;
-/// How often an idle HTTP/2 connection is pinged.
+/// The interval between keep-alive pings on an idle HTTP/2 connection.
 const PING_INTERVAL: Duration = Duration::from_secs(30);
-/// How long the answer to a ping may take.
+/// The timeout for the reply to an HTTP/2 keep-alive ping.
 const PING_TIMEOUT: Duration = Duration::from_secs(10);
-/// Bytes of the headers of a request.
+/// The maximum total size of a request's headers.
 const MAX_HEADER_BYTES: u16 = 16 << 10;
-/// The wait after a connection could not be accepted: running out of files must not turn into a busy loop.
+/// The pause after `accept` fails, so that running out of file descriptors does not cause a busy loop.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
-/// One port and its connections.
+/// The HTTP server for one port.
 #[derive(Clone)]
 pub(crate) struct Listener {
     pub(crate) router: Router,
     pub(crate) metrics: Arc<Metrics>,
-    /// A place for each connection that may be open.
+    /// The open connections of this port, and the limit on their number.
     pub(crate) connections: Arc<Connections>,
     pub(crate) requests: Arc<OpenRequests>,
     pub(crate) lane: Arc<SlowLane>,
     pub(crate) limits: Limits,
-    /// A closed channel counts as stopped.
+    /// The shutdown signal. A closed channel counts as `ShutdownPhase::Stopped`.
     pub(crate) phase: watch::Receiver<Phase>,
 }
 
@@ -55,10 +57,10 @@ impl Listener {
     pub(crate) async fn serve_tls(self, socket: TcpListener, acceptor: TlsAcceptor) {
         while let Some((stream, connection)) = self.accept(&socket).await {
             let (listener, acceptor) = (self.clone(), acceptor.clone());
-            // In a task of its own: a handshake that stalls must not stall others.
+            // Each handshake runs in a separate task, so that a stalled handshake does not block other connections.
             tokio::spawn(async move {
                 if let Some(stream) = listener.shake_hands(stream, &connection, &acceptor).await {
-                    let _open = listener.metrics.open_connection();
+                    let _open_connection_guard = listener.metrics.open_connection();
                     let is_http2 = stream.get_ref().1.alpn_protocol() == Some(b"h2");
                     let version = if is_http2 { Version::HTTP_2 } else { Version::HTTP_11 };
                     listener.serve_connection(stream, connection, version).await;
@@ -75,7 +77,7 @@ impl Listener {
         }
     }
 
-    /// The next connection; nothing once the server stops.
+    /// Waits for the next TCP connection and for a free connection slot. Returns `None` once the server stops.
     async fn accept(&self, socket: &TcpListener) -> Option<(TcpStream, Arc<Connection>)> {
         let accepting = async {
             let stream = accept_stream(socket).await;
@@ -88,7 +90,8 @@ impl Listener {
         }
     }
 
-    /// The TLS handshake; nothing where it fails, takes too long, has to make room or the server stops.
+    /// Performs the TLS handshake. Returns `None` if the handshake fails or times out, the connection is evicted, or
+    /// the server stops.
     async fn shake_hands(
         &self,
         stream: TcpStream,
@@ -109,19 +112,20 @@ impl Listener {
         }
     }
 
-    /// Serves one connection until it ends, grows old, has to make room or the server stops.
+    /// Serves one connection until the client closes it, it reaches its maximum age, it is evicted, or the server
+    /// stops.
     async fn serve_connection(
         &self,
         stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
-        place: Arc<Connection>,
+        connection: Arc<Connection>,
         version: Version,
     ) {
         let expiry = Instant::now() + spread_age(self.limits.max_connection_age);
-        // Past its expiry an HTTP/1.1 connection ends with its next answer, or by the client's idle timeout.
-        let end = if version == Version::HTTP_2 { expiry } else { expiry + self.limits.header_timeout };
+        // After `expiry`, an HTTP/1.1 connection stays open until its next response or until the client's idle timeout.
+        let close_at = if version == Version::HTTP_2 { expiry } else { expiry + self.limits.header_timeout };
         let service = ConnectionService {
             router: self.router.clone(),
-            connection: Arc::clone(&place),
+            connection: Arc::clone(&connection),
             requests: Arc::clone(&self.requests),
             phase: self.phase.clone(),
             expiry,
@@ -129,23 +133,23 @@ impl Listener {
             max_body_bytes: self.limits.max_body_bytes,
         };
         let builder = self.configure_http(version);
-        let mut connection = std::pin::pin!(builder.serve_connection(TokioIo::new(stream), service));
+        let mut http_connection = std::pin::pin!(builder.serve_connection(TokioIo::new(stream), service));
         tokio::select! {
-            result = self.lane.drive(&place, self.requests.pace(connection.as_mut())) => {
+            result = self.lane.drive(&connection, self.requests.pace(http_connection.as_mut())) => {
                 if let Err(error) = result {
                     tracing::debug!(%error, "connection ended");
                 }
                 return;
             }
-            () = sleep_until(end) => {}
+            () = sleep_until(close_at) => {}
             () = self.wait_until_stopped() => {}
-            // At once: the next connection is not accepted until this one is gone.
-            () = place.has_to_end() => return,
+            // An evicted connection closes without draining, because a new connection may be waiting for its slot.
+            () = connection.has_to_end() => return,
         }
-        connection.as_mut().graceful_shutdown();
+        http_connection.as_mut().graceful_shutdown();
         tokio::select! {
-            _ = timeout(self.limits.drain_timeout, connection) => {}
-            () = place.has_to_end() => {}
+            _ = timeout(self.limits.drain_timeout, http_connection) => {}
+            () = connection.has_to_end() => {}
         }
     }
 
@@ -163,7 +167,8 @@ impl Listener {
             .max_header_list_size(MAX_HEADER_BYTES.into())
             .keep_alive_interval(PING_INTERVAL)
             .keep_alive_timeout(PING_TIMEOUT);
-        // The search for the version in the first bytes has no timeout.
+        // The HTTP version is set explicitly, because hyper's detection of the version from the first bytes has no
+        // timeout.
         if version == Version::HTTP_2 { builder.http2_only() } else { builder.http1_only() }
     }
 
@@ -172,7 +177,7 @@ impl Listener {
     }
 }
 
-/// The next connection of the queue.
+/// Accepts the next TCP connection. After an error, pauses and retries.
 async fn accept_stream(socket: &TcpListener) -> TcpStream {
     loop {
         match socket.accept().await {
@@ -188,7 +193,7 @@ async fn accept_stream(socket: &TcpListener) -> TcpStream {
     }
 }
 
-/// Up to a tenth more or less, so that connections opened together do not end together.
+/// Returns `age` with a random jitter of ±10%, so that connections that were opened together do not close together.
 fn spread_age(age: Duration) -> Duration {
     let random = u32::try_from(RandomState::new().hash_one(()) % 2001).unwrap_or_default();
     age * 9 / 10 + age / 10_000 * random

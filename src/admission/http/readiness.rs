@@ -1,8 +1,8 @@
-//! Whether the API server should be sent here.
+//! The state behind the readiness probe, which decides whether this replica gets requests from the API server.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// What keeps a server from being ready.
+/// The conditions that make `/readyz` fail.
 #[derive(Debug, Default)]
 pub(crate) struct Readiness {
     is_stopping: AtomicBool,
@@ -11,22 +11,22 @@ pub(crate) struct Readiness {
 }
 
 impl Readiness {
-    /// From now on it is not ready, whatever else happens.
+    /// Marks the server as shutting down, which makes `/readyz` fail permanently.
     pub(crate) fn stop(&self) {
         self.is_stopping.store(true, Ordering::Release);
     }
 
-    /// Says whether the serving certificate is one that clients may accept.
+    /// Records whether the serving certificate is within its validity period.
     pub(crate) fn set_certificate_valid(&self, is_valid: bool) {
         self.has_no_certificate.store(!is_valid, Ordering::Release);
     }
 
-    /// Records whether the webhook configurations trust a managed certificate.
+    /// Records whether the `caBundle` of the webhook configurations trusts the certificate that Plimsoll issued itself.
     pub(crate) fn set_certificate_trusted(&self, is_trusted: bool) {
         self.is_untrusted.store(!is_trusted, Ordering::Release);
     }
 
-    /// Why it is not ready; nothing where it is.
+    /// Returns the reason why the server is not ready; `None` if the server is ready.
     pub(crate) fn obstacle(&self) -> Option<&'static str> {
         if self.is_stopping.load(Ordering::Acquire) {
             Some("stopping\n")

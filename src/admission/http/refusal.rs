@@ -1,4 +1,4 @@
-//! A request that gets an HTTP error instead of a review. Each is one clear line of text.
+//! The HTTP errors that a request can get instead of an `AdmissionReview` response. Each body is one line of text.
 
 use axum::http::StatusCode;
 use axum::http::header::{CONTENT_TYPE, HeaderValue, RETRY_AFTER};
@@ -7,7 +7,7 @@ use axum::response::{IntoResponse, Response};
 use crate::admission::decode::envelope_error::EnvelopeError;
 use crate::admission::review::no_verdict::Unanswered;
 
-/// Why a request gets no review.
+/// The reason why a request is rejected with an HTTP error instead of being reviewed.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Refusal {
     #[error("there is nothing here; POST to /mutate or /validate")]
@@ -52,12 +52,13 @@ impl Refusal {
 impl IntoResponse for Refusal {
     fn into_response(self) -> Response {
         let status = self.status();
-        // Anybody can cause thousands a second, and a full log pipe would stop the thread. A metric counts them.
+        // This logs at debug level because any client can cause thousands of rejections a second, and a full log pipe
+        // would block the thread. A metric counts the rejections.
         tracing::debug!(status = status.as_u16(), refusal = %self, "request refused");
         let content_type = HeaderValue::from_static("text/plain; charset=utf-8");
         let mut response = (status, [(CONTENT_TYPE, content_type)], format!("{self}\n")).into_response();
         if matches!(self, Self::Busy) {
-            // The API server itself waits that long and asks again, within the webhook's timeout.
+            // The API server honours `Retry-After` and retries the request, within the webhook's timeout.
             response.headers_mut().insert(RETRY_AFTER, HeaderValue::from_static("1"));
         }
         response

@@ -1,4 +1,4 @@
-//! The routes of both ports and their handlers: what is said over HTTP, and the bounds on one request.
+//! The HTTP routes and handlers of the webhook port and the metrics port. The handlers apply the per-request limits.
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
@@ -23,7 +23,7 @@ use crate::admission::review::reviewer::Reviewer;
 use crate::admission::telemetry::metrics::{METRICS_CONTENT_TYPE, Metrics};
 use crate::engine::Hook;
 
-/// What the requests of a server share.
+/// The state that all request handlers of a server share.
 pub(crate) struct AppState {
     reviewer: Reviewer,
     metrics: Arc<Metrics>,
@@ -32,7 +32,7 @@ pub(crate) struct AppState {
     bodies: Bodies,
 }
 
-/// `/mutate` and `/validate`.
+/// Builds the router for `/mutate` and `/validate`.
 pub(crate) fn webhook(state: Arc<AppState>) -> Router {
     Router::new()
         .route("/mutate", post(mutate))
@@ -43,15 +43,15 @@ pub(crate) fn webhook(state: Arc<AppState>) -> Router {
         .with_state(state)
 }
 
-/// What the process reports about itself over plain HTTP.
+/// The readiness and the metrics that a process serves at `/readyz` and `/metrics`.
 pub(crate) trait Health: Send + Sync + 'static {
-    /// Why it is not ready; nothing where it is.
+    /// Returns the reason why the process is not ready; `None` if the process is ready.
     fn obstacle(&self) -> Option<&'static str>;
-    /// Its counts, as OpenMetrics text.
+    /// Returns the metrics of the process in the OpenMetrics text format.
     fn metrics(&self) -> String;
 }
 
-/// `/healthz`, `/readyz` and `/metrics`.
+/// Builds the router for `/healthz`, `/readyz` and `/metrics`.
 pub(crate) fn probes_and_metrics<H: Health>(state: Arc<H>) -> Router {
     Router::new()
         .route("/healthz", get("ok\n"))
@@ -78,7 +78,7 @@ async fn count_refusal(State(state): State<Arc<AppState>>, response: Response) -
 }
 
 async fn is_ready<H: Health>(State(state): State<Arc<H>>) -> (StatusCode, &'static str) {
-    state.obstacle().map_or((StatusCode::OK, "ok\n"), |why| (StatusCode::SERVICE_UNAVAILABLE, why))
+    state.obstacle().map_or((StatusCode::OK, "ok\n"), |reason| (StatusCode::SERVICE_UNAVAILABLE, reason))
 }
 
 async fn render_metrics<H: Health>(State(state): State<Arc<H>>) -> Response {
@@ -116,21 +116,22 @@ impl AppState {
         &self.metrics
     }
 
-    /// What `/readyz` answers by: where it is not ready, no client is sent here.
+    /// Returns the state behind `/readyz`. Kubernetes routes no clients to a replica that is not ready.
     pub(crate) fn readiness(&self) -> &Readiness {
         &self.readiness
     }
 
     async fn review(&self, hook: Hook, mut request: Request) -> Result<Response, Refusal> {
-        let began = Instant::now();
-        let budget = read_budget(request.uri().query());
+        let started_at = Instant::now();
+        let timeout = read_budget(request.uri().query());
         let connection = request.extensions_mut().remove::<Arc<Connection>>();
         let body = self.bodies.read(request.into_body()).await?;
-        // Only now: who sends slowly takes no place from others.
-        let _answering = connection.as_ref().map(Connection::answer);
+        // The request takes a review slot and marks its connection as busy only after the whole body has arrived, so
+        // that a slow sender can't block other clients.
+        let _active_request = connection.as_ref().map(Connection::answer);
         let address = connection.as_ref().map_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED), |connection| connection.address);
-        let _review = self.callers.begin(address).ok_or(Refusal::Busy)?;
-        let answer = self.reviewer.answer(hook, &body.bytes, budget.saturating_sub(began.elapsed())).await?;
+        let _review_permit = self.callers.begin(address).ok_or(Refusal::Busy)?;
+        let answer = self.reviewer.answer(hook, &body.bytes, timeout.saturating_sub(started_at.elapsed())).await?;
         Ok(([(CONTENT_TYPE, HeaderValue::from_static("application/json"))], answer).into_response())
     }
 }
