@@ -1,6 +1,7 @@
-//! The bodies of requests as they arrive. Together they take a bounded part of the memory: where there is no room for more,
-//! one that stalls is refused, else the youngest of the large ones. Honest reviews are small, an older large one gets done, and the
-//! API server sends the refused one again a second later.
+//! Reads request bodies within a shared memory limit.
+//!
+//! If the limit is exceeded, the server rejects a stalled body, or else the newest large body. Legitimate requests are
+//! usually small, an older large body gets to finish, and the API server retries a rejected request a second later.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -13,25 +14,27 @@ use tokio::time::{Instant, timeout};
 
 use crate::admission::http::refusal::Refusal;
 
-/// Bytes reserved at once for a body that announces its length: one that never comes should not take much.
+/// The maximum buffer size that is allocated up front from a body's `Content-Length`, so that a body that never arrives
+/// uses little memory.
 const MAX_RESERVED: usize = 1 << 20;
 
-/// Up to so many bytes a body is small, as that of nearly every review is.
+/// The maximum size of a body that counts as small. Nearly every admission request is small.
 const MAX_SMALL: usize = 64 << 10;
-/// Bytes beyond the bound that only small bodies get: large ones that are there can't be refused any more.
+/// Extra memory above the shared limit that only small bodies may use. Large bodies that have fully arrived can no
+/// longer be rejected, and could otherwise block all small bodies.
 const RESERVE: usize = 2 << 20;
-/// A body stalls that takes longer than this for as many bytes as a small one has.
+/// A body counts as stalled if its next `MAX_SMALL_BODY_BYTES` take longer than this to arrive.
 const PATIENCE: Duration = Duration::from_millis(250);
 
-/// All bodies that are there, or on their way.
+/// Reads request bodies, and tracks the memory of all bodies that are arriving or have arrived.
 #[derive(Debug)]
 pub(crate) struct Bodies {
     held: Mutex<Held>,
-    /// Bytes that they may take together.
+    /// The memory limit for all bodies together.
     max_bytes: usize,
-    /// Bytes of one body.
+    /// The maximum size of a single body.
     max_body_bytes: usize,
-    /// For one body to arrive.
+    /// The timeout for receiving one whole body.
     timeout: Duration,
 }
 
@@ -50,14 +53,14 @@ struct HeldBody {
     refused: Arc<Notify>,
 }
 
-/// A body that is there, with its part of the memory until it is dropped.
+/// A buffered request body, which counts towards the shared memory limit until it is dropped.
 #[derive(Debug)]
 pub(crate) struct ReadBody<'a> {
     pub(crate) bytes: Vec<u8>,
     part: Part<'a>,
 }
 
-/// What one body takes, until it is dropped.
+/// One body's share of the memory limit. Dropping this value releases the share.
 #[derive(Debug)]
 struct Part<'a> {
     bodies: &'a Bodies,
@@ -65,25 +68,26 @@ struct Part<'a> {
 }
 
 impl Held {
-    /// Refuses bodies on their way until the rest fits. They count no more from now on: else the next would be refused for them.
+    /// Rejects bodies that are still arriving until the total fits `max_bytes`. A rejected body is subtracted from the
+    /// total at once, so that its bytes do not cause another rejection.
     fn make_room(&mut self, max_bytes: usize) {
         while self.bytes > max_bytes {
             let now = Instant::now();
             let arriving = self.bodies.iter().filter(|(_, body)| !body.is_complete && body.bytes > 0);
-            // One that stalls, else the youngest of the large ones, else the largest.
-            let worst =
-                arriving.max_by_key(|(number, body)| (body.stalls_at < now, body.bytes.min(MAX_SMALL + 1), **number));
-            let Some((&number, body)) = worst else { return };
+            // The first choice is a stalled body, then the newest large body, then the largest small body.
+            let body_to_reject =
+                arriving.max_by_key(|(id, body)| (body.stalls_at < now, body.bytes.min(MAX_SMALL + 1), **id));
+            let Some((&id, body)) = body_to_reject else { return };
             if now <= body.stalls_at && body.bytes <= MAX_SMALL && self.bytes <= max_bytes + RESERVE {
                 return;
             }
             body.refused.notify_one();
-            self.forget(number);
+            self.forget(id);
         }
     }
 
-    fn forget(&mut self, number: u64) {
-        if let Some(body) = self.bodies.remove(&number) {
+    fn forget(&mut self, id: u64) {
+        if let Some(body) = self.bodies.remove(&id) {
             self.bytes -= body.bytes;
         }
     }
@@ -94,34 +98,39 @@ impl Bodies {
         Self { held: Mutex::default(), max_bytes: max_bytes.max(max_body_bytes), max_body_bytes, timeout }
     }
 
-    /// Reads a body whole.
+    /// Reads a whole request body into memory.
     ///
     /// # Errors
-    /// When it is too large, too slow, breaks off, or has to make room for others.
+    /// Fails if the body is too large, arrives too slowly, is interrupted, or is rejected to free memory for other
+    /// bodies.
     pub(crate) async fn read(&self, body: Body) -> Result<ReadBody<'_>, Refusal> {
-        let announced = body.size_hint().lower();
-        if announced > self.max_body_bytes as u64 {
+        let content_length = body.size_hint().lower();
+        if content_length > self.max_body_bytes as u64 {
             return Err(Refusal::TooLarge(self.max_body_bytes));
         }
-        let refused = Arc::new(Notify::new());
-        let mut read = ReadBody { bytes: Vec::new(), part: self.begin(Arc::clone(&refused)) };
-        read.bytes.reserve_exact(usize::try_from(announced).unwrap_or(0).min(MAX_RESERVED));
-        let reading = timeout(self.timeout, read.take_in(Limited::new(body, self.max_body_bytes)));
+        let rejection_signal = Arc::new(Notify::new());
+        let mut buffered = ReadBody { bytes: Vec::new(), part: self.begin(Arc::clone(&rejection_signal)) };
+        buffered.bytes.reserve_exact(usize::try_from(content_length).unwrap_or(0).min(MAX_RESERVED));
+        let reading = timeout(self.timeout, buffered.take_in(Limited::new(body, self.max_body_bytes)));
         tokio::select! {
             result = reading => result.map_err(|_| Refusal::TooSlow)??,
-            () = refused.notified() => return Err(Refusal::Busy),
+            () = rejection_signal.notified() => return Err(Refusal::Busy),
         }
-        // It may have been refused with its last bytes: then nobody counts it.
-        self.lock().bodies.get_mut(&read.part.number).ok_or(Refusal::Busy)?.is_complete = true;
-        Ok(read)
+        // The body may have been rejected just as its last bytes arrived. Its memory is then untracked, so the read
+        // must fail.
+        self.lock().bodies.get_mut(&buffered.part.number).ok_or(Refusal::Busy)?.is_complete = true;
+        Ok(buffered)
     }
 
-    fn begin(&self, refused: Arc<Notify>) -> Part<'_> {
-        let mut held = self.lock();
-        let number = held.next;
-        held.next += 1;
-        held.bodies.insert(number, HeldBody { bytes: 0, is_complete: false, stalls_at: Instant::now(), refused });
-        Part { bodies: self, number }
+    fn begin(&self, rejection_signal: Arc<Notify>) -> Part<'_> {
+        let mut ledger = self.lock();
+        let id = ledger.next;
+        ledger.next += 1;
+        ledger.bodies.insert(
+            id,
+            HeldBody { bytes: 0, is_complete: false, stalls_at: Instant::now(), refused: rejection_signal },
+        );
+        Part { bodies: self, number: id }
     }
 
     fn lock(&self) -> MutexGuard<'_, Held> {
@@ -145,16 +154,17 @@ impl ReadBody<'_> {
 }
 
 impl Part<'_> {
-    /// Counts more bytes, and has a body on its way refused where they are too many.
-    fn grow(&self, more: usize) {
-        let mut held = self.bodies.lock();
-        let Some(own) = held.bodies.get_mut(&self.number) else { return }; // Refused a moment ago.
-        if own.bytes == 0 || own.bytes % MAX_SMALL + more >= MAX_SMALL {
-            own.stalls_at = Instant::now() + PATIENCE;
+    /// Adds `added_bytes` to this body's size, and rejects arriving bodies if the total then exceeds the memory limit.
+    fn grow(&self, added_bytes: usize) {
+        let mut ledger = self.bodies.lock();
+        // The entry is missing if this body has just been rejected.
+        let Some(body) = ledger.bodies.get_mut(&self.number) else { return };
+        if body.bytes == 0 || body.bytes % MAX_SMALL + added_bytes >= MAX_SMALL {
+            body.stalls_at = Instant::now() + PATIENCE;
         }
-        own.bytes += more;
-        held.bytes += more;
-        held.make_room(self.bodies.max_bytes);
+        body.bytes += added_bytes;
+        ledger.bytes += added_bytes;
+        ledger.make_room(self.bodies.max_bytes);
     }
 }
 
@@ -176,8 +186,8 @@ mod tests {
 
     static CHUNK: [u8; 50 << 10] = [b' '; 50 << 10];
 
-    /// A body of some chunks that ends once the gate opens.
-    fn body(chunks: usize, gate: &watch::Sender<bool>) -> Body {
+    /// Returns a body that yields `chunks` chunks, and ends once `gate` is set to true.
+    fn gated_body(chunks: usize, gate: &watch::Sender<bool>) -> Body {
         let mut gate = gate.subscribe();
         let end = stream::once(async move {
             let _ = gate.wait_for(|open| *open).await;
@@ -188,10 +198,10 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn the_youngest_of_the_large_makes_room() {
+    async fn rejects_the_newest_large_body_when_over_the_limit() {
         let bodies = Bodies::new(10 * CHUNK.len(), 10 * CHUNK.len(), Duration::from_secs(10));
         let (gate, _open) = watch::channel(false);
-        let (large, late, small) = (body(6, &gate), body(5, &gate), body(1, &gate));
+        let (large, late, small) = (gated_body(6, &gate), gated_body(5, &gate), gated_body(1, &gate));
         let opening = async { gate.send_replace(true) };
         let (large, late, small, _) = tokio::join!(bodies.read(large), bodies.read(late), bodies.read(small), opening);
         assert!(matches!(late, Err(Refusal::Busy)));
@@ -200,23 +210,23 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn large_bodies_that_are_there_leave_room_for_small_ones() {
+    async fn accepts_small_bodies_when_complete_large_bodies_fill_the_limit() {
         let bodies = Bodies::new(10 * CHUNK.len(), 10 * CHUNK.len(), Duration::from_secs(10));
         let (gate, _open) = watch::channel(true);
-        let _large = bodies.read(body(10, &gate)).await.unwrap();
-        assert!(matches!(bodies.read(body(2, &gate)).await, Err(Refusal::Busy)));
-        assert!(bodies.read(body(1, &gate)).await.is_ok());
+        let _large = bodies.read(gated_body(10, &gate)).await.unwrap();
+        assert!(matches!(bodies.read(gated_body(2, &gate)).await, Err(Refusal::Busy)));
+        assert!(bodies.read(gated_body(1, &gate)).await.is_ok());
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_body_that_stalls_makes_room_first() {
+    async fn rejects_a_stalled_body_first() {
         let bodies = Bodies::new(10 * CHUNK.len(), 10 * CHUNK.len(), Duration::from_secs(10));
         let (closed, open) = (watch::Sender::new(false), watch::Sender::new(true));
         let later = async {
             tokio::time::advance(2 * PATIENCE).await;
-            bodies.read(body(2, &open)).await
+            bodies.read(gated_body(2, &open)).await
         };
-        let (stalled, later) = tokio::join!(bodies.read(body(9, &closed)), later);
+        let (stalled, later) = tokio::join!(bodies.read(gated_body(9, &closed)), later);
         assert!(matches!(stalled, Err(Refusal::Busy)) && later.is_ok());
     }
 }

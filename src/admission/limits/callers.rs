@@ -1,18 +1,18 @@
-//! The reviews under way, by the address that sent them. No address takes all places: a Pod that floods the webhook, and
-//! its look-ups with it, leaves some to the API server.
+//! Limits the number of concurrent reviews, in total and for each client IP address. No address may use all slots, so a
+//! Pod that floods the webhook with reviews and their look-ups still leaves slots for the API server.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-/// Places for reviews, and who has them.
+/// A fixed number of slots for concurrent reviews, with a count of the slots that each client IP address uses.
 #[derive(Debug)]
 pub(crate) struct Callers {
     places: usize,
     taken: Mutex<HashMap<IpAddr, usize>>,
 }
 
-/// A review under way; its place is given back when this is dropped.
+/// The slot of one running review. Dropping the permit releases the slot.
 #[derive(Debug)]
 pub(crate) struct UnderWay<'a> {
     callers: &'a Callers,
@@ -20,19 +20,20 @@ pub(crate) struct UnderWay<'a> {
 }
 
 impl Callers {
-    pub(crate) fn new(places: usize) -> Self {
-        Self { places, taken: Mutex::default() }
+    pub(crate) fn new(max_reviews: usize) -> Self {
+        Self { places: max_reviews, taken: Mutex::default() }
     }
 
-    /// A place for a review; nothing where all are taken, or where this address has three of four.
+    /// Takes a slot for a review. Returns `None` if all slots are in use, or if `address` already uses three quarters
+    /// of them.
     pub(crate) fn begin(&self, address: IpAddr) -> Option<UnderWay<'_>> {
-        let mut taken = self.lock();
-        let all: usize = taken.values().sum();
-        let own = taken.get(&address).copied().unwrap_or_default();
-        if all >= self.places || own >= self.places.div_ceil(4) * 3 {
+        let mut reviews_by_address = self.lock();
+        let total_reviews: usize = reviews_by_address.values().sum();
+        let address_reviews = reviews_by_address.get(&address).copied().unwrap_or_default();
+        if total_reviews >= self.places || address_reviews >= self.places.div_ceil(4) * 3 {
             return None;
         }
-        taken.insert(address, own + 1);
+        reviews_by_address.insert(address, address_reviews + 1);
         Some(UnderWay { callers: self, address })
     }
 
@@ -43,11 +44,11 @@ impl Callers {
 
 impl Drop for UnderWay<'_> {
     fn drop(&mut self) {
-        let mut taken = self.callers.lock();
-        let Some(own) = taken.get_mut(&self.address) else { return };
-        *own -= 1;
-        if *own == 0 {
-            taken.remove(&self.address);
+        let mut reviews_by_address = self.callers.lock();
+        let Some(address_reviews) = reviews_by_address.get_mut(&self.address) else { return };
+        *address_reviews -= 1;
+        if *address_reviews == 0 {
+            reviews_by_address.remove(&self.address);
         }
     }
 }
@@ -57,15 +58,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_address_leaves_places_to_others() {
-        let callers = Callers::new(8);
+    fn one_address_cannot_use_all_review_slots() {
+        let limiter = Callers::new(8);
         let (pod, api_server) = (IpAddr::from([10, 0, 0, 7]), IpAddr::from([10, 0, 0, 1]));
-        let mut of_pod: Vec<_> = (0..100).filter_map(|_| callers.begin(pod)).collect();
-        let honest: Vec<_> = (0..100).filter_map(|_| callers.begin(api_server)).collect();
-        assert_eq!((of_pod.len(), honest.len()), (6, 2));
-        of_pod.pop();
-        assert!(callers.begin(api_server).is_some());
-        drop((of_pod, honest));
-        assert!(callers.lock().is_empty());
+        let mut pod_permits: Vec<_> = (0..100).filter_map(|_| limiter.begin(pod)).collect();
+        let api_server_permits: Vec<_> = (0..100).filter_map(|_| limiter.begin(api_server)).collect();
+        assert_eq!((pod_permits.len(), api_server_permits.len()), (6, 2));
+        pod_permits.pop();
+        assert!(limiter.begin(api_server).is_some());
+        drop((pod_permits, api_server_permits));
+        assert!(limiter.lock().is_empty());
     }
 }

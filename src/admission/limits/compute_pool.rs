@@ -1,5 +1,5 @@
-//! Where the engine runs: never on the threads that serve connections, and only a few at a time, so that a review that
-//! computes long leaves honest ones their turn.
+//! Runs the engine on blocking threads, never on the threads that serve connections. Only a few computations run at a
+//! time, with a limit for each namespace, so that an expensive review can't starve the others.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::thread::available_parallelism;
@@ -14,24 +14,27 @@ use crate::cluster::FairSemaphore;
 
 use crate::admission::review::no_verdict::{NoVerdict, Spent, Unanswered};
 
-/// Computations of one namespace at once, however many processors there are: each thread takes memory.
+/// The maximum number of concurrent computations for one namespace, even with more CPUs, because each thread uses
+/// memory.
 const MAX_OF_NAMESPACE: usize = 4;
-/// Computations that are left to the other namespaces.
+/// The number of extra computation slots that stay free for other namespaces when one namespace is at its limit.
 const SPARE: usize = 2;
-/// Bytes of JSON that are parsed sooner than another thread could take over.
+/// The maximum size of JSON that is parsed directly on the async worker thread. Up to this size, parsing is faster than
+/// handing the worker's tasks to another thread.
 const MAX_PARSED_IN_PLACE: usize = 64 << 10;
 
-/// An object that is not judged after so long is at fault itself. With less time left, other reviews are. It does not pass
-/// unchecked then: its sender may have sent those too.
+/// The minimum run time after which a timeout is blamed on the reviewed object, so that the policy's `onBudget` setting
+/// decides. A computation that got less time was delayed by other reviews, and gets HTTP 503. Its object must not be
+/// admitted unchecked, because the same client may have sent those other reviews.
 const AMPLE: Duration = Duration::from_millis(500);
 
-/// What the readings of one call may take. It ends with the call: what is still computed for one that was answered, or that
-/// nobody waits for any more, is soon given up.
+/// The work budget for parsing the workloads of one review. Dropping this guard marks the budget as spent, which soon
+/// stops any computation that still runs for an answered or abandoned review.
 #[derive(Debug, Default)]
 pub(crate) struct EndingBudget(Budget);
 
 impl EndingBudget {
-    /// The same budget for an inventory.
+    /// Returns a handle to the same budget, for use by an `Inventory`.
     pub(crate) fn share(&self) -> Budget {
         self.0.clone()
     }
@@ -43,11 +46,11 @@ impl Drop for EndingBudget {
     }
 }
 
-/// A bounded number of computations.
+/// Limits the number of engine computations that run at once.
 #[derive(Debug)]
 pub(crate) struct ComputePool {
     permits: FairSemaphore,
-    /// One large body is parsed at a time.
+    /// A single permit, so that only one large request body is parsed at a time.
     parser: Semaphore,
     ample: Duration,
 }
@@ -55,25 +58,30 @@ pub(crate) struct ComputePool {
 impl Default for ComputePool {
     fn default() -> Self {
         let processors = available_parallelism().map_or(1, std::num::NonZero::get);
-        let share = processors.min(MAX_OF_NAMESPACE);
-        Self { permits: FairSemaphore::new(share + SPARE, share), parser: Semaphore::new(1), ample: AMPLE }
+        let permits_per_namespace = processors.min(MAX_OF_NAMESPACE);
+        Self {
+            permits: FairSemaphore::new(permits_per_namespace + SPARE, permits_per_namespace),
+            parser: Semaphore::new(1),
+            ample: AMPLE,
+        }
     }
 }
 
 impl ComputePool {
-    /// Runs `parse` over so many bytes of JSON. While it takes long, another thread serves the connections of this one.
-    pub(crate) async fn parse<T>(&self, bytes: usize, parse: impl FnOnce() -> T) -> T {
-        if bytes <= MAX_PARSED_IN_PLACE || Handle::current().runtime_flavor() != RuntimeFlavor::MultiThread {
+    /// Runs `parse`, which parses `json_bytes` bytes of JSON. For a large input, another thread takes over the tasks of
+    /// the current worker thread in the meantime.
+    pub(crate) async fn parse<T>(&self, json_bytes: usize, parse: impl FnOnce() -> T) -> T {
+        if json_bytes <= MAX_PARSED_IN_PLACE || Handle::current().runtime_flavor() != RuntimeFlavor::MultiThread {
             return parse();
         }
-        let _turn = self.parser.acquire().await;
+        let _permit = self.parser.acquire().await;
         tokio::task::block_in_place(parse)
     }
 
-    /// Runs the engine where a panic, or a long computation, harms nobody else.
+    /// Runs `work` on a blocking thread, so that a panic or a long computation does not affect other reviews.
     ///
     /// # Errors
-    /// When it panics, is not done by the deadline, or does not come to its turn before.
+    /// Fails if `work` panics, or does not start or finish before `deadline`.
     pub(crate) async fn run<T: Send + 'static>(
         &self,
         namespace: &str,
@@ -83,15 +91,16 @@ impl ComputePool {
         let Ok(Some(permit)) = timeout_at(deadline, self.permits.acquire(namespace, 1)).await else {
             return Err(Unanswered::Busy.into());
         };
-        let began = Instant::now();
+        let started_at = Instant::now();
         let task = tokio::task::spawn_blocking(move || {
-            let _permit = permit; // Held until the computation ends, also where nobody waits for it any more.
+            // The permit is kept until the computation ends, even if the caller has stopped waiting.
+            let _permit = permit;
             catch_unwind(AssertUnwindSafe(work))
         });
         match timeout_at(deadline, task).await {
             Ok(Ok(Ok(result))) => Ok(result),
             Ok(_) => Err(NoVerdict::Panic),
-            Err(_) if began.elapsed() < self.ample => Err(Unanswered::Busy.into()),
+            Err(_) if started_at.elapsed() < self.ample => Err(Unanswered::Busy.into()),
             Err(_) => Err(NoVerdict::OverBudget(Spent::Time)),
         }
     }
@@ -101,37 +110,36 @@ impl ComputePool {
 mod tests {
     use super::*;
 
-    /// What takes no longer than this on a machine however busy.
-    const BOUND: Duration = Duration::from_mins(1);
+    /// A timeout that the tests do not reach, even on a very busy machine.
+    const LONG_TIMEOUT: Duration = Duration::from_mins(1);
 
     #[tokio::test]
-    async fn a_panic_costs_one_computation() {
-        let computing = ComputePool::default();
-        let deadline = Instant::now() + BOUND;
-        let result = computing.run("a", deadline, || panic!("an error in a rule")).await;
+    async fn a_panic_fails_only_its_own_computation() {
+        let pool = ComputePool::default();
+        let deadline = Instant::now() + LONG_TIMEOUT;
+        let result = pool.run("a", deadline, || panic!("an error in a rule")).await;
         assert!(matches!(result, Err::<(), _>(NoVerdict::Panic)));
-        assert_eq!(computing.run("a", deadline, || 7).await.unwrap(), 7);
+        assert_eq!(pool.run("a", deadline, || 7).await.unwrap(), 7);
     }
 
     #[tokio::test]
-    async fn a_computation_past_the_deadline_is_given_up_and_keeps_its_place() {
-        let computing =
-            ComputePool { permits: FairSemaphore::new(2, 1), parser: Semaphore::new(1), ample: Duration::ZERO };
+    async fn a_timed_out_computation_keeps_its_permit_until_it_ends() {
+        let pool = ComputePool { permits: FairSemaphore::new(2, 1), parser: Semaphore::new(1), ample: Duration::ZERO };
         let soon = || Instant::now() + Duration::from_millis(10);
-        let (release, held) = std::sync::mpsc::channel::<()>();
-        let result = computing.run("a", soon(), move || held.recv()).await;
+        let (release, receiver) = std::sync::mpsc::channel::<()>();
+        let result = pool.run("a", soon(), move || receiver.recv()).await;
         assert!(matches!(result, Err(NoVerdict::OverBudget(Spent::Time))));
-        assert!(matches!(computing.run("a", soon(), || ()).await, Err(NoVerdict::Unanswered(Unanswered::Busy))));
-        computing.run("b", Instant::now() + BOUND, || ()).await.unwrap();
+        assert!(matches!(pool.run("a", soon(), || ()).await, Err(NoVerdict::Unanswered(Unanswered::Busy))));
+        pool.run("b", Instant::now() + LONG_TIMEOUT, || ()).await.unwrap();
         release.send(()).unwrap();
-        computing.run("a", Instant::now() + BOUND, || ()).await.unwrap();
+        pool.run("a", Instant::now() + LONG_TIMEOUT, || ()).await.unwrap();
     }
 
     #[tokio::test]
-    async fn who_comes_too_late_is_not_at_fault() {
-        let (release, held) = std::sync::mpsc::channel::<()>();
-        let computing = ComputePool { permits: FairSemaphore::new(2, 1), parser: Semaphore::new(1), ample: BOUND };
-        let result = computing.run("a", Instant::now(), move || held.recv()).await;
+    async fn a_computation_with_too_little_time_fails_as_busy() {
+        let (release, receiver) = std::sync::mpsc::channel::<()>();
+        let pool = ComputePool { permits: FairSemaphore::new(2, 1), parser: Semaphore::new(1), ample: LONG_TIMEOUT };
+        let result = pool.run("a", Instant::now(), move || receiver.recv()).await;
         assert!(matches!(result, Err(NoVerdict::Unanswered(Unanswered::Busy))));
         drop(release);
     }
@@ -139,10 +147,10 @@ mod tests {
     #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
     async fn other_tasks_run_while_a_large_body_is_parsed() {
         let parsing = tokio::spawn(async {
-            let (release, held) = std::sync::mpsc::channel();
+            let (release, receiver) = std::sync::mpsc::channel();
             let parse = move || {
                 tokio::spawn(async move { release.send(()) });
-                held.recv_timeout(BOUND)
+                receiver.recv_timeout(LONG_TIMEOUT)
             };
             ComputePool::default().parse(1 << 20, parse).await
         });

@@ -1,5 +1,5 @@
-//! The connections of a port. Where all places are taken, one that has been idle for long makes room: who opens connections and
-//! says nothing keeps nobody out.
+//! Limits the number of open connections on a port. If all slots are in use, a new connection evicts a long-idle
+//! connection. So a client that opens connections and sends no requests can't lock other clients out.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 
-/// The places of a port.
+/// The connection slots of one port, and the idle connections that may be evicted to free a slot.
 #[derive(Debug)]
 pub(crate) struct Connections {
     places: Arc<Semaphore>,
@@ -15,25 +15,27 @@ pub(crate) struct Connections {
     idle: Mutex<Idle>,
 }
 
-/// Connections without a request whose body is there, by the order in which they became so.
+/// The idle connections, in the order in which they became idle. A connection is idle unless the server is answering
+/// one of its requests, which starts once the request body has arrived.
 #[derive(Debug, Default)]
 struct Idle {
     next: u64,
     waiting: BTreeMap<u64, (Group, Arc<Notify>)>,
 }
 
-/// The largest group of idle connections gives way, so that a flood displaces its own. Behind NAT a flood may have the address of the
-/// API server: then those that never sent a whole request are still apart from those that it keeps for its next review.
+/// The key by which idle connections are grouped. Eviction picks from the largest group, so that a flood evicts its own
+/// connections. Behind NAT, a flood may share the API server's IP address. `was_used` then still separates connections
+/// that never sent a complete request from the API server's keep-alive connections.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Group {
     address: IpAddr,
     was_used: bool,
 }
 
-/// An open connection with its place, given back when dropped.
+/// An open connection. Dropping this value releases the connection's slot.
 #[derive(Debug)]
 pub(crate) struct Connection {
-    /// Who opened it.
+    /// The IP address of the client.
     pub(crate) address: IpAddr,
     connections: Arc<Connections>,
     _place: OwnedSemaphorePermit,
@@ -44,66 +46,77 @@ pub(crate) struct Connection {
 #[derive(Debug)]
 struct State {
     requests: usize,
-    /// Whether its last request got an answer, and no HTTP error.
+    /// True if the last request on the connection got a 2xx response.
     was_answered: bool,
-    /// Its place among the idle ones, while it is one.
+    /// The connection's key in `IdleConnections`; `None` while the connection is busy.
     idle: Option<u64>,
 }
 
-/// A request that is being answered: its connection is not idle until this is dropped.
+/// A guard that marks a connection as busy, and so not idle, while the server answers a request on it.
 #[derive(Debug)]
 pub(crate) struct Answering(Arc<Connection>);
 
 impl Idle {
-    /// The number of the connection that has been idle for longest in the largest group.
+    /// Returns the ID of the connection that has been idle the longest in the largest group.
     fn find_dispensable(&self) -> Option<u64> {
-        let mut sizes: BTreeMap<Group, usize> = BTreeMap::new();
+        let mut group_sizes: BTreeMap<Group, usize> = BTreeMap::new();
         for (group, _) in self.waiting.values() {
-            *sizes.entry(*group).or_default() += 1;
+            *group_sizes.entry(*group).or_default() += 1;
         }
-        let largest = sizes.values().max();
-        self.waiting.iter().find(|(_, (group, _))| sizes.get(group) == largest).map(|(number, _)| *number)
+        let largest_size = group_sizes.values().max();
+        self.waiting.iter().find(|(_, (group, _))| group_sizes.get(group) == largest_size).map(|(id, _)| *id)
     }
 }
 
 impl Connections {
-    pub(crate) fn new(count: usize) -> Arc<Self> {
-        let count = u32::try_from(count).unwrap_or(u32::MAX);
-        Arc::new(Self { places: Arc::new(Semaphore::new(count as usize)), count, idle: Mutex::default() })
+    pub(crate) fn new(max_connections: usize) -> Arc<Self> {
+        let max_connections = u32::try_from(max_connections).unwrap_or(u32::MAX);
+        Arc::new(Self {
+            places: Arc::new(Semaphore::new(max_connections as usize)),
+            count: max_connections,
+            idle: Mutex::default(),
+        })
     }
 
-    /// A place for a connection that has come. Where there is none, an idle one is ended.
+    /// Takes a slot for a new connection. If no slot is free, evicts an idle connection, if there is any, and waits for
+    /// a slot.
     pub(crate) async fn admit(self: &Arc<Self>, address: IpAddr) -> Option<Arc<Connection>> {
-        let place = if let Ok(place) = Arc::clone(&self.places).try_acquire_owned() {
-            place
+        let permit = if let Ok(permit) = Arc::clone(&self.places).try_acquire_owned() {
+            permit
         } else {
             self.end_idle_connection();
             Arc::clone(&self.places).acquire_owned().await.ok()?
         };
-        let ended = Arc::new(Notify::new());
-        let idle = Some(self.begin_idling(Group { address, was_used: false }, &ended));
-        let state = Mutex::new(State { requests: 0, was_answered: false, idle });
-        Some(Arc::new(Connection { address, connections: Arc::clone(self), _place: place, ended, state }))
+        let eviction_signal = Arc::new(Notify::new());
+        let idle_id = Some(self.begin_idling(Group { address, was_used: false }, &eviction_signal));
+        let state = Mutex::new(State { requests: 0, was_answered: false, idle: idle_id });
+        Some(Arc::new(Connection {
+            address,
+            connections: Arc::clone(self),
+            _place: permit,
+            ended: eviction_signal,
+            state,
+        }))
     }
 
-    /// Waits until none is open.
+    /// Waits until all connections are closed.
     pub(crate) async fn wait_until_closed(&self) {
         let _ = self.places.acquire_many(self.count).await;
     }
 
     fn end_idle_connection(&self) {
         let mut idle = self.lock();
-        if let Some((_, ended)) = idle.find_dispensable().and_then(|number| idle.waiting.remove(&number)) {
-            ended.notify_one();
+        if let Some((_, eviction_signal)) = idle.find_dispensable().and_then(|id| idle.waiting.remove(&id)) {
+            eviction_signal.notify_one();
         }
     }
 
-    fn begin_idling(&self, group: Group, ended: &Arc<Notify>) -> u64 {
+    fn begin_idling(&self, group: Group, eviction_signal: &Arc<Notify>) -> u64 {
         let mut idle = self.lock();
-        let number = idle.next;
+        let id = idle.next;
         idle.next += 1;
-        idle.waiting.insert(number, (group, Arc::clone(ended)));
-        number
+        idle.waiting.insert(id, (group, Arc::clone(eviction_signal)));
+        id
     }
 
     fn lock(&self) -> MutexGuard<'_, Idle> {
@@ -112,32 +125,32 @@ impl Connections {
 }
 
 impl Connection {
-    /// Waits until it has to make room for another one.
+    /// Waits until this connection is evicted, after which the caller must close the connection.
     pub(crate) async fn has_to_end(&self) {
         self.ended.notified().await;
     }
 
-    /// Whether its last request got an answer, and no HTTP error.
+    /// Returns true if the last request on this connection got a 2xx response.
     pub(crate) fn was_answered(&self) -> bool {
         self.lock().was_answered
     }
 
-    /// Records what its last request got.
-    pub(crate) fn set_answered(&self, was_answered: bool) {
-        self.lock().was_answered = was_answered;
+    /// Records whether the last request on this connection got a 2xx response.
+    pub(crate) fn set_answered(&self, has_succeeded: bool) {
+        self.lock().was_answered = has_succeeded;
     }
 
-    /// Tells it to make room.
+    /// Signals the task that serves this connection to close the connection.
     pub(crate) fn end(&self) {
         self.ended.notify_one();
     }
 
-    /// Begins to answer a request whose body is there.
+    /// Marks the connection as busy until the returned guard is dropped. Call this once the request body has arrived.
     pub(crate) fn answer(self: &Arc<Self>) -> Answering {
         let mut state = self.lock();
         state.requests += 1;
-        if let Some(number) = state.idle.take() {
-            self.connections.lock().waiting.remove(&number);
+        if let Some(id) = state.idle.take() {
+            self.connections.lock().waiting.remove(&id);
         }
         Answering(Arc::clone(self))
     }
@@ -149,8 +162,8 @@ impl Connection {
 
 impl Drop for Connection {
     fn drop(&mut self) {
-        if let Some(number) = self.lock().idle {
-            self.connections.lock().waiting.remove(&number);
+        if let Some(id) = self.lock().idle {
+            self.connections.lock().waiting.remove(&id);
         }
     }
 }
@@ -174,50 +187,51 @@ mod tests {
 
     use super::*;
 
-    const HERE: IpAddr = IpAddr::V4(std::net::Ipv4Addr::LOCALHOST);
+    const LOCALHOST: IpAddr = IpAddr::V4(std::net::Ipv4Addr::LOCALHOST);
 
-    async fn ends(connection: &Connection) -> bool {
+    async fn is_evicted(connection: &Connection) -> bool {
         timeout(Duration::from_millis(1), connection.has_to_end()).await.is_ok()
     }
 
-    /// Which of these connections makes room for another one: `b` is busy, `u` was used, `s` is silent. A capital
-    /// letter is one of another address.
-    async fn find_ended(states: &str) -> Vec<usize> {
+    /// Opens a connection for each letter of `states`, and returns the indices of the connections that one more
+    /// connection evicts. `b` is busy, `u` is idle after a request, and `s` never sent a request. A capital letter
+    /// means another client address.
+    async fn find_evicted_indices(states: &str) -> Vec<usize> {
         let connections = Connections::new(states.len());
-        let (mut open, mut answering) = (Vec::new(), Vec::new());
+        let (mut open, mut active_requests) = (Vec::new(), Vec::new());
         for state in states.chars() {
-            let address = if state.is_uppercase() { [10, 0, 0, 1].into() } else { HERE };
+            let address = if state.is_uppercase() { [10, 0, 0, 1].into() } else { LOCALHOST };
             let connection = connections.admit(address).await.unwrap();
             match state.to_ascii_lowercase() {
-                'b' => answering.push(connection.answer()),
+                'b' => active_requests.push(connection.answer()),
                 'u' => drop(connection.answer()),
                 _ => {}
             }
             open.push(connection);
         }
-        let next = tokio::spawn(async move { connections.admit(HERE).await });
-        let mut ended = Vec::new();
+        let next = tokio::spawn(async move { connections.admit(LOCALHOST).await });
+        let mut evicted = Vec::new();
         for (index, connection) in open.iter().enumerate() {
-            ended.extend(ends(connection).await.then_some(index));
+            evicted.extend(is_evicted(connection).await.then_some(index));
         }
-        open.remove(ended[0]);
+        open.remove(evicted[0]);
         assert!(next.await.unwrap().is_some());
-        ended
+        evicted
     }
 
     #[tokio::test(start_paused = true)]
-    async fn the_oldest_of_the_largest_group_makes_room() {
-        for (states, ended) in [("bss", 1), ("buu", 1), ("uss", 1), ("suu", 1), ("uUU", 1), ("sSS", 1), ("busU", 1)] {
-            assert_eq!(find_ended(states).await, [ended], "{states}");
+    async fn evicts_the_longest_idle_connection_of_the_largest_group() {
+        for (states, evicted) in [("bss", 1), ("buu", 1), ("uss", 1), ("suu", 1), ("uUU", 1), ("sSS", 1), ("busU", 1)] {
+            assert_eq!(find_evicted_indices(states).await, [evicted], "{states}");
         }
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_closed_connection_leaves_its_place() {
+    async fn a_closed_connection_releases_its_slot() {
         let connections = Connections::new(1);
-        drop(connections.admit(HERE).await);
+        drop(connections.admit(LOCALHOST).await);
         assert!(connections.lock().waiting.is_empty());
-        let open = connections.admit(HERE).await;
+        let open = connections.admit(LOCALHOST).await;
         assert!(timeout(Duration::from_secs(1), connections.wait_until_closed()).await.is_err());
         drop(open);
         connections.wait_until_closed().await;

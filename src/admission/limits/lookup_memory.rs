@@ -1,4 +1,5 @@
-//! What the look-ups of a review find, as far as there is memory for it: a few lines can name a hundred large ConfigMaps.
+//! Limits the memory for the objects that a review looks up. A few lines of a manifest can reference a hundred large
+//! ConfigMaps.
 
 use std::sync::Arc;
 
@@ -7,17 +8,18 @@ use serde_json::Value;
 use super::memory::{Claim, MemoryBudget};
 use crate::kubernetes::{Seen, json};
 
-/// Bytes that every review may keep, whatever others do: more than most configurations have.
+/// The bytes of looked-up objects that each review may keep without reserving from the shared `MemoryBudget`. Most
+/// Redis configurations are smaller.
 const FREE: usize = 64 << 10;
-/// Bytes that one may keep at most.
+/// The maximum total size of the looked-up objects that one review may keep.
 const MAX: usize = 16 << 20;
 
-/// The objects that were found for a review by their names.
+/// Tracks the memory used by the objects that one review has looked up by name.
 pub(crate) struct LookupMemory<'a> {
     memory: &'a MemoryBudget,
     namespace: &'a str,
     bytes: usize,
-    /// Given back with the review.
+    /// The memory reserved from the shared budget, which is released when the review ends.
     claims: Vec<Claim>,
 }
 
@@ -26,18 +28,20 @@ impl<'a> LookupMemory<'a> {
         Self { memory, namespace, bytes: 0, claims: Vec::new() }
     }
 
-    /// Keeps what was found; without room for it, it is as good as not seen.
+    /// Reserves memory for the objects in `seen`, and returns `seen`. Returns `Seen::Unknown` instead if the objects do
+    /// not fit.
     pub(crate) fn keep(&mut self, seen: Seen<Vec<Arc<Value>>>) -> Seen<Vec<Arc<Value>>> {
         let Seen::Found(objects) = &seen else { return seen };
-        let room = MAX - self.bytes;
-        let left = objects.iter().try_fold(room, |left, object| json::left_after(object, left));
-        let bytes = left.map_or(usize::MAX, |left| room - left);
+        let capacity = MAX - self.bytes;
+        let remaining = objects.iter().try_fold(capacity, |remaining, object| json::left_after(object, remaining));
+        let bytes = remaining.map_or(usize::MAX, |remaining| capacity - remaining);
         if self.bytes.saturating_add(bytes) > FREE {
-            // A tree that was parsed has room for as much again.
-            let Ok(claim) = self.memory.try_claim(self.namespace, bytes.saturating_mul(2)) else {
+            // Twice the size is reserved, because the buffers of parsed JSON can have as much spare capacity as
+            // content.
+            let Ok(permit) = self.memory.try_claim(self.namespace, bytes.saturating_mul(2)) else {
                 return Seen::Unknown("less text in the objects that the workload names".to_owned());
             };
-            self.claims.push(claim);
+            self.claims.push(permit);
         }
         self.bytes += bytes;
         seen
@@ -51,15 +55,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn large_objects_are_kept_while_there_is_room() {
+    fn large_objects_are_kept_until_the_budget_is_used_up() {
         let memory = MemoryBudget::new(6 << 20);
         let large = || Seen::Found(vec![Arc::new(json!({"data": {"a": "x".repeat(1 << 20)}}))]);
         let small = || Seen::Found(vec![Arc::new(json!({"data": {"a": "x"}}))]);
-        let mut found = LookupMemory::new(&memory, "a");
-        let kept = (0..100).filter(|_| found.keep(large()).found().is_some()).count();
+        let mut lookup_memory = LookupMemory::new(&memory, "a");
+        let kept = (0..100).filter(|_| lookup_memory.keep(large()).found().is_some()).count();
         assert_eq!(kept, 2);
         assert!(LookupMemory::new(&memory, "a").keep(small()).found().is_some(), "another review has its own");
-        drop(found);
+        drop(lookup_memory);
         assert!(LookupMemory::new(&memory, "a").keep(large()).found().is_some());
     }
 }

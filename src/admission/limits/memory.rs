@@ -1,44 +1,44 @@
-//! The memory that reviews may take together. Each draws its part before a tree is built: no sender, however many reviews
-//! or small values he sends, makes the process grow beyond it.
+//! The memory budget that all reviews share. Each review reserves memory before it parses its objects. So no client can
+//! grow the process beyond the budget, either with many reviews or with many small JSON values.
 
 use tokio::time::{Instant, timeout_at};
 
 use crate::cluster::{FairPermit, FairSemaphore};
 
-/// The budget is counted in units of so many bytes.
+/// The number of bytes that one semaphore permit represents.
 const UNIT: usize = 1024;
 
-/// The memory for the trees of all reviews under way. Those of one namespace get three quarters of it.
+/// The memory for the parsed JSON objects of all running reviews. One namespace may use at most three quarters of it.
 #[derive(Debug)]
 pub(crate) struct MemoryBudget {
     room: FairSemaphore,
 }
 
-/// A part of the budget, given back when dropped.
+/// A reservation of memory from the `MemoryBudget`. Dropping the permit releases the memory.
 pub(crate) type Claim = FairPermit;
 
-/// Why there is no room for a review.
+/// The reason why memory could not be reserved for a review.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum NoRoom {
-    /// Other reviews have it: later there may be.
+    /// Other reviews are using the memory, so a retry may succeed.
     Now,
-    /// It takes more than all reviews of a namespace may.
+    /// The review needs more memory than a whole namespace may use, so a retry can't succeed.
     Ever,
 }
 
 impl MemoryBudget {
-    /// A budget of so many bytes.
+    /// Creates a budget with a total size of `bytes`.
     pub(crate) fn new(bytes: usize) -> Self {
-        let units = bytes / UNIT;
-        Self { room: FairSemaphore::new(units, units - units / 4) }
+        let permits = bytes / UNIT;
+        Self { room: FairSemaphore::new(permits, permits - permits / 4) }
     }
 
-    /// Whether one review may ever take so many bytes.
+    /// Returns true if `bytes` is within the share of the budget that one namespace may use, regardless of current use.
     pub(crate) fn holds(&self, bytes: usize) -> bool {
         bytes.div_ceil(UNIT) <= self.room.share()
     }
 
-    /// Draws so many bytes if they are free now.
+    /// Reserves `bytes` for `namespace` without waiting. Fails if that much memory is not free.
     pub(crate) fn try_claim(&self, namespace: &str, bytes: usize) -> Result<Claim, NoRoom> {
         if !self.holds(bytes) {
             return Err(NoRoom::Ever);
@@ -46,10 +46,10 @@ impl MemoryBudget {
         self.room.try_acquire(namespace, bytes.div_ceil(UNIT)).ok_or(NoRoom::Now)
     }
 
-    /// Draws so many bytes, and waits for them until the deadline where others have them.
+    /// Reserves `bytes` for `namespace`. If other reviews are using the memory, waits until `deadline` at the latest.
     pub(crate) async fn claim(&self, namespace: &str, bytes: usize, deadline: Instant) -> Result<Claim, NoRoom> {
-        let claim = timeout_at(deadline, self.room.acquire(namespace, bytes.div_ceil(UNIT))).await;
-        claim.map_err(|_| NoRoom::Now)?.ok_or(NoRoom::Ever)
+        let acquired = timeout_at(deadline, self.room.acquire(namespace, bytes.div_ceil(UNIT))).await;
+        acquired.map_err(|_| NoRoom::Now)?.ok_or(NoRoom::Ever)
     }
 }
 
@@ -60,7 +60,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn who_finds_no_room_waits_for_it_until_the_deadline() {
+    async fn a_reservation_waits_for_free_memory_until_the_deadline() {
         let budget = MemoryBudget::new(100 * UNIT);
         let soon = Instant::now() + Duration::from_secs(1);
         let first = budget.claim("a", 70 * UNIT, soon).await.unwrap();

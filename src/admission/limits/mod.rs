@@ -1,4 +1,4 @@
-//! Flood control: the bounds on connections, bodies, memory and processors, so that no sender can starve the others.
+//! Flood control: limits on connections, request bodies, memory and CPU, so that no client can starve the others.
 
 pub(super) mod bodies;
 pub(super) mod callers;

@@ -1,5 +1,6 @@
-//! The memory of the open requests of a port, and of answers that nobody has read yet. A thousand connections may have 250 of each.
-//! Where they take too much, the address that holds most loses the connection that holds most.
+//! Limits the memory of a port's open requests, and of the responses that clients have not read yet. Each of a thousand
+//! connections may have 250 HTTP/2 streams. If the total exceeds the limit, the server finds the client IP address that
+//! uses the most memory, and evicts the connection of that address that uses the most.
 
 use std::collections::BTreeMap;
 use std::future::poll_fn;
@@ -13,14 +14,15 @@ use http_body_util::BodyExt as _;
 
 use super::connections::Connection;
 
-/// What a request takes without its body: its headers, its stream and its task.
+/// The estimated memory of a request without its body: the headers, the HTTP/2 stream and the task.
 const REQUEST_BYTES: usize = 16 << 10;
-/// What all may take: enough for three API servers that use all their streams.
+/// The memory limit for all open requests of a port. It is enough for three API servers that use all their HTTP/2
+/// streams.
 const MAX_BYTES: usize = 12 << 20;
-/// Requests of ended connections that may still be in memory.
+/// The maximum number of requests of evicted connections that may still be in memory before the port pauses serving.
 const MAX_ENDING: usize = 500;
 
-/// The open requests of one port.
+/// Tracks the memory used by the open requests and unsent responses of one port.
 #[derive(Debug, Default)]
 pub(crate) struct OpenRequests(Mutex<Ledger>);
 
@@ -28,33 +30,34 @@ pub(crate) struct OpenRequests(Mutex<Ledger>);
 struct Ledger {
     next: u64,
     bytes: usize,
-    /// Charges that exist. Those of a connection that was ended have no entry any more.
+    /// The number of live reservations. This includes the reservations of evicted connections, which are no longer in
+    /// `entries`.
     charges: usize,
-    /// The oldest first, each with its bytes.
+    /// The connection and the size in bytes of each reservation, by ID and therefore oldest first.
     entries: BTreeMap<u64, (Arc<Connection>, usize)>,
 }
 
-/// Memory of a connection that counts until this is dropped.
+/// The memory of one request or response, which counts towards the port's limit until this value is dropped.
 pub(crate) struct Charge {
     requests: Arc<OpenRequests>,
     connection: Arc<Connection>,
     number: u64,
 }
 
-/// Bytes of an answer, which count until they are written.
+/// A response body, whose memory stays reserved until hyper has written and dropped the bytes.
 struct Unwritten {
     bytes: Bytes,
     _charge: Charge,
 }
 
 impl OpenRequests {
-    /// Counts a request whose headers have come.
+    /// Reserves the fixed memory overhead for a request whose headers have arrived.
     pub(crate) fn open(self: &Arc<Self>, connection: &Arc<Connection>) -> Charge {
         self.charge(connection, REQUEST_BYTES)
     }
 
-    /// Serves a connection, but lets the tasks of ended connections finish first where these are many. Requests are opened
-    /// faster than they are closed.
+    /// Runs the connection's future `serving`, but yields while too many requests of evicted connections are still in
+    /// memory. Their tasks must finish first, because a client can open requests faster than the server cleans them up.
     pub(crate) async fn pace<T>(&self, mut serving: impl Future<Output = T> + Unpin) -> T {
         poll_fn(|context| {
             if self.lock().count_ending() > MAX_ENDING {
@@ -68,19 +71,19 @@ impl OpenRequests {
 
     fn charge(self: &Arc<Self>, connection: &Arc<Connection>, bytes: usize) -> Charge {
         let mut ledger = self.lock();
-        let number = ledger.next;
+        let id = ledger.next;
         ledger.next += 1;
         ledger.charges += 1;
         ledger.bytes += bytes;
-        ledger.entries.insert(number, (Arc::clone(connection), bytes));
+        ledger.entries.insert(id, (Arc::clone(connection), bytes));
         while ledger.bytes > MAX_BYTES
-            && let Some(greediest) = ledger.find_greediest()
+            && let Some(largest_connection) = ledger.find_greediest()
         {
-            greediest.end();
-            ledger.entries.retain(|_, (connection, _)| !Arc::ptr_eq(connection, &greediest));
+            largest_connection.end();
+            ledger.entries.retain(|_, (connection, _)| !Arc::ptr_eq(connection, &largest_connection));
             ledger.bytes = ledger.entries.values().map(|(_, bytes)| bytes).sum();
         }
-        Charge { requests: Arc::clone(self), connection: Arc::clone(connection), number }
+        Charge { requests: Arc::clone(self), connection: Arc::clone(connection), number: id }
     }
 
     fn lock(&self) -> MutexGuard<'_, Ledger> {
@@ -94,25 +97,31 @@ impl Ledger {
     }
 
     fn find_greediest(&self) -> Option<Arc<Connection>> {
-        let mut of_address: BTreeMap<IpAddr, usize> = BTreeMap::new();
-        let mut of_connection: BTreeMap<*const Connection, usize> = BTreeMap::new();
+        let mut bytes_by_address: BTreeMap<IpAddr, usize> = BTreeMap::new();
+        let mut bytes_by_connection: BTreeMap<*const Connection, usize> = BTreeMap::new();
         for (connection, bytes) in self.entries.values() {
-            *of_address.entry(connection.address).or_default() += bytes;
-            *of_connection.entry(Arc::as_ptr(connection)).or_default() += bytes;
+            *bytes_by_address.entry(connection.address).or_default() += bytes;
+            *bytes_by_connection.entry(Arc::as_ptr(connection)).or_default() += bytes;
         }
-        // Of equal ones the last wins, which is the oldest here.
+        // On a tie, `max_by_key` returns the last item. The order is reversed so that the oldest request's connection
+        // is chosen.
         let connections = self.entries.values().rev().map(|(connection, _)| connection);
-        connections.max_by_key(|one| (of_address.get(&one.address), of_connection.get(&Arc::as_ptr(one)))).cloned()
+        connections
+            .max_by_key(|connection| {
+                (bytes_by_address.get(&connection.address), bytes_by_connection.get(&Arc::as_ptr(connection)))
+            })
+            .cloned()
     }
 }
 
 impl Charge {
-    /// Counts the answer in the place of its request, for as long as it is in memory.
-    pub(crate) async fn count_answer(self, answer: Body) -> Body {
-        // Our answers are fully in memory, so this neither waits nor fails.
-        let bytes = answer.collect().await.unwrap_or_default().to_bytes();
-        let charge = self.requests.charge(&self.connection, REQUEST_BYTES + bytes.len());
-        Body::from(Bytes::from_owner(Unwritten { bytes, _charge: charge }))
+    /// Replaces the request's reservation with a reservation for `response_body`, which lasts as long as the body is in
+    /// memory.
+    pub(crate) async fn count_answer(self, response_body: Body) -> Body {
+        // Every response body of this server is already in memory, so `collect` neither waits nor fails.
+        let bytes = response_body.collect().await.unwrap_or_default().to_bytes();
+        let reservation = self.requests.charge(&self.connection, REQUEST_BYTES + bytes.len());
+        Body::from(Bytes::from_owner(Unwritten { bytes, _charge: reservation }))
     }
 }
 
@@ -140,7 +149,7 @@ mod tests {
     use crate::admission::limits::connections::Connections;
 
     #[tokio::test]
-    async fn who_reads_no_answers_loses_his_connection() {
+    async fn a_client_that_reads_no_responses_is_evicted() {
         let (connections, requests) = (Connections::new(2), Arc::new(OpenRequests::default()));
         let api_server = connections.admit(IpAddr::from([10, 0, 0, 1])).await.unwrap();
         let pod = connections.admit(IpAddr::from([10, 0, 0, 7])).await.unwrap();

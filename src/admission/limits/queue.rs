@@ -1,16 +1,17 @@
-//! The reviews that one namespace may have under way. Those that wait keep their bodies and their places, and other namespaces
-//! need both.
+//! Limits the concurrent reviews of each namespace. A waiting review keeps its request body in memory and occupies a
+//! review slot, and other namespaces need both.
 
 use crate::cluster::{FairPermit, FairSemaphore};
 
-/// As many as one API server may ask for reviews at once.
+/// The number of permits that all namespaces share. It equals the number of concurrent reviews that one API server may
+/// request by default.
 const PLACES: usize = 192;
-/// A review takes a place for so many bytes of its body.
+/// A review takes one permit for each chunk of this size in its request body.
 const BYTES_OF_PLACE: usize = 64 << 10;
-/// The most places of one review: the largest body has to fit beside small ones.
+/// The maximum number of permits for one review, so that the largest body still fits beside small bodies.
 const MAX_OF_REVIEW: usize = 64;
 
-/// The places of all namespaces.
+/// The permits for concurrent reviews, shared fairly between namespaces.
 #[derive(Debug)]
 pub(crate) struct NamespaceQueues(FairSemaphore);
 
@@ -21,13 +22,14 @@ impl Default for NamespaceQueues {
 }
 
 impl NamespaceQueues {
-    /// Takes places for a review with a body of so many bytes. Returns `None` if the namespace has as many as are left:
-    /// one alone gets half of all, two a third each, and some are always left for the next.
-    pub(crate) fn enter(&self, namespace: &str, bytes: usize) -> Option<FairPermit> {
+    /// Takes the permits for a review whose request body has `body_bytes`. Returns `None` if too few permits are free,
+    /// or if the namespace already has at least as many permits as are still free. So a single namespace gets half of
+    /// all permits, two get a third each, and some always remain for another namespace.
+    pub(crate) fn enter(&self, namespace: &str, body_bytes: usize) -> Option<FairPermit> {
         if self.0.is_crowded_by(namespace) {
             return None;
         }
-        self.0.try_acquire(namespace, bytes.div_ceil(BYTES_OF_PLACE).min(MAX_OF_REVIEW))
+        self.0.try_acquire(namespace, body_bytes.div_ceil(BYTES_OF_PLACE).min(MAX_OF_REVIEW))
     }
 }
 
@@ -36,9 +38,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn several_namespaces_leave_places_too() {
+    fn several_busy_namespaces_leave_permits_for_another() {
         let queues = NamespaceQueues::default();
-        let _taken: Vec<_> = (0..1000).map(|number| queues.enter(&(number % 5).to_string(), 1)).collect();
+        let _permits: Vec<_> = (0..1000).map(|number| queues.enter(&(number % 5).to_string(), 1)).collect();
         assert!(queues.enter("0", 1).is_none() && queues.enter("shop", 1).is_some());
     }
 }

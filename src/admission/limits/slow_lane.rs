@@ -1,7 +1,8 @@
-//! Connections that are new, or whose last request was refused, are served one at a time.
+//! Throttles connections that are new or whose last request got an HTTP error, by polling only one of them at a time.
 //!
-//! A review is woken a dozen times, and each time it waits for all tasks that are ready. Hundreds of connections that flood the
-//! port would all be ready. In the lane only one of them is, and an API server's waits there only after a refusal.
+//! A review's task is woken about a dozen times, and each time it queues behind all other runnable tasks. In a flood,
+//! hundreds of connections would be runnable at once. With the `SlowLane` mutex only one of them is runnable. An
+//! established connection of the API server waits for the mutex only after an HTTP error.
 
 use std::pin::pin;
 use std::task::Poll;
@@ -11,20 +12,21 @@ use tokio::sync::Mutex;
 
 use super::connections::Connection;
 
-/// The slow lane of one port.
+/// The mutex that a port's connections must lock before each poll, unless their last request succeeded.
 #[derive(Debug, Default)]
 pub(crate) struct SlowLane(Mutex<()>);
 
 impl SlowLane {
-    /// Does the work of a connection. It has its turn only while it computes: one that waits for bytes holds up nobody.
+    /// Runs the future `work` to completion. Unless the last request on `connection` succeeded, each poll first locks
+    /// the mutex. The mutex is released between polls, so a connection that waits for bytes blocks no other connection.
     pub(crate) async fn drive<T>(&self, connection: &Connection, work: impl Future<Output = T>) -> T {
         let mut work = pin!(work);
         loop {
-            let turn = if connection.was_answered() { None } else { Some(self.0.lock().await) };
+            let guard = if connection.was_answered() { None } else { Some(self.0.lock().await) };
             if let Poll::Ready(result) = poll!(&mut work) {
                 return result;
             }
-            drop(turn);
+            drop(guard);
             pending!();
         }
     }
@@ -40,16 +42,16 @@ mod tests {
     use crate::admission::limits::connections::Connections;
 
     #[tokio::test]
-    async fn only_new_and_refused_connections_wait_for_a_turn() {
+    async fn only_new_and_rejected_connections_are_throttled() {
         let (lane, connection) = (SlowLane::default(), Connections::new(1).admit([10, 0, 0, 1].into()).await.unwrap());
         let is_served = || lane.drive(&connection, future::ready(())).now_or_never().is_some();
         let mut idle = pin!(lane.drive(&connection, future::pending::<()>()));
         assert!(poll!(&mut idle).is_pending() && is_served());
-        let _turn = lane.0.lock().await;
+        let _guard = lane.0.lock().await;
         assert!(!is_served());
-        for is_answered in [true, false] {
-            connection.set_answered(is_answered);
-            assert_eq!(is_served(), is_answered);
+        for has_succeeded in [true, false] {
+            connection.set_answered(has_succeeded);
+            assert_eq!(is_served(), has_succeeded);
         }
     }
 }
