@@ -1,4 +1,4 @@
-//! What a server is started with: addresses, certificate, policies, look-ups and limits.
+//! The configuration of the webhook server: addresses, certificate, policies, look-ups and limits.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -9,50 +9,56 @@ use super::certificate::serving::Certificate;
 use crate::kubernetes::Lookups;
 use crate::policy::Policies;
 
-/// How to serve.
+/// The configuration of the webhook server.
 pub struct Config {
-    /// The address for reviews, over TLS.
+    /// The address on which the webhook serves admission requests, over TLS.
     pub listen: SocketAddr,
-    /// The address for `/healthz`, `/readyz` and `/metrics`, over plain HTTP; without it they are not served.
+    /// The address for `/healthz`, `/readyz` and `/metrics`, over plain HTTP. If `None`, these paths are not served.
     pub metrics_listen: Option<SocketAddr>,
-    /// The serving certificate.
+    /// The source of the server's TLS certificate.
     pub certificate: Certificate,
-    /// The authorities whose clients may ask for reviews, as a PEM file; without it everybody may who reaches the port.
+    /// A PEM file with the certificate authorities (CAs) that authenticate clients. If `None`, any client that reaches
+    /// the port may send admission requests.
     pub client_ca: Option<PathBuf>,
-    /// The policies in force.
+    /// The policies that the server applies.
     pub policies: Policies,
-    /// How objects around a workload are looked up.
+    /// The source of the other objects that a workload's review needs, such as its ConfigMaps.
     pub lookups: Arc<dyn Lookups>,
-    /// Bounds on requests, connections and waiting.
+    /// The timeouts, and the limits on requests and connections.
     pub limits: Limits,
 }
 
-/// Bounds on what one client, or all of them together, may take.
+/// The timeouts, and the limits on the resources that clients may use, each alone or all together.
 #[derive(Debug, Clone)]
 pub struct Limits {
-    /// Connections at once; more wait to be accepted.
+    /// The maximum number of open connections. Further connections wait to be accepted.
     pub max_connections: usize,
-    /// Reviews at once, of which one address has three of four at most; more get 503 with `Retry-After: 1`.
+    /// The maximum number of concurrent reviews. One client IP address may use at most three quarters of them. Further
+    /// requests get HTTP 503 with `Retry-After: 1`.
     pub max_reviews: usize,
-    /// Bytes of one body; more get 413. An UPDATE of a 1 MiB `ConfigMap` can be 12.5 MB.
+    /// The maximum size of a request body; a larger body gets HTTP 413. An UPDATE of a 1 MiB `ConfigMap` can be 12.5
+    /// MB.
     pub max_body_bytes: usize,
-    /// Bytes that all reviews together may take for trees of objects; those of one namespace get three quarters. One that
-    /// would take more alone is answered by `onBudget`.
+    /// The memory, in bytes, that all concurrent reviews together may use for parsed JSON objects. One namespace may
+    /// use at most three quarters of it. If a single review needs more, the policy's `onBudget` setting decides the
+    /// response.
     pub memory_budget: usize,
-    /// For a TLS handshake.
+    /// The timeout for a TLS handshake.
     pub handshake_timeout: Duration,
-    /// For the headers of the next HTTP/1.1 request, idle time included. It has to be above the 90 s for which the API server
-    /// keeps an idle connection (Go's `http.DefaultTransport`), so that the client closes first.
+    /// The timeout for the headers of the next HTTP/1.1 request, idle time included. The API server keeps an idle
+    /// connection for 90 s (Go's `http.DefaultTransport`). This timeout must be longer, so that the client closes
+    /// first.
     pub header_timeout: Duration,
-    /// For the body of a request.
+    /// The timeout for reading a request body.
     pub body_timeout: Duration,
-    /// After this, give or take a tenth, a connection is ended gracefully.
+    /// The age at which a connection is closed gracefully, with a random jitter of ±10%.
     pub max_connection_age: Duration,
-    /// From the end of readiness to the end of accepting: until then clients may still be sent here.
+    /// The time for which the server still accepts connections after `/readyz` starts to fail at shutdown. Kubernetes
+    /// may still route clients to this Pod during that time.
     pub shutdown_delay: Duration,
-    /// For the requests in flight when the server stops.
+    /// The time that requests in flight get to finish when the server stops.
     pub drain_timeout: Duration,
-    /// Between two reads of the certificate files.
+    /// The interval at which the certificate files are read again.
     pub certificate_poll_interval: Duration,
 }
 

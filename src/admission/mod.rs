@@ -1,7 +1,9 @@
-//! Serves the webhook: HTTP, TLS, the review envelope, limits and look-ups. The engine makes the decisions.
+//! The admission webhook server: HTTP, TLS, `AdmissionReview` encoding, flood control and look-ups. The engine makes
+//! the decisions.
 //!
-//! `server` starts both ports. A request comes in through `http/`, and is admitted by `limits/`. `review/` reads it with
-//! `envelope` and `decode/`, asks the engine, and reports the result to `telemetry/`. `certificate/` keeps TLS working.
+//! `server` opens the webhook port and the metrics port. A request arrives through `http/` and passes the flood control
+//! in `limits/`. `review/` decodes the request with `envelope` and `decode/`, calls the engine, and reports the result
+//! to `telemetry/`. `certificate/` loads and renews the TLS certificate.
 
 mod certificate;
 mod config;

@@ -1,4 +1,5 @@
-//! Starting a server, and stopping it: reviews over TLS on one port, probes and metrics in plain on the other.
+//! Starts and stops the server. One port serves admission requests over TLS, and the other serves health probes and
+//! metrics over plain HTTP.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -24,30 +25,34 @@ use super::telemetry::events::event_channel;
 use super::telemetry::metrics::Metrics;
 use crate::cluster::{PolicyWatch, WorkloadIndex};
 
-/// Connections to the plain port: a scraper, the kubelet, a person.
+/// The connection limit of the plain HTTP port, whose only clients are a metrics scraper, the kubelet or a person.
 const MAX_PLAIN_CONNECTIONS: usize = 64;
 
-/// Starts servers.
+/// The starting point for running the webhook server; see [`Server::start`].
 pub struct Server;
 
 impl Server {
     /// Binds both ports and serves until [`Handle::shutdown`], or until the handle is dropped.
     ///
     /// # Errors
-    /// When a port is taken or the certificate can't be used.
+    /// Fails if a port is in use or the certificate can't be used.
     #[expect(clippy::unused_async, reason = "released API; it has to run on a tokio runtime")]
     pub async fn start(config: Config) -> Result<Handle, StartError> {
         Self::start_with(config, None)
     }
 
-    /// Starts a server. With a `managed` certificate, the one in `config` only stands in until the Secret holds one.
-    pub(crate) fn start_with(config: Config, managed: Option<CertificateWatch>) -> Result<Handle, StartError> {
+    /// Starts a server. If `managed_certificate` is set, the server uses the certificate from the watched Secret, and
+    /// the certificate in `config` is only a placeholder until the Secret contains a usable certificate.
+    pub(crate) fn start_with(
+        config: Config,
+        managed_certificate: Option<CertificateWatch>,
+    ) -> Result<Handle, StartError> {
         let Config { listen, metrics_listen, certificate, client_ca, policies, lookups, limits } = config;
         let metrics = Arc::new(Metrics::new());
         let certificate = ServingCertificate::load(certificate)?;
         let authority = certificate.authority().map(str::to_owned);
-        let clients = client_ca.as_deref().map(trust_clients).transpose()?;
-        let acceptor = TlsAcceptor::from(Arc::new(certificate.server_config(clients)?));
+        let client_verifier = client_ca.as_deref().map(trust_clients).transpose()?;
+        let acceptor = TlsAcceptor::from(Arc::new(certificate.server_config(client_verifier)?));
         let reviewer = Reviewer::with_metrics(policies, lookups, Arc::clone(&metrics), limits.memory_budget);
         let state = Arc::new(AppState::new(reviewer, Arc::clone(&metrics), &limits));
 
@@ -66,8 +71,9 @@ impl Server {
             limits: limits.clone(),
             phase: reviews_phase,
         };
-        // Connections of its own, so that no scraper takes a place from the API server; and a stop of its own, so that
-        // probes are answered while the reviews are drained.
+        // The probe listener has its own connection limit, so that a metrics scraper can't use up the API server's
+        // connections. It also has its own stop signal, so that probes are still answered while admission requests
+        // drain.
         let probes = Listener {
             router: probes_and_metrics(Arc::clone(&state)),
             connections: Connections::new(MAX_PLAIN_CONNECTIONS),
@@ -77,10 +83,12 @@ impl Server {
             ..reviews.clone()
         };
 
-        let shared = Arc::clone(&state);
-        let mut tasks = vec![match managed {
-            Some(watch) => tokio::spawn(CertificateFollower::new(watch, certificate.current(), shared).run()),
-            None => tokio::spawn(CertificateReload::new(certificate, shared).run(limits.certificate_poll_interval)),
+        let shared_state = Arc::clone(&state);
+        let mut tasks = vec![match managed_certificate {
+            Some(watch) => tokio::spawn(CertificateFollower::new(watch, certificate.current(), shared_state).run()),
+            None => {
+                tokio::spawn(CertificateReload::new(certificate, shared_state).run(limits.certificate_poll_interval))
+            }
         }];
         let mut metrics_addr = None;
         if let Some((socket, address)) = plain_socket {
@@ -102,14 +110,14 @@ impl Server {
     }
 }
 
-/// A running server. Dropping it stops accepting at once.
+/// A handle to a running server. Dropping the handle stops the server from accepting connections at once.
 pub struct Handle {
     addr: SocketAddr,
     metrics_addr: Option<SocketAddr>,
     authority: Option<String>,
     state: Arc<AppState>,
     phase: watch::Sender<Phase>,
-    /// Ends the plain port when dropped.
+    /// Dropping this sender closes the port for probes and metrics.
     _stop_probes: watch::Sender<Phase>,
     connections: Arc<Connections>,
     limits: Limits,
@@ -117,45 +125,46 @@ pub struct Handle {
 }
 
 impl Handle {
-    /// The address for reviews.
+    /// Returns the address on which admission requests are served.
     #[must_use]
     pub fn addr(&self) -> SocketAddr {
         self.addr
     }
 
-    /// The address for probes and metrics.
+    /// Returns the address on which probes and metrics are served; `None` if that port is disabled.
     #[must_use]
     pub fn metrics_addr(&self) -> Option<SocketAddr> {
         self.metrics_addr
     }
 
-    /// The authority of a certificate made in memory.
+    /// Returns the CA certificate, as PEM, if the serving certificate was generated in memory; otherwise `None`.
     #[must_use]
     pub fn ca_pem(&self) -> Option<&str> {
         self.authority.as_deref()
     }
 
-    /// From now on reviews find other workloads through the index.
+    /// Makes later reviews find related workloads through `index`.
     pub(crate) fn use_index(&self, index: WorkloadIndex) {
         self.state.reviewer().use_index(index);
     }
 
-    /// From now on the policies in force are those of the cluster.
+    /// Starts a background task that keeps the server's policies in sync with the policies in the cluster.
     pub fn follow(&mut self, watch: PolicyWatch) {
-        let in_force = Arc::clone(self.state.reviewer().policies());
+        let active_policies = Arc::clone(self.state.reviewer().policies());
         let metrics = Arc::clone(self.state.metrics());
-        self.tasks.push(tokio::spawn(watch.run(in_force, move |counts| metrics.set_policies(counts))));
+        self.tasks.push(tokio::spawn(watch.run(active_policies, move |counts| metrics.set_policies(counts))));
     }
 
-    /// From now on the fixes and warnings of service accounts' requests become Events.
+    /// Starts a background task that writes Kubernetes Events for the fixes and warnings on requests from service
+    /// accounts.
     pub(crate) fn write_events(&mut self, client: Client) {
         let (queue, writer) = event_channel(self.state.metrics());
         self.state.reviewer().queue_events(queue);
         self.tasks.push(tokio::spawn(writer.run(client)));
     }
 
-    /// Ends readiness, waits for the shutdown delay, stops accepting and lets the requests in flight end. True where
-    /// all of them ended within the time for draining.
+    /// Shuts down gracefully: fails `/readyz`, waits for `shutdown_delay`, stops accepting connections, and lets the
+    /// requests in flight finish. Returns true if they all finished within `drain_timeout`.
     pub async fn shutdown(self) -> bool {
         self.state.readiness().stop();
         self.phase.send_replace(Phase::Leaving);
@@ -173,10 +182,11 @@ impl Drop for Handle {
     }
 }
 
-/// Serves the probes and metrics of a process that answers no reviews, until what it gives is dropped.
+/// Serves only probes and metrics, for a process that runs no webhook. Serving stops when the returned sender is
+/// dropped.
 pub(crate) fn serve_probes<H: Health>(address: SocketAddr, health: Arc<H>) -> Result<watch::Sender<Phase>, StartError> {
     let (socket, _) = bind(address)?;
-    let (end, phase) = watch::channel(Phase::Serving);
+    let (phase_sender, phase) = watch::channel(Phase::Serving);
     let probes = Listener {
         router: probes_and_metrics(health),
         metrics: Arc::new(Metrics::new()),
@@ -187,5 +197,5 @@ pub(crate) fn serve_probes<H: Health>(address: SocketAddr, health: Arc<H>) -> Re
         phase,
     };
     tokio::spawn(probes.serve_plain(socket));
-    Ok(end)
+    Ok(phase_sender)
 }

@@ -1,21 +1,21 @@
-//! Why a server could not start.
+//! The error type for starting the webhook server.
 
 use std::net::SocketAddr;
 
 use super::certificate::tls_error::TlsError;
 
-/// Why a server could not start.
+/// An error that prevents the server from starting.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
-    /// An address can't be listened on.
+    /// The server can't listen on an address.
     #[error("can't listen on {address}: {error}")]
     Listen {
-        /// The address.
+        /// The address that could not be bound.
         address: SocketAddr,
-        /// What the operating system says.
+        /// The error from the operating system.
         error: std::io::Error,
     },
-    /// There is no certificate to serve with.
+    /// TLS can't be set up, for example because the certificate can't be loaded.
     #[error(transparent)]
     Tls(#[from] TlsError),
 }
