@@ -1,7 +1,8 @@
-//! The AdmissionReview v1 envelope: what of it is read, and how an answer is written.
+//! Reads the request of an AdmissionReview v1, and writes the response.
 //!
-//! It is read in one pass that borrows from the body; the objects in it stay raw text until their trees are needed.
-//! What the API server accepts in an answer, and what it drops silently, was tried against a real one (v1.36.3).
+//! The request is read in one pass that borrows from the body. The objects stay raw JSON text until they have to be
+//! parsed. The responses that the API server accepts, and the fields that it silently drops, were tested against a real
+//! API server (v1.36.3).
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -20,62 +21,64 @@ use crate::kubernetes::parse_object;
 
 const API_VERSION: &str = "admission.k8s.io/v1";
 const KIND: &str = "AdmissionReview";
-/// Bytes of a uid, a name or another string beside the objects. They are copied into answers and logs, where nobody counts them.
+/// The maximum length of a uid, a name or any other string outside the objects. These strings are copied into responses
+/// and logs, which no memory budget covers.
 const MAX_TEXT_BYTES: usize = 4096;
 
-/// What is read of a review's request.
+/// The fields of an AdmissionReview's `request` that Plimsoll reads.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct AdmissionRequest<'a> {
-    /// To be repeated in the answer.
+    /// The ID of the request, which the response must repeat.
     #[serde(borrow, default)]
     pub uid: Text<'a>,
     /// The kind of `object`: `Scale` for a scale subresource.
     #[serde(borrow, default, deserialize_with = "unquoted::or_default")]
     pub kind: GroupVersionKind<'a>,
-    /// The resource of the request: `statefulsets`, for their scale too.
+    /// The requested resource, such as `statefulsets`. A request to a subresource names the parent resource.
     #[serde(borrow, default, deserialize_with = "unquoted::or_default")]
     pub resource: GroupVersionResource<'a>,
-    /// `scale`, `resize`, …
+    /// The requested subresource, such as `scale` or `resize`.
     #[serde(borrow, default)]
     pub sub_resource: Option<Text<'a>>,
-    /// Empty while the API server has not made one from `generateName`.
+    /// The name of the object; empty until the API server has generated a name from `generateName`.
     #[serde(borrow, default)]
     pub name: Text<'a>,
-    /// Empty for cluster-scoped objects.
+    /// The namespace of the object; empty for cluster-scoped objects.
     #[serde(borrow, default)]
     pub namespace: Text<'a>,
-    /// `CREATE`, `UPDATE`, `DELETE` or `CONNECT`.
+    /// The operation: `CREATE`, `UPDATE`, `DELETE` or `CONNECT`.
     #[serde(borrow, default)]
     pub operation: Text<'a>,
-    /// Who asks.
+    /// The user who sent the request to the API server.
     #[serde(borrow, default, deserialize_with = "unquoted::or_default")]
     pub user_info: UserInfo<'a>,
-    /// Whether the API server will store nothing.
+    /// True for a dry run, in which the API server stores nothing.
     #[serde(default, deserialize_with = "unquoted::optional")]
     pub dry_run: Option<bool>,
-    /// Absent on DELETE.
+    /// The received object, as raw JSON; `None` on DELETE.
     #[serde(borrow, default)]
     pub object: Option<&'a RawValue>,
-    /// The stored object; absent on CREATE.
+    /// The stored object, as raw JSON; `None` on CREATE.
     #[serde(borrow, default)]
     pub old_object: Option<&'a RawValue>,
 }
 
-/// A string of the review: borrowed where it holds no escape. (Inside `Option` and default fields serde borrows only
-/// through a type of its own.)
+/// A string field of the request, borrowed from the body unless it contains a JSON escape. Inside an `Option` or a
+/// field with a default, serde borrows only through such a wrapper type.
 #[derive(Debug, Default)]
 pub struct Text<'a>(Cow<'a, str>);
 
 impl<'de: 'a, 'a> Deserialize<'de> for Text<'a> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let raw = <&RawValue>::deserialize(deserializer)?.get();
-        let wrong = || D::Error::custom(format_args!("expected a string of at most {MAX_TEXT_BYTES} bytes"));
+        let invalid_string_error =
+            || D::Error::custom(format_args!("expected a string of at most {MAX_TEXT_BYTES} bytes"));
         if raw.len() > MAX_TEXT_BYTES {
-            return Err(wrong());
+            return Err(invalid_string_error());
         }
         let text = serde_json::from_str(raw).map(Cow::Borrowed).or_else(|_| serde_json::from_str(raw).map(Cow::Owned));
-        text.map(Self).map_err(|_| wrong())
+        text.map(Self).map_err(|_| invalid_string_error())
     }
 }
 
@@ -90,13 +93,13 @@ impl std::ops::Deref for Text<'_> {
 /// A group, version and kind.
 #[derive(Debug, Default, Deserialize)]
 pub struct GroupVersionKind<'a> {
-    /// Empty for the core group.
+    /// The API group; empty for the core group.
     #[serde(borrow, default)]
     pub group: Text<'a>,
-    /// Such as `v1`.
+    /// The API version, such as `v1`.
     #[serde(borrow, default)]
     pub version: Text<'a>,
-    /// Such as `StatefulSet`.
+    /// The kind, such as `StatefulSet`.
     #[serde(borrow, default)]
     pub kind: Text<'a>,
 }
@@ -104,21 +107,21 @@ pub struct GroupVersionKind<'a> {
 /// A group, version and resource.
 #[derive(Debug, Default, Deserialize)]
 pub struct GroupVersionResource<'a> {
-    /// Empty for the core group.
+    /// The API group; empty for the core group.
     #[serde(borrow, default)]
     pub group: Text<'a>,
-    /// Such as `v1`.
+    /// The API version, such as `v1`.
     #[serde(borrow, default)]
     pub version: Text<'a>,
-    /// Such as `statefulsets`.
+    /// The plural name of the resource, such as `statefulsets`.
     #[serde(borrow, default)]
     pub resource: Text<'a>,
 }
 
-/// Who asks.
+/// The user who sent the request to the API server.
 #[derive(Debug, Default, Deserialize)]
 pub struct UserInfo<'a> {
-    /// Such as `system:serviceaccount:kube-system:statefulset-controller`.
+    /// The user's name, such as `system:serviceaccount:kube-system:statefulset-controller`.
     #[serde(borrow, default)]
     pub username: Text<'a>,
 }
@@ -135,10 +138,10 @@ struct Review<'a> {
 }
 
 impl<'a> AdmissionRequest<'a> {
-    /// Reads the body of a call.
+    /// Reads the request from the HTTP body of a webhook call.
     ///
     /// # Errors
-    /// When no answer could be given to it: no JSON, another kind or version, no uid.
+    /// If the body is not JSON, has another kind or version, or has no request with a uid.
     pub fn read(body: &'a [u8]) -> Result<Self, EnvelopeError> {
         let text = std::str::from_utf8(body).map_err(|error| EnvelopeError::NotText(error.valid_up_to()))?;
         let review: Review<'a> = unquoted::from_str(text).map_err(EnvelopeError::NotReview)?;
@@ -153,18 +156,18 @@ impl<'a> AdmissionRequest<'a> {
         Ok(request)
     }
 
-    /// The object as a tree; nothing on DELETE.
+    /// Parses the received object; `None` on DELETE.
     ///
     /// # Errors
-    /// When it is nested deeper than 128 levels or holds a number that no JSON tree can hold.
+    /// If the object is nested deeper than 128 levels, or contains a number that a `Value` can't represent.
     pub fn parse_object(&self) -> Result<Option<Value>, EnvelopeError> {
         parse_tree("object", self.object)
     }
 
-    /// The stored object as a tree; nothing on CREATE.
+    /// Parses the stored object; `None` on CREATE.
     ///
     /// # Errors
-    /// As [`AdmissionRequest::parse_object`].
+    /// In the same cases as [`AdmissionRequest::parse_object`].
     pub fn parse_old_object(&self) -> Result<Option<Value>, EnvelopeError> {
         parse_tree("oldObject", self.old_object)
     }
@@ -175,7 +178,7 @@ fn parse_tree(field: &'static str, raw: Option<&RawValue>) -> Result<Option<Valu
     parse_object(raw.get()).map(Some).map_err(|error| EnvelopeError::BadObject { field, error })
 }
 
-/// An answer as the API server reads it.
+/// The AdmissionReview that is sent back to the API server.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct ReviewAnswer<'a> {
@@ -208,28 +211,29 @@ struct Status<'a> {
     message: &'a str,
 }
 
-/// Writes the answer to the review of this uid.
+/// Serializes a verdict as the response to the request with this `uid`.
 ///
-/// A denial is code 403 and reason `Forbidden`: with `Invalid` kubectl prints only the causes, with 409 advice on conflicts.
+/// A denial has code 403 and reason `Forbidden`. With reason `Invalid`, kubectl would print only the causes, and with
+/// code 409 it would print advice on conflicts.
 ///
 /// # Errors
-/// Never: all keys of a verdict are strings.
+/// Never fails in practice, because all map keys of a verdict are strings.
 pub fn write_verdict(uid: &str, verdict: &Verdict) -> Result<Vec<u8>, serde_json::Error> {
     let denial = verdict.denial.as_deref();
     write_response(uid, verdict, denial.map(|message| Status { code: 403, reason: "Forbidden", message }))
 }
 
-/// Writes a denial for an internal error (`onError: deny`).
+/// Serializes the denial that follows an internal error under `onError: deny`.
 ///
 /// # Errors
-/// Never: all keys are strings.
+/// Never fails in practice, because all map keys are strings.
 pub fn write_internal_error(uid: &str, message: &str) -> Result<Vec<u8>, serde_json::Error> {
     let status = Status { code: 500, reason: "InternalError", message };
     write_response(uid, &Verdict::default(), Some(status))
 }
 
 fn write_response(uid: &str, verdict: &Verdict, status: Option<Status<'_>>) -> Result<Vec<u8>, serde_json::Error> {
-    // A patch beside a denial, or a type without a patch, would turn the answer into "failed calling webhook".
+    // The API server reports "failed calling webhook" for a denial with a patch, or a `patchType` without a patch.
     let patch = match &status {
         None if !verdict.patch.is_empty() => Some(STANDARD.encode(serde_json::to_vec(&verdict.patch)?)),
         _ => None,
@@ -252,34 +256,37 @@ mod tests {
     use serde_json::json;
 
     #[track_caller]
-    fn refuses(body: &[u8], part: &str) {
+    fn assert_rejected(body: &[u8], expected: &str) {
         let error = AdmissionRequest::read(body).unwrap_err().to_string();
-        assert!(error.contains(part), "{error}");
+        assert!(error.contains(expected), "{error}");
         assert!(!error.contains('\n'), "{error:?}");
     }
 
-    fn answer(verdict: &Verdict) -> Value {
+    fn serialize_verdict(verdict: &Verdict) -> Value {
         serde_json::from_slice(&write_verdict("u-1", verdict).unwrap()).unwrap()
     }
 
     #[test]
-    fn refuses_what_is_no_review() {
-        refuses(b"", "EOF");
-        refuses(b"{", "EOF");
-        refuses(b"[]", "invalid type: sequence");
-        refuses(b"{\"kind\": \"\xff\"}", "offset 10");
-        refuses(br#"{"apiVersion":"admission.k8s.io/v1beta1","kind":"AdmissionReview"}"#, "v1beta1");
-        refuses(br#"{"apiVersion":"v1","kind":"Pod\n"}"#, "v1 Pod\\n");
-        refuses(br#"{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview"}"#, "no request");
-        refuses(br#"{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","request":{}}"#, "no request.uid");
-        refuses(
+    fn rejects_a_body_that_is_not_an_admission_review() {
+        assert_rejected(b"", "EOF");
+        assert_rejected(b"{", "EOF");
+        assert_rejected(b"[]", "invalid type: sequence");
+        assert_rejected(b"{\"kind\": \"\xff\"}", "offset 10");
+        assert_rejected(br#"{"apiVersion":"admission.k8s.io/v1beta1","kind":"AdmissionReview"}"#, "v1beta1");
+        assert_rejected(br#"{"apiVersion":"v1","kind":"Pod\n"}"#, "v1 Pod\\n");
+        assert_rejected(br#"{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview"}"#, "no request");
+        assert_rejected(
+            br#"{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","request":{}}"#,
+            "no request.uid",
+        );
+        assert_rejected(
             br#"{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","request":{"uid":7}}"#,
             "expected a string",
         );
     }
 
     #[test]
-    fn borrows_what_holds_no_escape() {
+    fn borrows_strings_without_escapes() {
         let body = br#"{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","request":{"uid":"a","name":"b\u0063","object":null}}"#;
         let request = AdmissionRequest::read(body).unwrap();
         assert!(matches!(request.uid.0, Cow::Borrowed("a")));
@@ -288,7 +295,7 @@ mod tests {
     }
 
     #[test]
-    fn refuses_nesting_without_overflowing() {
+    fn rejects_deep_nesting_without_a_stack_overflow() {
         let deep = "[".repeat(200_000) + &"]".repeat(200_000);
         let body = format!(
             r#"{{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","request":{{"uid":"a","object":{deep}}}}}"#
@@ -298,12 +305,12 @@ mod tests {
     }
 
     #[test]
-    fn names_a_patch_type_only_beside_a_patch() {
-        let allowed = answer(&Verdict::default());
+    fn sets_patch_type_only_with_a_patch() {
+        let allowed = serialize_verdict(&Verdict::default());
         assert_eq!(allowed["response"], json!({"uid": "u-1", "allowed": true}));
         let operation = json!({"op": "add", "path": "/metadata/labels", "value": {}});
         let patch = vec![serde_json::from_value(operation).unwrap()];
-        let patched = answer(&Verdict { patch, ..Verdict::default() });
+        let patched = serialize_verdict(&Verdict { patch, ..Verdict::default() });
         assert_eq!(patched["response"]["patchType"], "JSONPatch");
         let patch = STANDARD.decode(patched["response"]["patch"].as_str().unwrap()).unwrap();
         let patch: Value = serde_json::from_slice(&patch).unwrap();
@@ -311,9 +318,10 @@ mod tests {
     }
 
     #[test]
-    fn denies_as_forbidden() {
+    fn denial_has_status_403_forbidden() {
         let denial = Some("maxmemory-missing: no maxmemory".to_owned());
-        let denied = answer(&Verdict { denial, warnings: vec!["also this".to_owned()], ..Verdict::default() });
+        let denied =
+            serialize_verdict(&Verdict { denial, warnings: vec!["also this".to_owned()], ..Verdict::default() });
         let status = json!({"code": 403, "reason": "Forbidden", "message": "maxmemory-missing: no maxmemory"});
         assert_eq!(
             denied["response"],
@@ -322,7 +330,7 @@ mod tests {
     }
 
     #[test]
-    fn no_long_string_is_repeated() {
+    fn errors_do_not_quote_long_strings() {
         let long = "x".repeat(100_000);
         for field in ["uid", "name", "namespace", "operation", "kind", "resource", "userInfo", "dryRun"] {
             let mut review = serde_json::json!({"apiVersion": API_VERSION, "kind": KIND, "request": {"uid": "u"}});
