@@ -1,4 +1,4 @@
-//! The field manager of an update, with the fields that the API server has recorded for it.
+//! Reads the field manager of a request, and the fields that `managedFields` records for that manager.
 
 use serde::Deserialize;
 use serde_json::value::RawValue;
@@ -7,7 +7,7 @@ use crate::admission::envelope::AdmissionRequest;
 use crate::engine::Sender;
 use crate::kubernetes::{parse_object, tree_bytes};
 
-/// A larger body is not read a second time.
+/// The size of the largest body that is parsed a second time to find the field manager.
 const MAX_BODY: usize = 1 << 20;
 
 #[derive(Deserialize)]
@@ -52,7 +52,8 @@ struct Entry<'a> {
     fields_v1: &'a RawValue,
 }
 
-/// Reads the sender of a ConfigMap, or of an update to a marked object; `None` for any other request, and if it does not say.
+/// Reads the field manager of a request for a ConfigMap, or of an update to an object that has the mark. Returns `None`
+/// for any other request, for a body above `MAX_BODY_BYTES`, and if the request names no field manager.
 pub(crate) fn read_sender(request: &AdmissionRequest<'_>, body: &[u8]) -> Option<Sender> {
     let is_marked = || request.old_object.is_some_and(|stored| Sender::matters_to(stored.get()));
     if body.len() > MAX_BODY || !(&*request.kind.kind == "ConfigMap" || is_marked()) {
@@ -61,10 +62,10 @@ pub(crate) fn read_sender(request: &AdmissionRequest<'_>, body: &[u8]) -> Option
     let Request { options, object } = serde_json::from_slice::<Review>(body).ok()?.request;
     let mut sender = Sender { manager: options.field_manager, ..Sender::default() };
     let entries = object.metadata.managed_fields.iter();
-    let own: Vec<&Entry> =
+    let manager_entries: Vec<&Entry> =
         entries.filter(|entry| entry.manager == sender.manager && entry.subresource.is_none()).collect();
-    // With both an `Apply` and an `Update` entry, nothing says which of them this request is.
-    if let [entry] = own.as_slice()
+    // If the manager has both an `Apply` and an `Update` entry, it is unknown which entry belongs to this request.
+    if let [entry] = manager_entries.as_slice()
         && tree_bytes(entry.fields_v1.get()) <= Sender::MAX_TREE_BYTES
     {
         sender.is_apply = entry.operation == "Apply";

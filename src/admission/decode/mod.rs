@@ -1,4 +1,4 @@
-//! Readers for the fields of an AdmissionReview, which turn its raw text into a request for the engine.
+//! Decodes the raw JSON of an AdmissionReview into a request for the engine.
 
 pub(super) mod envelope_error;
 pub(super) mod field_manager;

@@ -1,4 +1,4 @@
-//! What of an object can be determined from its text without a tree: for objects whose tree would take too much.
+//! Reads a few fields from an object's JSON text, for objects that would take too much memory if fully parsed.
 
 use serde::Deserialize;
 use serde_json::value::RawValue;
@@ -6,7 +6,7 @@ use serde_json::value::RawValue;
 use super::unquoted;
 use crate::admission::envelope::AdmissionRequest;
 
-/// The parts of an object that say whether an update concerns its Pods.
+/// The fields of an object that show if an update affects the object's Pods.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 struct Outline<'a> {
@@ -31,19 +31,20 @@ struct Spec<'a> {
 }
 
 impl<'a> Outline<'a> {
-    /// An object of another shape has no such parts.
+    /// Reads the outline of an object. An object with an unexpected structure gives an empty outline.
     fn read(raw: &'a RawValue) -> Self {
         unquoted::from_str(raw.get()).unwrap_or_default()
     }
 }
 
-/// Whether an update is a step of its object's deletion.
+/// Returns true if the request updates an object that has a `deletionTimestamp`.
 pub(crate) fn is_deletion(request: &AdmissionRequest<'_>) -> bool {
     let updated = request.old_object.and(request.object);
     updated.is_some_and(|object| Outline::read(object).metadata.deletion_timestamp.is_some())
 }
 
-/// Whether an update leaves the Pod template as it is: the API server writes equal ones alike.
+/// Returns true if the request is an update that leaves the Pod template unchanged. Comparing the text is enough,
+/// because the API server serializes equal templates identically.
 pub(crate) fn leaves_pods_alone(request: &AdmissionRequest<'_>) -> bool {
     let (Some(new), Some(old)) = (request.object, request.old_object) else { return false };
     let (new, old) = (Outline::read(new), Outline::read(old));
@@ -54,7 +55,7 @@ pub(crate) fn leaves_pods_alone(request: &AdmissionRequest<'_>) -> bool {
 mod tests {
     use super::*;
 
-    fn leaves_alone(new: &str, old: &str) -> bool {
+    fn has_same_template(new: &str, old: &str) -> bool {
         let body = format!(
             r#"{{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","request":{{"uid":"a","object":{new},"oldObject":{old}}}}}"#
         );
@@ -62,12 +63,12 @@ mod tests {
     }
 
     #[test]
-    fn only_another_template_concerns_the_pods() {
+    fn detects_only_changes_to_the_pod_template() {
         let stored = r#"{"metadata":{"labels":{"a":"b"}},"spec":{"replicas":1,"template":{"spec":{}}}}"#;
-        assert!(leaves_alone(r#"{"metadata":{},"spec":{"template":{"spec":{}}}}"#, stored));
+        assert!(has_same_template(r#"{"metadata":{},"spec":{"template":{"spec":{}}}}"#, stored));
         let other = r#"{"metadata":{},"spec":{"template":{"spec":{"containers":[]}}}}"#;
-        assert!(!leaves_alone(other, stored));
-        assert!(!leaves_alone(other, "null"));
-        assert!(!leaves_alone(other, "7"), "of another shape");
+        assert!(!has_same_template(other, stored));
+        assert!(!has_same_template(other, "null"));
+        assert!(!has_same_template(other, "7"), "of another shape");
     }
 }

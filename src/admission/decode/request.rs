@@ -1,4 +1,4 @@
-//! From the fields of a review to a request for the engine.
+//! Converts an `AdmissionRequest` into the engine's `Request`.
 
 use std::sync::Arc;
 
@@ -10,9 +10,11 @@ use crate::cluster::AUDIT_MANAGER;
 use crate::engine::{Operation, Request};
 use crate::kubernetes::{self, Kind, KindRole, ObjectRef, is_being_deleted, json};
 
-/// Whether an object of the request may concern us. Checks its text, so most requests never get a tree.
+/// Returns true if the received or the stored object may concern Redis. This only searches the JSON text, so the
+/// objects of most requests are never parsed.
 pub(crate) fn may_concern_redis(request: &AdmissionRequest<'_>) -> bool {
-    let is_scale = request.sub_resource.as_deref() == Some("scale"); // It holds a number, and no word.
+    // A `Scale` has only a replica count, so a search for Redis keywords would miss it.
+    let is_scale = request.sub_resource.as_deref() == Some("scale");
     let objects = [request.object, request.old_object];
     let is_external =
         &*request.kind.kind == "Service" && request.object.is_some_and(|raw| kubernetes::may_be_external(raw.get()));
@@ -21,21 +23,23 @@ pub(crate) fn may_concern_redis(request: &AdmissionRequest<'_>) -> bool {
         || objects.into_iter().flatten().any(|raw| kubernetes::may_concern_server(raw.get().as_bytes()))
 }
 
-/// Whether a review has the field manager of `audit --server-dry-run` in its options. That tries one patch alone, and wants
-/// the verdict of a real request. Searching the text is enough: a false match only makes a dry run as strict as an apply.
+/// Returns true if the request has the field manager of `audit --server-dry-run` in its options. The audit tests a
+/// single patch, and needs the verdict that a real request would get. A text search is enough, because a false match
+/// only makes a dry run as strict as a real apply.
 pub(crate) fn is_from_audit(body: &[u8]) -> bool {
     memchr::memmem::find(body, format!(r#""fieldManager":"{AUDIT_MANAGER}""#).as_bytes()).is_some()
 }
 
-/// The request for the engine; nothing where it is certain to pass.
+/// Builds the request for the engine. Returns `None` if the request is always allowed: it is neither a create nor an
+/// update, has no object, or updates an object that is being deleted.
 ///
 /// # Errors
-/// When an object of the review can't be read.
+/// If the received or the stored object can't be parsed.
 pub(crate) fn read_request(request: &AdmissionRequest<'_>) -> Result<Option<Request>, EnvelopeError> {
     let Some(operation) = read_operation(request) else { return Ok(None) };
     let (Some(object), old) = (request.parse_object()?, request.parse_old_object()?) else { return Ok(None) };
-    let is_leaving = is_being_deleted(&object) || old.as_ref().is_some_and(is_being_deleted);
-    if operation == Operation::Update && is_leaving {
+    let is_terminating = is_being_deleted(&object) || old.as_ref().is_some_and(is_being_deleted);
+    if operation == Operation::Update && is_terminating {
         return Ok(None);
     }
     let name = match &*request.name {
@@ -53,9 +57,10 @@ pub(crate) fn read_request(request: &AdmissionRequest<'_>) -> Result<Option<Requ
     }))
 }
 
-/// A scale of a StatefulSet or a Deployment. It holds only a number: the object itself has to be looked up.
+/// A request to the `scale` subresource of a workload, such as a StatefulSet or a Deployment. The request has only a
+/// replica count, so the workload has to be looked up.
 pub(crate) struct Scale {
-    /// The object that is scaled.
+    /// The workload that is scaled.
     pub(crate) target: ObjectRef,
     operation: Operation,
     replicas: i64,
@@ -63,10 +68,10 @@ pub(crate) struct Scale {
 }
 
 impl Scale {
-    /// The scale of a review; nothing where it is of another kind of object.
+    /// Reads a request to the `scale` subresource; `None` if the target is not a known kind of scalable workload.
     ///
     /// # Errors
-    /// When the object of the review can't be read.
+    /// If the received object can't be parsed.
     pub(crate) fn read(request: &AdmissionRequest<'_>) -> Result<Option<Self>, EnvelopeError> {
         let resource = (&*request.resource.group, &*request.resource.resource);
         let mut scalable = Kind::all().iter().filter(|kind| kind.scales && kind.role == KindRole::Workload);
@@ -79,12 +84,13 @@ impl Scale {
         Ok(Some(Self {
             target: ObjectRef::new(&version, kind.name, &request.namespace, &request.name),
             operation,
-            replicas: json::at(&scale, "/spec/replicas").and_then(Value::as_i64).unwrap_or(0), // `spec: {}` is zero.
+            // A `Scale` with `spec: {}` means zero replicas.
+            replicas: json::at(&scale, "/spec/replicas").and_then(Value::as_i64).unwrap_or(0),
             user: request.user_info.username.to_string(),
         }))
     }
 
-    /// The request behind the scale: the stored object, with the number of replicas that is wanted.
+    /// Returns the equivalent request for the workload: the `stored` object with the requested replica count.
     pub(crate) fn into_request(self, stored: Arc<Value>) -> Request {
         let mut object = (*stored).clone();
         if let Some(spec) = object.get_mut("spec").and_then(Value::as_object_mut) {
@@ -101,8 +107,8 @@ impl Scale {
     }
 }
 
-/// Whether a request gives its object, or the Service of that, a name that no object can have. Mutating webhooks are asked before that is
-/// checked, and every finding holds the name.
+/// Returns true if the object's name or its `spec.serviceName` is far longer than Kubernetes allows. The API server
+/// calls mutating webhooks before it validates names, and every finding contains a copy of the name.
 pub(crate) fn has_long_name(request: &Request) -> bool {
     const MAX_BYTES: usize = 1024;
     let objects = [Some(&request.object), request.old.as_ref()].into_iter().flatten();

@@ -1,5 +1,7 @@
-//! Structs and booleans that are read without an error that quotes the input. Where serde finds a string instead, its error holds
-//! all of it, escaped: one body of 16 MB took the process to 279 MiB.
+//! Deserializes structs and booleans with errors that never quote the input.
+//!
+//! If serde finds a string in place of such a value, its default error contains the whole string, escaped. With that
+//! error, a single body of 16 MB raised the memory of the process to 279 MiB.
 
 use std::fmt;
 use std::marker::PhantomData;
@@ -8,21 +10,23 @@ use serde::de::value::{BoolDeserializer, MapAccessDeserializer};
 use serde::de::{Error, MapAccess, Unexpected, Visitor};
 use serde::{Deserialize, Deserializer};
 
-/// Reads a whole JSON text as a struct.
+/// Deserializes a whole JSON document into a struct.
 pub(crate) fn from_str<'de, T: Deserialize<'de> + Default>(text: &'de str) -> serde_json::Result<T> {
     let mut deserializer = serde_json::Deserializer::from_str(text);
-    let read = or_default(&mut deserializer)?;
-    deserializer.end().map(|()| read)
+    let value = or_default(&mut deserializer)?;
+    deserializer.end().map(|()| value)
 }
 
-/// Reads a field; `null` is its default.
-pub(crate) fn or_default<'de, T: Deserialize<'de> + Default, D: Deserializer<'de>>(field: D) -> Result<T, D::Error> {
-    optional(field).map(Option::unwrap_or_default)
+/// Deserializes a struct or boolean field, and returns `T::default()` for `null`.
+pub(crate) fn or_default<'de, T: Deserialize<'de> + Default, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<T, D::Error> {
+    optional(deserializer).map(Option::unwrap_or_default)
 }
 
-/// Reads a field that may be `null`.
-pub(crate) fn optional<'de, T: Deserialize<'de>, D: Deserializer<'de>>(field: D) -> Result<Option<T>, D::Error> {
-    field.deserialize_any(NoString(PhantomData))
+/// Deserializes a struct or boolean field, and returns `None` for `null`.
+pub(crate) fn optional<'de, T: Deserialize<'de>, D: Deserializer<'de>>(deserializer: D) -> Result<Option<T>, D::Error> {
+    deserializer.deserialize_any(NoString(PhantomData))
 }
 
 struct NoString<T>(PhantomData<T>);
