@@ -1,4 +1,4 @@
-//! One call on its way to a verdict, within what it may take of memory, processors and the API server.
+//! Computes the verdict for one webhook call, within the limits on memory, CPU time and API server requests.
 
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -28,29 +28,30 @@ use crate::engine::{Answer, Hook, Progress, Request, Resolution, Sender, Verdict
 use crate::kubernetes::{Kind, KindRole, Lookup, Lookups, Seen, Snapshot, json};
 use crate::policy::Policies;
 
-/// The most look-ups in one round, so that one workload can't cause thousands of API requests.
+/// The maximum number of look-ups in one round, so that one workload can't cause thousands of API requests.
 const MAX_LOOKUPS: usize = 200;
-/// Those of one review that are under way together: what they find is in memory before it is counted.
+/// The maximum number of concurrent look-ups of one review. The limit is low because a result is already in memory
+/// before it is counted against the memory budget.
 const AT_ONCE: usize = 8;
 const TOO_MANY: &str = "a workload that names fewer objects";
 
-/// What all calls share.
+/// The state that all webhook calls share.
 pub(crate) struct Resources {
     pub(crate) metrics: Arc<Metrics>,
     pub(crate) compute_pool: ComputePool,
-    /// Unset if no Events are written.
+    /// The queue for Kubernetes Events; unset if the webhook writes no Events.
     pub(crate) events: OnceLock<EventQueue>,
     lookups: Arc<dyn Lookups>,
     handover: LookupHandover,
     queues: NamespaceQueues,
     memory: MemoryBudget,
     cache: WorkloadCache,
-    /// Unset if reviews list the workloads.
+    /// The index of workloads. If it is unset, each review lists the workloads from the API server.
     pub(crate) index: OnceLock<Arc<WorkloadIndex>>,
 }
 
 impl Resources {
-    /// All reviews together take `memory_budget` bytes at most.
+    /// Creates the shared state. All concurrent reviews together use at most `memory_budget` bytes.
     pub(crate) fn new(lookups: Arc<dyn Lookups>, metrics: Arc<Metrics>, memory_budget: usize) -> Self {
         Self {
             metrics,
@@ -66,38 +67,39 @@ impl Resources {
     }
 }
 
-/// One call under way.
+/// A webhook call that is being answered.
 pub(crate) struct Call<'a> {
     pub(crate) resources: &'a Resources,
     pub(crate) hook: Hook,
     pub(crate) request: &'a AdmissionRequest<'a>,
     pub(crate) body_bytes: usize,
-    /// Whether it is a dry run that other objects may be a part of.
+    /// True for a dry run that may belong to an apply of several objects. False for the dry runs of the audit.
     pub(crate) is_dry_run_of_apply: bool,
     pub(crate) sender: Option<&'a Arc<Sender>>,
     pub(crate) deadline: Instant,
-    /// From its start to the deadline.
+    /// The time from the start of the call to `deadline`.
     pub(crate) timeout: Duration,
     pub(crate) policies: Policies,
     pub(crate) budget: EndingBudget,
 }
 
 impl Call<'_> {
-    /// The verdict; nothing where there was nothing to decide.
+    /// Computes the verdict; `None` if the request is allowed without running the engine.
     pub(crate) async fn verdict(&self) -> Result<Option<VerdictWithPreview>, NoVerdict> {
         let Self { request, resources, .. } = *self;
         let is_policy = is_policy_object(request);
         if is_policy && let Some(verdict) = decide_unparsed(self.hook, request) {
             return Ok(Some(verdict.into()));
         }
-        let bytes = self.parse(|| (is_policy || may_concern_redis(request)).then(|| review_bytes(request))).await;
-        let Some(bytes) = bytes else { return Ok(None) };
-        if !resources.memory.holds(bytes) {
+        let memory_bytes =
+            self.parse(|| (is_policy || may_concern_redis(request)).then(|| review_bytes(request))).await;
+        let Some(memory_bytes) = memory_bytes else { return Ok(None) };
+        if !resources.memory.holds(memory_bytes) {
             return Err(NoRoom::Ever.into());
         }
-        let _place = resources.queues.enter(&request.namespace, self.body_bytes).ok_or(Unanswered::Busy)?;
-        // No tree is built before this, whatever the kind of the object.
-        let claim = resources.memory.claim(&request.namespace, bytes, self.deadline).await?;
+        let _queue_permit = resources.queues.enter(&request.namespace, self.body_bytes).ok_or(Unanswered::Busy)?;
+        // The memory is reserved before any object is parsed, whatever its kind.
+        let claim = resources.memory.claim(&request.namespace, memory_bytes, self.deadline).await?;
         if is_policy {
             return Ok(Some(self.review_policy_object().await?.into()));
         }
@@ -111,14 +113,14 @@ impl Call<'_> {
         self.decide(request).await.map(Some)
     }
 
-    /// The answer where there is no verdict.
+    /// Serializes the response that `onError` or `onBudget` prescribes for a call without a verdict.
     pub(crate) async fn answer_unchecked(&self, error: &NoVerdict) -> Result<Vec<u8>, serde_json::Error> {
         let Self { hook, request, resources, .. } = *self;
         let fallback = Fallback { hook, request, policies: &self.policies, memory: &resources.memory };
         self.parse(|| fallback.answer(error)).await
     }
 
-    /// The verdict on a `RedisPolicy` or `RedisPolicyException`.
+    /// Returns the verdict on a `RedisPolicy` or a `RedisPolicyException`.
     async fn review_policy_object(&self) -> Result<Verdict, NoVerdict> {
         let Some(object) = self.parse(|| read_changed_policy(self.request)).await? else {
             return Ok(Verdict::default());
@@ -130,23 +132,25 @@ impl Call<'_> {
         self.compute(move || policies.review(&object)).await.map(policy_review_verdict)
     }
 
-    /// The verdict on a scale. Its `claim` is exchanged for that of the workload, which may be far larger.
+    /// Returns the verdict on a request to the `scale` subresource. The memory `claim` for the `Scale` object is
+    /// replaced by a claim for the workload, which may be far larger.
     async fn review_scale(&self, claim: Claim) -> Result<Option<VerdictWithPreview>, NoVerdict> {
         if self.hook == Hook::Mutate {
-            return Ok(None); // A scale is never patched.
+            return Ok(None); // The webhook never patches a `Scale`.
         }
         let Some(scale) = self.parse(|| Scale::read(self.request)).await? else { return Ok(None) };
         let target = vec![Lookup::Object(scale.target.clone())];
         let answers = self.look_up(&self.resources.lookups, target, "", &mut self.begin_lookups()).await;
         let Some(stored) = answers.into_iter().find_map(|(_, seen)| seen.found()?.pop()) else { return Ok(None) };
         drop(claim);
-        let bytes = json::size(&stored).saturating_mul(TREES_PER_OBJECT);
-        // It does not wait: the tree is there, and nobody would count it meanwhile.
-        let _claim = self.resources.memory.try_claim(&self.request.namespace, bytes)?;
+        let memory_bytes = json::size(&stored).saturating_mul(TREES_PER_OBJECT);
+        // `try_claim` does not wait, because the workload is already in memory and would be uncounted during the wait.
+        let _claim = self.resources.memory.try_claim(&self.request.namespace, memory_bytes)?;
         self.decide(scale.into_request(stored)).await.map(Some)
     }
 
-    /// Decides a request. A validation takes over the look-ups of the mutation before it.
+    /// Runs the engine on a request, and adds the `enforce` preview if needed. The validating webhook reuses the
+    /// look-up results of the mutating webhook for the same request.
     async fn decide(&self, request: Request) -> Result<VerdictWithPreview, NoVerdict> {
         let is_dry_run = self.request.dry_run.unwrap_or(false);
         let key = RequestKey::new(&request, is_dry_run);
@@ -155,16 +159,18 @@ impl Call<'_> {
             (Hook::Validate, Some(key)) => handover.take(key, Instant::now()).unwrap_or_default(),
             _ => Snapshot::new(),
         };
-        let mut found = self.begin_lookups();
-        let (mut answer, mut seen) = self.resolve(self.hook, request.clone(), seen, &mut found).await?;
+        let mut lookup_memory = self.begin_lookups();
+        let (mut answer, mut seen) = self.resolve(self.hook, request.clone(), seen, &mut lookup_memory).await?;
         if answer.verdict.denial.is_some()
             && self.resources.index.get().is_some()
             && forget_indexed(&mut seen, &request)
         {
-            // The index may have missed an object that lifts the denial, so only lists can prove it.
+            // The index may have missed an object that lifts the denial, so the engine runs again on lists from the API
+            // server.
             let call = Call { policies: self.policies.clone(), budget: EndingBudget::default(), ..*self };
-            let lists = &self.resources.lookups;
-            (answer, seen) = call.resolve_with(lists, self.hook, request.clone(), seen, &mut found).await?;
+            let direct_lookups = &self.resources.lookups;
+            (answer, seen) =
+                call.resolve_with(direct_lookups, self.hook, request.clone(), seen, &mut lookup_memory).await?;
         }
         if self.hook == Hook::Validate && !is_dry_run {
             self.parse(|| self.announce(&request, &answer)).await;
@@ -179,16 +185,19 @@ impl Call<'_> {
             && Preview::is_wanted(&request, &verdict)
             && let Some(policies) = self.policies.to_preview(&self.request.namespace)
         {
-            // Its own deadline and budget: whatever becomes of the preview, the verdict is sent in time.
+            // The preview gets its own deadline and budget, so that the verdict is sent in time even if the preview
+            // fails.
             let timeout = (self.timeout / 3).min(self.lookup_deadline().saturating_duration_since(Instant::now()));
             let (deadline, budget) = (Instant::now() + timeout, EndingBudget::default());
             let call = Call { deadline, timeout, policies, budget, ..*self };
-            preview = Some(call.ask_both_hooks(request, seen, &mut found).await.unwrap_or_else(|_| Preview::failed()));
+            preview = Some(
+                call.ask_both_hooks(request, seen, &mut lookup_memory).await.unwrap_or_else(|_| Preview::failed()),
+            );
         }
         Ok(VerdictWithPreview { verdict, preview })
     }
 
-    /// Tells the Events and the index of a request that may be stored.
+    /// Queues the Kubernetes Events for a request that is not a dry run, and adds an allowed object to the index.
     fn announce(&self, request: &Request, answer: &Answer) {
         if let Some(events) = self.resources.events.get() {
             events.offer(request, answer);
@@ -203,35 +212,36 @@ impl Call<'_> {
         &self,
         mut request: Request,
         seen: Snapshot,
-        found: &mut LookupMemory<'_>,
+        lookup_memory: &mut LookupMemory<'_>,
     ) -> Result<Preview, NoVerdict> {
         let (Answer { verdict: mutated, .. }, seen) = match request.subresource {
-            None => self.resolve(Hook::Mutate, request.clone(), seen, found).await?,
+            None => self.resolve(Hook::Mutate, request.clone(), seen, lookup_memory).await?,
             Some(_) => (Answer::default(), seen),
         };
         if !mutated.patch.is_empty() {
             let (mut object, patch) = (request.object, mutated.patch.clone());
-            let patching = move || json_patch::patch(Arc::make_mut(&mut object), &patch).map(|()| object);
-            let Ok(patched) = self.compute(patching).await? else { return Ok(Preview::failed()) };
+            let apply_patch = move || json_patch::patch(Arc::make_mut(&mut object), &patch).map(|()| object);
+            let Ok(patched) = self.compute(apply_patch).await? else { return Ok(Preview::failed()) };
             request.object = patched;
         }
-        let (validated, _) = self.resolve(Hook::Validate, request, seen, found).await?;
+        let (validated, _) = self.resolve(Hook::Validate, request, seen, lookup_memory).await?;
         Ok(Preview::new(&mutated, &validated.verdict))
     }
 
-    /// Looks up what the engine asks for, and returns its verdict with all look-ups.
+    /// Runs the engine, and performs the look-ups that it asks for, through the workload index if there is one. Returns
+    /// the answer and all look-up results.
     async fn resolve(
         &self,
         hook: Hook,
         request: Request,
         seen: Snapshot,
-        found: &mut LookupMemory<'_>,
+        lookup_memory: &mut LookupMemory<'_>,
     ) -> Result<(Answer, Snapshot), NoVerdict> {
         let mut lookups = Arc::clone(&self.resources.lookups);
         if let Some(index) = self.resources.index.get() {
             lookups = Arc::new(IndexedLookups::new(Arc::clone(index), lookups, Arc::clone(&request.object)));
         }
-        self.resolve_with(&lookups, hook, request, seen, found).await
+        self.resolve_with(&lookups, hook, request, seen, lookup_memory).await
     }
 
     async fn resolve_with(
@@ -240,27 +250,29 @@ impl Call<'_> {
         hook: Hook,
         request: Request,
         mut seen: Snapshot,
-        found: &mut LookupMemory<'_>,
+        lookup_memory: &mut LookupMemory<'_>,
     ) -> Result<(Answer, Snapshot), NoVerdict> {
         seen.draw_on(self.budget.share());
-        let naming = name_in_workloads(&request).to_owned();
+        let name_filter = name_in_workloads(&request).to_owned();
         let mut resolution = Resolution::new(self.policies.clone(), hook, request, seen)
             .with_cache(self.resources.cache.clone())
             .with_sender(self.sender.cloned())
             .with_dry_run(self.is_dry_run_of_apply);
-        let mut looking_up = Duration::ZERO;
+        let mut time_in_lookups = Duration::ZERO;
         loop {
-            let (step, advanced) = self.compute(move || (resolution.progress(), resolution)).await?;
+            let (progress, advanced) = self.compute(move || (resolution.progress(), resolution)).await?;
             resolution = advanced;
-            match step {
+            match progress {
                 Progress::LookUp(lookups) => {
-                    let began = Instant::now();
-                    for (lookup, seen) in self.look_up(source, lookups, &naming, found).await {
+                    let started_at = Instant::now();
+                    for (lookup, seen) in self.look_up(source, lookups, &name_filter, lookup_memory).await {
                         resolution.record(lookup, seen);
                     }
-                    looking_up += began.elapsed();
-                    // What is unknown is not denied. A slow API server may lead to that, a flood of the sender's own may not.
-                    if Instant::now() >= self.lookup_deadline() && looking_up < self.timeout / 2 {
+                    time_in_lookups += started_at.elapsed();
+                    // Late look-ups leave facts unknown, and an unknown fact never causes a denial. That is acceptable
+                    // if the API server was slow. If most of the time went elsewhere, the client must retry, so that it
+                    // can't avoid a denial by flooding the webhook.
+                    if Instant::now() >= self.lookup_deadline() && time_in_lookups < self.timeout / 2 {
                         return Err(Unanswered::Busy.into());
                     }
                 }
@@ -269,7 +281,7 @@ impl Call<'_> {
         }
     }
 
-    /// Runs something that goes over the text of the body.
+    /// Runs a closure that scans the request body, so that a large body does not block other connections.
     async fn parse<T>(&self, parse: impl FnOnce() -> T) -> T {
         self.resources.compute_pool.parse(self.body_bytes, parse).await
     }
@@ -286,7 +298,8 @@ impl Call<'_> {
         result
     }
 
-    /// Look-ups end early, so that there is time to decide without them.
+    /// Returns the deadline for look-ups. It is before the call's deadline, to leave time to decide without their
+    /// results.
     fn lookup_deadline(&self) -> Instant {
         self.deadline - self.timeout / 6
     }
@@ -295,35 +308,38 @@ impl Call<'_> {
         LookupMemory::new(&self.resources.memory, &self.request.namespace)
     }
 
-    /// Looks them up at once. What has no answer in time is unknown, and so is what a workload names beside too many.
-    /// Of workloads only those are needed that hold the name `naming`.
+    /// Performs the `wanted` look-ups concurrently. A result is unknown if it arrives too late, or if the look-up is
+    /// beyond `MAX_LOOKUPS_PER_ROUND`. A list of workloads may omit the items that don't mention `name_filter`.
     async fn look_up(
         &self,
         source: &Arc<dyn Lookups>,
         mut wanted: Vec<Lookup>,
-        naming: &str,
-        found: &mut LookupMemory<'_>,
+        name_filter: &str,
+        lookup_memory: &mut LookupMemory<'_>,
     ) -> Vec<(Lookup, Seen<Vec<Arc<Value>>>)> {
-        let mut flights = JoinSet::new();
+        let mut running_lookups = JoinSet::new();
         let mut answers = Vec::with_capacity(wanted.len());
-        // A workload may name any number of ConfigMaps: they must not hide its Pods and claims.
+        // ConfigMaps go last. A workload can refer to any number of them, and they must not push the look-ups of its
+        // Pods and volume claims over the limit.
         wanted.sort_by_key(|lookup| lookup.kind().is_some_and(|kind| kind.role == KindRole::Configuration));
-        let too_many = wanted.split_off(wanted.len().min(MAX_LOOKUPS));
-        answers.extend(too_many.into_iter().map(|lookup| (lookup, Seen::Unknown(TOO_MANY.to_owned()))));
-        let mut waiting = wanted.iter();
+        let excess_lookups = wanted.split_off(wanted.len().min(MAX_LOOKUPS));
+        answers.extend(excess_lookups.into_iter().map(|lookup| (lookup, Seen::Unknown(TOO_MANY.to_owned()))));
+        let mut unstarted = wanted.iter();
         loop {
-            for lookup in waiting.by_ref().take(AT_ONCE - flights.len()) {
-                let (lookups, lookup, naming) = (Arc::clone(source), lookup.clone(), naming.to_owned());
-                flights.spawn(async move {
-                    let seen = lookups.look_naming(lookup.clone(), &naming).await;
+            for lookup in unstarted.by_ref().take(AT_ONCE - running_lookups.len()) {
+                let (lookups, lookup, name_filter) = (Arc::clone(source), lookup.clone(), name_filter.to_owned());
+                running_lookups.spawn(async move {
+                    let seen = lookups.look_naming(lookup.clone(), &name_filter).await;
                     (lookup, seen)
                 });
             }
-            let Ok(Some(landed)) = timeout_at(self.lookup_deadline(), flights.join_next()).await else { break };
-            let Ok((lookup, mut seen)) = landed else { continue };
-            // All reviews share the nodes of the watch.
+            let Ok(Some(finished)) = timeout_at(self.lookup_deadline(), running_lookups.join_next()).await else {
+                break;
+            };
+            let Ok((lookup, mut seen)) = finished else { continue };
+            // Nodes come from a watch that all reviews share, so they don't count against the memory of this review.
             if lookup.kind() != Some(&Kind::NODE) {
-                seen = found.keep(seen);
+                seen = lookup_memory.keep(seen);
             }
             self.resources.metrics.count_lookup(match &seen {
                 Seen::Found(_) => "found",
@@ -348,12 +364,12 @@ mod tests {
     use super::*;
     use crate::kubernetes::MemoryLookups;
 
-    fn resources() -> Resources {
+    fn test_resources() -> Resources {
         Resources::new(Arc::new(MemoryLookups::default()), Arc::new(Metrics::new()), 1 << 20)
     }
 
-    /// A validation that has a minute left.
-    fn call<'a>(resources: &'a Resources, request: &'a AdmissionRequest<'a>) -> Call<'a> {
+    /// Returns a call of the validating webhook whose deadline is a minute away.
+    fn validation_call<'a>(resources: &'a Resources, request: &'a AdmissionRequest<'a>) -> Call<'a> {
         Call {
             resources,
             hook: Hook::Validate,
@@ -369,13 +385,13 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn panics_and_computations_without_end_are_counted() {
-        let (resources, request) = (resources(), serde_json::from_str("{}").unwrap());
-        let call = call(&resources, &request);
+    async fn counts_panics_and_timeouts_in_the_metrics() {
+        let (resources, request) = (test_resources(), serde_json::from_str("{}").unwrap());
+        let call = validation_call(&resources, &request);
         assert!(matches!(call.compute(|| panic!("an error in a rule")).await, Err::<(), _>(NoVerdict::Panic)));
-        let (release, held) = std::sync::mpsc::channel::<()>();
-        let hurried = Call { deadline: Instant::now() + Duration::from_millis(10), ..call };
-        let computed = hurried.compute(move || held.recv()).await;
+        let (release, release_receiver) = std::sync::mpsc::channel::<()>();
+        let short_call = Call { deadline: Instant::now() + Duration::from_millis(10), ..call };
+        let computed = short_call.compute(move || release_receiver.recv()).await;
         assert!(matches!(computed, Err(NoVerdict::Unanswered(_) | NoVerdict::OverBudget(_))));
         release.send(()).unwrap();
         let metrics = resources.metrics.render();
@@ -383,7 +399,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_waited_until_no_time_is_left_for_look_ups_is_asked_to_retry() {
+    async fn answers_busy_if_queueing_used_up_the_time_for_look_ups() {
         let request = r#"{
             "kind": {"group": "apps", "version": "v1", "kind": "StatefulSet"}, "namespace": "shop", "operation": "CREATE",
             "object": {
@@ -391,9 +407,9 @@ mod tests {
                 "spec": {"template": {"spec": {"containers": [{"name": "a", "image": "redis:7"}]}}}
             }
         }"#;
-        let (resources, request) = (resources(), serde_json::from_str(request).unwrap());
-        assert!(matches!(call(&resources, &request).verdict().await, Ok(Some(_))));
-        let waited = Call { timeout: Duration::from_mins(7), ..call(&resources, &request) };
-        assert!(matches!(waited.verdict().await, Err(NoVerdict::Unanswered(Unanswered::Busy))));
+        let (resources, request) = (test_resources(), serde_json::from_str(request).unwrap());
+        assert!(matches!(validation_call(&resources, &request).verdict().await, Ok(Some(_))));
+        let late_call = Call { timeout: Duration::from_mins(7), ..validation_call(&resources, &request) };
+        assert!(matches!(late_call.verdict().await, Err(NoVerdict::Unanswered(Unanswered::Busy))));
     }
 }

@@ -1,4 +1,4 @@
-//! The answer to a request that could not be checked: what `onError` and `onBudget` say.
+//! Answers a request that could not be checked, according to the policy's `onError` and `onBudget`.
 
 use serde_json::value::RawValue;
 
@@ -11,10 +11,11 @@ use crate::engine::{Hook, Verdict};
 use crate::kubernetes::tree_bytes;
 use crate::policy::{OnBudget, OnError, Policies};
 
-/// A review holds an object as received, as it would be patched, and what was understood of it: measured, as much as this many
-/// trees.
+/// The measured memory of a review, as a multiple of the size of the parsed object. A review keeps the received object,
+/// the patched object and the model.
 pub(crate) const TREES_PER_OBJECT: usize = 12;
-/// A policy is never patched, and has no model.
+/// The memory of a policy's review, as a multiple of the size of the parsed policy. The factor is lower than for other
+/// objects, because a policy is never patched and has no model.
 const TREES_PER_POLICY: usize = 3;
 
 /// A request that could not be checked.
@@ -25,15 +26,16 @@ pub(crate) struct Fallback<'a> {
     pub(crate) memory: &'a MemoryBudget,
 }
 
-/// The bytes that a review takes for the trees of its objects.
+/// Estimates the bytes of memory that a review needs for the received and the stored object.
 pub(crate) fn review_bytes(request: &AdmissionRequest<'_>) -> usize {
     let objects = [request.object, request.old_object].into_iter().flatten();
-    let trees = if is_policy_object(request) { TREES_PER_POLICY } else { TREES_PER_OBJECT };
-    objects.map(|raw| tree_bytes(raw.get())).sum::<usize>().saturating_mul(trees)
+    let factor = if is_policy_object(request) { TREES_PER_POLICY } else { TREES_PER_OBJECT };
+    objects.map(|raw| tree_bytes(raw.get())).sum::<usize>().saturating_mul(factor)
 }
 
 impl Fallback<'_> {
-    /// Mutation never denies: validation catches what it skipped.
+    /// Serializes the response for a request without a verdict. The mutating webhook always allows such a request,
+    /// because the validating webhook runs afterwards and can still deny it.
     pub(crate) fn answer(&self, error: &NoVerdict) -> Result<Vec<u8>, serde_json::Error> {
         let uid = &self.request.uid;
         let is_denied = match error {
@@ -53,8 +55,11 @@ impl Fallback<'_> {
         }
     }
 
-    /// Whether an object that takes too much is refused. Who can't help it is not: what is stored takes too much as well, or
-    /// the Pods stay as they are. But no object grows into one that is never checked again.
+    /// Returns true if a request that exceeds the budget must be denied under `onBudget: deny`.
+    ///
+    /// A request that is not at fault is allowed: the stored object is already too large, the object is being deleted,
+    /// or the Pod template is unchanged. The last case requires that the received object fits the budget, so that an
+    /// object can't grow to a size at which it is never checked again.
     fn is_denied_over_budget(&self) -> bool {
         self.policies.on_budget(&self.request.namespace) == OnBudget::Deny
             && self.fits_alone(self.request.old_object)
@@ -74,8 +79,8 @@ mod tests {
     use super::*;
     use crate::admission::review::no_verdict::Spent;
 
-    /// The response where there is no verdict for this reason.
-    fn answer(error: &NoVerdict, spec: &str, hook: Hook, body: &str) -> Value {
+    /// Returns the response of `hook` to a request that failed with `error`, under a policy with `spec`.
+    fn fallback_response(error: &NoVerdict, spec: &str, hook: Hook, body: &str) -> Value {
         let policy =
             format!("apiVersion: plimsoll.dev/v1alpha1\nkind: RedisPolicy\nmetadata: {{name: mine}}\nspec: {spec}\n");
         let policies = Policies::parse(&[("mine.yaml".to_owned(), policy)]).unwrap();
@@ -85,8 +90,8 @@ mod tests {
         serde_json::from_slice::<Value>(&unchecked.answer(error).unwrap()).unwrap()["response"].clone()
     }
 
-    /// A review of an object, and of what is stored.
-    fn body(object: &str, old: &str) -> String {
+    /// Returns the AdmissionReview of an update from `old` to `object`.
+    fn update_body(object: &str, old: &str) -> String {
         let head =
             r#"{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","request":{"uid":"u-1","namespace":"shop""#;
         format!(r#"{head},"operation":"UPDATE","object":{object},"oldObject":{old}}}}}"#)
@@ -94,7 +99,7 @@ mod tests {
 
     #[test]
     fn an_internal_error_follows_on_error_and_never_denies_at_mutation() {
-        let after_panic = |policy, hook| answer(&NoVerdict::Panic, policy, hook, &body("{}", "null"));
+        let after_panic = |policy, hook| fallback_response(&NoVerdict::Panic, policy, hook, &update_body("{}", "null"));
         let allowed = after_panic("{onError: allow}", Hook::Validate);
         assert_eq!(allowed["allowed"], true);
         assert!(allowed["warnings"][0].as_str().unwrap().contains("was not checked"), "{allowed}");
@@ -104,9 +109,10 @@ mod tests {
     }
 
     #[test]
-    fn who_takes_too_much_is_denied_only_for_what_he_changed() {
+    fn denies_an_over_budget_request_only_if_its_change_is_at_fault() {
         let denies = |policy, hook, object: &str, old: &str| {
-            let answer = answer(&NoVerdict::OverBudget(Spent::Memory), policy, hook, &body(object, old));
+            let answer =
+                fallback_response(&NoVerdict::OverBudget(Spent::Memory), policy, hook, &update_body(object, old));
             answer["allowed"] == false && answer["status"]["code"] == 403
         };
         let (small, other) = (r#"{"spec":{"template":{}}}"#, r#"{"spec":{"template":{"spec":{}}}}"#);

@@ -1,8 +1,8 @@
-//! What a /mutate saw serves the /validate of the same request, which follows within milliseconds: nothing is looked up
-//! twice for one create.
+//! Passes the look-up results of the mutating webhook to the validating webhook, which gets the same request within
+//! milliseconds. A create then needs each look-up only once.
 //!
-//! It is a hand-over and no cache: what was kept is taken once, by the same request of the same user, and lasts three
-//! seconds at most. A /validate that comes to another replica, or late, looks up for itself.
+//! This is not a cache: an entry can be taken only once, by the same request of the same user, and expires after three
+//! seconds. A validation that reaches another replica, or comes too late, does its own look-ups.
 
 use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -14,31 +14,32 @@ use tokio::time::Instant;
 use crate::engine::{Operation, Request};
 use crate::kubernetes::{Kind, Lookup, ObjectRef, Snapshot, json};
 
-/// Other webhooks run between the two hooks; a hand-over expires after this time.
+/// The time after which an entry expires. It allows for other webhooks that run between mutation and validation.
 const MAX_AGE: Duration = Duration::from_secs(3);
-/// Requests under way at once. More of them look up twice.
+/// The maximum number of entries. Beyond it, the oldest entry is evicted, and that request repeats its look-ups.
 const MAX_ENTRIES: usize = 256;
-/// Bytes of what is kept, all together.
+/// The maximum size of all entries together.
 const MAX_BYTES: usize = 4 << 20;
-/// Bytes of what is kept of one request: counting more would cost more than it saves.
+/// The maximum size of one entry. Measuring a larger entry would cost more than reusing it saves.
 const MAX_ENTRY_BYTES: usize = 1 << 20;
-/// Bytes of a name and a version together: no API server stores longer ones.
+/// The maximum length of the name and the `resourceVersion` together. No API server stores longer values.
 const MAX_KEY_BYTES: usize = 512;
 
-/// One request, at whichever hook.
+/// The identity of a request, which is equal at the mutating and the validating webhook.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) struct RequestKey {
     is_create: bool,
     target: ObjectRef,
     user: String,
     is_dry_run: bool,
-    /// The `resourceVersion` of the stored object; empty where there is none.
+    /// The `resourceVersion` of the stored object; empty on a create.
     old_version: String,
 }
 
 impl RequestKey {
-    /// The key of a request; nothing where another could have the same: a name is made from `generateName` after /mutate,
-    /// and the same user may change a scale at the same moment.
+    /// Returns the key of a request; `None` if the key would be too long, or if another request could have the same
+    /// key. The latter applies to `generateName`, because the name is generated after mutation, and to subresources,
+    /// because one user may send several scale requests at once.
     pub(crate) fn new(request: &Request, is_dry_run: bool) -> Option<Self> {
         let is_named = !read_text(&request.object, "/metadata/name").is_empty();
         let is_generated = !read_text(&request.object, "/metadata/generateName").is_empty();
@@ -57,11 +58,11 @@ impl RequestKey {
     }
 }
 
-fn read_text<'a>(object: &'a Value, at: &str) -> &'a str {
-    json::at(object, at).and_then(Value::as_str).unwrap_or_default()
+fn read_text<'a>(object: &'a Value, pointer: &str) -> &'a str {
+    json::at(object, pointer).and_then(Value::as_str).unwrap_or_default()
 }
 
-/// What the requests under way have seen.
+/// The look-up results of the requests that are between mutation and validation.
 #[derive(Debug, Default)]
 pub(crate) struct LookupHandover {
     entries: Mutex<HashMap<RequestKey, Entry>>,
@@ -75,11 +76,12 @@ struct Entry {
 }
 
 impl LookupHandover {
-    /// Keeps what a /mutate saw, in place of what an earlier one of the same request saw. What could not be seen is left
-    /// out, and so is what is too large. The oldest make room.
+    /// Stores the look-up results of a mutation, replacing any earlier entry for `key`. Unknown results are omitted,
+    /// and an oversized snapshot is not stored. The oldest entries are evicted to stay within the limits.
     pub(crate) fn put(&self, key: RequestKey, mut seen: Snapshot, now: Instant) {
         seen.forget_unknown();
-        seen.forget(&Lookup::All(&Kind::NODE, String::new())); // They are watched, and may be thousands.
+        // The list of nodes comes from a watch, and may have thousands of items.
+        seen.forget(&Lookup::All(&Kind::NODE, String::new()));
         let bytes = bytes_of(&seen);
         let mut entries = self.lock();
         entries.retain(|_, entry| now.duration_since(entry.since) <= MAX_AGE);
@@ -92,7 +94,7 @@ impl LookupHandover {
         entries.insert(key, Entry { seen, bytes, since: now });
     }
 
-    /// Takes what the /mutate of this request saw, if it did so a moment ago.
+    /// Removes and returns the look-up results stored for `key`; `None` if there are none or they have expired.
     pub(crate) fn take(&self, key: &RequestKey, now: Instant) -> Option<Snapshot> {
         let entry = self.lock().remove(key)?;
         (now.duration_since(entry.since) <= MAX_AGE).then_some(entry.seen)
@@ -111,13 +113,13 @@ fn find_oldest(entries: &HashMap<RequestKey, Entry>) -> Option<RequestKey> {
     entries.iter().min_by_key(|(_, entry)| entry.since).map(|(key, _)| key.clone())
 }
 
-/// About how many bytes a snapshot takes; nothing where that is too much for one request.
+/// Estimates the size of a snapshot in bytes; `None` if it exceeds `MAX_ENTRY_BYTES`.
 fn bytes_of(seen: &Snapshot) -> Option<usize> {
-    let mut left = MAX_ENTRY_BYTES.checked_sub(seen.len().checked_mul(json::NODE_BYTES)?)?;
+    let mut remaining_bytes = MAX_ENTRY_BYTES.checked_sub(seen.len().checked_mul(json::NODE_BYTES)?)?;
     for object in seen.objects() {
-        left = json::left_after(object, left)?;
+        remaining_bytes = json::left_after(object, remaining_bytes)?;
     }
-    Some(MAX_ENTRY_BYTES - left)
+    Some(MAX_ENTRY_BYTES - remaining_bytes)
 }
 
 #[cfg(test)]
@@ -132,7 +134,7 @@ mod tests {
     use crate::kubernetes::{Inventory as _, Kind, Lookup, LookupFuture, Lookups, MemoryLookups, Seen};
     use crate::policy::Policies;
 
-    fn request(name: &str) -> Request {
+    fn create_request(name: &str) -> Request {
         let object = json!({
             "apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": name, "namespace": "shop"},
         });
@@ -146,11 +148,11 @@ mod tests {
         }
     }
 
-    fn key(name: &str) -> RequestKey {
-        RequestKey::new(&request(name), false).unwrap()
+    fn key_for_name(name: &str) -> RequestKey {
+        RequestKey::new(&create_request(name), false).unwrap()
     }
 
-    fn config_map(bytes: usize) -> Snapshot {
+    fn snapshot_with_config_map(bytes: usize) -> Snapshot {
         let metadata = json!({"name": "conf", "namespace": "shop"});
         let object =
             json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {"a": "x".repeat(bytes)}});
@@ -160,88 +162,91 @@ mod tests {
     }
 
     #[test]
-    fn what_was_seen_is_taken_once_within_three_seconds() {
-        let (carried, now) = (LookupHandover::default(), Instant::now());
-        carried.put(key("a"), config_map(1), now);
-        assert!(carried.take(&key("b"), now).is_none());
-        let seen = carried.take(&key("a"), now + MAX_AGE).unwrap();
+    fn an_entry_can_be_taken_once_within_three_seconds() {
+        let (handover, now) = (LookupHandover::default(), Instant::now());
+        handover.put(key_for_name("a"), snapshot_with_config_map(1), now);
+        assert!(handover.take(&key_for_name("b"), now).is_none());
+        let seen = handover.take(&key_for_name("a"), now + MAX_AGE).unwrap();
         assert!(seen.config_map("shop", "conf").found().is_some());
-        assert!(carried.take(&key("a"), now).is_none(), "once");
-        carried.put(key("a"), config_map(1), now);
-        assert!(carried.take(&key("a"), now + MAX_AGE + Duration::from_millis(1)).is_none(), "late");
+        assert!(handover.take(&key_for_name("a"), now).is_none(), "once");
+        handover.put(key_for_name("a"), snapshot_with_config_map(1), now);
+        assert!(handover.take(&key_for_name("a"), now + MAX_AGE + Duration::from_millis(1)).is_none(), "late");
     }
 
     #[test]
-    fn a_request_is_known_by_all_that_tells_it_from_another() {
-        let same = |change: &dyn Fn(&mut Request)| {
-            let mut other = request("a");
+    fn different_requests_have_different_keys() {
+        let has_same_key = |change: &dyn Fn(&mut Request)| {
+            let mut other = create_request("a");
             change(&mut other);
-            RequestKey::new(&other, false) == Some(key("a"))
+            RequestKey::new(&other, false) == Some(key_for_name("a"))
         };
         let version = |version: &str| Some(Arc::new(json!({"metadata": {"resourceVersion": version}})));
-        assert!(same(&|_| {}));
-        assert!(!same(&|request| request.operation = Operation::Update));
-        assert!(!same(&|request| request.target.namespace = "other".to_owned()));
-        assert!(!same(&|request| request.target.kind = "Deployment".to_owned()));
-        assert!(!same(&|request| request.user = "joe".to_owned()));
-        assert!(!same(&|request| request.old = version("7")));
-        assert_ne!(RequestKey::new(&request("a"), true), RequestKey::new(&request("a"), false));
+        assert!(has_same_key(&|_| {}));
+        assert!(!has_same_key(&|request| request.operation = Operation::Update));
+        assert!(!has_same_key(&|request| request.target.namespace = "other".to_owned()));
+        assert!(!has_same_key(&|request| request.target.kind = "Deployment".to_owned()));
+        assert!(!has_same_key(&|request| request.user = "joe".to_owned()));
+        assert!(!has_same_key(&|request| request.old = version("7")));
+        assert_ne!(RequestKey::new(&create_request("a"), true), RequestKey::new(&create_request("a"), false));
     }
 
     #[test]
-    fn a_name_that_is_yet_to_be_made_is_no_key() {
-        let mut generated = request("a");
+    fn generated_names_and_subresources_have_no_key() {
+        let mut generated = create_request("a");
         for metadata in [json!({"generateName": "a-"}), json!({"generateName": "a-", "name": "a-x"}), json!({})] {
             generated.object = Arc::new(json!({"metadata": metadata}));
             assert_eq!(RequestKey::new(&generated, false), None);
         }
-        let scale = Request { subresource: Some("scale".to_owned()), ..request("a") };
+        let scale = Request { subresource: Some("scale".to_owned()), ..create_request("a") };
         assert_eq!(RequestKey::new(&scale, false), None);
     }
 
     #[test]
-    fn only_what_was_seen_is_kept() {
-        let (carried, now) = (LookupHandover::default(), Instant::now());
-        let (gone, unseen) =
+    fn keeps_absent_results_and_drops_unknown_results() {
+        let (handover, now) = (LookupHandover::default(), Instant::now());
+        let (absent, unseen) =
             (ObjectRef::new("v1", "Service", "shop", "a"), ObjectRef::new("v1", "Service", "shop", "b"));
-        let (gone, unseen) = (Lookup::Object(gone), Lookup::Object(unseen));
-        let mut seen = config_map(1);
-        seen.insert(gone.clone(), Seen::Absent);
+        let (absent, unseen) = (Lookup::Object(absent), Lookup::Object(unseen));
+        let mut seen = snapshot_with_config_map(1);
+        seen.insert(absent.clone(), Seen::Absent);
         seen.insert(unseen.clone(), Seen::Unknown("an answer".to_owned()));
-        carried.put(key("a"), seen, now);
-        let kept = carried.take(&key("a"), now).unwrap();
-        assert_eq!((kept.holds(&gone), kept.holds(&unseen)), (true, false));
+        handover.put(key_for_name("a"), seen, now);
+        let kept = handover.take(&key_for_name("a"), now).unwrap();
+        assert_eq!((kept.holds(&absent), kept.holds(&unseen)), (true, false));
     }
 
     #[test]
     fn memory_is_bounded_by_entries_and_bytes() {
-        let (carried, now) = (LookupHandover::default(), Instant::now());
+        let (handover, now) = (LookupHandover::default(), Instant::now());
         for number in 0..2 * MAX_ENTRIES {
-            carried.put(key(&number.to_string()), config_map(100), now);
+            handover.put(key_for_name(&number.to_string()), snapshot_with_config_map(100), now);
         }
-        assert_eq!(carried.lock().len(), MAX_ENTRIES);
-        carried.put(key("large"), config_map(MAX_ENTRY_BYTES), now);
-        assert!(carried.take(&key("large"), now).is_none());
+        assert_eq!(handover.lock().len(), MAX_ENTRIES);
+        handover.put(key_for_name("large"), snapshot_with_config_map(MAX_ENTRY_BYTES), now);
+        assert!(handover.take(&key_for_name("large"), now).is_none());
         for number in 0..64 {
             let later = now + Duration::from_millis(number);
-            carried.put(key(&format!("mid-{number}")), config_map(MAX_ENTRY_BYTES / 2), later);
+            handover.put(key_for_name(&format!("mid-{number}")), snapshot_with_config_map(MAX_ENTRY_BYTES / 2), later);
         }
-        let bytes = sum_bytes(&carried.lock());
+        let bytes = sum_bytes(&handover.lock());
         assert!(bytes <= MAX_BYTES && bytes > MAX_BYTES / 2, "{bytes} bytes");
-        assert!(carried.take(&key("mid-63"), now).is_some() && carried.take(&key("mid-0"), now).is_none());
-        carried.put(key("next"), config_map(1), now + MAX_AGE * 2);
-        assert_eq!(carried.lock().len(), 1, "what is too old goes");
+        assert!(
+            handover.take(&key_for_name("mid-63"), now).is_some()
+                && handover.take(&key_for_name("mid-0"), now).is_none()
+        );
+        handover.put(key_for_name("next"), snapshot_with_config_map(1), now + MAX_AGE * 2);
+        assert_eq!(handover.lock().len(), 1, "what is too old goes");
     }
 
-    /// Objects in memory, and which of them were asked for.
-    struct Counted {
+    /// A source of look-ups that serves objects from memory, and records the look-ups.
+    struct RecordingLookups {
         objects: MemoryLookups,
         asked: Mutex<Vec<String>>,
     }
 
-    impl Lookups for Arc<Counted> {
+    impl Lookups for Arc<RecordingLookups> {
         fn look(&self, lookup: Lookup) -> LookupFuture<'_> {
-            // Quotas and nodes are watched: nobody is asked for them.
+            // Quotas and nodes come from watches, so their look-ups cause no API request.
             if ![Some(&Kind::RESOURCE_QUOTA), Some(&Kind::NODE)].contains(&lookup.kind()) {
                 self.asked.lock().unwrap().push(lookup.needs());
             }
@@ -249,8 +254,8 @@ mod tests {
         }
     }
 
-    /// The bodies of both hooks for the set of a release in the shape of a well-known chart.
-    fn review(object: &Value) -> Vec<u8> {
+    /// Returns the AdmissionReview that either webhook gets for the create of the StatefulSet `object`.
+    fn create_review_body(object: &Value) -> Vec<u8> {
         let kind = json!({"group": "apps", "version": "v1", "kind": "StatefulSet"});
         let request = json!({
             "uid": "u-1", "kind": kind, "name": object["metadata"]["name"], "namespace": "shop", "operation": "CREATE",
@@ -262,29 +267,29 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn both_hooks_of_a_create_ask_for_six_objects() {
+    async fn validation_reuses_the_six_look_ups_of_the_mutation() {
         let release = include_str!("../../../tests/fixtures/releases/wrapped-sentinel.yaml");
         let mut options = serde_saphyr::Options::default();
         options.legacy_octal_numbers = true;
         let release: Vec<Value> = serde_saphyr::from_multiple_with_options(release, options).unwrap();
-        let (sets, surroundings): (Vec<Value>, Vec<Value>) =
+        let (stateful_sets, surroundings): (Vec<Value>, Vec<Value>) =
             release.into_iter().partition(|object| object["kind"] == "StatefulSet");
         let surroundings = surroundings.into_iter().map(Arc::new).collect();
-        let lookups = Arc::new(Counted { objects: MemoryLookups::new(surroundings), asked: Mutex::default() });
+        let lookups = Arc::new(RecordingLookups { objects: MemoryLookups::new(surroundings), asked: Mutex::default() });
         let policies = Policies::profile("production").unwrap();
         let reviewer = Reviewer::new(policies, Arc::new(Arc::clone(&lookups)));
-        let budget = Duration::from_mins(1);
-        let mutated = reviewer.answer(Hook::Mutate, &review(&sets[0]), budget).await.unwrap();
+        let timeout = Duration::from_mins(1);
+        let mutated = reviewer.answer(Hook::Mutate, &create_review_body(&stateful_sets[0]), timeout).await.unwrap();
         assert!(String::from_utf8(mutated).unwrap().contains("JSONPatch"));
-        let at_mutation = lookups.asked.lock().unwrap().len();
-        reviewer.answer(Hook::Validate, &review(&sets[0]), budget).await.unwrap();
+        let lookups_at_mutation = lookups.asked.lock().unwrap().len();
+        reviewer.answer(Hook::Validate, &create_review_body(&stateful_sets[0]), timeout).await.unwrap();
         let mut asked = lookups.asked.lock().unwrap().clone();
-        assert_eq!((at_mutation, asked.len()), (6, 6), "{asked:?}");
+        assert_eq!((lookups_at_mutation, asked.len()), (6, 6), "{asked:?}");
         asked.sort_unstable();
         asked.dedup();
         assert_eq!(asked.len(), 6, "none twice: {asked:?}");
-        // What was taken over is gone: somebody else looks for himself.
-        reviewer.answer(Hook::Validate, &review(&sets[0]), budget).await.unwrap();
+        // The first validation consumed the entry, so a second validation repeats the look-ups.
+        reviewer.answer(Hook::Validate, &create_review_body(&stateful_sets[0]), timeout).await.unwrap();
         assert_eq!(lookups.asked.lock().unwrap().len(), 12);
     }
 }

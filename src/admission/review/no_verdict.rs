@@ -1,39 +1,40 @@
-//! Why a call has no verdict, or not even an answer.
+//! The errors that leave a webhook call without a verdict, or without any AdmissionReview response.
 
 use crate::admission::decode::envelope_error::EnvelopeError;
 use crate::admission::limits::memory::NoRoom;
 
-/// Why a call gets no answer.
+/// The reason why a webhook call gets no AdmissionReview response.
 #[derive(Debug, thiserror::Error)]
 pub enum Unanswered {
-    /// The body can't be answered as a review.
+    /// The body can't be answered as an AdmissionReview.
     #[error(transparent)]
     Envelope(#[from] EnvelopeError),
-    /// Other reviews have all memory, or all time to compute: it can be asked again.
+    /// Other reviews are using all the memory or CPU time. The caller can retry the request.
     #[error("too many reviews at once; ask again in a second")]
     Busy,
 }
 
-/// Why a call has no verdict.
+/// The reason why the engine produced no verdict for a webhook call.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum NoVerdict {
-    /// There is no answer either.
+    /// The call gets an HTTP error instead of an AdmissionReview response.
     #[error(transparent)]
     Unanswered(#[from] Unanswered),
-    /// An internal error: `onError` decides.
+    /// The review panicked. The policy's `onError` decides if the request is allowed.
     #[error("internal error in plimsoll on this object; its log names the place")]
     Panic,
-    /// The object takes more than a review may: `onBudget` decides.
+    /// The object needs more memory or time than one review may use. The policy's `onBudget` decides if the request is
+    /// allowed.
     #[error("the object takes more {0} than one review may")]
     OverBudget(Spent),
 }
 
-/// What an object takes too much of.
+/// The resource that a review ran out of.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Spent {
-    /// Its tree would not fit into the memory for reviews.
+    /// The parsed object would not fit into the memory budget for reviews.
     Memory,
-    /// The engine was not done with it when the API server's time was over.
+    /// The engine did not finish before the API server's timeout.
     Time,
 }
 
@@ -44,8 +45,8 @@ impl From<EnvelopeError> for NoVerdict {
 }
 
 impl From<NoRoom> for NoVerdict {
-    fn from(no_room: NoRoom) -> Self {
-        match no_room {
+    fn from(error: NoRoom) -> Self {
+        match error {
             NoRoom::Now => Unanswered::Busy.into(),
             NoRoom::Ever => Self::OverBudget(Spent::Memory),
         }

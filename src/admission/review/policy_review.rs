@@ -1,4 +1,4 @@
-//! Requests for our own objects: a `RedisPolicy` or `RedisPolicyException` that is applied.
+//! Validates creates and updates of Plimsoll's own resources, `RedisPolicy` and `RedisPolicyException`.
 
 use serde_json::Value;
 
@@ -8,22 +8,23 @@ use crate::engine::{Hook, Verdict};
 use crate::kubernetes::is_being_deleted;
 use crate::policy::{GROUP, Reviewed};
 
-/// Errors of a policy that one denial lists; more of them are mostly one error repeated.
+/// The maximum number of policy errors that a denial lists. Longer lists mostly repeat a single error.
 const MAX_LISTED: usize = 50;
-/// Bytes of a policy or an exception.
+/// The maximum size of a `RedisPolicy` or a `RedisPolicyException`, as JSON.
 const MAX_POLICY_BYTES: usize = 256 * 1024;
-/// Bytes of the spec of an exception, which tenants may write: each wrong word in it takes a search for the right one.
+/// The maximum size of an exception's `spec`. Tenants may write exceptions, and each misspelled name in the `spec`
+/// costs a search for the closest valid name.
 const MAX_EXCEPTION_BYTES: usize = 16 * 1024;
 
 pub(crate) fn is_policy_object(request: &AdmissionRequest<'_>) -> bool {
     request.object.is_some() && &*request.kind.group == GROUP
 }
 
-/// The verdict, if it can be determined without a look into the object.
+/// Returns the verdict on a policy or an exception; `None` if the object has to be parsed first.
 pub(crate) fn decide_unparsed(hook: Hook, request: &AdmissionRequest<'_>) -> Option<Verdict> {
-    let is_applied = ["CREATE", "UPDATE"].contains(&&*request.operation);
-    let is_status = request.sub_resource.as_deref().is_some_and(|name| !name.is_empty());
-    if hook == Hook::Mutate || !is_applied || is_status {
+    let is_create_or_update = ["CREATE", "UPDATE"].contains(&&*request.operation);
+    let is_subresource = request.sub_resource.as_deref().is_some_and(|name| !name.is_empty());
+    if hook == Hook::Mutate || !is_create_or_update || is_subresource {
         return Some(Verdict::default());
     }
     if request.object.is_some_and(|raw| raw.get().len() > MAX_POLICY_BYTES) {
@@ -33,15 +34,15 @@ pub(crate) fn decide_unparsed(hook: Hook, request: &AdmissionRequest<'_>) -> Opt
     None
 }
 
-/// Reads the object, if it has to be reviewed.
+/// Parses the received policy or exception; `None` if its `spec` is unchanged or it is being deleted.
 pub(crate) fn read_changed_policy(request: &AdmissionRequest<'_>) -> Result<Option<Value>, EnvelopeError> {
     let (Some(object), old) = (request.parse_object()?, request.parse_old_object()?) else { return Ok(None) };
-    // A stored object, valid or not, must not keep anybody from labelling or deleting it.
-    let is_same = old.is_some_and(|old| old.get("spec") == object.get("spec"));
-    Ok((!is_same && !is_being_deleted(&object)).then_some(object))
+    // Users must be able to label or delete a stored policy, even if the policy is invalid.
+    let is_spec_unchanged = old.is_some_and(|old| old.get("spec") == object.get("spec"));
+    Ok((!is_spec_unchanged && !is_being_deleted(&object)).then_some(object))
 }
 
-/// The denial of an exception whose spec is too large to be reviewed.
+/// Returns a denial if `object` is an exception whose `spec` is too large to review; `None` otherwise.
 pub(crate) fn refuse_large_exception(object: &Value) -> Option<Verdict> {
     if object["kind"] != "RedisPolicyException" || object["spec"].to_string().len() <= MAX_EXCEPTION_BYTES {
         return None;
@@ -50,16 +51,18 @@ pub(crate) fn refuse_large_exception(object: &Value) -> Option<Verdict> {
     Some(Verdict { denial, ..Verdict::default() })
 }
 
-/// A denial with a line for each error in the policy.
+/// Returns a denial with a line for each error in the policy, or an allowing verdict if there are no errors.
 pub(crate) fn policy_review_verdict(reviewed: Reviewed) -> Verdict {
     let Reviewed { diagnostics, warnings } = reviewed;
     let lines: Vec<String> = diagnostics.iter().take(MAX_LISTED).map(ToString::to_string).collect();
-    let more = diagnostics.len().saturating_sub(MAX_LISTED);
+    let omitted_count = diagnostics.len().saturating_sub(MAX_LISTED);
     let denial = match lines.as_slice() {
         [] => None,
-        [one] => Some(one.clone()),
-        all if more > 0 => Some(format!("{} errors\n{}\nand {more} more", diagnostics.len(), all.join("\n"))),
-        all => Some(format!("{} errors\n{}", all.len(), all.join("\n"))),
+        [line] => Some(line.clone()),
+        listed if omitted_count > 0 => {
+            Some(format!("{} errors\n{}\nand {omitted_count} more", diagnostics.len(), listed.join("\n")))
+        }
+        listed => Some(format!("{} errors\n{}", listed.len(), listed.join("\n"))),
     };
     Verdict { denial, warnings, ..Verdict::default() }
 }

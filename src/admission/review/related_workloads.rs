@@ -1,25 +1,29 @@
-//! The lists of workloads that a review looks up: which of their items it needs, and when it must list them anew.
+//! Decides which items of a workload list a review needs, and when the list must be fetched again without the index.
 
 use crate::engine::{Request, is_external_service};
 use crate::kubernetes::{Kind, Lookup, Snapshot};
 
-/// Forgets the lists that the index may have answered, and returns true if there were any: those of workloads and of optional
-/// kinds. A ConfigMap or claim keeps them: it is denied only for a workload that was read.
+/// Removes from `seen` the lists that may have come from the workload index: the lists of workloads and of custom
+/// resources. Returns true if any list was removed.
+///
+/// The review of a ConfigMap or a `PersistentVolumeClaim` keeps its lists, because such an object is denied only on
+/// account of a workload that was actually read.
 pub(crate) fn forget_indexed(seen: &mut Snapshot, request: &Request) -> bool {
     if matches!(request.target.kind.as_str(), "ConfigMap" | "PersistentVolumeClaim") {
         return false;
     }
-    let mut had_any = false;
+    let mut has_removed_any = false;
     for kind in Kind::with_template().chain(Kind::all().iter().filter(|kind| kind.is_optional())) {
         let list = Lookup::All(kind, request.target.namespace.clone());
-        had_any |= seen.holds(&list);
+        has_removed_any |= seen.holds(&list);
         seen.forget(&list);
     }
-    had_any
+    has_removed_any
 }
 
-/// The name that a workload holds which has to do with the object under review; empty where it need not hold one.
+/// Returns the name of the reviewed ConfigMap or Service, which a workload must mention to be related to it. Returns an
+/// empty string, meaning no filter, for an external Service and for any other kind.
 pub(crate) fn name_in_workloads(request: &Request) -> &str {
-    let is_named = matches!(request.target.kind.as_str(), "ConfigMap" | "Service");
-    if is_named && !is_external_service(request) { &request.target.name } else { "" }
+    let is_referenced_by_name = matches!(request.target.kind.as_str(), "ConfigMap" | "Service");
+    if is_referenced_by_name && !is_external_service(request) { &request.target.name } else { "" }
 }

@@ -1,7 +1,8 @@
-//! One review: from the body of a call to the bytes of its answer.
+//! Answers one review, from the request body to the serialized response.
 //!
-//! What certainly holds no Redis is answered from the raw text, before any tree is built. The rest is decoded, what the
-//! engine asks for is looked up, and the engine decides. An internal error there costs that call alone (`onError`).
+//! A request that can't concern Redis is allowed after a search of the raw text, before any object is parsed. Any other
+//! request is decoded, the objects that the engine needs are looked up, and the engine decides. An internal error
+//! affects only that request, which is then answered according to `onError`.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,23 +29,24 @@ use crate::engine::{Hook, Verdict};
 use crate::kubernetes::Lookups;
 use crate::policy::Policies;
 
-/// How often a review looks whether the watch has reported its namespace.
+/// The interval at which a review checks if the namespace watch has reported the namespace of the request.
 const NAMESPACE_POLL: Duration = Duration::from_millis(10);
 
-/// Answers reviews by policies and look-ups: all that a [`Server`](crate::admission::Server) does but HTTP.
+/// Answers reviews from policies and look-ups. This is all the work of a [`Server`](crate::admission::Server) except
+/// HTTP.
 pub struct Reviewer {
     policies: Arc<ArcSwap<Policies>>,
     resources: Resources,
 }
 
 impl Reviewer {
-    /// A reviewer with metrics of its own, without a server (for benchmarks).
+    /// Creates a reviewer that has its own metrics and needs no server, for example for benchmarks.
     #[must_use]
     pub fn new(policies: Policies, lookups: Arc<dyn Lookups>) -> Self {
         Self::with_metrics(policies, lookups, Arc::new(Metrics::new()), Limits::default().memory_budget)
     }
 
-    /// A reviewer whose reviews take so many bytes together.
+    /// Creates a reviewer that reports to `metrics`. All concurrent reviews share `memory_budget` bytes.
     pub(crate) fn with_metrics(
         policies: Policies,
         lookups: Arc<dyn Lookups>,
@@ -57,7 +59,7 @@ impl Reviewer {
         }
     }
 
-    /// Sets the index of later reviews. The first one stays.
+    /// Sets the workload index for later reviews. Only the first call has an effect.
     pub(crate) fn use_index(&self, index: WorkloadIndex) {
         self.resources.index.get_or_init(|| Arc::new(index));
     }
@@ -66,43 +68,46 @@ impl Reviewer {
         self.resources.index.get()?.count_objects()
     }
 
-    /// Where the policies in force are kept: what is stored there holds for every review that begins after.
+    /// Returns the shared handle to the active policies. Policies stored in the handle apply to every later review.
     pub(crate) fn policies(&self) -> &Arc<ArcSwap<Policies>> {
         &self.policies
     }
 
-    /// Sets the queue for the Events of later reviews. The first one stays.
+    /// Sets the queue for the Kubernetes Events of later reviews. Only the first call has an effect.
     pub(crate) fn queue_events(&self, queue: EventQueue) {
         self.resources.events.get_or_init(|| queue);
     }
 
-    /// Returns the policies in force for a namespace. One apply may create a labelled namespace and its Redis faster than the
-    /// watch reports the label, so this waits for an unknown namespace until the deadline. After that the lower mode holds.
+    /// Returns the active policies for a namespace.
+    ///
+    /// A single apply can create a namespace with the enforce label, and a Redis in it, before the watch reports the
+    /// label. So if the namespace is unknown, this waits until `deadline`, and then treats the namespace as unlabelled,
+    /// which gives the lower mode.
     async fn policies_for(&self, namespace: &str, deadline: Instant) -> Policies {
         loop {
             let policies = Policies::clone(&self.policies.load());
-            let is_decided = policies.enforce_label.is_none()
+            let is_mode_known = policies.enforce_label.is_none()
                 || namespace.is_empty()
                 || policies.labels_of_namespace(namespace).is_some();
-            if is_decided || Instant::now() >= deadline {
+            if is_mode_known || Instant::now() >= deadline {
                 return policies.for_namespace(namespace).at(Timestamp::now());
             }
             tokio::time::sleep(NAMESPACE_POLL).await;
         }
     }
 
-    /// The answer to the body of a call. The whole takes no longer than `timeout`, but for a bounded rest of computing.
-    /// To be awaited on a tokio runtime with time.
+    /// Returns the serialized response to the body of a webhook call. The call takes at most `timeout`, plus a bounded
+    /// amount of computation. It must run on a tokio runtime with the time driver enabled.
     ///
     /// # Errors
-    /// When the body is not a review that can be answered, or there is no room for it now.
+    /// If the body is not a valid AdmissionReview, or the webhook has no capacity for the review at the moment.
     pub async fn answer(&self, hook: Hook, body: &[u8], timeout: Duration) -> Result<Vec<u8>, Unanswered> {
-        let began = Instant::now();
+        let started_at = Instant::now();
         let resources = &self.resources;
         let metrics = &resources.metrics;
         let _in_flight = metrics.begin_review();
         let request = resources.compute_pool.parse(body.len(), || AdmissionRequest::read(body)).await?;
-        let policies = self.policies_for(&request.namespace, began + timeout / 6).await;
+        let policies = self.policies_for(&request.namespace, started_at + timeout / 6).await;
         let sender = resources.compute_pool.parse(body.len(), || read_sender(&request, body)).await.map(Arc::new);
         let call = Call {
             resources,
@@ -111,20 +116,20 @@ impl Reviewer {
             body_bytes: body.len(),
             is_dry_run_of_apply: request.dry_run == Some(true) && !is_from_audit(body),
             sender: sender.as_ref(),
-            deadline: began + timeout,
+            deadline: started_at + timeout,
             timeout,
             policies,
             budget: EndingBudget::default(),
         };
-        let (mut found, mut previewed) = (RuleActions::default(), None);
+        let (mut rule_actions, mut enforce_preview) = (RuleActions::default(), None);
         let (outcome, answer) = match call.verdict().await {
             Ok(None) => (Outcome::Skipped, envelope::write_verdict(&request.uid, &Verdict::default())),
             Ok(Some(VerdictWithPreview { verdict, preview })) => {
-                previewed = preview;
+                enforce_preview = preview;
                 if verdict.unsettled {
                     metrics.count_unsettled();
                 }
-                found = RuleActions::of(&verdict);
+                rule_actions = RuleActions::of(&verdict);
                 let outcome = Outcome::from_verdict(&verdict);
                 if let (Hook::Validate, Some(maker)) = (hook, verdict.made_by) {
                     metrics.count_child(maker, outcome);
@@ -134,37 +139,38 @@ impl Reviewer {
             Err(NoVerdict::Unanswered(error)) => return Err(error),
             Err(error) => (Outcome::Failed, call.answer_unchecked(&error).await),
         };
-        let took = began.elapsed();
-        let review = ReviewCount { hook, kind: &request.kind.kind, operation: &request.operation, outcome, took };
+        let duration = started_at.elapsed();
+        let review =
+            ReviewCount { hook, kind: &request.kind.kind, operation: &request.operation, outcome, took: duration };
         metrics.count_review(&review);
         if !request.dry_run.unwrap_or(false) {
-            metrics.count_findings(&found, &request.namespace);
+            metrics.count_findings(&rule_actions, &request.namespace);
         }
-        if let Some(preview) = &previewed {
+        if let Some(preview) = &enforce_preview {
             metrics.count_preview(preview, &request.namespace);
         }
-        log_review(&request, &review, &found, previewed.as_ref());
+        log_review(&request, &review, &rule_actions, enforce_preview.as_ref());
         answer.map_err(|error| EnvelopeError::Unwritable(error).into())
     }
 }
 
-/// Never a word of the object. What was found is reported whatever is done about it, but for dry runs: tools that
-/// compare send them every few minutes.
+/// Logs a review, without any content of the object. A review with findings is logged at `info` level even if it is
+/// simply allowed. Allowed dry runs are logged at `debug` level, because diff tools send them every few minutes.
 fn log_review(
     request: &AdmissionRequest<'_>,
     review: &ReviewCount<'_>,
-    found: &RuleActions,
+    rule_actions: &RuleActions,
     preview: Option<&Preview>,
 ) {
     let micros = u64::try_from(review.took.as_micros()).unwrap_or(u64::MAX);
     let (uid, kind, operation) = (&*request.uid, review.kind, review.operation);
     let (namespace, name, dry_run) = (&*request.namespace, &*request.name, request.dry_run.unwrap_or(false));
     let (hook, result) = (hook_name(review.hook), review.outcome.name());
-    let findings = found.to_text();
+    let findings = rule_actions.to_text();
     let preview_result = preview.map(|preview| preview.outcome.name());
     let preview_findings = preview.map(|preview| preview.found.to_text());
     match review.outcome {
-        Outcome::Skipped | Outcome::Allowed if found.is_empty() || dry_run => {
+        Outcome::Skipped | Outcome::Allowed if rule_actions.is_empty() || dry_run => {
             tracing::debug!(uid, hook, kind, namespace, name, operation, dry_run, result, findings, micros, "review");
         }
         Outcome::Skipped | Outcome::Allowed | Outcome::Warned | Outcome::Patched | Outcome::Denied => {
@@ -196,7 +202,7 @@ mod tests {
     use crate::kubernetes::MemoryLookups;
     use serde_json::{Value, json};
 
-    fn reviewer(spec: &str) -> Reviewer {
+    fn reviewer_with_policy(spec: &str) -> Reviewer {
         let policy =
             format!("apiVersion: plimsoll.dev/v1alpha1\nkind: RedisPolicy\nmetadata: {{name: mine}}\nspec: {spec}\n");
         let policies = Policies::parse(&[("mine.yaml".to_owned(), policy)]).unwrap();
@@ -204,8 +210,8 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn an_object_that_takes_too_much_gets_no_tree() {
-        let reviewer = reviewer("{onBudget: deny}");
+    async fn denies_an_object_over_the_memory_budget_without_parsing_it() {
+        let reviewer = reviewer_with_policy("{onBudget: deny}");
         let huge = format!(r#"{{"kind":"redis","spec":{{"template":[{}0]}}}}"#, "0,".repeat(1_000_000));
         let body = format!(
             r#"{{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","request":{{"uid":"u-1","operation":"CREATE","object":{huge}}}}}"#
@@ -216,40 +222,44 @@ mod tests {
         assert!(message.contains("takes more memory than one review may"), "{message}");
     }
 
-    /// The response to a policy of this spec at a hook, before it another, as the API server asks.
-    async fn applied(hook: Hook, more: Value, spec: Value, old: Option<Value>) -> Value {
+    /// Returns the response of `hook` to a RedisPolicy with `spec`. The request is an update if `old_spec` is given.
+    /// `overrides` replaces fields of the request, or the metadata of the object.
+    async fn review_policy(hook: Hook, overrides: Value, spec: Value, old_spec: Option<Value>) -> Value {
         let policy = |spec: Value| json!({"apiVersion": "plimsoll.dev/v1alpha1", "kind": "RedisPolicy", "metadata": {"name": "p"}, "spec": spec});
         let mut request = json!({
             "uid": "u-1", "kind": {"group": "plimsoll.dev", "version": "v1alpha1", "kind": "RedisPolicy"}, "name": "p",
-            "operation": if old.is_some() { "UPDATE" } else { "CREATE" }, "object": policy(spec), "oldObject": old.map(policy),
+            "operation": if old_spec.is_some() { "UPDATE" } else { "CREATE" }, "object": policy(spec), "oldObject": old_spec.map(policy),
         });
-        for (key, value) in more.as_object().unwrap() {
+        for (key, value) in overrides.as_object().unwrap() {
             match key.as_str() {
                 "metadata" => request["object"]["metadata"] = value.clone(),
                 _ => request[key] = value.clone(),
             }
         }
         let review = json!({"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "request": request});
-        let answer = reviewer("{}").answer(hook, review.to_string().as_bytes(), Duration::from_mins(1)).await.unwrap();
+        let answer = reviewer_with_policy("{}")
+            .answer(hook, review.to_string().as_bytes(), Duration::from_mins(1))
+            .await
+            .unwrap();
         serde_json::from_slice::<Value>(&answer).unwrap()["response"].clone()
     }
 
     #[tokio::test]
-    async fn our_own_kinds_are_reviewed_when_they_are_applied() {
+    async fn validates_a_policy_when_it_is_created_or_its_spec_changes() {
         let bad = || json!({"priority": 3, "mode": "strict", "rules": {"maxmemory-mising": "deny"}});
-        let denied = applied(Hook::Validate, json!({}), bad(), None).await;
+        let denied = review_policy(Hook::Validate, json!({}), bad(), None).await;
         assert_eq!((&denied["allowed"], &denied["status"]["code"]), (&false.into(), &403.into()), "{denied}");
         let message = denied["status"]["message"].as_str().unwrap();
         assert!(message.starts_with("2 errors\nspec.mode: `strict` is not allowed"), "{message}");
         assert!(message.contains("\nspec.rules.maxmemory-mising: there is no rule"), "{message}");
-        let changed = applied(Hook::Validate, json!({}), bad(), Some(json!({"priority": 3}))).await;
+        let changed = review_policy(Hook::Validate, json!({}), bad(), Some(json!({"priority": 3}))).await;
         assert_eq!(changed["allowed"], false);
-        let clash = applied(Hook::Validate, json!({}), json!({}), None).await;
+        let clash = review_policy(Hook::Validate, json!({}), json!({}), None).await;
         assert!(
             clash["status"]["message"].as_str().unwrap().contains("policies mine and p both have priority 0"),
             "{clash}"
         );
-        for (hook, more, old) in [
+        for (hook, overrides, old_spec) in [
             (Hook::Mutate, json!({}), None),
             (Hook::Validate, json!({"subResource": "status"}), Some(json!({}))),
             (Hook::Validate, json!({}), Some(bad())),
@@ -260,24 +270,24 @@ mod tests {
             ),
             (Hook::Validate, json!({"operation": "DELETE", "object": null}), Some(bad())),
         ] {
-            let allowed = applied(hook, more.clone(), bad(), old).await;
-            assert_eq!(allowed["allowed"], true, "{more}: {allowed}");
+            let allowed = review_policy(hook, overrides.clone(), bad(), old_spec).await;
+            assert_eq!(allowed["allowed"], true, "{overrides}: {allowed}");
         }
     }
 
     #[tokio::test]
-    async fn a_policy_that_takes_too_much_gets_no_tree_either() {
+    async fn does_not_parse_a_policy_over_the_memory_budget() {
         let (small, large) = (json!({}), json!({"a": vec![0; 100_000]}));
-        for (spec, old) in [(large.clone(), None), (small, Some(large))] {
-            let answer = applied(Hook::Validate, json!({}), spec, old).await;
+        for (spec, old_spec) in [(large.clone(), None), (small, Some(large))] {
+            let answer = review_policy(Hook::Validate, json!({}), spec, old_spec).await;
             assert!(answer.to_string().contains("takes more memory than one review may"), "{answer}");
         }
     }
 
     #[tokio::test]
-    async fn many_config_maps_buy_no_lenience() {
+    async fn too_many_config_map_references_do_not_prevent_a_denial() {
         let sources: Vec<Value> =
-            (0..250).map(|at| json!({"configMapRef": {"name": format!("m{at}"), "optional": true}})).collect();
+            (0..250).map(|index| json!({"configMapRef": {"name": format!("m{index}"), "optional": true}})).collect();
         let object = json!({
             "apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "a", "namespace": "shop"},
             "spec": {"template": {"spec": {"containers": [{"name": "a", "image": "redis:7", "envFrom": sources}]}}},
@@ -286,28 +296,29 @@ mod tests {
         let request = json!({"uid": "u", "kind": kind, "namespace": "shop", "operation": "CREATE", "object": object});
         let body =
             json!({"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "request": request}).to_string();
-        let answer =
-            reviewer("{extends: production}").answer(Hook::Validate, body.as_bytes(), Duration::from_mins(1)).await;
+        let answer = reviewer_with_policy("{extends: production}")
+            .answer(Hook::Validate, body.as_bytes(), Duration::from_mins(1))
+            .await;
         let answer: Value = serde_json::from_slice(&answer.unwrap()).unwrap();
         assert_eq!(answer["response"]["allowed"], false, "{answer}");
     }
 
     #[tokio::test]
-    async fn a_large_exception_is_refused_only_where_its_spec_changes() {
+    async fn denies_an_oversized_exception_only_if_its_spec_changes() {
         let kind = json!({"group": "plimsoll.dev", "version": "v1alpha1", "kind": "RedisPolicyException"});
         let large = json!({"kind": "RedisPolicyException", "spec": {"reason": "a".repeat(20_000)}});
-        let created = applied(Hook::Validate, json!({"kind": kind, "object": large}), json!({}), None).await;
+        let created = review_policy(Hook::Validate, json!({"kind": kind, "object": large}), json!({}), None).await;
         assert!(created.to_string().contains("at most 16384 bytes"), "{created}");
         let update = json!({"kind": kind, "object": large, "oldObject": large, "operation": "UPDATE"});
-        assert_eq!(applied(Hook::Validate, update, json!({}), None).await["allowed"], true);
+        assert_eq!(review_policy(Hook::Validate, update, json!({}), None).await["allowed"], true);
     }
 
     #[tokio::test]
-    async fn an_object_with_a_name_that_none_can_have_is_not_read() {
+    async fn treats_an_oversized_name_as_over_the_memory_budget() {
         let kind = json!({"group": "apps", "version": "v1", "kind": "StatefulSet"});
         let name = "redis".repeat(300);
         for object in [json!({"metadata": {"name": name}}), json!({"spec": {"serviceName": name}})] {
-            let answer = applied(Hook::Mutate, json!({"kind": kind, "object": object}), json!({}), None).await;
+            let answer = review_policy(Hook::Mutate, json!({"kind": kind, "object": object}), json!({}), None).await;
             assert!(answer.to_string().contains("takes more memory than one review may"), "{answer}");
         }
     }
