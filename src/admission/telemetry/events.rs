@@ -1,4 +1,5 @@
-//! Events for the fixes and warnings of a service account's request. A review only queues them; a task of its own writes.
+//! Creates Kubernetes Events for the fixes and warnings of a request from a service account. A review only queues the
+//! Events, and a background task writes them.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,23 +23,24 @@ const FIXED: EventKind = EventKind {
 };
 const WARNED: EventKind = EventKind { reason: "RedisWarning", event_type: "Warning", ..FIXED };
 
-/// Events that wait, of about 1 KiB each: enough for the first sync of a hundred servers.
+/// The capacity of the queue. An Event takes about 1 KiB, and the capacity is enough for the first sync of a hundred
+/// Redis servers.
 const MAX_QUEUED: usize = 512;
-/// Warnings of one request. The most severe come first.
+/// The maximum number of warning Events for one request. The most severe warnings come first.
 const MAX_WARNINGS: usize = 24;
-/// A longer uid was not made by an API server.
+/// The maximum length of an object's uid. An API server never generates a longer uid.
 const MAX_UID: usize = 64;
 /// The pause after each write, which bounds the load on the API server.
 const PAUSE: Duration = Duration::from_millis(200);
 const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The reviews' end of the queue.
+/// The sending end of the Event queue, which reviews use.
 pub(crate) struct EventQueue {
     sender: Sender<NewEvent>,
     metrics: Arc<Metrics>,
 }
 
-/// The writer's end of the queue.
+/// The receiving end of the Event queue, which writes the Events to the API server.
 pub(crate) struct EventWriter {
     receiver: Receiver<NewEvent>,
     metrics: Arc<Metrics>,
@@ -50,12 +52,13 @@ pub(crate) fn event_channel(metrics: &Arc<Metrics>) -> (EventQueue, EventWriter)
 }
 
 impl EventQueue {
-    /// Queues the Events of a validation that is no dry run. Never waits: an Event that finds the queue full is dropped.
+    /// Queues the Events for a validation that is not a dry run. This never blocks: if the queue is full, the Event is
+    /// dropped.
     pub(crate) fn offer(&self, request: &Request, answer: &Answer) {
         let notices = Notices::of(request, answer);
-        // `kubectl describe` finds Events by the uid, which a new object gets between the two hooks.
+        // `kubectl describe` finds Events by the object's uid, which a new object gets between mutation and validation.
         let uid = text(&request.object, "/metadata/uid");
-        // Whoever reaches the port may name any namespace, and it becomes part of a path.
+        // The namespace is validated because any client of the webhook can forge it, and it becomes part of a URL path.
         if notices.is_empty() || uid.is_empty() || uid.len() > MAX_UID || !is_label(&request.target.namespace) {
             return;
         }
@@ -73,7 +76,8 @@ impl EventQueue {
 }
 
 impl EventWriter {
-    /// Writes Events one at a time. One that fails is not tried again, and an error is logged once until a write succeeds.
+    /// Writes the queued Events one at a time, without retries. A repeated error is logged only once, until a write
+    /// succeeds or the error changes.
     pub(crate) async fn run(mut self, client: Client) {
         let mut last_error = None;
         while let Some(event) = self.receiver.recv().await {
@@ -106,7 +110,7 @@ mod tests {
     use crate::engine::{Operation, Verdict};
     use crate::kubernetes::ObjectRef;
 
-    fn request(namespace: &str) -> Request {
+    fn request_in_namespace(namespace: &str) -> Request {
         Request {
             operation: Operation::Create,
             subresource: None,
@@ -117,16 +121,16 @@ mod tests {
         }
     }
 
-    fn warning() -> Answer {
+    fn answer_with_warning() -> Answer {
         Verdict { warnings: vec!["a warning".to_owned()], ..Verdict::default() }.into()
     }
 
     #[test]
-    fn a_full_queue_drops_and_counts() {
+    fn a_full_queue_drops_events_and_counts_them() {
         let metrics = Arc::new(Metrics::new());
         let (queue, writer) = event_channel(&metrics);
         for _ in 0..MAX_QUEUED + 3 {
-            queue.offer(&request("shop"), &warning());
+            queue.offer(&request_in_namespace("shop"), &answer_with_warning());
         }
         assert_eq!(writer.receiver.len(), MAX_QUEUED);
         assert!(metrics.render().contains(r#"plimsoll_events_total{result="dropped"} 3"#));
@@ -135,7 +139,7 @@ mod tests {
     #[test]
     fn a_forged_namespace_gets_no_event() {
         let (queue, writer) = event_channel(&Arc::new(Metrics::new()));
-        queue.offer(&request("shop/../other"), &warning());
+        queue.offer(&request_in_namespace("shop/../other"), &answer_with_warning());
         assert!(writer.receiver.is_empty());
     }
 }

@@ -1,4 +1,5 @@
-//! What a review found, by rule, for the log and the metrics. Never contains text from the object.
+//! Summarizes a review's findings by rule, for the log and the metrics. The summary never contains text from the
+//! object.
 
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
@@ -12,24 +13,24 @@ use crate::engine::{FIXED, Verdict};
 use crate::kubernetes::is_label;
 use crate::policy::Action;
 
-/// The rules that found something, each with what is done about it.
+/// The rules that have findings, as pairs of a rule ID and the action taken.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct RuleActions(BTreeSet<(String, &'static str)>);
 
 impl RuleActions {
     pub(crate) fn of(verdict: &Verdict) -> Self {
-        let mut found = BTreeSet::new();
+        let mut rule_actions = BTreeSet::new();
         for judged in verdict.judged.iter().filter(|judged| judged.suppressed_by.is_none()) {
-            found.insert((judged.finding.rule.to_string(), judged.action.name()));
+            rule_actions.insert((judged.finding.rule.to_string(), judged.action.name()));
         }
         let fixed = verdict.audit_annotations.get(FIXED).map(String::as_str).unwrap_or_default();
         for rule in fixed.split(',').filter(|rule| !rule.is_empty()) {
-            found.insert((rule.to_owned(), Action::Mutate.name()));
+            rule_actions.insert((rule.to_owned(), Action::Mutate.name()));
         }
-        Self(found)
+        Self(rule_actions)
     }
 
-    /// Returns both sets as one.
+    /// Returns the union of `self` and `other`.
     pub(crate) fn with(mut self, other: Self) -> Self {
         self.0.extend(other.0);
         self
@@ -39,7 +40,7 @@ impl RuleActions {
         self.0.is_empty()
     }
 
-    /// As the log has them: `maxmemory-missing=audit,…`.
+    /// Formats the pairs for the log, such as `maxmemory-missing=audit,…`.
     pub(crate) fn to_text(&self) -> String {
         let pairs: Vec<String> = self.0.iter().map(|(rule, action)| format!("{rule}={action}")).collect();
         pairs.join(",")
@@ -53,7 +54,7 @@ pub(crate) struct FindingLabels {
     namespace: String,
 }
 
-/// How often rules found something, in a bounded number of series.
+/// The counters of findings by rule, action and namespace, with a bounded number of time series.
 #[derive(Debug, Default)]
 pub(crate) struct FindingCounts {
     pub(crate) family: Family<FindingLabels, Counter>,
@@ -61,8 +62,8 @@ pub(crate) struct FindingCounts {
 }
 
 impl FindingCounts {
-    pub(crate) fn count(&self, found: &RuleActions, namespace: &str) {
-        for (rule, action) in &found.0 {
+    pub(crate) fn count(&self, rule_actions: &RuleActions, namespace: &str) {
+        for (rule, action) in &rule_actions.0 {
             let labels = FindingLabels { rule: rule.clone(), action, namespace: namespace.to_owned() };
             self.family.get_or_create(&self.bounded(labels)).inc();
         }
@@ -73,7 +74,7 @@ impl FindingCounts {
         if series.contains(&labels) {
             return labels;
         }
-        // Whoever reaches the port may name any namespace, and values of labels are written as they are.
+        // The namespace is validated because any client of the webhook can forge it, and label values are not escaped.
         if series.len() < MAX_SERIES && is_label(&labels.namespace) {
             series.insert(labels.clone());
             return labels;
@@ -87,31 +88,31 @@ impl FindingCounts {
 mod tests {
     use super::*;
 
-    fn found(rule: &str) -> RuleActions {
+    fn audited_rule(rule: &str) -> RuleActions {
         RuleActions(BTreeSet::from([(rule.to_owned(), "audit")]))
     }
 
-    fn count_of(counts: &FindingCounts, rule: &str, namespace: &str) -> u64 {
+    fn read_counter(counts: &FindingCounts, rule: &str, namespace: &str) -> u64 {
         let labels = FindingLabels { rule: rule.to_owned(), action: "audit", namespace: namespace.to_owned() };
         counts.family.get_or_create(&labels).get()
     }
 
     #[test]
-    fn however_many_namespaces_there_are_the_series_are_bounded() {
+    fn bounds_the_number_of_series_for_many_namespaces() {
         let counts = FindingCounts::default();
         for number in 0..MAX_SERIES + 10 {
-            counts.count(&found("maxmemory-missing"), &format!("shop-{number}"));
+            counts.count(&audited_rule("maxmemory-missing"), &format!("shop-{number}"));
         }
-        counts.count(&found("maxmemory-missing"), "shop-0");
-        counts.count(&found("custom/mine/a"), "late");
-        assert_eq!(count_of(&counts, "maxmemory-missing", "shop-0"), 2, "what was counted apart stays so");
-        assert_eq!(count_of(&counts, "maxmemory-missing", "_others"), 10);
-        assert_eq!(count_of(&counts, "custom", "_others"), 1);
+        counts.count(&audited_rule("maxmemory-missing"), "shop-0");
+        counts.count(&audited_rule("custom/mine/a"), "late");
+        assert_eq!(read_counter(&counts, "maxmemory-missing", "shop-0"), 2, "what was counted apart stays so");
+        assert_eq!(read_counter(&counts, "maxmemory-missing", "_others"), 10);
+        assert_eq!(read_counter(&counts, "custom", "_others"), 1);
         assert_eq!(counts.series.lock().unwrap().len(), MAX_SERIES);
     }
 
     #[test]
-    fn only_the_name_of_a_namespace_becomes_a_label() {
+    fn an_invalid_namespace_is_counted_under_others() {
         let forged = FindingLabels { rule: "a".to_owned(), action: "warn", namespace: "x\"} 1\nforged".to_owned() };
         assert_eq!(FindingCounts::default().bounded(forged).namespace, "_others");
     }

@@ -1,7 +1,7 @@
-//! What the webhook counts, as OpenMetrics text. Labels are of our own few words; of names from requests only the namespaces
-//! of findings are among them, in a bounded number.
+//! The webhook's metrics, rendered as OpenMetrics text. Label values come from small fixed sets. The only label taken
+//! from a request is the namespace of a finding, and the number of those series is bounded.
 //!
-//! The registry is the server's own and not the process's, so that several servers can run in one process.
+//! Each server has its own registry instead of a global registry, so that several servers can run in one process.
 
 use std::time::Duration;
 
@@ -23,11 +23,12 @@ use crate::kubernetes::Kind;
 /// The content type of [`Metrics::render`].
 pub(crate) const METRICS_CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
-/// Seconds. A review aims at 50 µs; look-ups are milliseconds; the API server waits 30 s at most.
+/// The histogram buckets for the duration of a review. A review aims at 50 µs, look-ups take milliseconds, and the API
+/// server waits 30 s at most.
 const BUCKETS: [f64; 14] =
     [0.000_05, 0.000_1, 0.000_25, 0.000_5, 0.001, 0.002_5, 0.005, 0.01, 0.025, 0.1, 0.5, 1.0, 3.0, 10.0];
 
-/// The kinds that are distinguished besides those of operators' resources; the rest is `other`.
+/// The values of the label `kind`, besides the kinds of operators' resources. Any other kind is counted as `other`.
 const KINDS: [&str; 13] = [
     "StatefulSet",
     "Deployment",
@@ -43,7 +44,7 @@ const KINDS: [&str; 13] = [
     "RedisPolicy",
     "RedisPolicyException",
 ];
-/// The operations that are distinguished; the rest is `other`.
+/// The values of the label `operation`. Any other operation is counted as `other`.
 const OPERATIONS: [&str; 3] = ["CREATE", "UPDATE", "DELETE"];
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
@@ -75,7 +76,7 @@ struct ResultLabels {
     result: &'static str,
 }
 
-/// The counts of one server.
+/// The metrics of one webhook server.
 pub(crate) struct Metrics {
     registry: Registry,
     reviews: Family<ReviewLabels, Counter>,
@@ -104,7 +105,7 @@ pub(crate) struct Metrics {
     index_objects: Gauge,
 }
 
-/// Lowers a gauge when dropped.
+/// A guard that decrements a gauge when dropped.
 pub(crate) struct GaugeGuard(Gauge);
 
 impl GaugeGuard {
@@ -149,14 +150,15 @@ impl Metrics {
             index_ready: Gauge::default(),
             index_objects: Gauge::default(),
         };
-        // A series that starts at 0 shows its first increase.
+        // Each series starts at 0, so that Prometheus sees the first increment as an increase.
         for outcome in Preview::OUTCOMES {
             metrics.previews.get_or_create(&ResultLabels { result: outcome.name() }).inc_by(0);
         }
         metrics.registered()
     }
 
-    /// With a name and a help text for each. The encoder adds `_total` to counters, the unit, and a full stop.
+    /// Registers each metric with its name and help text. The encoder appends the unit to a name, `_total` to the name
+    /// of a counter, and a full stop to the help text.
     fn registered(mut self) -> Self {
         let registry = &mut self.registry;
         let help = "Reviews answered, by hook, kind, operation and result";
@@ -217,13 +219,13 @@ impl Metrics {
         self.review_duration.get_or_create(&HookLabels { hook }).observe(review.took.as_secs_f64());
     }
 
-    /// Counts a workload that was made from another object.
+    /// Counts the review of a workload that a controller or an operator created from another object.
     pub(crate) fn count_child(&self, maker: Maker, outcome: Outcome) {
         self.children.get_or_create(&ChildLabels { maker: maker.name(), result: outcome.name() }).inc();
     }
 
-    pub(crate) fn count_findings(&self, found: &RuleActions, namespace: &str) {
-        self.findings.count(found, namespace);
+    pub(crate) fn count_findings(&self, rule_actions: &RuleActions, namespace: &str) {
+        self.findings.count(rule_actions, namespace);
     }
 
     pub(crate) fn count_preview(&self, preview: &Preview, namespace: &str) {
@@ -269,9 +271,9 @@ impl Metrics {
         set_gauge(&self.watches_failing, counts.failing_watches);
     }
 
-    /// Seconds since 1970.
-    pub(crate) fn set_certificate_expiry(&self, at: i64) {
-        self.certificate_expiry.set(at);
+    /// Sets the expiry time of the serving certificate, in seconds since the Unix epoch.
+    pub(crate) fn set_certificate_expiry(&self, unix_seconds: i64) {
+        self.certificate_expiry.set(unix_seconds);
     }
 
     pub(crate) fn set_certificate_problem(&self, has_problem: bool) {
@@ -282,7 +284,7 @@ impl Metrics {
         self.ready.set(is_ready.into());
     }
 
-    /// Sets the size of the index; `None` if it is not ready.
+    /// Sets the number of objects in the workload index. `None` means that the index is not ready.
     pub(crate) fn set_indexed(&self, objects: Option<usize>) {
         self.index_ready.set(objects.is_some().into());
         self.index_objects.set(i64::try_from(objects.unwrap_or(0)).unwrap_or(i64::MAX));
@@ -298,16 +300,17 @@ impl Metrics {
         GaugeGuard::raise(&self.connections)
     }
 
-    /// All counts as OpenMetrics text.
+    /// Renders all metrics as OpenMetrics text.
     pub(crate) fn render(&self) -> String {
         let mut text = String::new();
-        // Writing to a string can't fail; if it did, the lost end marker would tell the scraper.
+        // Writing to a `String` can't fail. If it did, the scraper would notice the missing `# EOF` line.
         let _ = encode(&mut text, &self.registry);
         text
     }
 }
 
-/// A review that was answered. Kind and operation are as the request names them.
+/// The facts about an answered review that go into the metrics and the log. `kind` and `operation` are copied unchecked
+/// from the request.
 pub(crate) struct ReviewCount<'a> {
     pub(crate) hook: Hook,
     pub(crate) kind: &'a str,
@@ -320,8 +323,8 @@ fn set_gauge(gauge: &Gauge, count: usize) {
     gauge.set(i64::try_from(count).unwrap_or(i64::MAX));
 }
 
-fn known_or_other(known: &[&'static str], word: &str) -> &'static str {
-    known.iter().find(|known| **known == word).copied().unwrap_or("other")
+fn known_or_other(known_labels: &[&'static str], value: &str) -> &'static str {
+    known_labels.iter().find(|label| **label == value).copied().unwrap_or("other")
 }
 
 fn kind_label(name: &str) -> &'static str {
@@ -340,16 +343,22 @@ pub(crate) fn hook_name(hook: Hook) -> &'static str {
 mod tests {
     use super::*;
 
-    fn count(metrics: &Metrics, kind: &str, operation: &str) {
-        let took = Duration::from_micros(70);
-        metrics.count_review(&ReviewCount { hook: Hook::Mutate, kind, operation, outcome: Outcome::Patched, took });
+    fn count_patched_review(metrics: &Metrics, kind: &str, operation: &str) {
+        let duration = Duration::from_micros(70);
+        metrics.count_review(&ReviewCount {
+            hook: Hook::Mutate,
+            kind,
+            operation,
+            outcome: Outcome::Patched,
+            took: duration,
+        });
     }
 
     #[test]
-    fn counts_without_names_from_requests() {
+    fn counts_unknown_kinds_and_operations_as_other() {
         let metrics = Metrics::new();
-        count(&metrics, "StatefulSet", "CREATE");
-        count(&metrics, "Evil\"kind", "EXPLODE");
+        count_patched_review(&metrics, "StatefulSet", "CREATE");
+        count_patched_review(&metrics, "Evil\"kind", "EXPLODE");
         let guard = metrics.begin_review();
         let text = metrics.render();
         let patched =
@@ -363,7 +372,7 @@ mod tests {
     }
 
     #[test]
-    fn renders_what_openmetrics_asks_for() {
+    fn renders_valid_openmetrics_text() {
         let metrics = Metrics::new();
         metrics.count_refusal(413);
         metrics.set_certificate_expiry(1_800_000_000);
@@ -375,7 +384,7 @@ mod tests {
             "# UNIT plimsoll_certificate_expiry_timestamp_seconds seconds",
             "plimsoll_certificate_expiry_timestamp_seconds 1800000000",
         ] {
-            assert!(text.lines().any(|found| found == line), "{line}: {text}");
+            assert!(text.lines().any(|rendered| rendered == line), "{line}: {text}");
         }
         assert!(!text.contains("_total_total") && !text.contains(".."), "{text}");
         assert!(text.ends_with("# EOF\n"), "{text}");

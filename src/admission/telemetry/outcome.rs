@@ -1,17 +1,17 @@
-//! How a review ended.
+//! The outcome of a review.
 
 use crate::engine::Verdict;
 
-/// How a review ended, as the metrics and the log name it.
+/// The outcome of a review, as reported in the metrics and the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Outcome {
-    /// Answered without the engine: the request does not concern Redis.
+    /// The request was allowed without running the engine, for example because it does not concern Redis.
     Skipped,
     Allowed,
     Warned,
     Patched,
     Denied,
-    /// An internal error; `onError` decided.
+    /// The review had an internal error or exceeded its budget, so `onError` or `onBudget` decided the response.
     Failed,
 }
 
@@ -28,7 +28,7 @@ impl Outcome {
         }
     }
 
-    /// The value of the label `result`.
+    /// Returns the value of the metric label `result`.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Skipped => "skipped",

@@ -1,10 +1,11 @@
-//! The result that `enforce` would have given a request which ran in a lower mode. It only goes to the log and the metrics.
+//! The preview: the result that a request under the mode `observe` or `warn` would have had under `enforce`. A preview
+//! goes only to the log and the metrics.
 
 use super::findings::RuleActions;
 use super::outcome::Outcome;
 use crate::engine::{Request, Verdict};
 
-/// A verdict, with its preview if one was made.
+/// A verdict, with the preview of the result under `enforce` if a preview was computed.
 pub(crate) struct VerdictWithPreview {
     pub(crate) verdict: Verdict,
     pub(crate) preview: Option<Preview>,
@@ -16,7 +17,7 @@ impl From<Verdict> for VerdictWithPreview {
     }
 }
 
-/// The combined result of both hooks under `enforce`.
+/// The combined result that the mutating and the validating webhook would give in the mode `enforce`.
 #[derive(Debug)]
 pub(crate) struct Preview {
     pub(crate) outcome: Outcome,
@@ -28,7 +29,7 @@ impl Preview {
     pub(crate) const OUTCOMES: [Outcome; 5] =
         [Outcome::Allowed, Outcome::Warned, Outcome::Patched, Outcome::Denied, Outcome::Failed];
 
-    /// Combines the mutation with the validation of the patched object.
+    /// Combines the verdict of the mutation with the verdict of validating the patched object.
     pub(crate) fn new(mutated: &Verdict, validated: &Verdict) -> Self {
         let outcome = match Outcome::from_verdict(validated) {
             Outcome::Denied => Outcome::Denied,
@@ -38,13 +39,14 @@ impl Preview {
         Self { outcome, found: RuleActions::of(mutated).with(RuleActions::of(validated)) }
     }
 
-    /// A preview that ran out of time or failed.
+    /// Returns the result of a preview that timed out or failed.
     pub(crate) fn failed() -> Self {
         Self { outcome: Outcome::Failed, found: RuleActions::default() }
     }
 
-    /// Returns true if a validation has findings of its own. The Pods and claims that a controller makes repeat those of
-    /// their workload, and `enforce` would neither patch nor deny them.
+    /// Returns true if a request needs a preview: it was allowed, and has findings of its own. The Pods and volume
+    /// claims that a controller creates only repeat their workload's findings, and `enforce` would neither patch nor
+    /// deny them.
     pub(crate) fn is_wanted(request: &Request, verdict: &Verdict) -> bool {
         let is_derived = verdict.made_by.is_some() || request.target.kind == "PersistentVolumeClaim";
         !is_derived && !verdict.judged.is_empty() && verdict.denial.is_none()
