@@ -1,8 +1,8 @@
-//! Owned directives as words in a container's `args`: the option, then each word of its value. Of several the last one
-//! wins.
+//! Stores owned directives in a container's `args`: the option, then each word of its value. If an option is repeated,
+//! Redis uses the last occurrence.
 //!
-//! `args` replace an image's default command. Where an image needs that command, it is written before the first directive,
-//! recorded as `was` in the mark, and taken out with the last directive.
+//! `args` replace an image's default command. If the image needs that command, Plimsoll writes the command before the
+//! first directive, records it as `was` in the mark, and removes it with the last directive.
 
 use std::ops::Range;
 
@@ -13,7 +13,7 @@ use crate::kubernetes::{Pointer, list};
 use crate::patch::edit::{self, TreeError};
 use crate::redis::{has_option, is_buffer_limit, to_arguments};
 
-/// Writes the image's default command into a container without `command` and `args`.
+/// Writes the image's default `command` into `args`, if the container has neither `command` nor `args`.
 pub(crate) fn start_with(object: &mut Value, container: &Pointer, command: Option<&Value>) -> Result<(), TreeError> {
     match command {
         Some(command) if is_bare(object, container) => {
@@ -23,14 +23,14 @@ pub(crate) fn start_with(object: &mut Value, container: &Pointer, command: Optio
     }
 }
 
-/// Whether a container runs its image's default command.
+/// Returns true if the container has neither `command` nor `args`, and so runs its image's default command.
 pub(crate) fn is_bare(object: &Value, container: &Pointer) -> bool {
     container
         .find(object)
         .is_some_and(|container| list(container, "/command").is_empty() && list(container, "/args").is_empty())
 }
 
-/// Puts a directive behind all other words.
+/// Appends a directive to the container's `args`, and creates the list if it is missing.
 pub(crate) fn append(object: &mut Value, container: &Pointer, directive: Directive) -> Result<(), TreeError> {
     let args = container.key("args");
     let words = to_arguments(directive.name, directive.value);
@@ -43,12 +43,12 @@ pub(crate) fn append(object: &mut Value, container: &Pointer, directive: Directi
     Ok(())
 }
 
-/// The index of a directive's first word; the last if there are several.
+/// Returns the index in `args` at which the directive's last occurrence starts; `None` if the directive is absent.
 pub(crate) fn position(object: &Value, container: &Pointer, directive: Directive) -> Option<usize> {
     find_words(read_args(object, container)?, directive).map(|range| range.start)
 }
 
-/// Whether there is an option of this name, whoever wrote it.
+/// Returns true if `args` have the option `--<name>`, whether Plimsoll or the user wrote it.
 pub(crate) fn is_occupied(object: &Value, container: &Pointer, name: &str) -> bool {
     let words = read_args(object, container).unwrap_or_default();
     if is_buffer_limit(name) {
@@ -58,31 +58,32 @@ pub(crate) fn is_occupied(object: &Value, container: &Pointer, name: &str) -> bo
     words.iter().any(|word| is_option(word, &option))
 }
 
-/// Whether a word begins with an option, and with no longer one.
+/// Returns true if `word` starts with the whole option name: `--maxmemory-policy` does not match `--maxmemory`.
 fn is_option(word: &Value, option: &str) -> bool {
     let word = word.as_str().unwrap_or_default().trim_start().to_lowercase();
     let rest = word.strip_prefix(option);
     rest.is_some_and(|rest| !rest.starts_with(|letter: char| letter == '-' || letter.is_alphanumeric()))
 }
 
-/// Takes the words of a directive out, and `args` where nothing is left but the image's `command` that we wrote.
-pub(crate) fn take_out(object: &mut Value, container: &Pointer, directive: Directive, command: Option<&Value>) {
+/// Removes a directive from `args`. Also removes `args` if the list is then empty, or contains only the `image_command`
+/// that Plimsoll wrote.
+pub(crate) fn take_out(object: &mut Value, container: &Pointer, directive: Directive, image_command: Option<&Value>) {
     let args = container.key("args");
-    let Some(list) = object.pointer_mut(args.as_str()).and_then(Value::as_array_mut) else { return };
-    let Some(range) = find_words(list, directive) else { return };
-    list.drain(range);
-    if list.is_empty() || command.and_then(Value::as_array) == Some(&*list) {
+    let Some(words) = object.pointer_mut(args.as_str()).and_then(Value::as_array_mut) else { return };
+    let Some(range) = find_words(words, directive) else { return };
+    words.drain(range);
+    if words.is_empty() || image_command.and_then(Value::as_array) == Some(&*words) {
         edit::remove(object, &args);
     }
 }
 
 /// Changes the value of an existing directive.
-pub(crate) fn rewrite(object: &mut Value, container: &Pointer, directive: Directive, wanted: &str) {
-    let list = object.pointer_mut(container.key("args").as_str()).and_then(Value::as_array_mut);
-    if let Some(list) = list
-        && let Some(range) = find_words(list, directive)
+pub(crate) fn rewrite(object: &mut Value, container: &Pointer, directive: Directive, new_value: &str) {
+    let words = object.pointer_mut(container.key("args").as_str()).and_then(Value::as_array_mut);
+    if let Some(words) = words
+        && let Some(range) = find_words(words, directive)
     {
-        list.splice(range, to_arguments(directive.name, wanted).into_iter().map(Value::from));
+        words.splice(range, to_arguments(directive.name, new_value).into_iter().map(Value::from));
     }
 }
 
@@ -91,9 +92,9 @@ fn read_args<'a>(object: &'a Value, container: &Pointer) -> Option<&'a [Value]> 
 }
 
 fn find_words(words: &[Value], directive: Directive) -> Option<Range<usize>> {
-    let wanted = to_arguments(directive.name, directive.value);
-    let start = words.windows(wanted.len()).rposition(|some| some == wanted.as_slice())?;
-    Some(start..start + wanted.len())
+    let directive_words = to_arguments(directive.name, directive.value);
+    let start = words.windows(directive_words.len()).rposition(|window| window == directive_words.as_slice())?;
+    Some(start..start + directive_words.len())
 }
 
 #[cfg(test)]
@@ -101,7 +102,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_option_is_distinguished_from_one_whose_name_is_longer() {
+    fn an_option_does_not_match_a_longer_option_name() {
         let at = Pointer::new("/c");
         let object = json!({"c": {"args": ["--maxmemory-policy", "allkeys-lru"]}});
         assert!(!is_occupied(&object, &at, "maxmemory"));

@@ -1,4 +1,4 @@
-//! Owned directives as the last lines of a ConfigMap's key (`delivery: configmap`): put in, recognised, taken out.
+//! Adds, recognises and removes owned directives as the last lines of a file in a ConfigMap (`delivery: configmap`).
 
 use std::collections::BTreeSet;
 
@@ -11,24 +11,24 @@ use crate::patch::edit::{self, TreeError};
 use crate::patch::ownership::mark::{Entry, Key, Mark};
 use crate::rules::{Derived, OwnedValue};
 
-/// How the mark of a ConfigMap names the path.
+/// The value of `via` in the mark's entries for directives in a ConfigMap.
 const PATH: &str = "configmap";
 
 /// An owned directive in a ConfigMap.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Line {
-    /// The key of `data` that it ends.
+    /// The key in the ConfigMap's `data` whose text ends with this line.
     pub key: String,
-    /// The directive.
+    /// The directive's name, such as `maxmemory`.
     pub name: String,
-    /// Its value.
+    /// The directive's value, such as `768mb`.
     pub value: String,
-    /// For a value that was derived, from which limit and how.
+    /// The memory limit and the formula from which the value was computed; `None` if the value is not derived.
     pub derived: Option<Derived>,
 }
 
 impl Line {
-    /// What the rules need to know of it, given the server that reads it.
+    /// Returns the line as an [`OwnedValue`] for the rules. `container` names the Redis container that reads the line.
     #[must_use]
     pub fn owned_by(&self, container: &str) -> OwnedValue {
         self.entry().owned_value(&Key::directive(container, &self.name))
@@ -50,7 +50,7 @@ impl Line {
     }
 }
 
-/// The lines that a ConfigMap's mark names.
+/// Lists the lines that a ConfigMap's mark records, even if the ConfigMap no longer contains them.
 pub(crate) fn marked_lines(config_map: &Value) -> Vec<Line> {
     let mut marked = Vec::new();
     for (key, entry) in Mark::of(config_map).entries {
@@ -61,7 +61,7 @@ pub(crate) fn marked_lines(config_map: &Value) -> Vec<Line> {
     marked
 }
 
-/// The owned lines that a ConfigMap's keys end in, by its mark.
+/// Lists the owned lines of a ConfigMap: the lines that its mark records and that are still at the end of their files.
 #[must_use]
 pub fn lines(config_map: &Value) -> Vec<Line> {
     let marked = marked_lines(config_map);
@@ -74,7 +74,7 @@ fn has_line(config_map: &Value, line: &Line, marked: &[Line]) -> bool {
     text(config_map, &line.key).is_some_and(|text| read_tail(text, &line.key, marked).holds(line.directive()))
 }
 
-/// Takes our lines out, and the mark.
+/// Removes the owned lines from a ConfigMap, together with the mark's entries.
 pub fn take_out_lines(config_map: &mut Value) {
     let (marked, lines) = (marked_lines(config_map), lines(config_map));
     for key in list_keys(&lines) {
@@ -83,49 +83,52 @@ pub fn take_out_lines(config_map: &mut Value) {
         for line in lines.iter().filter(|line| line.key == key) {
             tail.remove(&line.name);
         }
-        let kept = tail.text();
-        // The key was just read.
-        let _ = edit::set(config_map, &point_to_key(key), Value::from(kept));
+        let remaining_text = tail.text();
+        // This can't fail, because the key was just read.
+        let _ = edit::set(config_map, &point_to_key(key), Value::from(remaining_text));
     }
     Mark::default().write(config_map);
 }
 
-/// Puts our lines of `stored` back into a ConfigMap without them, verbatim, where their keys are otherwise the same.
+/// Copies the owned lines of `stored` verbatim into `config_map`, which lacks them. A file gets its lines only if the
+/// rest of its text is the same in both ConfigMaps.
 pub fn keep_lines(config_map: &mut Value, stored: &Value) {
-    let mut bare = stored.clone();
-    take_out_lines(&mut bare);
+    let mut stored_without_lines = stored.clone();
+    take_out_lines(&mut stored_without_lines);
     let lines = lines(stored);
-    let carried = Mark::of(stored);
-    // We may also have added the line break before our line.
+    let stored_mark = Mark::of(stored);
+    // The comparison ignores trailing line breaks, because Plimsoll may have added a break before its own line.
     let trimmed = |object: &Value, key: &str| text(object, key).map(|text| text.trim_end_matches('\n').to_owned());
     let mut mark = Mark::default();
     for key in list_keys(&lines) {
-        let Some(text) = text(stored, key).filter(|_| trimmed(&bare, key) == trimmed(config_map, key)) else {
+        let Some(text) = text(stored, key).filter(|_| trimmed(&stored_without_lines, key) == trimmed(config_map, key))
+        else {
             continue;
         };
         if edit::set(config_map, &point_to_key(key), Value::from(text)).is_err() {
             continue;
         }
         for line in lines.iter().filter(|line| line.key == key) {
-            let place = Key::directive(key, &line.name);
-            let entry = carried.entries.get(&place).cloned().unwrap_or_else(|| line.entry());
-            mark.entries.insert(place, entry);
+            let mark_key = Key::directive(key, &line.name);
+            let entry = stored_mark.entries.get(&mark_key).cloned().unwrap_or_else(|| line.entry());
+            mark.entries.insert(mark_key, entry);
         }
     }
     mark.write(config_map);
 }
 
-/// Ends a key with our line, and marks it. Owned lines that the key ends in already stay, in the order of their names.
+/// Appends `line` to its file in the ConfigMap, and records the line in the mark. The file's other owned lines stay,
+/// and all owned lines are sorted by name.
 ///
 /// # Errors
-/// When the ConfigMap has no such key.
+/// Fails if the ConfigMap's `data` is not an object in which the key can be written.
 pub fn put_line(config_map: &mut Value, line: &Line) -> Result<(), TreeError> {
-    let present = lines(config_map);
-    let mut before = text(config_map, &line.key).unwrap_or_default().to_owned();
-    if !before.is_empty() && !before.ends_with('\n') {
-        before.push('\n');
+    let owned_lines = lines(config_map);
+    let mut old_text = text(config_map, &line.key).unwrap_or_default().to_owned();
+    if !old_text.is_empty() && !old_text.ends_with('\n') {
+        old_text.push('\n');
     }
-    let mut tail = read_tail(&before, &line.key, &present);
+    let mut tail = read_tail(&old_text, &line.key, &owned_lines);
     tail.insert(line.directive());
     edit::set(config_map, &point_to_key(&line.key), Value::from(tail.text()))?;
     let mut mark = Mark::of(config_map);
@@ -134,12 +137,12 @@ pub fn put_line(config_map: &mut Value, line: &Line) -> Result<(), TreeError> {
     Ok(())
 }
 
-/// The keys that hold these lines.
+/// Lists the ConfigMap keys that `lines` belong to.
 fn list_keys(lines: &[Line]) -> BTreeSet<&str> {
     lines.iter().map(|line| line.key.as_str()).collect()
 }
 
-/// The text of a key, cut before those of these lines that it ends in.
+/// Splits the `text` of the ConfigMap key `key` into the user's text and the trailing directives that `lines` name.
 fn read_tail<'t>(text: &'t str, key: &str, lines: &[Line]) -> Tail<'t> {
     let owned: Vec<Directive> = lines.iter().filter(|line| line.key == key).map(Line::directive).collect();
     Tail::read(Form::Lines, text, &owned)
@@ -159,67 +162,67 @@ mod tests {
 
     use super::*;
 
-    fn line(name: &str, value: &str) -> Line {
+    fn new_line(name: &str, value: &str) -> Line {
         Line { key: "redis.conf".into(), name: name.into(), value: value.into(), derived: None }
     }
 
-    fn maxmemory(value: &str) -> Line {
+    fn maxmemory_line(value: &str) -> Line {
         let derived = Some(Derived { limit: "1Gi".into(), by: "ratio:0.75".into() });
-        Line { derived, ..line("maxmemory", value) }
+        Line { derived, ..new_line("maxmemory", value) }
     }
 
-    fn users() -> Value {
+    fn users_config_map() -> Value {
         json!({"metadata": {"name": "conf"}, "data": {"redis.conf": "appendonly no\n"}})
     }
 
     #[test]
-    fn goes_in_and_out() {
-        let mut config_map = users();
-        put_line(&mut config_map, &maxmemory("768mb")).unwrap();
+    fn adds_and_removes_a_line() {
+        let mut config_map = users_config_map();
+        put_line(&mut config_map, &maxmemory_line("768mb")).unwrap();
         assert_eq!(config_map["data"]["redis.conf"], "appendonly no\nmaxmemory 768mb\n");
-        assert_eq!(lines(&config_map), [maxmemory("768mb")]);
-        let owned = maxmemory("768mb").owned_by("redis").maxmemory.unwrap();
+        assert_eq!(lines(&config_map), [maxmemory_line("768mb")]);
+        let owned = maxmemory_line("768mb").owned_by("redis").maxmemory.unwrap();
         assert_eq!((owned.bytes, owned.limit_bytes), (768 << 20, 1 << 30));
         take_out_lines(&mut config_map);
-        assert_eq!(config_map["data"], users()["data"]);
+        assert_eq!(config_map["data"], users_config_map()["data"]);
         assert!(lines(&config_map).is_empty());
     }
 
     #[test]
-    fn two_lines_go_in_and_out() {
+    fn adds_restores_and_removes_two_lines_in_either_order() {
         let both = "appendonly no\nmaxmemory 768mb\nmaxmemory-policy allkeys-lru\n";
-        let [maxmemory, policy] = [maxmemory("768mb"), line("maxmemory-policy", "allkeys-lru")];
+        let [maxmemory, policy] = [maxmemory_line("768mb"), new_line("maxmemory-policy", "allkeys-lru")];
         for order in [[&maxmemory, &policy], [&policy, &maxmemory]] {
-            let mut stored = users();
+            let mut stored = users_config_map();
             for line in order {
                 put_line(&mut stored, line).unwrap();
             }
             assert_eq!(stored["data"]["redis.conf"], both);
             assert_eq!(lines(&stored), [maxmemory.clone(), policy.clone()]);
-            let mut again = users();
-            keep_lines(&mut again, &stored);
-            assert_eq!(again, stored);
-            put_line(&mut again, &Line { value: "384mb".into(), ..maxmemory.clone() }).unwrap();
-            assert_eq!(again["data"]["redis.conf"], both.replace("768mb", "384mb"));
+            let mut reapplied = users_config_map();
+            keep_lines(&mut reapplied, &stored);
+            assert_eq!(reapplied, stored);
+            put_line(&mut reapplied, &Line { value: "384mb".into(), ..maxmemory.clone() }).unwrap();
+            assert_eq!(reapplied["data"]["redis.conf"], both.replace("768mb", "384mb"));
             take_out_lines(&mut stored);
-            assert_eq!(stored["data"], users()["data"]);
+            assert_eq!(stored["data"], users_config_map()["data"]);
         }
     }
 
     #[test]
-    fn one_line_stays_owned_where_the_user_has_changed_the_other() {
-        let mut config_map = users();
-        put_line(&mut config_map, &maxmemory("768mb")).unwrap();
-        put_line(&mut config_map, &line("maxmemory-policy", "allkeys-lru")).unwrap();
+    fn a_line_stays_owned_if_the_user_changes_another_line() {
+        let mut config_map = users_config_map();
+        put_line(&mut config_map, &maxmemory_line("768mb")).unwrap();
+        put_line(&mut config_map, &new_line("maxmemory-policy", "allkeys-lru")).unwrap();
         let text = "appendonly no\nmaxmemory 768mb\nmaxmemory-policy noeviction\n";
         config_map["data"]["redis.conf"] = json!(text);
-        assert_eq!(lines(&config_map), [maxmemory("768mb")]);
+        assert_eq!(lines(&config_map), [maxmemory_line("768mb")]);
         take_out_lines(&mut config_map);
         assert_eq!(config_map["data"]["redis.conf"], "appendonly no\nmaxmemory-policy noeviction\n");
     }
 
     #[test]
-    fn a_line_that_the_user_has_changed_is_the_users() {
+    fn a_line_that_the_user_changed_is_not_owned() {
         let mark = r#"{"v":1,"redis.conf/maxmemory":{"via":"configmap","set":"768mb","limit":"1Gi"}}"#;
         let object = json!({"metadata": {"annotations": {"plimsoll.dev/applied": mark}}, "data": {"redis.conf": "maxmemory 700mb\n"}});
         assert!(lines(&object).is_empty());

@@ -1,5 +1,5 @@
-//! The owned directives that reach one container by one path: each is recognised, taken out, put back and rewritten
-//! alone.
+//! Finds, removes, restores and rewrites a single owned directive, whichever delivery path (`args`, an environment
+//! variable, the overlay or an inline script) brings it to the container.
 
 use serde_json::Value;
 
@@ -13,17 +13,17 @@ use crate::kubernetes::Pointer;
 use crate::patch::container_path;
 use crate::patch::edit::TreeError;
 
-/// The owned directives that reach one container by one path.
+/// The owned directives of a container that share a delivery path, such as `args` or an environment variable.
 #[derive(Debug, Clone)]
 pub(crate) struct Delivered<'a> {
     pub(crate) container: &'a str,
     pub(crate) path: Via,
     pub(crate) directives: Vec<Directive<'a>>,
-    /// The image's default command, where we wrote it before the directives in `args`.
+    /// The image's default command, if Plimsoll wrote that command before the directives in `args`.
     pub(crate) image_command: Option<&'a Value>,
 }
 
-/// The place of a path in one object.
+/// The part of a container's spec in which the directives are stored.
 enum Place<'a> {
     Args(&'a Pointer),
     Env(Variable<'a>),
@@ -32,12 +32,13 @@ enum Place<'a> {
 }
 
 impl Delivered<'_> {
-    /// Whether an object holds this directive, with this value.
+    /// Returns true if `object` contains this directive with this value.
     pub(crate) fn holds(&self, object: &Value, directive: Directive) -> bool {
         self.position(object, directive).is_some()
     }
 
-    /// The position of a directive among those on the same path; `None` if it is absent.
+    /// Returns a directive's index, which orders it among the directives on the same delivery path; `None` if `object`
+    /// lacks the directive.
     pub(crate) fn position(&self, object: &Value, directive: Directive) -> Option<usize> {
         let container = self.container_in(object)?;
         match self.place(&container) {
@@ -48,7 +49,8 @@ impl Delivered<'_> {
         }
     }
 
-    /// Whether an object holds a directive of this name by this path, whoever wrote it.
+    /// Returns true if this delivery path in `object` already sets the directive `name`, whether Plimsoll or the user
+    /// wrote it.
     pub(crate) fn is_occupied(&self, object: &Value, name: &str) -> bool {
         let Some(container) = self.container_in(object) else { return false };
         match self.place(&container) {
@@ -59,7 +61,8 @@ impl Delivered<'_> {
         }
     }
 
-    /// The user's part of the environment variable, or the image's command that `args` replace.
+    /// Returns the value for the `was` field of the mark's entry: the environment variable without the owned
+    /// directives, or the image's default command that `args` would replace. Returns `None` if there is neither.
     pub(crate) fn users_word(&self, object: &Value) -> Option<Value> {
         let container = self.container_in(object)?;
         match self.place(&container) {
@@ -69,7 +72,8 @@ impl Delivered<'_> {
         }
     }
 
-    /// Whether the user has said anything else since a directive was added beside what `was` there.
+    /// Returns true if the user has overridden the directive `name`: `args` have that option, or the user's text in the
+    /// environment variable differs from `was`, the text from before Plimsoll added the directive.
     pub(crate) fn is_overruled(&self, object: &Value, name: &str, was: Option<&Value>) -> bool {
         let Some(container) = self.container_in(object) else { return false };
         match self.place(&container) {
@@ -79,7 +83,7 @@ impl Delivered<'_> {
         }
     }
 
-    /// Takes a directive out. After the last one the object is as the user would have it.
+    /// Removes a directive. Once the last owned directive is removed, `object` is as the user wrote it.
     pub(crate) fn take_out(&self, object: &mut Value, directive: Directive, was: Option<&Value>) {
         let Some(container) = self.container_in(object) else { return };
         match self.place(&container) {
@@ -90,13 +94,13 @@ impl Delivered<'_> {
         }
     }
 
-    /// Puts a directive back into `object` as it is in `stored`, verbatim and without look-ups; beside what the user
-    /// has in the same environment variable.
+    /// Restores a directive in `object` verbatim from `stored`, without look-ups. The user's own text in the same
+    /// environment variable is kept.
     ///
     /// # Errors
-    /// When `object` has lost the place.
+    /// Fails if `object` no longer has a field that can take the directive.
     pub(crate) fn put_back(&self, object: &mut Value, stored: &Value, directive: Directive) -> Result<(), TreeError> {
-        let (Some(container), Some(there)) = (self.container_in(object), self.container_in(stored)) else {
+        let (Some(container), Some(stored_container)) = (self.container_in(object), self.container_in(stored)) else {
             return Ok(());
         };
         match self.place(&container) {
@@ -105,21 +109,21 @@ impl Delivered<'_> {
                 args::append(object, at, directive)
             }
             Place::Script(script) => script.append(object, directive),
-            Place::Env(variable) if variable.is_given_anew(object, (stored, &there)) => Ok(()),
+            Place::Env(variable) if variable.is_given_anew(object, (stored, &stored_container)) => Ok(()),
             Place::Env(variable) => {
-                let index = Variable { container: &there, ..variable }.index(stored);
+                let index = Variable { container: &stored_container, ..variable }.index(stored);
                 variable.put_back(object, index, directive)
             }
             Place::Overlay(mounted) => {
-                mounted.put_back(object, &Stored { object: stored, container: there }, directive)
+                mounted.put_back(object, &Stored { object: stored, container: stored_container }, directive)
             }
         }
     }
 
-    /// Adds a directive by this path, without a model of the workload.
+    /// Adds a directive by this delivery path, without needing a model of the workload.
     ///
     /// # Errors
-    /// When `object` has no such place.
+    /// Fails if `object` has no field that can take the directive.
     pub(crate) fn put(&self, object: &mut Value, directive: Directive) -> Result<(), TreeError> {
         let Some(container) = self.container_in(object) else { return Ok(()) };
         match (self.place(&container), &self.path) {
@@ -136,14 +140,14 @@ impl Delivered<'_> {
         }
     }
 
-    /// Gives a directive in `object` another value.
-    pub(crate) fn rewrite(&self, object: &mut Value, directive: Directive, wanted: &str) {
+    /// Changes the value of an existing directive in `object`.
+    pub(crate) fn rewrite(&self, object: &mut Value, directive: Directive, new_value: &str) {
         let Some(container) = self.container_in(object) else { return };
         match self.place(&container) {
-            Place::Args(at) => args::rewrite(object, at, directive, wanted),
-            Place::Env(variable) => variable.rewrite(object, directive, wanted),
-            Place::Overlay(mounted) => mounted.rewrite(object, directive, wanted),
-            Place::Script(script) => script.rewrite(object, directive, wanted),
+            Place::Args(at) => args::rewrite(object, at, directive, new_value),
+            Place::Env(variable) => variable.rewrite(object, directive, new_value),
+            Place::Overlay(mounted) => mounted.rewrite(object, directive, new_value),
+            Place::Script(script) => script.rewrite(object, directive, new_value),
         }
     }
 

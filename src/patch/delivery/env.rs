@@ -1,5 +1,5 @@
-//! Owned directives as the last words of an environment variable that the image's entrypoint appends to the command
-//! line.
+//! Stores owned directives as the last words of an environment variable that the image's entrypoint appends to the
+//! Redis command line.
 
 use serde_json::{Value, json};
 
@@ -12,7 +12,7 @@ use crate::redis::has_option;
 
 static EMPTY: Value = Value::String(String::new());
 
-/// A variable of a container, and the directives in it that are owned.
+/// An environment variable of a container, with the owned directives in its value.
 pub(crate) struct Variable<'a> {
     pub(crate) container: &'a Pointer,
     pub(crate) name: &'a str,
@@ -20,60 +20,62 @@ pub(crate) struct Variable<'a> {
 }
 
 impl Variable<'_> {
-    /// Puts a directive behind all other words.
+    /// Appends a directive to the variable's value, and creates the variable if it is missing.
     pub(crate) fn append(&self, object: &mut Value, directive: Directive) -> Result<(), TreeError> {
-        let owned = Form::Words.write(directive);
-        if let Some((index, before)) = self.find(object) {
-            // A block in YAML ends in a line break, behind which some entrypoints read nothing.
-            let text = before.as_str().unwrap_or_default().trim_end();
-            let joined = if text.is_empty() { owned } else { format!("{text} {owned}") };
+        let option = Form::Words.write(directive);
+        if let Some((index, old_value)) = self.find(object) {
+            // A YAML block scalar ends in a line break, and some entrypoints ignore any text after a line break.
+            let text = old_value.as_str().unwrap_or_default().trim_end();
+            let joined = if text.is_empty() { option } else { format!("{text} {option}") };
             return self.write(object, index, joined);
         }
-        insert(object, &self.container.key("env"), usize::MAX, json!({"name": self.name, "value": owned}))
+        insert(object, &self.container.key("env"), usize::MAX, json!({"name": self.name, "value": option}))
     }
 
-    /// Restores a directive. A missing variable is created at its position in `stored`.
+    /// Restores a directive, unless the variable uses `valueFrom`. A missing variable is created at `stored_index`, its
+    /// index in the stored object's `env`.
     pub(crate) fn put_back(
         &self,
         object: &mut Value,
-        stored: Option<usize>,
-        owned: Directive,
+        stored_index: Option<usize>,
+        directive: Directive,
     ) -> Result<(), TreeError> {
         match self.find(object) {
             Some((index, _)) if self.comes_from_elsewhere(object, index) => Ok(()),
-            Some(_) => self.append(object, owned),
+            Some(_) => self.append(object, directive),
             None => {
-                let entry = json!({"name": self.name, "value": Form::Words.write(owned)});
-                insert(object, &self.container.key("env"), stored.unwrap_or(usize::MAX), entry)
+                let entry = json!({"name": self.name, "value": Form::Words.write(directive)});
+                insert(object, &self.container.key("env"), stored_index.unwrap_or(usize::MAX), entry)
             }
         }
     }
 
-    /// Whether another source than in `stored` may set the variable: an owned entry would hide what that gives.
+    /// Returns true if `env` lacks the variable, and a new or changed `envFrom` may set it. Restoring the owned `env`
+    /// entry would then hide the value from `envFrom`.
     pub(crate) fn is_given_anew(&self, object: &Value, stored: (&Value, &Pointer)) -> bool {
         let sources = |object, container: &Pointer| container.key("envFrom").find(object)?.as_array();
-        let now = sources(object, self.container).filter(|sources| !sources.is_empty());
-        self.find(object).is_none() && now.is_some() && now != sources(stored.0, stored.1)
+        let current_sources = sources(object, self.container).filter(|sources| !sources.is_empty());
+        self.find(object).is_none() && current_sources.is_some() && current_sources != sources(stored.0, stored.1)
     }
 
-    /// Which entry of `env` it is.
+    /// Returns the index of the variable in the container's `env`; `None` if the variable is missing.
     pub(crate) fn index(&self, object: &Value) -> Option<usize> {
         self.find(object).map(|(index, _)| index)
     }
 
-    /// Which of our directives at its end this one is.
+    /// Returns the index of a directive among the owned directives at the end of the value; `None` if it is absent.
     pub(crate) fn position(&self, object: &Value, directive: Directive) -> Option<usize> {
         let tail = self.tail(object).filter(|tail| tail.holds(directive))?;
         tail.position(directive.name)
     }
 
-    /// Whether there is an option of this name, whoever wrote it.
+    /// Returns true if the variable has the option `--<name>`, whether Plimsoll or the user wrote it.
     pub(crate) fn is_occupied(&self, object: &Value, name: &str) -> bool {
         let value = self.find(object).and_then(|(_, value)| value.as_str()).unwrap_or_default();
         has_option(value.split_whitespace(), name)
     }
 
-    /// What the user has in the variable besides the owned directives; `None` if there is no such variable.
+    /// Returns the variable's value without the owned directives; `None` if there is no such variable.
     pub(crate) fn users_word(&self, object: &Value) -> Option<Value> {
         let (_, value) = self.find(object)?;
         let Some(mut tail) = self.tail(object) else { return Some(value.clone()) };
@@ -87,39 +89,42 @@ impl Variable<'_> {
         Some(Value::from(tail.text()))
     }
 
-    /// Whether the user's part is what it was before we added to it; `was` is `None` if there was no such variable.
+    /// Returns true if the user's text in the variable still equals `was`, the value from before Plimsoll added
+    /// directives. `was` is `None` if the variable did not exist.
     pub(crate) fn is_users_as_before(&self, object: &Value, was: Option<&Value>) -> bool {
-        let users = self.users_word(object);
+        let users_text = self.users_word(object);
         if !self.holds_any(object) {
-            return users.as_ref() == was;
+            return users_text.as_ref() == was;
         }
-        // Our words hide a trailing blank, and whether an empty variable existed.
-        let [users, was] = [users.as_ref(), was].map(|value| value.and_then(Value::as_str).unwrap_or_default());
-        users.trim_end() == was.trim_end()
+        // Appending directives loses trailing whitespace, and the difference between an empty and a missing variable.
+        let [users_text, was] =
+            [users_text.as_ref(), was].map(|value| value.and_then(Value::as_str).unwrap_or_default());
+        users_text.trim_end() == was.trim_end()
     }
 
-    /// Takes a directive out, and the variable where nothing is left that the user had.
+    /// Removes a directive. If the value is then empty, also removes the variable, unless `was` shows that the user had
+    /// declared an empty variable.
     pub(crate) fn take_out(&self, object: &mut Value, directive: Directive, was: Option<&Value>) {
         let Some(index) = self.index(object) else { return };
         let Some(mut tail) = self.tail(object) else { return };
         tail.remove(directive.name);
         let text = tail.text();
-        let users = was.and_then(Value::as_str).filter(|was| was.trim_end() == text);
+        let original_text = was.and_then(Value::as_str).filter(|was| was.trim_end() == text);
         if text.is_empty() && was.is_none_or(|was| was != "") {
             edit::remove(object, &self.container.key("env").key(index));
         } else {
-            // The entry was just found.
-            let _ = self.write(object, index, users.unwrap_or(&text).to_owned());
+            // This can't fail, because the `env` entry was just found.
+            let _ = self.write(object, index, original_text.unwrap_or(&text).to_owned());
         }
     }
 
     /// Changes the value of an existing directive.
-    pub(crate) fn rewrite(&self, object: &mut Value, directive: Directive, wanted: &str) {
+    pub(crate) fn rewrite(&self, object: &mut Value, directive: Directive, new_value: &str) {
         let Some(index) = self.index(object) else { return };
         let Some(mut tail) = self.tail(object).filter(|tail| tail.holds(directive)) else { return };
-        tail.rewrite(Directive { value: wanted, ..directive });
+        tail.rewrite(Directive { value: new_value, ..directive });
         let text = tail.text();
-        // The entry was just found.
+        // This can't fail, because the `env` entry was just found.
         let _ = self.write(object, index, text);
     }
 
@@ -127,9 +132,9 @@ impl Variable<'_> {
         let list = self.container.key("env").find(object)?.as_array()?;
         let index = list.iter().rposition(|entry| entry.get("name").and_then(Value::as_str) == Some(self.name))?;
         let entry = list.get(index)?;
-        // Kubernetes takes a missing value for an empty one.
-        let missing = if entry.get("valueFrom").is_some() { &Value::Null } else { &EMPTY };
-        Some((index, entry.get("value").filter(|value| !value.is_null()).unwrap_or(missing)))
+        // Kubernetes treats a missing `value` as an empty string.
+        let fallback = if entry.get("valueFrom").is_some() { &Value::Null } else { &EMPTY };
+        Some((index, entry.get("value").filter(|value| !value.is_null()).unwrap_or(fallback)))
     }
 
     fn tail<'o>(&self, object: &'o Value) -> Option<Tail<'o>> {
@@ -146,8 +151,8 @@ impl Variable<'_> {
     }
 
     fn comes_from_elsewhere(&self, object: &Value, index: usize) -> bool {
-        let from = self.container.key("env").key(index).key("valueFrom");
-        from.find(object).is_some_and(|from| !from.is_null())
+        let value_from = self.container.key("env").key(index).key("valueFrom");
+        value_from.find(object).is_some_and(|value_from| !value_from.is_null())
     }
 }
 
@@ -156,13 +161,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_variable_without_a_value_is_an_empty_one() {
+    fn a_variable_without_a_value_counts_as_empty() {
         let container = Pointer::new("");
         let variable = Variable { container: &container, name: "FLAGS", owned: &[] };
-        let users_word = |entry: Value| variable.users_word(&json!({"env": [entry]}));
-        assert_eq!(users_word(json!({"name": "FLAGS"})), Some(json!("")));
-        assert_eq!(users_word(json!({"name": "FLAGS", "value": null})), Some(json!("")));
-        assert_eq!(users_word(json!({"name": "FLAGS", "valueFrom": {"secretKeyRef": {}}})), Some(Value::Null));
-        assert_eq!(users_word(json!({"name": "OTHER"})), None);
+        let read_users_value = |entry: Value| variable.users_word(&json!({"env": [entry]}));
+        assert_eq!(read_users_value(json!({"name": "FLAGS"})), Some(json!("")));
+        assert_eq!(read_users_value(json!({"name": "FLAGS", "value": null})), Some(json!("")));
+        assert_eq!(read_users_value(json!({"name": "FLAGS", "valueFrom": {"secretKeyRef": {}}})), Some(Value::Null));
+        assert_eq!(read_users_value(json!({"name": "OTHER"})), None);
     }
 }

@@ -1,11 +1,11 @@
-//! Entries in the lists of a container or Pod.
+//! Inserts items into the lists of a container or Pod, such as `env` and `volumes`.
 
 use serde_json::{Value, json};
 
 use crate::kubernetes::Pointer;
 use crate::patch::edit::{self, TreeError};
 
-/// Inserts into a list, at its end where it is shorter; makes the list where there is none.
+/// Inserts `value` into a list at `index`, or at the end if the list is shorter. Creates the list if it is missing.
 pub(crate) fn insert(object: &mut Value, list: &Pointer, index: usize, value: Value) -> Result<(), TreeError> {
     match object.pointer_mut(list.as_str()).and_then(Value::as_array_mut) {
         Some(items) => {

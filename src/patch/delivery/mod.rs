@@ -1,6 +1,6 @@
-//! How owned directives are stored in an object: words in `args`, options in an inline script, words of an
-//! environment variable, lines of the overlay, or lines of a ConfigMap. Any set can be added; each can be recognised,
-//! removed, restored from the stored object, and rewritten.
+//! Stores owned Redis directives in an object: as words in `args`, options in an inline script, words of an environment
+//! variable, lines of the overlay (a configuration file that Plimsoll mounts), or lines of a ConfigMap. Any set of
+//! directives can be added. Each directive can be recognised, removed, restored from the stored object, and rewritten.
 
 mod args;
 pub(crate) mod config_map;

@@ -1,9 +1,11 @@
-//! The overlay: directives for a server whose start script decides, without touching its ConfigMap.
+//! The overlay is a configuration file that Plimsoll mounts in place of the user's file. It passes directives to a
+//! server whose start script fixes the command line, and leaves the user's ConfigMap unchanged.
 //!
-//! The mounted folder of configuration files is swapped for a projected volume in which the winning file is an
-//! annotation of the Pod template: it includes the user's file and ends in our lines. The user's own volume stays, so that
-//! taking us away never leaves an invalid object. Under a kubelet the last source of a projected volume wins where paths
-//! collide, and new keys of the ConfigMap still appear.
+//! The mount of the configuration folder is switched to a projected volume. In that volume, the file whose directives
+//! take precedence comes from an annotation of the Pod template. This overlay file includes the user's file, and ends
+//! with the owned lines. The user's volume stays in the Pod, so that removing Plimsoll never leaves an invalid object.
+//! If paths in a projected volume collide, the kubelet uses the last source, and new keys of the ConfigMap still
+//! appear.
 
 use serde_json::{Value, json};
 
@@ -16,16 +18,17 @@ use crate::patch::edit::{self, TreeError};
 use crate::redis::split_directive;
 use crate::workload::{OVERLAY_ANNOTATION, OVERLAY_FOLDER, Overlay, Workload, is_overlay_volume, overlay_volume_name};
 
-/// Lines of the winning file that may be owned. Anybody can write more into its annotation.
+/// The most trailing lines of the overlay file that can count as owned. A user can write any number of lines into the
+/// annotation that contains the file.
 const MAX_LINES: usize = 16;
-/// How many volume names are compared with the overlay's: a long name costs a hash.
+/// The most volume names that are compared with the overlay volume's name, because each long name has to be hashed.
 const MAX_HASHED: usize = 16;
 
-/// Ends the winning file in a directive, in an overlay that is made where there is none. Returns whether that changed
-/// anything.
+/// Adds a directive to the overlay file, and first creates the overlay's volume and annotation if they are missing.
+/// Returns true if `object` changed.
 ///
 /// # Errors
-/// When the object has no place for it. Nothing is changed then.
+/// Fails, and leaves `object` unchanged, if `object` has no field that can take the overlay.
 pub(crate) fn install(
     object: &mut Value,
     workload: &Workload,
@@ -42,50 +45,51 @@ fn install_in(
     directive: Directive,
 ) -> Result<bool, TreeError> {
     let volumes = template.join("spec/volumes");
-    let list =
+    let volume_list =
         volumes.find(object).and_then(Value::as_array).ok_or_else(|| edit::error(&volumes, "it is not a list"))?;
     let mount = overlay.mount.find(object).filter(|mount| mount.is_object());
     let mount = mount.ok_or_else(|| edit::error(&overlay.mount, "there is no such mount"))?;
     let name = overlay_volume_name(&overlay.volume);
-    let place = position(list, &name);
-    let existing = read_annotation(object).filter(|_| mount.get("name").and_then(Value::as_str) == Some(&name));
-    let text = existing.map_or_else(|| new_text(overlay, directive), |text| with_line(text, directive));
+    let volume_index = position(volume_list, &name);
+    let existing_text = read_annotation(object).filter(|_| mount.get("name").and_then(Value::as_str) == Some(&name));
+    let text = existing_text.map_or_else(|| new_text(overlay, directive), |text| with_line(text, directive));
     let at = template.join("metadata/annotations").key(OVERLAY_ANNOTATION);
-    let mut changed = edit::put(object, &at, Value::from(text))?;
-    changed |= match place {
+    let mut is_changed = edit::put(object, &at, Value::from(text))?;
+    is_changed |= match volume_index {
         Some(index) => edit::put(object, &volumes.key(index), build_volume(&name, overlay))?,
         None => edit::put(object, &volumes.key("-"), build_volume(&name, overlay))?,
     };
-    changed |= edit::put(object, &overlay.mount.key("name"), Value::from(name))?;
-    Ok(changed)
+    is_changed |= edit::put(object, &overlay.mount.key("name"), Value::from(name))?;
+    Ok(is_changed)
 }
 
-/// The winning file: the user's own, then our line.
+/// Returns the text of a new overlay file: an `include` of the user's file, followed by the directive.
 fn new_text(overlay: &Overlay, directive: Directive) -> String {
     let folder = overlay.mount_path.trim_end_matches('/');
     format!("include {folder}/{OVERLAY_FOLDER}/{}\n{}", overlay.key, Form::Lines.write(directive))
 }
 
-/// The winning file with one more owned line behind the first, which includes the user's.
+/// Returns the overlay file's `text` with `directive` added or replaced. The first line, the `include` of the user's
+/// file, stays first.
 fn with_line(text: &str, directive: Directive) -> String {
     let lines = text.split_once('\n').map_or("", |(_, lines)| lines);
-    let mut names = vec![directive];
+    let mut known_directives = vec![directive];
     for line in lines.lines().rev().take(MAX_LINES) {
         let name = split_directive(line).map_or(line, |(name, _)| name);
-        names.push(Directive { name, value: "" });
+        known_directives.push(Directive { name, value: "" });
     }
-    let mut tail = Tail::read(Form::Lines, text, &names);
+    let mut tail = Tail::read(Form::Lines, text, &known_directives);
     tail.insert(directive);
     tail.text()
 }
 
-/// An object from which directives are put back, and where the container is in it.
+/// The stored object from which directives are restored, with the pointer to the Redis container in that object.
 pub(crate) struct Stored<'a> {
     pub(crate) object: &'a Value,
     pub(crate) container: Pointer,
 }
 
-/// The overlay of one mount, and the lines in it that are owned.
+/// A volume mount that has or gets an overlay file, with the owned directives in that file.
 pub(crate) struct Mounted<'a> {
     pub(crate) container: &'a Pointer,
     pub(crate) mount_path: &'a str,
@@ -93,13 +97,14 @@ pub(crate) struct Mounted<'a> {
 }
 
 impl Mounted<'_> {
-    /// Which of our lines this directive is.
+    /// Returns the index of a directive among the owned lines of the overlay file; `None` if it is absent.
     pub(crate) fn position(&self, object: &Value, directive: Directive) -> Option<usize> {
         let tail = self.tail(object).filter(|tail| tail.holds(directive))?;
         tail.position(directive.name)
     }
 
-    /// Whether an existing overlay lacks the owned lines, or has a directive of this name.
+    /// Returns true if the mount has an overlay whose file already sets the directive `name`, or has none of the owned
+    /// lines.
     pub(crate) fn is_occupied(&self, object: &Value, name: &str) -> bool {
         if !self.mount(object).is_some_and(|mount| is_swapped(object, &mount)) {
             return false;
@@ -108,7 +113,7 @@ impl Mounted<'_> {
         tail.position(name).is_some() || !self.owned.iter().any(|owned| tail.holds(*owned))
     }
 
-    /// Adds a line behind the user's file of this key, which a ConfigMap has to hold.
+    /// Adds a directive to the overlay of the user's file `key`. Fails unless the mounted volume is a ConfigMap.
     pub(crate) fn put(&self, object: &mut Value, key: &str, directive: Directive) -> Result<(), TreeError> {
         let template = container_path::template(object);
         let overlay = self.describe(object, &template, key);
@@ -119,8 +124,8 @@ impl Mounted<'_> {
     fn describe(&self, object: &Value, template: &Pointer, key: &str) -> Option<Overlay> {
         let mount = self.mount(object)?;
         let volumes = template.join("spec/volumes").find(object)?.as_array()?;
-        let mounted = text(mount.find(object)?, "/name");
-        let volume = find_users_volume(volumes, mounted).unwrap_or(mounted);
+        let mounted_name = text(mount.find(object)?, "/name");
+        let volume = find_users_volume(volumes, mounted_name).unwrap_or(mounted_name);
         let source = volumes.get(position(volumes, volume)?)?;
         Some(Overlay {
             volume: volume.to_owned(),
@@ -132,7 +137,7 @@ impl Mounted<'_> {
         })
     }
 
-    /// Takes a line out, and the overlay with the last one.
+    /// Removes a directive from the overlay file. Removing the last owned directive removes the whole overlay.
     pub(crate) fn take_out(&self, object: &mut Value, directive: Directive) {
         let (Some(mount), Some(mut tail)) = (self.mount(object), self.tail(object)) else { return };
         tail.remove(directive.name);
@@ -140,48 +145,52 @@ impl Mounted<'_> {
             return remove(object, &mount);
         }
         let text = tail.text();
-        // The annotation was just read.
+        // This can't fail, because the annotation was just read.
         let _ = edit::set(object, &annotation_at(object), Value::from(text));
     }
 
-    /// Puts a line back as it is in `stored`, with the overlay where that is not there.
-    pub(crate) fn put_back(&self, object: &mut Value, stored: &Stored, owned: Directive) -> Result<(), TreeError> {
-        let there = Mounted { container: &stored.container, ..*self };
+    /// Restores a directive as it is in `stored`, and also the overlay's volume and mount if `object` lacks them.
+    pub(crate) fn put_back(&self, object: &mut Value, stored: &Stored, directive: Directive) -> Result<(), TreeError> {
+        let stored_overlay = Mounted { container: &stored.container, ..*self };
         let stored = stored.object;
-        let (Some(here), Some(mount)) = (self.mount(object), there.mount(stored)) else { return Ok(()) };
-        let Some(text) = self.text_as_stored(object, stored, owned) else { return Ok(()) };
-        let name = mount.key("name").find(stored).cloned().unwrap_or_default();
+        let (Some(mount), Some(stored_mount)) = (self.mount(object), stored_overlay.mount(stored)) else {
+            return Ok(());
+        };
+        let Some(text) = self.text_as_stored(object, stored, directive) else { return Ok(()) };
+        let name = stored_mount.key("name").find(stored).cloned().unwrap_or_default();
         let volumes = container_path::template(stored).join("spec/volumes");
         let Some(index) = find_volume(stored, &volumes, &name) else { return Ok(()) };
         let volume = volumes.key(index).find(stored).cloned().unwrap_or_default();
         match find_volume(object, &volumes, &name) {
-            Some(here) => edit::set(object, &volumes.key(here), volume).map(drop)?,
+            Some(current_index) => edit::set(object, &volumes.key(current_index), volume).map(drop)?,
             None => insert(object, &volumes, index, volume)?,
         }
         edit::set(object, &annotation_at(object), Value::from(text))?;
-        edit::set(object, &here.key("name"), name).map(drop)
+        edit::set(object, &mount.key("name"), name).map(drop)
     }
 
-    /// Gives a line another value.
-    pub(crate) fn rewrite(&self, object: &mut Value, directive: Directive, wanted: &str) {
+    /// Changes the value of an existing directive in the overlay file.
+    pub(crate) fn rewrite(&self, object: &mut Value, directive: Directive, new_value: &str) {
         let Some(mut tail) = self.tail(object).filter(|tail| tail.holds(directive)) else { return };
-        tail.rewrite(Directive { value: wanted, ..directive });
+        tail.rewrite(Directive { value: new_value, ..directive });
         let text = tail.text();
-        // The annotation was just read.
+        // This can't fail, because the annotation was just read.
         let _ = edit::set(object, &annotation_at(object), Value::from(text));
     }
 
-    /// The winning file of `stored`, without the other owned lines that `object` lacks.
+    /// Returns the overlay file of `stored`, without the owned lines that `object` lacks, except for `directive`.
     fn text_as_stored(&self, object: &Value, stored: &Value, directive: Directive) -> Option<String> {
-        let here = self.tail(object);
+        let current_tail = self.tail(object);
         let mut tail = Tail::read(Form::Lines, read_annotation(stored)?, self.owned);
         tail.directives.retain(|line| {
-            !self.owned.contains(line) || *line == directive || here.as_ref().is_some_and(|here| here.holds(*line))
+            !self.owned.contains(line)
+                || *line == directive
+                || current_tail.as_ref().is_some_and(|current_tail| current_tail.holds(*line))
         });
         Some(tail.text())
     }
 
-    /// The winning file, if the overlay is installed.
+    /// Splits the overlay file before its owned lines; `None` if the mount has no overlay.
     fn tail<'o>(&self, object: &'o Value) -> Option<Tail<'o>> {
         let mount = self.mount(object)?;
         if !is_swapped(object, &mount) {
@@ -199,41 +208,44 @@ impl Mounted<'_> {
     }
 }
 
-/// Removes a mount's overlay, with its volume and annotation. The mount gets the user's volume back.
+/// Removes the volume and the annotation of a mount's overlay, and points the mount at the user's volume again.
 fn remove(object: &mut Value, mount: &Pointer) {
     let template = container_path::template(object);
-    let Some(owned) = mount.key("name").find(object).and_then(Value::as_str).map(str::to_owned) else {
+    let Some(overlay_name) = mount.key("name").find(object).and_then(Value::as_str).map(str::to_owned) else {
         return;
     };
     let volumes = template.join("spec/volumes");
-    let Some(list) = volumes.find(object).and_then(Value::as_array) else { return };
-    let Some(original) = find_users_volume(list, &owned).map(str::to_owned) else {
+    let Some(volume_list) = volumes.find(object).and_then(Value::as_array) else { return };
+    let Some(users_volume) = find_users_volume(volume_list, &overlay_name).map(str::to_owned) else {
         return;
     };
-    if let Some(index) = position(list, &owned) {
+    if let Some(index) = position(volume_list, &overlay_name) {
         edit::remove(object, &volumes.key(index));
     }
     edit::remove(object, &annotation_at(object));
-    // The mount exists, so this can't fail.
-    let _ = edit::set(object, &mount.key("name"), Value::from(original));
+    // This can't fail, because the mount exists.
+    let _ = edit::set(object, &mount.key("name"), Value::from(users_volume));
 }
 
-/// Takes out what is left of an overlay that no container mounts any more: while we are away, or where the user's manifest
-/// arrives again, the mount gets the user's name back and our volume stays. It would still name the user's old ConfigMap.
+/// Removes the overlay volumes that no container mounts, and the annotation together with the last overlay volume. Such
+/// a volume remains when the mount is reset to the user's volume, while Plimsoll is down or by a reapplied manifest.
+/// The leftover volume would still refer to the user's old ConfigMap.
 pub(crate) fn sweep(object: &mut Value) {
     let template = container_path::template(object);
     let volumes = template.join("spec/volumes");
-    let Some(list) = volumes.find(object).and_then(Value::as_array) else { return };
+    let Some(volume_list) = volumes.find(object).and_then(Value::as_array) else { return };
     let spec = template.join("spec").find(object).unwrap_or(&Value::Null);
-    let owned: Vec<usize> = (0..list.len()).filter(|&index| is_overlay_volume(&list[index])).collect();
-    let idle: Vec<usize> = owned.iter().copied().filter(|&index| !is_mounted(spec, &list[index])).collect();
-    if idle.is_empty() {
+    let overlay_indices: Vec<usize> =
+        (0..volume_list.len()).filter(|&index| is_overlay_volume(&volume_list[index])).collect();
+    let unmounted_indices: Vec<usize> =
+        overlay_indices.iter().copied().filter(|&index| !is_mounted(spec, &volume_list[index])).collect();
+    if unmounted_indices.is_empty() {
         return;
     }
-    for index in idle.iter().rev() {
+    for index in unmounted_indices.iter().rev() {
         edit::remove(object, &volumes.key(index));
     }
-    if idle.len() == owned.len() {
+    if unmounted_indices.len() == overlay_indices.len() {
         edit::remove(object, &annotation_at(object));
     }
 }
@@ -244,19 +256,19 @@ fn is_mounted(spec: &Value, volume: &Value) -> bool {
     mounts.any(|mount| mount["name"] == volume["name"])
 }
 
-/// Whether a mount names our volume, and the user's is there.
+/// Returns true if a mount refers to an overlay volume, and the user's volume that the overlay replaces still exists.
 fn is_swapped(object: &Value, mount: &Pointer) -> bool {
     let name = mount.key("name").find(object).and_then(Value::as_str).unwrap_or_default();
     let volumes = container_path::template(object).join("spec/volumes").find(object).and_then(Value::as_array);
     volumes.is_some_and(|volumes| find_users_volume(volumes, name).is_some())
 }
 
-/// The name of the volume that the overlay replaces. Both names start alike.
-fn find_users_volume<'a>(volumes: &'a [Value], owned: &str) -> Option<&'a str> {
-    const KEPT: usize = 32;
+/// Returns the name of the user's volume that the volume `overlay_name` replaces. Both names share a prefix.
+fn find_users_volume<'a>(volumes: &'a [Value], overlay_name: &str) -> Option<&'a str> {
+    const SHARED_PREFIX_BYTES: usize = 32;
     let names = volumes.iter().map(|volume| text(volume, "/name"));
-    let alike = names.filter(|name| owned.starts_with(name.get(..KEPT).unwrap_or(name)));
-    alike.take(MAX_HASHED).find(|name| overlay_volume_name(name) == owned)
+    let candidates = names.filter(|name| overlay_name.starts_with(name.get(..SHARED_PREFIX_BYTES).unwrap_or(name)));
+    candidates.take(MAX_HASHED).find(|name| overlay_volume_name(name) == overlay_name)
 }
 
 fn annotation_at(object: &Value) -> Pointer {
@@ -267,7 +279,7 @@ fn read_annotation(object: &Value) -> Option<&str> {
     annotation_at(object).find(object)?.as_str()
 }
 
-/// Where a volume is in a list.
+/// Returns the index of the volume `name` in the list that `volumes` points to.
 fn find_volume(object: &Value, volumes: &Pointer, name: &Value) -> Option<usize> {
     volumes.find(object)?.as_array()?.iter().position(|volume| volume.get("name") == Some(name))
 }
@@ -276,16 +288,17 @@ fn position(volumes: &[Value], name: &str) -> Option<usize> {
     volumes.iter().position(|volume| volume.get("name").and_then(Value::as_str) == Some(name))
 }
 
-/// Our volume: what the user's holds, the winning file under another name, and our annotation under its own.
+/// Builds the overlay's projected volume. It contains the files of the user's ConfigMap, a copy of the overridden file
+/// in a subfolder, and the overlay annotation under the overridden file's name.
 fn build_volume(name: &str, overlay: &Overlay) -> Value {
     let source = &overlay.source["configMap"];
     let items: &[Value] = source["items"].as_array().map_or(&[], Vec::as_slice);
-    let is_winning = |item: &&Value| item["key"] == overlay.key.as_str();
-    let path_of_key = items.iter().find(is_winning).and_then(|item| item["path"].as_str());
-    let others: Vec<Value> = items.iter().filter(|item| !is_winning(item)).cloned().collect();
+    let is_overridden = |item: &&Value| item["key"] == overlay.key.as_str();
+    let path_of_key = items.iter().find(is_overridden).and_then(|item| item["path"].as_str());
+    let other_items: Vec<Value> = items.iter().filter(|item| !is_overridden(item)).cloned().collect();
     let mut sources = Vec::new();
-    if items.is_empty() || !others.is_empty() {
-        sources.push(config_map_source(overlay, others));
+    if items.is_empty() || !other_items.is_empty() {
+        sources.push(config_map_source(overlay, other_items));
     }
     let original = json!({"key": overlay.key, "path": format!("{OVERLAY_FOLDER}/{}", overlay.key)});
     sources.push(config_map_source(overlay, vec![original]));
@@ -327,7 +340,7 @@ mod tests {
     }
 
     #[test]
-    fn sweeps_only_what_nobody_mounts() {
+    fn removes_only_unmounted_overlay_volumes() {
         let mut object = with_overlay_volume("config-plimsoll");
         sweep(&mut object);
         assert_eq!(object, with_overlay_volume("config-plimsoll"));
@@ -339,7 +352,7 @@ mod tests {
     }
 
     #[test]
-    fn the_file_ends_in_our_lines_in_one_order() {
+    fn owned_lines_are_sorted_at_the_end_of_the_file() {
         let overlay = Overlay {
             volume: "config".into(),
             source: json!({}),

@@ -1,23 +1,24 @@
-//! By which path an owned directive reaches its server, as the mark names it.
+//! The delivery paths by which an owned directive reaches its Redis server, and their names in the mark's `via` field.
 
-/// A path into a workload.
+/// The part of a workload through which a directive is passed to the Redis server.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum DeliveryPath {
-    /// `args`.
+    /// The container's `args`. The mark writes this path as `args`.
     Args,
-    /// `env:NAME`.
+    /// An environment variable that the entrypoint passes to Redis. The mark writes this path as `env:NAME`.
     Env(String),
-    /// `overlay:<mountPath>:<key>`.
+    /// A configuration file that Plimsoll mounts in place of the user's file, and that includes the user's file. The
+    /// mark writes this path as `overlay:<mountPath>:<key>`.
     Overlay {
-        /// The `mountPath`.
+        /// The `mountPath` of the folder that contains the configuration file.
         mount_path: String,
-        /// The winning key.
+        /// The ConfigMap key of the configuration file whose directives take precedence.
         key: String,
     },
 }
 
 impl DeliveryPath {
-    /// Reads the mark's name.
+    /// Parses the `via` field of an entry in the mark; `None` if the text names no variant of this type.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
         if text == "args" {
@@ -34,7 +35,7 @@ impl DeliveryPath {
         }
     }
 
-    /// The mark's name.
+    /// Returns the text for the `via` field of an entry in the mark.
     #[must_use]
     pub fn name(&self) -> String {
         match self {
@@ -45,21 +46,22 @@ impl DeliveryPath {
     }
 }
 
-/// A path into a workload, with the one that the released [`DeliveryPath`] has no variant for.
+/// Any delivery path into a workload: a [`DeliveryPath`], or an inline script, for which that public enum has no
+/// variant.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Via {
     Path(DeliveryPath),
-    /// `script`: the server's commands in an inline script.
+    /// The commands that start the server in an inline script. The mark writes this path as `script`.
     Script,
 }
 
 impl Via {
-    /// Reads the mark's name.
+    /// Parses the `via` field of an entry in the mark; `None` if the text names no variant of this type.
     pub(crate) fn parse(text: &str) -> Option<Self> {
         if text == "script" { Some(Self::Script) } else { DeliveryPath::parse(text).map(Self::Path) }
     }
 
-    /// Returns the mark's name.
+    /// Returns the text for the `via` field of an entry in the mark.
     pub(crate) fn name(&self) -> String {
         match self {
             Self::Path(path) => path.name(),
@@ -73,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn paths_have_names() {
+    fn path_names_round_trip() {
         for name in ["args", "script", "env:REDIS_ARGS", "overlay:/opt/conf:master.conf"] {
             assert_eq!(Via::parse(name).unwrap().name(), name);
         }

@@ -1,4 +1,4 @@
-//! Putting a directive where it takes effect.
+//! Adds a directive to a workload by the delivery path that the model has chosen for the container.
 
 use serde_json::Value;
 
@@ -10,20 +10,22 @@ use super::{args, overlay};
 use crate::patch::edit::TreeError;
 use crate::workload::{Delivery, Workload};
 
-/// A directive that was put where it takes effect.
+/// The result of adding a directive to a workload.
 #[derive(Debug)]
 pub(crate) struct Put {
     pub(crate) path: Via,
-    /// The earlier value of the environment variable, if any; for `args`, the image's command that they repeat.
+    /// The previous value of the environment variable, if any. For `args`, the image's default command that Plimsoll
+    /// wrote before the directive.
     pub(crate) was: Option<Value>,
-    /// Whether it was newly added.
+    /// True if adding the directive changed the object.
     pub(crate) is_change: bool,
 }
 
-/// Puts a directive where it takes effect; nothing where the server can't be reached at all.
+/// Adds a directive to `object` so that the Redis server in `container` reads it. Returns `None` if no delivery path
+/// reaches that server.
 ///
 /// # Errors
-/// When the object has no such place. Nothing is changed then.
+/// Fails, and leaves `object` unchanged, if `object` has no field that can take the directive.
 pub(crate) fn put(
     object: &mut Value,
     workload: &Workload,
@@ -48,9 +50,9 @@ pub(crate) fn put(
             variable.append(object, directive)?;
             Some(Put { path: Via::Path(DeliveryPath::Env(name.clone())), was, is_change: true })
         }
-        Delivery::Overlay(plan) => {
-            let is_change = overlay::install(object, workload, plan, directive)?;
-            let path = DeliveryPath::Overlay { mount_path: plan.mount_path.clone(), key: plan.key.clone() };
+        Delivery::Overlay(target) => {
+            let is_change = overlay::install(object, workload, target, directive)?;
+            let path = DeliveryPath::Overlay { mount_path: target.mount_path.clone(), key: target.key.clone() };
             Some(Put { path: Via::Path(path), was: None, is_change })
         }
         Delivery::Display(_) | Delivery::Unknown(_) => None,

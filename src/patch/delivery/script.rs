@@ -1,4 +1,4 @@
-//! Owned directives as the last options of each command that starts the server in an inline script.
+//! Stores owned directives as the last options of each command that starts the Redis server in an inline shell script.
 
 use std::ops::Range;
 
@@ -11,17 +11,17 @@ use crate::patch::edit::{self, TreeError};
 use crate::redis::{EMPTY_WORD, has_option};
 use crate::workload::InlineScript;
 
-/// The inline script of a container, and the directives in it that are owned.
+/// The inline shell script of a container, with the owned directives in that script.
 pub(crate) struct Script<'a> {
     pub(crate) container: &'a Pointer,
     pub(crate) owned: &'a [Directive<'a>],
 }
 
 impl Script<'_> {
-    /// Puts a directive after the last word of each command.
+    /// Appends a directive as an option to each command that starts the server.
     ///
     /// # Errors
-    /// When no command starts a server, or the value would mean something to the shell.
+    /// Fails if no command starts a server, or if the directive has characters that the shell would interpret.
     pub(crate) fn append(&self, object: &mut Value, directive: Directive) -> Result<(), TreeError> {
         let script =
             self.find(object).ok_or_else(|| edit::error(self.container, "no inline script starts a server"))?;
@@ -33,14 +33,15 @@ impl Script<'_> {
         edit::set(object, &at, text).map(drop)
     }
 
-    /// Returns the position of a directive among the owned ones at the end of a command; `None` if no command has it.
+    /// Returns the index of a directive among the owned options at the end of a server command; `None` if no command
+    /// has the directive.
     pub(crate) fn position(&self, object: &Value, directive: Directive) -> Option<usize> {
         let script = self.find(object)?;
         let mut tails = script.command_texts().map(|command| Tail::read(Form::Words, command, self.owned));
         tails.find(|tail| tail.holds(directive))?.position(directive.name)
     }
 
-    /// Returns true if a command has an option of this name, whoever wrote it.
+    /// Returns true if a server command has the option `--<name>`, whether Plimsoll or the user wrote it.
     pub(crate) fn is_occupied(&self, object: &Value, name: &str) -> bool {
         let Some(script) = self.find(object) else { return false };
         let words = script.command_texts().flat_map(|command| command.split([' ', '\t', '\n', '"', '\'']));
@@ -52,9 +53,9 @@ impl Script<'_> {
     }
 
     /// Changes the value of an existing directive.
-    pub(crate) fn rewrite(&self, object: &mut Value, directive: Directive, wanted: &str) {
-        if are_plain_words(wanted) {
-            self.replace_owned(object, directive, &format_option(Directive { value: wanted, ..directive }));
+    pub(crate) fn rewrite(&self, object: &mut Value, directive: Directive, new_value: &str) {
+        if are_plain_words(new_value) {
+            self.replace_owned(object, directive, &format_option(Directive { value: new_value, ..directive }));
         }
     }
 
@@ -62,7 +63,7 @@ impl Script<'_> {
         InlineScript::of(self.container.find(object)?)
     }
 
-    fn replace_owned(&self, object: &mut Value, directive: Directive, with: &str) {
+    fn replace_owned(&self, object: &mut Value, directive: Directive, replacement: &str) {
         let Some(script) = self.find(object) else { return };
         let option = format_option(directive);
         let mut ranges = Vec::new();
@@ -73,16 +74,17 @@ impl Script<'_> {
                 ranges.push(range.start + start..range.start + start + option.len());
             }
         }
-        let (at, text) = self.replace(&script, ranges, with);
-        // The script was just found there.
+        let (at, text) = self.replace(&script, ranges, replacement);
+        // This can't fail, because the script was just read from `at`.
         let _ = edit::set(object, &at, text);
     }
 
-    /// Returns the place of the script, and its text with each of the ascending `ranges` replaced.
-    fn replace(&self, script: &InlineScript, ranges: Vec<Range<usize>>, with: &str) -> (Pointer, Value) {
+    /// Returns the pointer to the script, and the script's text with `replacement` in place of each range. `ranges`
+    /// must be in ascending order.
+    fn replace(&self, script: &InlineScript, ranges: Vec<Range<usize>>, replacement: &str) -> (Pointer, Value) {
         let mut text = script.text.to_owned();
         for range in ranges.into_iter().rev() {
-            text.replace_range(range, with);
+            text.replace_range(range, replacement);
         }
         (self.container.key(script.field).key(script.index), Value::from(text))
     }
@@ -110,7 +112,7 @@ mod tests {
         [Directive { name: "maxmemory", value: "384mb" }, Directive { name: "maxmemory-policy", value: "allkeys-lru" }];
 
     #[test]
-    fn options_are_added_rewritten_and_taken_out_without_a_trace() {
+    fn adding_rewriting_and_removing_options_restores_the_script() {
         let at = Pointer::root();
         let script = Script { container: &at, owned: &OWNED };
         for template in [
@@ -120,24 +122,24 @@ mod tests {
             "redis-server -@ <<END\nport 1\nEND",
             "redis-server --maxmemory 0@ &\nwait",
         ] {
-            let with = |options: &str| json!({"command": ["sh", "-c", template.replace('@', options)]});
-            let mut container = with("");
+            let container_with = |options: &str| json!({"command": ["sh", "-c", template.replace('@', options)]});
+            let mut container = container_with("");
             assert_eq!(script.position(&container, OWNED[0]), None, "{template}");
             for directive in OWNED {
                 script.append(&mut container, directive).unwrap();
             }
-            assert_eq!(container, with(" --maxmemory 384mb --maxmemory-policy allkeys-lru"));
+            assert_eq!(container, container_with(" --maxmemory 384mb --maxmemory-policy allkeys-lru"));
             assert_eq!(OWNED.map(|directive| script.position(&container, directive)), [Some(0), Some(1)]);
             script.rewrite(&mut container, OWNED[0], "1gb");
-            assert_eq!(container, with(" --maxmemory 1gb --maxmemory-policy allkeys-lru"));
+            assert_eq!(container, container_with(" --maxmemory 1gb --maxmemory-policy allkeys-lru"));
             script.take_out(&mut container, Directive { value: "1gb", ..OWNED[0] });
             script.take_out(&mut container, OWNED[1]);
-            assert_eq!(container, with(""));
+            assert_eq!(container, container_with(""));
         }
     }
 
     #[test]
-    fn a_value_that_the_shell_would_read_is_refused() {
+    fn refuses_a_value_with_shell_syntax() {
         let at = Pointer::root();
         let mut container = json!({"command": ["sh", "-c", "redis-server"]});
         let directive = Directive { name: "maxmemory", value: "1; reboot" };

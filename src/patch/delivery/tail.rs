@@ -1,38 +1,40 @@
-//! Directives at the end of a text: the last words of an environment variable, or the last lines of a file. What is
-//! before them is the user's. A text has a tail only as far as it ends in directives of the names asked for.
+//! Reads and edits the directives at the end of a text: the last words of an environment variable, or the last lines of
+//! a file. The tail of a text is the trailing run of directives whose names the caller passes in. The text before the
+//! tail belongs to the user.
 
 use super::directive::Directive;
 use crate::redis::split_directive;
 
-/// Bytes at the end of a text in which a directive is sought. Our directives are short, and the text may have a million.
+/// The most bytes that are searched backwards for the start of a directive. Owned directives are short, and the text
+/// may have a million bytes.
 const MAX_BYTES: usize = 1024;
 
-/// How directives are written one behind the other.
+/// The syntax in which a sequence of directives is written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Form {
-    /// `--maxmemory 768mb --maxmemory-policy allkeys-lru`.
+    /// Command-line options, such as `--maxmemory 768mb --maxmemory-policy allkeys-lru`.
     Words,
-    /// A line each, as in redis.conf.
+    /// One line for each directive, as in redis.conf.
     Lines,
 }
 
-/// A text, cut before the directives that it ends in.
+/// A text that is split into the user's text and the directives at its end.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Tail<'t> {
     form: Form,
-    /// The text before the directives.
+    /// The user's text, which precedes the directives.
     pub(crate) users: &'t str,
-    /// The directives in their order, each name once.
+    /// The trailing directives in the order of the text. No name occurs twice.
     pub(crate) directives: Vec<Directive<'t>>,
 }
 
 impl<'t> Tail<'t> {
-    /// Cuts a text before the directives of these names that it ends in.
-    pub(crate) fn read(form: Form, text: &'t str, names: &[Directive]) -> Self {
+    /// Splits off the directives at the end of `text` that have the name of a directive in `known_directives`.
+    pub(crate) fn read(form: Form, text: &'t str, known_directives: &[Directive]) -> Self {
         let mut tail = Self { form, users: text, directives: Vec::new() };
         while let Some((before, last)) = form.split_last(tail.users) {
-            let is_asked = names.iter().any(|asked| asked.name == last.name);
-            if !is_asked || tail.position(last.name).is_some() {
+            let is_known = known_directives.iter().any(|known| known.name == last.name);
+            if !is_known || tail.position(last.name).is_some() {
                 break;
             }
             tail.directives.insert(0, last);
@@ -41,36 +43,37 @@ impl<'t> Tail<'t> {
         tail
     }
 
-    /// Whether this directive is in it, with this value.
+    /// Returns true if the trailing directives include this directive with this value.
     pub(crate) fn holds(&self, directive: Directive) -> bool {
         self.directives.contains(&directive)
     }
 
-    /// Which of the directives has this name.
+    /// Returns the index of the trailing directive named `name`; `None` if there is no such directive.
     pub(crate) fn position(&self, name: &str) -> Option<usize> {
         self.directives.iter().position(|directive| directive.name == name)
     }
 
-    /// Takes a directive of this name out.
+    /// Removes the trailing directive named `name`.
     pub(crate) fn remove(&mut self, name: &str) {
         self.directives.retain(|directive| directive.name != name);
     }
 
-    /// Gives the directive of this name another value.
+    /// Replaces the trailing directive that has the same name as `directive`.
     pub(crate) fn rewrite(&mut self, directive: Directive<'t>) {
         for other in self.directives.iter_mut().filter(|other| other.name == directive.name) {
             *other = directive;
         }
     }
 
-    /// Puts a directive in by its name's place in the alphabet, so that the order does not depend on who comes first.
+    /// Inserts or replaces a directive in alphabetical order, so that the text does not depend on the order of the
+    /// fixes.
     pub(crate) fn insert(&mut self, directive: Directive<'t>) {
         self.remove(directive.name);
         let index = self.directives.iter().position(|other| other.name > directive.name);
         self.directives.insert(index.unwrap_or(self.directives.len()), directive);
     }
 
-    /// The text of it all.
+    /// Returns the whole text: the user's text, followed by the directives.
     pub(crate) fn text(&self) -> String {
         let mut text = self.users.to_owned();
         for directive in &self.directives {
@@ -84,7 +87,7 @@ impl<'t> Tail<'t> {
 }
 
 impl Form {
-    /// A directive as it is written.
+    /// Formats a directive as a command-line option, or as a line of redis.conf.
     pub(crate) fn write(self, directive: Directive) -> String {
         match self {
             Self::Words => format!("--{} {}", directive.name, directive.value),
@@ -92,7 +95,7 @@ impl Form {
         }
     }
 
-    /// The last directive of a text, and what is before it.
+    /// Splits `text` into the preceding text and the last directive; `None` if `text` does not end with a directive.
     fn split_last(self, text: &str) -> Option<(&str, Directive<'_>)> {
         let mut starts = (0..text.len()).rev().take(MAX_BYTES);
         let start = starts.find(|start| self.begins_at(text.as_bytes(), *start))?;
@@ -105,7 +108,7 @@ impl Form {
         Some((before, Directive { name, value }))
     }
 
-    /// Whether an option or a line begins at this byte of a text.
+    /// Returns true if an option or a line starts at the byte offset `start` of `text`.
     fn begins_at(self, text: &[u8], start: usize) -> bool {
         let (before, rest) = text.split_at(start);
         match self {
@@ -123,7 +126,7 @@ mod tests {
         [Directive { name: "maxmemory", value: "768mb" }, Directive { name: "maxmemory-policy", value: "allkeys-lru" }];
 
     #[test]
-    fn a_text_is_cut_before_what_it_ends_in() {
+    fn splits_off_only_trailing_owned_directives() {
         let words = Tail::read(Form::Words, "--io-threads 2 --maxmemory 768mb --maxmemory-policy allkeys-lru", &OWNED);
         assert_eq!((words.users, words.directives.as_slice()), ("--io-threads 2", &OWNED[..]));
         let lines = Tail::read(Form::Lines, "hz 10\nmaxmemory 1gb\nmaxmemory 768mb\n", &OWNED);
@@ -137,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn one_of_several_is_rewritten_or_taken_out() {
+    fn rewrites_removes_and_inserts_a_single_directive() {
         for (form, text) in [
             (Form::Words, "--hz 10 --maxmemory 1mb --maxmemory-policy x"),
             (Form::Lines, "hz 10\nmaxmemory 1mb\nmaxmemory-policy x\n"),

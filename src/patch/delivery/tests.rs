@@ -1,4 +1,4 @@
-//! Several owned directives through each delivery: in, recognised, rewritten, taken out one by one, put back.
+//! Tests that each delivery path can add, recognise, rewrite, remove and restore several owned directives.
 
 use std::sync::Arc;
 
@@ -15,12 +15,12 @@ use crate::patch::{Evaluation, apply_to_fixpoint};
 use crate::rules::{Context, Derivation, Door, Finding, Fix, Lifecycle, Severity};
 use crate::workload::{Fact, OVERLAY_ANNOTATION, Workload};
 
-type Wanted = [(&'static str, &'static str)];
+type WantedDirectives = [(&'static str, &'static str)];
 
-const BOTH: &Wanted = &[("maxmemory", "768mb"), ("maxmemory-policy", "allkeys-lru")];
+const TWO_DIRECTIVES: &WantedDirectives = &[("maxmemory", "768mb"), ("maxmemory-policy", "allkeys-lru")];
 const CONTAINER: &str = "/spec/template/spec/containers/0";
 
-/// A server, and around it the ConfigMap of its start script.
+/// A StatefulSet that runs Redis, with the name of the delivery path that it tests.
 #[derive(Debug, Clone)]
 struct Server {
     name: &'static str,
@@ -37,12 +37,12 @@ fn stateful_set(container: &Value) -> Value {
     })
 }
 
-fn with_args(args: &[&str]) -> Server {
+fn server_with_args(args: &[&str]) -> Server {
     let container = json!({"name": "redis", "image": "redis:7.4", "args": args});
     Server { name: "args", object: stateful_set(&container) }
 }
 
-fn with_env(value: Option<&str>) -> Server {
+fn server_with_env(value: Option<&str>) -> Server {
     let mut container = json!({"name": "redis", "image": "bitnami/redis:7.4", "env": [{"name": "A", "value": "b"}]});
     if let Some(value) = value {
         container["env"].as_array_mut().unwrap().push(json!({"name": "REDIS_EXTRA_FLAGS", "value": value}));
@@ -50,7 +50,7 @@ fn with_env(value: Option<&str>) -> Server {
     Server { name: "env", object: stateful_set(&container) }
 }
 
-fn with_script() -> Server {
+fn server_with_script() -> Server {
     let container = json!({
         "name": "redis", "image": "redis:7.4", "command": ["sh", "-c", "exec redis-server /conf/redis.conf"],
         "volumeMounts": [{"name": "conf", "mountPath": "/conf"}],
@@ -58,17 +58,17 @@ fn with_script() -> Server {
     Server { name: "overlay", object: stateful_set(&container) }
 }
 
-fn servers() -> [Server; 5] {
+fn example_servers() -> [Server; 5] {
     [
-        with_args(&["--appendonly", "no"]),
-        with_env(Some("--io-threads 2")),
-        with_env(Some("--io-threads 2\n")),
-        with_env(None),
-        with_script(),
+        server_with_args(&["--appendonly", "no"]),
+        server_with_env(Some("--io-threads 2")),
+        server_with_env(Some("--io-threads 2\n")),
+        server_with_env(None),
+        server_with_script(),
     ]
 }
 
-fn surroundings() -> Snapshot {
+fn snapshot_with_config_map() -> Snapshot {
     let conf = json!({
         "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "conf", "namespace": "shop"},
         "data": {"redis.conf": "appendonly no\n"},
@@ -78,8 +78,13 @@ fn surroundings() -> Snapshot {
     surroundings
 }
 
-/// A finding for each directive that is not set, in this order; with `one_by_one` the second only once the first is set.
-fn findings(workload: &Workload, wanted: &Wanted, one_by_one: bool) -> Vec<Finding> {
+/// Returns a finding for each `wanted` directive that is unset, in order. With `one_by_one`, returns only the first of
+/// these findings.
+fn list_findings_for_unset_directives(
+    workload: &Workload,
+    wanted: &WantedDirectives,
+    one_by_one: bool,
+) -> Vec<Finding> {
     let context = Context::new(Door::Admission, Lifecycle::Creating, Derivation::default());
     let server = workload.servers().next().unwrap();
     let config = server.config.as_ref().unwrap();
@@ -102,12 +107,12 @@ fn findings(workload: &Workload, wanted: &Wanted, one_by_one: bool) -> Vec<Findi
     findings.take(if one_by_one { 1 } else { wanted.len() }).collect()
 }
 
-/// The object as the webhook stores it when it is created.
-fn create(received: &Value, wanted: &Wanted, one_by_one: bool) -> Value {
+/// Returns the object that is stored after the webhook has mutated a create request.
+fn mutate_on_create(received: &Value, wanted: &WantedDirectives, one_by_one: bool) -> Value {
     let mut rollout = roll_out(received, still_owned(received));
     let fixed = apply_to_fixpoint(&mut rollout.object, &mut rollout.mark, &rollout.carried, &mut |object, _| {
-        let workload = Workload::read(object, &surroundings()).unwrap();
-        let findings = findings(&workload, wanted, one_by_one);
+        let workload = Workload::read(object, &snapshot_with_config_map()).unwrap();
+        let findings = list_findings_for_unset_directives(&workload, wanted, one_by_one);
         Evaluation { workload: Some(Arc::new(workload)), findings }
     });
     assert!(fixed.converged);
@@ -115,28 +120,28 @@ fn create(received: &Value, wanted: &Wanted, one_by_one: bool) -> Value {
     rollout.object
 }
 
-fn container(object: &Value) -> &Value {
+fn redis_container(object: &Value) -> &Value {
     object.pointer(CONTAINER).unwrap()
 }
 
-/// The owned part of the object, as text.
-fn text(object: &Value) -> String {
+/// Returns the text that contains the owned directives: the overlay annotation, the environment variable or `args`.
+fn read_delivered_text(object: &Value) -> String {
     let annotation = object["spec"]["template"]["metadata"]["annotations"][OVERLAY_ANNOTATION].as_str();
     let env = object.pointer(&format!("{CONTAINER}/env/1/value")).unwrap_or(&Value::Null);
-    let args = container(object)["args"].as_array().into_iter().flatten().filter_map(Value::as_str);
+    let args = redis_container(object)["args"].as_array().into_iter().flatten().filter_map(Value::as_str);
     annotation.or(env.as_str()).map_or_else(|| args.collect::<Vec<_>>().join(" "), str::to_owned)
 }
 
-/// Takes one owned directive out.
-fn take_out(object: &mut Value, mark: &Mark, name: &str) {
+/// Removes the owned directive `name` from the Redis container.
+fn remove_owned_directive(object: &mut Value, mark: &Mark, name: &str) {
     let key = Key::directive("redis", name);
     let entry = &mark.entries[&key];
     let (delivered, directive) = (delivered(mark, &key).unwrap(), directive(&key, entry).unwrap());
     delivered.take_out(object, directive, entry.was.as_ref());
 }
 
-/// Without the mark, and without the empty maps and lists that were made on the way.
-fn bare(object: &Value) -> Value {
+/// Returns `object` without the mark, and without the parent maps that were created for annotations.
+fn without_annotations(object: &Value) -> Value {
     let mut object = object.clone();
     Mark::default().write(&mut object);
     object["metadata"].as_object_mut().unwrap().shift_remove("annotations");
@@ -145,10 +150,10 @@ fn bare(object: &Value) -> Value {
 }
 
 #[test]
-fn two_directives_follow_each_other() {
-    let written = |server: &Server| text(&create(&server.object, BOTH, false));
+fn two_directives_are_written_in_sequence() {
+    let written = |server: &Server| read_delivered_text(&mutate_on_create(&server.object, TWO_DIRECTIVES, false));
     let words = "--maxmemory 768mb --maxmemory-policy allkeys-lru";
-    let [args, env, _, new_env, script] = servers();
+    let [args, env, _, new_env, script] = example_servers();
     assert_eq!(written(&args), format!("--appendonly no {words}"));
     assert_eq!(written(&env), format!("--io-threads 2 {words}"));
     assert_eq!(written(&new_env), words);
@@ -156,8 +161,8 @@ fn two_directives_follow_each_other() {
 }
 
 #[test]
-fn each_has_its_own_entry_in_the_mark() {
-    let stored = create(&servers()[1].object, BOTH, false);
+fn each_directive_has_its_own_entry_in_the_mark() {
+    let stored = mutate_on_create(&example_servers()[1].object, TWO_DIRECTIVES, false);
     let mark = &stored["metadata"]["annotations"]["plimsoll.dev/applied"];
     assert_eq!(
         *mark,
@@ -166,41 +171,48 @@ fn each_has_its_own_entry_in_the_mark() {
 }
 
 #[test]
-fn one_that_is_found_later_joins_the_first() {
-    for server in servers() {
-        let together = create(&server.object, BOTH, false);
-        assert_eq!(create(&server.object, BOTH, true), together, "{}", server.name);
-        assert_eq!(create(&together, BOTH, false), together, "{}: patched twice", server.name);
+fn adding_directives_separately_or_together_gives_the_same_object() {
+    for server in example_servers() {
+        let together = mutate_on_create(&server.object, TWO_DIRECTIVES, false);
+        assert_eq!(mutate_on_create(&server.object, TWO_DIRECTIVES, true), together, "{}", server.name);
+        assert_eq!(mutate_on_create(&together, TWO_DIRECTIVES, false), together, "{}: patched twice", server.name);
     }
 }
 
 #[test]
-fn each_is_recognised_rewritten_and_taken_out_alone() {
-    for server in servers() {
-        let stored = create(&server.object, BOTH, false);
+fn rewriting_or_removing_a_directive_keeps_the_other() {
+    for server in example_servers() {
+        let stored = mutate_on_create(&server.object, TWO_DIRECTIVES, false);
         let mark = still_owned(&stored);
         assert_eq!(mark.entries.len(), 2, "{}", server.name);
-        for [(first, _), (second, _)] in [[BOTH[0], BOTH[1]], [BOTH[1], BOTH[0]]] {
+        for [(first, _), (second, _)] in
+            [[TWO_DIRECTIVES[0], TWO_DIRECTIVES[1]], [TWO_DIRECTIVES[1], TWO_DIRECTIVES[0]]]
+        {
             let (key, other) = (Key::directive("redis", first), Key::directive("redis", second));
             let entry = &mark.entries[&key];
             let mut object = stored.clone();
             delivered(&mark, &key).unwrap().rewrite(&mut object, directive(&key, entry).unwrap(), "other");
-            assert_eq!(text(&object), text(&stored).replace(entry.set.as_str().unwrap(), "other"), "{}", server.name);
+            assert_eq!(
+                read_delivered_text(&object),
+                read_delivered_text(&stored).replace(entry.set.as_str().unwrap(), "other"),
+                "{}",
+                server.name
+            );
             assert!(!holds(&object, &mark, &key) && holds(&object, &mark, &other), "{}", server.name);
 
             let mut object = stored.clone();
-            take_out(&mut object, &mark, first);
+            remove_owned_directive(&mut object, &mark, first);
             assert!(!holds(&object, &mark, &key) && holds(&object, &mark, &other), "{}", server.name);
-            take_out(&mut object, &mark, second);
-            assert_eq!(bare(&object), bare(&server.object), "{}", server.name);
+            remove_owned_directive(&mut object, &mark, second);
+            assert_eq!(without_annotations(&object), without_annotations(&server.object), "{}", server.name);
         }
     }
 }
 
 #[test]
-fn the_same_manifest_finds_both_again() {
-    for server in servers() {
-        let stored = create(&server.object, BOTH, false);
+fn reapplying_the_manifest_restores_both_directives() {
+    for server in example_servers() {
+        let stored = mutate_on_create(&server.object, TWO_DIRECTIVES, false);
         match update(&stored, &server.object) {
             Update::Unchanged(copy) => assert_eq!(copy, stored, "{}", server.name),
             Update::Rollout(rollout) => panic!("{} rolls out: {rollout:#?}", server.name),
@@ -209,12 +221,12 @@ fn the_same_manifest_finds_both_again() {
 }
 
 #[test]
-fn one_that_was_removed_by_an_edit_comes_back() {
-    for server in servers() {
-        let stored = create(&server.object, BOTH, false);
-        for (name, _) in BOTH {
+fn a_directive_that_an_edit_removes_is_restored() {
+    for server in example_servers() {
+        let stored = mutate_on_create(&server.object, TWO_DIRECTIVES, false);
+        for (name, _) in TWO_DIRECTIVES {
             let mut edited = stored.clone();
-            take_out(&mut edited, &still_owned(&stored), name);
+            remove_owned_directive(&mut edited, &still_owned(&stored), name);
             let Update::Unchanged(copy) = update(&stored, &edited) else { panic!("{} {name} rolls out", server.name) };
             assert_eq!(copy, stored, "{} {name}", server.name);
         }
@@ -222,8 +234,8 @@ fn one_that_was_removed_by_an_edit_comes_back() {
 }
 
 #[test]
-fn the_users_word_on_one_leaves_the_other_owned() {
-    let own = |server: &Server, policy: &str| {
+fn a_directive_stays_owned_if_the_user_sets_the_other() {
+    let with_users_policy = |server: &Server, policy: &str| {
         let mut object = server.object.clone();
         let container = object.pointer_mut(CONTAINER).unwrap();
         if server.name == "args" {
@@ -234,53 +246,53 @@ fn the_users_word_on_one_leaves_the_other_owned() {
         }
         object
     };
-    let [args, env, _, new_env, _] = servers();
+    let [args, env, _, new_env, _] = example_servers();
     for server in [args, env, new_env] {
-        let stored = create(&server.object, BOTH, false);
-        let new = own(&server, "noeviction");
+        let stored = mutate_on_create(&server.object, TWO_DIRECTIVES, false);
+        let new = with_users_policy(&server, "noeviction");
         let Update::Rollout(rollout) = update(&stored, &new) else { panic!("{} is left alone", server.name) };
         assert_eq!(rollout.object, new, "{}", server.name);
-        let stored = create(&new, BOTH, false);
+        let stored = mutate_on_create(&new, TWO_DIRECTIVES, false);
         let owned: Vec<Key> = still_owned(&stored).entries.into_keys().collect();
         assert_eq!(owned, [Key::directive("redis", "maxmemory")], "{}", server.name);
     }
 }
 
 #[test]
-fn a_rollout_starts_without_either() {
-    for server in servers() {
-        let mut edited = create(&server.object, BOTH, false);
+fn a_rollout_starts_without_the_owned_directives() {
+    for server in example_servers() {
+        let mut edited = mutate_on_create(&server.object, TWO_DIRECTIVES, false);
         edited["spec"]["template"]["spec"]["terminationGracePeriodSeconds"] = json!(60);
-        let Update::Rollout(rollout) = update(&create(&server.object, BOTH, false), &edited) else {
+        let Update::Rollout(rollout) = update(&mutate_on_create(&server.object, TWO_DIRECTIVES, false), &edited) else {
             panic!("{} is left alone", server.name)
         };
-        let mut users = server.object.clone();
-        users["spec"]["template"]["spec"]["terminationGracePeriodSeconds"] = json!(60);
-        assert_eq!(bare(&rollout.object), bare(&users), "{}", server.name);
+        let mut users_manifest = server.object.clone();
+        users_manifest["spec"]["template"]["spec"]["terminationGracePeriodSeconds"] = json!(60);
+        assert_eq!(without_annotations(&rollout.object), without_annotations(&users_manifest), "{}", server.name);
         assert_eq!(rollout.carried.entries.len(), 2, "{}", server.name);
     }
 }
 
 #[test]
-fn a_directive_that_the_script_gives_is_for_a_human() {
-    let mut server = with_script();
+fn a_directive_that_the_start_script_sets_has_no_automatic_delivery() {
+    let mut server = server_with_script();
     server.object.pointer_mut(CONTAINER).unwrap()["command"][2] =
         json!("exec redis-server /conf/redis.conf --maxmemory-policy noeviction");
-    let workload = Workload::read(&server.object, &surroundings()).unwrap();
+    let workload = Workload::read(&server.object, &snapshot_with_config_map()).unwrap();
     let delivery = |name: &str| format!("{:?}", workload.containers[0].delivery_of(name));
     assert!(delivery("maxmemory").starts_with("Overlay"), "{}", delivery("maxmemory"));
     assert!(delivery("maxmemory-policy").contains("the start script gives maxmemory-policy itself"));
 }
 
-/// Manifests, and directives in any order.
-fn cases() -> impl Strategy<Value = (Server, Vec<(&'static str, &'static str)>)> {
+/// Generates a manifest, and a set of directives in random order.
+fn arbitrary_server_and_directives() -> impl Strategy<Value = (Server, Vec<(&'static str, &'static str)>)> {
     let pairs = vec![["--hz", "10"], ["--save", ""], ["--save", "900 1"], ["--maxmemory-samples", "5"]];
     let words = prop::collection::vec(prop::sample::select(pairs), 0..4);
     let value = prop::option::of(prop::sample::select(vec!["", "--hz 10", "--hz 10 ", " --maxmemory-samples 5"]));
     let servers = prop_oneof![
-        words.prop_map(|words| with_args(&[&["redis-server"][..], &words.concat()].concat())),
-        value.prop_map(with_env),
-        Just(with_script()),
+        words.prop_map(|words| server_with_args(&[&["redis-server"][..], &words.concat()].concat())),
+        value.prop_map(server_with_env),
+        Just(server_with_script()),
     ];
     let wanted = vec![
         ("maxmemory", "768mb"),
@@ -294,8 +306,8 @@ fn cases() -> impl Strategy<Value = (Server, Vec<(&'static str, &'static str)>)>
 
 proptest! {
     #[test]
-    fn an_update_with_the_same_manifest_finds_the_same_object((server, wanted) in cases(), one_by_one: bool) {
-        let stored = create(&server.object, &wanted, one_by_one);
+    fn an_update_with_the_same_manifest_leaves_the_object_unchanged((server, wanted) in arbitrary_server_and_directives(), one_by_one: bool) {
+        let stored = mutate_on_create(&server.object, &wanted, one_by_one);
         let mut names: Vec<&str> = wanted.iter().map(|(name, _)| *name).collect();
         names.sort_unstable();
         let owned: Vec<String> = still_owned(&stored).entries.into_keys().map(|key| key.path).collect();
@@ -310,16 +322,16 @@ proptest! {
     }
 
     #[test]
-    fn taking_all_out_leaves_what_the_user_had((server, wanted) in cases()) {
-        let stored = create(&server.object, &wanted, false);
+    fn removing_all_directives_restores_the_users_manifest((server, wanted) in arbitrary_server_and_directives()) {
+        let stored = mutate_on_create(&server.object, &wanted, false);
         let rollout = roll_out(&stored, still_owned(&stored));
-        let trimmed = |object: &Value| bare(object).to_string().replace(" \"", "\"");
+        let trimmed = |object: &Value| without_annotations(object).to_string().replace(" \"", "\"");
         prop_assert_eq!(trimmed(&rollout.object), trimmed(&server.object));
         for (name, value) in wanted {
             let key = Key::directive("redis", name);
             let delivered = delivered(&rollout.carried, &key).unwrap();
-            let is_held = delivered.holds(&rollout.object, Directive { name, value });
-            prop_assert!(!is_held);
+            let is_present = delivered.holds(&rollout.object, Directive { name, value });
+            prop_assert!(!is_present);
         }
     }
 }
