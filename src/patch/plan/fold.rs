@@ -1,4 +1,5 @@
-//! The two forms of a workload: folded as it is stored, and unfolded as the engine reads it.
+//! Converts between the two forms of a workload that has a plan. The stored form has the owned values in the plan
+//! annotation. The expanded form, which the engine reads, has them in the Pod template.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,11 +16,12 @@ use crate::patch::ownership::mark::{Entry, Mark};
 use crate::patch::ownership::{holds, same_template, still_owned, take_out};
 use crate::patch::{container_path, edit};
 
-/// The place where an unfolded object notes the annotations of its plan. No API server stores such a field.
+/// The temporary field that flags an object whose plan is expanded into its spec. In a workload, the field saves the
+/// plan's annotations. The API server never stores this field.
 pub(super) const NOTE: &str = "/metadata/plimsollPlan";
 const TEMPLATE: &str = "/spec/template";
 
-/// Returns true if a workload's Pod template has a plan, readable or not.
+/// Returns true if a workload's Pod template has a plan annotation, even an invalid one.
 pub(crate) fn has_plan(object: &Value) -> bool {
     let annotations = json::at(object, "/spec/template/metadata/annotations");
     annotations.is_some_and(|annotations| [PLAN, PLAN_MEMORY].iter().any(|key| annotations.get(key).is_some()))
@@ -29,17 +31,19 @@ pub(crate) fn is_unfolded(object: &Value) -> bool {
     json::at(object, NOTE).is_some()
 }
 
-/// Returns a workload as its Pods run: with the values of its plan in the Pod template, and in the mark.
+/// Returns a workload as its Pods run: the values of its plan are written into the Pod template and listed in the mark.
 pub(crate) fn unfolded(object: &Arc<Value>) -> Arc<Value> {
     if has_plan(object) { Arc::new(unfold(Value::clone(object))) } else { Arc::clone(object) }
 }
 
-/// Returns an unfolded workload as it is stored, and any other as it is.
+/// Reverses [`expand_plan_if_present`]: moves the owned values from the Pod template back into the plan. Returns a
+/// workload without an expanded plan unchanged.
 pub(crate) fn folded(object: &Arc<Value>) -> Arc<Value> {
     fold_as(object, object, object).map_or_else(|| Arc::clone(object), Arc::new)
 }
 
-/// Returns an unfolded workload as its user wrote it, and any other as it is.
+/// Returns a workload whose plan is expanded as its user wrote it, without the owned values and the mark. Returns any
+/// other workload unchanged.
 pub(crate) fn as_written(object: &Arc<Value>) -> Arc<Value> {
     if !is_unfolded(object) {
         return Arc::clone(object);
@@ -49,9 +53,9 @@ pub(crate) fn as_written(object: &Arc<Value>) -> Arc<Value> {
     Arc::new(written)
 }
 
-/// Returns a workload with the annotations of another's plan.
-pub(crate) fn with_plan_of(mut object: Value, other: &Value) -> Value {
-    put_annotations(&mut object, read_annotations(other));
+/// Returns `object` with the plan annotations of `source` added to its Pod template.
+pub(crate) fn with_plan_of(mut object: Value, source: &Value) -> Value {
+    put_annotations(&mut object, read_annotations(source));
     object
 }
 
@@ -61,90 +65,97 @@ pub(crate) fn without_plan(object: &Value) -> Value {
     object
 }
 
-/// Returns an unfolded workload as one that holds its values itself.
+/// Removes the temporary field that flags an expanded plan, so that the owned values stay in the object's own spec.
 pub(crate) fn without_note(mut object: Value) -> Value {
     edit::remove(&mut object, &Pointer::new(NOTE));
     object
 }
 
-/// Moves the owned values of a workload into a plan; `None` if its Pods would not get them all. `sent` is the object of
-/// the request.
+/// Moves the owned values of a workload from its Pod template into a new plan; `None` if the plan would not give the
+/// Pods every value. `sent` is the object in the admission request.
 pub(crate) fn fold(mutated: &Value, sent: &Value) -> Option<Value> {
     let owned = still_owned(mutated);
-    let mut folded = without_owned(mutated, sent);
+    let mut stored_form = without_owned(mutated, sent);
     if owned.entries.is_empty() {
-        return Some(folded);
+        return Some(stored_form);
     }
-    let plan = make_plan(&owned, &folded, mutated)?;
+    let plan = make_plan(&owned, &stored_form, mutated)?;
     let mut annotations = Map::from_iter([(PLAN.to_owned(), plan.to_annotation())]);
-    annotations.extend(describe_memory(&plan, &folded).map(|lines| (PLAN_MEMORY.to_owned(), lines)));
-    put_annotations(&mut folded, annotations);
-    let again = unfold(folded.clone());
-    owned.entries.keys().all(|key| holds(&again, &owned, key)).then_some(folded)
+    annotations.extend(describe_memory(&plan, &stored_form).map(|lines| (PLAN_MEMORY.to_owned(), lines)));
+    put_annotations(&mut stored_form, annotations);
+    let expanded_again = unfold(stored_form.clone());
+    owned.entries.keys().all(|key| holds(&expanded_again, &owned, key)).then_some(stored_form)
 }
 
-/// Folds a workload into the very annotations that `before` was unfolded from, whichever version wrote them; `None` unless
-/// both have the same Pod template and own the same parts of it.
-pub(crate) fn fold_as(mutated: &Value, sent: &Value, before: &Value) -> Option<Value> {
-    let annotations = json::at(before, NOTE)?.as_object()?;
-    if !same_template(mutated, before) {
+/// Moves the owned values of `mutated` back into the exact plan annotations that `previous` was expanded from,
+/// whichever version of Plimsoll wrote them. Returns `None` unless both workloads have the same Pod template and the
+/// same owned values in it.
+pub(crate) fn fold_as(mutated: &Value, sent: &Value, previous: &Value) -> Option<Value> {
+    let annotations = json::at(previous, NOTE)?.as_object()?;
+    if !same_template(mutated, previous) {
         return None;
     }
-    let mut folded = without_owned(mutated, sent);
-    if !same_template(&folded, &without_owned(before, sent)) {
+    let mut stored_form = without_owned(mutated, sent);
+    if !same_template(&stored_form, &without_owned(previous, sent)) {
         return None;
     }
-    put_annotations(&mut folded, annotations.clone());
-    Some(folded)
+    put_annotations(&mut stored_form, annotations.clone());
+    Some(stored_form)
 }
 
 fn unfold(mut object: Value) -> Value {
-    let (plan, stored) = (Plan::of(&object), Mark::of(&object));
+    let (plan, stored_mark) = (Plan::of(&object), Mark::of(&object));
     let annotations = read_annotations(&object);
     remove_annotations(&mut object);
-    // Beside a plan, all of the template is the user's.
-    let mut mark = stored.clone();
+    // If a workload has a plan, every value in its stored Pod template belongs to the user.
+    let mut mark = stored_mark.clone();
     for (key, entry) in still_owned(&object).entries {
         mark.entries.remove(&key);
         if entry.is_directive() || key.is_amount() {
             mark.entries.insert(key, Entry::awaited());
         }
     }
-    // The plan has the last word: a rollback that Plimsoll missed brings an older plan, but not the older mark.
+    // The plan overrides the mark: a rollback that Plimsoll missed restores an older plan, but not the older mark.
     for (key, entry) in plan.map(|plan| apply(&mut object, &plan)).unwrap_or_default().entries {
-        let marked = stored.entries.get(&key).filter(|marked| marked.set == entry.set && marked.via == entry.via);
-        mark.entries.insert(key, marked.cloned().unwrap_or(entry));
+        let stored_entry = stored_mark
+            .entries
+            .get(&key)
+            .filter(|stored_entry| stored_entry.set == entry.set && stored_entry.via == entry.via);
+        mark.entries.insert(key, stored_entry.cloned().unwrap_or(entry));
     }
-    if mark != stored {
+    if mark != stored_mark {
         mark.write(&mut object);
     }
-    // An object whose metadata is not an object can't be stored anyway.
+    // The error is ignored, because the API server rejects an object whose `metadata` is not a map.
     let _ = edit::set(&mut object, &Pointer::new(NOTE), Value::Object(annotations));
     object
 }
 
-fn make_plan(owned: &Mark, bare: &Value, mutated: &Value) -> Option<Plan> {
+fn make_plan(owned: &Mark, users_workload: &Value, mutated: &Value) -> Option<Plan> {
     let mut by_container: BTreeMap<&str, BTreeMap<String, Entry>> = BTreeMap::new();
     for (key, entry) in &owned.entries {
         let mut entry = if probe_word::is_path(&key.path) { probe_word::conceal(entry)? } else { entry.clone() };
         if entry.is_directive() {
-            entry.was.take_if(|was| !was.is_array()); // The user's part of a variable.
+            // The user's text in an environment variable may contain a password, so the plan omits it.
+            entry.was.take_if(|was| !was.is_array());
         }
         by_container.entry(&key.container).or_default().insert(key.path.clone(), entry);
     }
     let mut containers = BTreeMap::new();
     for (name, values) in by_container {
-        let image = image_name(bare, name)?.to_owned();
-        let mut container = ContainerPlan { image, limit: read_limit(mutated, name), start: String::new(), values };
-        container.start = start_digest(bare, name, &container.directives(name))?;
-        containers.insert(name.to_owned(), container);
+        let image = image_name(users_workload, name)?.to_owned();
+        let mut container_plan =
+            ContainerPlan { image, limit: read_limit(mutated, name), start: String::new(), values };
+        container_plan.start = start_digest(users_workload, name, &container_plan.directives(name))?;
+        containers.insert(name.to_owned(), container_plan);
     }
     Some(Plan::new(containers))
 }
 
-/// Returns a workload with the Pod template as its user wrote it, spelled as in `sent` if that has the same.
-fn without_owned(unfolded: &Value, sent: &Value) -> Value {
-    let (mut object, owned) = (without_note(unfolded.clone()), still_owned(unfolded));
+/// Returns a workload without the owned values in its Pod template. If that template is equivalent to the template of
+/// `sent`, the result has the exact JSON of the latter.
+fn without_owned(expanded: &Value, sent: &Value) -> Value {
+    let (mut object, owned) = (without_note(expanded.clone()), still_owned(expanded));
     take_out(&mut object, &owned, &owned);
     for key in owned.entries.keys() {
         let Some(container) = container_path::container(&object, &key.container) else { continue };
@@ -182,7 +193,7 @@ fn remove_annotations(object: &mut Value) {
 fn put_annotations(object: &mut Value, annotations: Map<String, Value>) {
     let at = annotations_at(object);
     for (key, value) in annotations {
-        // A template whose metadata is not an object can't be stored anyway.
+        // The error is ignored, because the API server rejects a Pod template whose `metadata` is not a map.
         let _ = edit::set(object, &at.key(key), value);
     }
 }

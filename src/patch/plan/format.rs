@@ -1,9 +1,11 @@
-//! The text of a plan, and the bounds on it: a tenant may write any.
+//! The JSON format of a plan, and its validation. A plan is untrusted input, because a tenant can write the annotation.
 //!
 //! `{"v":1,"containers":{"redis":{"image":"redis","limit":1073741824,"start":"9f2c41aa0b7d3e58","values":{
 //! "maxmemory":{"via":"args","set":"768mb","limit":"1Gi","derive":"ratio:0.75"},
-//! "resources.requests.memory":{"set":"1Gi","was":"256Mi"}}}}}`. The values are entries of the mark. None repeats the user's
-//! arguments or variables, which may hold a password: log collectors copy the annotations of Pods.
+//! "resources.requests.memory":{"set":"1Gi","was":"256Mi"}}}}}`.
+//!
+//! The values are entries of the mark. No entry repeats the user's arguments or environment variables, because those
+//! may contain a password, and log collectors copy the annotations of Pods.
 
 use std::collections::BTreeMap;
 
@@ -20,12 +22,13 @@ use crate::patch::ownership::{LIMIT, REQUEST, startup_probe};
 use crate::redis::EMPTY_WORD;
 use crate::rules;
 
-/// The annotation of the Pod template. Those whose names continue with `-` come and go with it.
+/// The Pod template annotation that contains the plan. Annotations named `plimsoll.dev/plan-…` are added and removed
+/// together with it.
 pub(crate) const PLAN: &str = "plimsoll.dev/plan";
 
 const VERSION: u64 = 1;
 const MAX_BYTES: usize = 16 << 10;
-/// Each directive costs a reading of its container's script.
+/// The most containers in a plan. The number is limited because each directive requires parsing its container's script.
 const MAX_CONTAINERS: usize = 8;
 
 /// The owned values of one Pod template.
@@ -35,17 +38,17 @@ pub(super) struct Plan {
     pub(super) containers: BTreeMap<String, ContainerPlan>,
 }
 
-/// The values of one container, and the facts that they were made for.
+/// The owned values of a container, with the facts about the container that those values depend on.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct ContainerPlan {
-    /// The image without registry, path and version.
+    /// The container's image name, without registry, path and version.
     pub(super) image: String,
-    /// The memory limit in bytes, be it the user's or one of the values.
+    /// The container's memory limit in bytes, whether the user or this plan sets it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) limit: Option<u64>,
-    /// The digest of the fields that the directives are added to.
+    /// The digest of the container's command line, and of the variables and volumes that the directives are added to.
     pub(super) start: String,
-    /// By directive, or by path in the container.
+    /// The owned values, keyed by a directive's name or by a field path in the container.
     pub(super) values: BTreeMap<String, Entry>,
 }
 
@@ -54,7 +57,8 @@ impl Plan {
         Self { v: VERSION, containers }
     }
 
-    /// Reads the plan of a workload or Pod. One with anything that Plimsoll would not write counts as none.
+    /// Reads the plan of a workload or Pod; `None` if the plan is missing, or has any content that Plimsoll would not
+    /// write.
     pub(super) fn of(object: &Value) -> Option<Self> {
         let text = annotations_at(object).find(object)?.get(PLAN)?.as_str()?;
         if text.len() > MAX_BYTES {
@@ -72,14 +76,14 @@ impl Plan {
 }
 
 impl ContainerPlan {
-    /// Returns the directives among the values.
+    /// Returns a mark with only the planned Redis directives, keyed by the name `container`.
     pub(super) fn directives(&self, container: &str) -> Mark {
         let directives = self.values.iter().filter(|(_, entry)| entry.is_directive());
         Mark { entries: directives.map(|(name, entry)| (Key::directive(container, name), entry.clone())).collect() }
     }
 }
 
-/// Returns the place of the annotations that Pods get.
+/// Returns the pointer to the annotations of a workload's Pod template, or of a Pod itself.
 pub(super) fn annotations_at(object: &Value) -> Pointer {
     container_path::template(object).join("metadata/annotations")
 }
@@ -103,7 +107,7 @@ fn is_command(words: &Value) -> bool {
     words.as_array().is_some_and(|words| words.iter().all(Value::is_string))
 }
 
-/// Returns true for a value that means nothing to a shell, and can't begin another option or line.
+/// Returns true if `value` has no shell syntax, and can't start another option or configuration line.
 fn is_plain(value: &str) -> bool {
     value == EMPTY_WORD
         || value.split(' ').all(|word| {

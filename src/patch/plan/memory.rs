@@ -1,8 +1,8 @@
-//! The maxmemory and the memory request of a plan, in a form that CEL can read. `deploy/plan/policy.yaml` applies them to
-//! Pods without a webhook.
+//! Formats the maxmemory and the memory request of a plan as an annotation that CEL can read. The
+//! `MutatingAdmissionPolicy` in `deploy/plan/policy.yaml` applies both values to Pods without a webhook.
 //!
 //! Each container has one line: `NAME|LIMIT|CHECKSUM|USER'S REQUEST|REQUEST|MAXMEMORY|VIA|PLACE|DETAIL`, such as
-//! `redis|1073741824|52117|256Mi|1Gi|768mb|args||`. Stored workloads keep their lines, so the form can't change.
+//! `redis|1073741824|52117|256Mi|1Gi|768mb|args||`. Stored workloads keep their lines, so the format can't change.
 
 use serde_json::Value;
 
@@ -14,53 +14,57 @@ use crate::patch::ownership::mark::Entry;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::workload::{InlineScript, overlay_volume_name};
 
-/// The annotation of the Pod template.
+/// The Pod template annotation that contains the plan's memory values for the `MutatingAdmissionPolicy`.
 pub(super) const PLAN_MEMORY: &str = "plimsoll.dev/plan-memory";
 
 /// The characters that the checksum counts.
 const COUNTED: &str = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789 ";
 const MODULUS: usize = 1_000_003;
 
-/// The way of a maxmemory into a container. The default is no maxmemory.
+/// The planned maxmemory with its delivery path into a container. The `Default` value means that no maxmemory is set.
 #[derive(Default)]
 struct Route {
     maxmemory: String,
     via: &'static str,
-    /// The variable's name, the mount's path, or the script's place as `args/1`.
+    /// The environment variable's name, the overlay's mount path, or the script's position such as `args/1`.
     place: String,
-    /// The overlay's key and volume, or the spans of the script between which the option goes.
+    /// The overlay's ConfigMap key and volume name, or the script's character ranges between which the option is
+    /// inserted.
     detail: String,
 }
 
-/// Returns the annotation for a workload as its user wrote it; `None` if the policy could apply nothing.
+/// Formats the [`PLAN_MEMORY`] annotation; `None` if the plan has no value that the `MutatingAdmissionPolicy` can
+/// apply. `workload` must be as its user wrote it.
 pub(super) fn describe_memory(plan: &Plan, workload: &Value) -> Option<Value> {
     let spec = workload.pointer("/spec/template/spec")?;
     let mut lines = Vec::new();
     for container in list(spec, "/containers") {
-        let planned = plan.containers.get(text(container, "/name"));
-        lines.extend(planned.and_then(|planned| describe_container(spec, container, planned)));
+        let container_plan = plan.containers.get(text(container, "/name"));
+        lines.extend(container_plan.and_then(|container_plan| describe_container(spec, container, container_plan)));
     }
     (!lines.is_empty()).then(|| Value::from(lines.join("\n")))
 }
 
-fn describe_container(spec: &Value, container: &Value, planned: &ContainerPlan) -> Option<String> {
-    let maxmemory = planned.values.get(MAXMEMORY);
-    let limit = planned.limit.or_else(|| maxmemory?.limit_bytes())?;
-    let request = planned.values.get(REQUEST).and_then(|entry| entry.was.as_ref()?.as_str().zip(entry.set.as_str()));
+fn describe_container(spec: &Value, container: &Value, container_plan: &ContainerPlan) -> Option<String> {
+    let maxmemory = container_plan.values.get(MAXMEMORY);
+    let limit = container_plan.limit.or_else(|| maxmemory?.limit_bytes())?;
+    let request =
+        container_plan.values.get(REQUEST).and_then(|entry| entry.was.as_ref()?.as_str().zip(entry.set.as_str()));
     let route = maxmemory.and_then(|entry| find_route(spec, container, entry));
     if request.is_none() && route.is_none() {
         return None;
     }
     let (was, request) = request.unwrap_or_default();
     let Route { maxmemory, via, place, detail } = route.unwrap_or_default();
-    let (name, sum) = (text(container, "/name"), checksum(&describe_start(spec, container, &planned.image, &place)));
+    let (name, sum) =
+        (text(container, "/name"), checksum(&describe_start(spec, container, &container_plan.image, &place)));
     Some(format!("{name}|{limit}|{sum}|{was}|{request}|{maxmemory}|{via}|{place}|{detail}"))
 }
 
-/// Returns `None` for the forms that are left to the webhook.
+/// Returns the delivery of a planned maxmemory; `None` if only the webhook, and not CEL, can apply that delivery.
 fn find_route(spec: &Value, container: &Value, entry: &Entry) -> Option<Route> {
     let (via, place, detail) = match Via::parse(entry.via.as_deref()?)? {
-        // The image's default command would have to be written too.
+        // The CEL policy would also have to write the image's default command into `args`.
         Via::Path(DeliveryPath::Args) if entry.was.is_some() => return None,
         Via::Path(DeliveryPath::Args) => ("args", String::new(), String::new()),
         Via::Path(DeliveryPath::Env(name)) => ("env", name, String::new()),
@@ -81,7 +85,8 @@ fn find_route(spec: &Value, container: &Value, entry: &Entry) -> Option<Route> {
     (!place.contains(['|', '\n'])).then_some(Route { maxmemory, via, place, detail })
 }
 
-/// Cuts a script at the end of each server command, as `0-120,120-135`. CEL counts characters, not bytes.
+/// Splits a script after each command that starts the server, and formats the ranges like `0-120,120-135`. The offsets
+/// count characters and not bytes, as CEL does.
 fn describe_spans(script: &InlineScript) -> Option<String> {
     let (mut spans, mut start) = (Vec::new(), 0);
     for end in script.commands.iter().map(|command| command.end).chain([script.text.len()]) {
@@ -92,7 +97,8 @@ fn describe_spans(script: &InlineScript) -> Option<String> {
     Some(spans.join(","))
 }
 
-/// Joins the texts that decide how a container starts, as the policy's variable `targets` does.
+/// Joins the fields that determine how a container starts. The result must match the text that the variable `targets`
+/// builds in `deploy/plan/policy.yaml`.
 fn describe_start(spec: &Value, container: &Value, image: &str, place: &str) -> String {
     let mut texts = vec![image.to_owned()];
     for word in list(container, "/command").iter().chain(list(container, "/args")) {
@@ -112,19 +118,20 @@ fn describe_start(spec: &Value, container: &Value, image: &str, place: &str) -> 
     texts.join(" ")
 }
 
-fn named<'a>(parent: &'a Value, items: &str, field: &str, wanted: &str) -> Vec<&'a Value> {
-    list(parent, items).iter().filter(|item| text(item, field) == wanted).collect()
+fn named<'a>(parent: &'a Value, list_path: &str, field_path: &str, wanted: &str) -> Vec<&'a Value> {
+    list(parent, list_path).iter().filter(|item| text(item, field_path) == wanted).collect()
 }
 
-/// Sums the count, the first and the last position of each character. CEL has no digest, and a loop over all characters
-/// would exceed its cost limit. The text itself may hold a password, so the annotation can't repeat it.
+/// Computes a checksum from the count, the first position and the last position of each counted character. CEL has no
+/// hash function, and a loop over all characters would exceed its cost limit. The annotation can't contain `text`
+/// itself, because `text` may include a password.
 fn checksum(text: &str) -> usize {
     let characters: Vec<char> = text.chars().collect();
     let mut sum = characters.len();
     for (index, counted) in COUNTED.chars().enumerate() {
         let pieces = text.split(counted).count();
-        let first = characters.iter().position(|one| *one == counted).map_or(0, |at| at + 1);
-        let last = characters.iter().rposition(|one| *one == counted).map_or(0, |at| at + 1);
+        let first = characters.iter().position(|character| *character == counted).map_or(0, |at| at + 1);
+        let last = characters.iter().rposition(|character| *character == counted).map_or(0, |at| at + 1);
         sum += (pieces * 1009 + first * 31 + last) * (index + 1).pow(2);
     }
     sum % MODULUS

@@ -1,4 +1,4 @@
-//! Finds out whether a stored Pod got its plan.
+//! Detects a stored Pod that was created without the values of its plan.
 
 use serde_json::Value;
 
@@ -14,11 +14,13 @@ use crate::rules::maxmemory::size::MAXMEMORY;
 pub(crate) struct Missed {
     /// True if the plan has a maxmemory that the Pod lacks.
     pub(crate) lacks_maxmemory: bool,
-    /// True if the webhook would have applied the plan; false if the Pod differs from the template that it was made for.
+    /// True if the webhook would have applied the plan. False if the Pod differs from the Pod template that the plan
+    /// was made for.
     pub(crate) fits: bool,
 }
 
-/// Returns `None` for a Pod that has no plan, or got it.
+/// Returns the state of a Pod that was created without the values of its plan; `None` if the Pod has no plan, has no
+/// controller, or got the values.
 pub(crate) fn find_missed(pod: &Value) -> Option<Missed> {
     let plan = Plan::of(pod)?;
     controller(pod)?;
@@ -31,10 +33,10 @@ pub(crate) fn find_missed(pod: &Value) -> Option<Missed> {
 }
 
 fn lacks_maxmemory(pod: &Value, plan: &Plan) -> bool {
-    for (name, container) in &plan.containers {
-        let (planned, key) = (container.directives(name), Key::directive(name, MAXMEMORY));
-        // Any value counts: it may have followed another limit, or be the user's.
-        let is_unset = delivered(&planned, &key).is_some_and(|path| !path.is_occupied(pod, MAXMEMORY));
+    for (name, container_plan) in &plan.containers {
+        let (planned, key) = (container_plan.directives(name), Key::directive(name, MAXMEMORY));
+        // Any maxmemory counts as set: the value may be derived from another limit, or may be the user's own.
+        let is_unset = delivered(&planned, &key).is_some_and(|delivery| !delivery.is_occupied(pod, MAXMEMORY));
         if is_unset && !holds(pod, &planned, &key) {
             return true;
         }

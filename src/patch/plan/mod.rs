@@ -1,8 +1,8 @@
-//! The plan: owned values in an annotation of the Pod template, which each Pod gets when it is created. The fields that the
-//! user wrote stay as they are, so no GitOps tool sees drift.
+//! A plan keeps the owned values in an annotation of the Pod template, and each Pod gets those values when it is
+//! created. The fields that the user wrote stay unchanged, so no GitOps tool reports drift.
 //!
-//! The rest of Plimsoll knows no plans. It reads a workload *unfolded*, with the values in its template, and its patch is
-//! *folded* into a plan again.
+//! The rest of Plimsoll does not handle plans. It reads an *expanded* workload, which has the plan's values in its Pod
+//! template. After the mutation, the owned values are stored as a plan again.
 
 mod apply;
 mod fold;

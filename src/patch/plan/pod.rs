@@ -1,4 +1,4 @@
-//! The plan in a Pod that is created.
+//! Applies a plan to a Pod that is being created.
 
 use serde_json::Value;
 
@@ -10,11 +10,12 @@ use crate::patch::edit;
 use crate::patch::ownership::mark::{Key, Mark};
 use crate::patch::ownership::still_owned;
 
-/// The annotation of a Pod that got values of its plan. A template may have it too, so nothing here relies on it.
+/// The annotation that shows that a Pod got values from its plan. A user may also write the annotation into a Pod
+/// template, so it never stops a plan from being applied.
 pub(super) const PLAN_APPLIED: &str = "plimsoll.dev/plan-applied";
 
-/// Returns a Pod with the values of its plan, and with a mark that names them; `None` if it gets none. A bare Pod gets
-/// none: its manifest could not be applied again.
+/// Returns the Pod with the values of its plan applied and listed in a mark; `None` if no value applies. A Pod without
+/// a controller gets no values, because its manifest could then not be applied again.
 pub(crate) fn unfold_pod(sent: &Value) -> Option<Value> {
     let mut plan = Plan::of(sent)?;
     controller(sent)?;
@@ -23,7 +24,7 @@ pub(crate) fn unfold_pod(sent: &Value) -> Option<Value> {
     if applied.entries.is_empty() {
         return None;
     }
-    // A second call, after an autoscaler's webhook, has to recognise the values that were derived anew.
+    // The Pod's plan gets the recomputed values, so that a reinvocation after an autoscaler's webhook recognises them.
     for (key, entry) in applied.entries.iter().filter(|(_, entry)| entry.is_directive()) {
         let planned = plan.containers.get_mut(&key.container)?.values.get_mut(&key.path)?;
         planned.set.clone_from(&entry.set);
@@ -36,7 +37,8 @@ pub(crate) fn unfold_pod(sent: &Value) -> Option<Value> {
     Some(pod)
 }
 
-/// Returns a stored Pod with a mark of the values that it got from its plan; `None` for any other object.
+/// Returns a stored Pod with a mark that lists the values from its plan; `None` unless `stored` is a Pod whose plan was
+/// applied.
 pub(crate) fn mark_pod(stored: &Value) -> Option<Value> {
     if text(stored, "/kind") != "Pod" {
         return None;
@@ -54,16 +56,21 @@ pub(crate) fn mark_pod(stored: &Value) -> Option<Value> {
     Some(pod)
 }
 
-/// Returns true if a value of an unfolded Pod was derived from another limit than its container has.
-pub(crate) fn is_resized(unfolded: &Value) -> bool {
-    Mark::of(unfolded).entries.iter().any(|(key, entry)| {
-        entry.limit_bytes().zip(read_limit(unfolded, &key.container)).is_some_and(|(planned, limit)| planned != limit)
+/// Returns true if a planned value was derived from a memory limit that differs from its container's actual limit.
+/// `expanded_pod` is a result of [`expand_plan_into_pod`].
+pub(crate) fn is_resized(expanded_pod: &Value) -> bool {
+    Mark::of(expanded_pod).entries.iter().any(|(key, entry)| {
+        entry
+            .limit_bytes()
+            .zip(read_limit(expanded_pod, &key.container))
+            .is_some_and(|(planned, limit)| planned != limit)
     })
 }
 
-/// Returns an unfolded Pod as it is stored. A controller's Pods have no mark.
-pub(crate) fn finish_pod(unfolded: Value) -> Value {
-    let mut pod = without_note(unfolded);
+/// Prepares a Pod for storing after its plan was applied: removes the temporary flag of the expanded plan, and the
+/// mark. A controller's Pods have no mark.
+pub(crate) fn finish_pod(expanded_pod: Value) -> Value {
+    let mut pod = without_note(expanded_pod);
     Mark::remove(&mut pod);
     pod
 }

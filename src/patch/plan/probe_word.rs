@@ -1,7 +1,9 @@
-//! A word of a probe's command whose own timeout is raised, such as `timeout 1 redis-cli -a secret ping`.
+//! Stores in a plan a raised timeout inside an argument of a probe's command, such as
+//! `timeout 1 redis-cli -a secret ping`.
 //!
-//! The word may hold a password. So a plan has only its digest as `was`, and as `set` the numbers that change, each by its
-//! place among the word's numbers and the texts between them: `{"1":"5"}`.
+//! The argument may contain a password. The plan therefore has only the argument's digest as `was`, and only the
+//! changed numbers as `set`. The argument is split into numbers and the texts between them, and each changed number is
+//! keyed by its index among those segments: `{"1":"5"}`.
 
 use serde_json::{Map, Value};
 
@@ -9,14 +11,14 @@ use crate::patch::ownership::digests::digest;
 use crate::patch::ownership::mark::{Entry, Key};
 use crate::patch::ownership::owned::value_of;
 
-/// Returns true for a path such as `readinessProbe.exec.command.2`.
+/// Returns true if `path` names an argument of a probe's command, such as `readinessProbe.exec.command.2`.
 pub(super) fn is_path(path: &str) -> bool {
     path.split_once("Probe.exec.command.").is_some_and(|(probe, index)| {
         ["liveness", "readiness", "startup"].contains(&probe) && index.parse::<usize>().is_ok()
     })
 }
 
-/// Returns the plan's entry for the mark's.
+/// Converts the mark's entry for a probe argument into a plan entry, which has only a digest and the changed numbers.
 pub(super) fn conceal(entry: &Entry) -> Option<Entry> {
     let was = entry.was.as_ref()?;
     let (old, new) = (split(was.as_str()?), split(entry.set.as_str()?));
@@ -29,28 +31,29 @@ pub(super) fn conceal(entry: &Entry) -> Option<Entry> {
     Some(Entry { set: Value::Object(numbers), was: Some(Value::from(digest(was))), ..entry.clone() })
 }
 
-/// Returns the mark's entry for the plan's; `None` if the object has another word.
+/// Converts a plan entry back into the mark's entry with the full probe argument; `None` if the argument in `object`
+/// does not match the entry's digest.
 pub(super) fn reveal(object: &Value, key: &Key, entry: &Entry) -> Option<Entry> {
     let was = value_of(object, key)?;
     if entry.was.as_ref()?.as_str()? != digest(was) {
         return None;
     }
-    let mut parts = split(was.as_str()?);
+    let mut segments = split(was.as_str()?);
     for (index, number) in entry.set.as_object()? {
-        let (part, number) = (parts.get_mut(index.parse::<usize>().ok()?)?, number.as_str()?.as_bytes());
-        if !is_number(part) || !is_number(number) {
+        let (segment, number) = (segments.get_mut(index.parse::<usize>().ok()?)?, number.as_str()?.as_bytes());
+        if !is_number(segment) || !is_number(number) {
             return None;
         }
-        *part = number;
+        *segment = number;
     }
-    let set = Value::from(String::from_utf8(parts.concat()).ok()?);
+    let set = Value::from(String::from_utf8(segments.concat()).ok()?);
     Some(Entry { set, was: Some(was.clone()), ..entry.clone() })
 }
 
 fn split(word: &str) -> Vec<&[u8]> {
-    word.as_bytes().chunk_by(|one, next| is_number(&[*one]) == is_number(&[*next])).collect()
+    word.as_bytes().chunk_by(|byte, next| is_number(&[*byte]) == is_number(&[*next])).collect()
 }
 
-fn is_number(part: &[u8]) -> bool {
-    part.iter().all(|byte| byte.is_ascii_digit() || *byte == b'.')
+fn is_number(segment: &[u8]) -> bool {
+    segment.iter().all(|byte| byte.is_ascii_digit() || *byte == b'.')
 }
