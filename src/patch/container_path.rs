@@ -1,47 +1,47 @@
-//! From the keys of the mark to places in an object, and back.
+//! Converts between the keys of the mark and JSON pointers into an object.
 
 use serde_json::Value;
 
 use super::ownership::mark::Key;
 use crate::kubernetes::{Pointer, json, list, member, text};
 
-/// Where the Pod template of an object is: `/spec/template`, or the root for a bare Pod.
+/// Returns the pointer to an object's Pod template: `/spec/template`, or the root for a Pod.
 #[must_use]
 pub(crate) fn template(object: &Value) -> Pointer {
     if text(object, "/kind") == "Pod" { Pointer::root() } else { Pointer::new("/spec/template") }
 }
 
-/// Where the container of this name is, native sidecars included.
+/// Returns the pointer to the container `name`. Init containers are searched too, because they include native sidecars.
 #[must_use]
 pub(crate) fn container(object: &Value, name: &str) -> Option<Pointer> {
     let template = template(object);
     let pod = template.find(object)?;
     for field in ["/spec/containers", "/spec/initContainers"] {
         let mut names = list(pod, field).iter().map(|container| member(container, "name").and_then(Value::as_str));
-        if let Some(index) = names.position(|found| found == Some(name)) {
+        if let Some(index) = names.position(|container_name| container_name == Some(name)) {
             return Some(template.join(field).key(index));
         }
     }
     None
 }
 
-/// Whether the container of this name has the same `command`, `args` and image in two objects, unset and empty alike, whatever
-/// the image's version.
+/// Returns true if the container `name` has the same `command`, `args` and image in both objects. An unset list equals
+/// an empty list, and the image's tag and digest are ignored.
 #[must_use]
-pub fn starts_alike(one: &Value, other: &Value, name: &str) -> bool {
-    let (Some(at), Some(there)) = (container(one, name), container(other, name)) else { return false };
+pub fn starts_alike(first: &Value, second: &Value, name: &str) -> bool {
+    let (Some(first_at), Some(second_at)) = (container(first, name), container(second, name)) else { return false };
     let image = |object, at: &Pointer| at.key("image").find(object).and_then(Value::as_str).map(without_version);
-    if image(one, &at) != image(other, &there) {
+    if image(first, &first_at) != image(second, &second_at) {
         return false;
     }
     ["command", "args"].iter().all(|field| {
-        let [words, others] = [at.key(field).find(one), there.key(field).find(other)]
+        let [first_words, second_words] = [first_at.key(field).find(first), second_at.key(field).find(second)]
             .map(|words| words.and_then(Value::as_array).map_or(&[] as &[Value], Vec::as_slice));
-        words == others
+        first_words == second_words
     })
 }
 
-/// The image without its tag and digest.
+/// Returns the image without its tag and digest.
 fn without_version(image: &str) -> &str {
     let path = image.split('@').next().unwrap_or(image);
     match path.rsplit_once(':') {
@@ -50,7 +50,8 @@ fn without_version(image: &str) -> &str {
     }
 }
 
-/// Where the value of a key is, or would be.
+/// Returns the pointer to the field that a key of the mark names, even if the field is unset; `None` if the key's
+/// container is missing.
 #[must_use]
 pub(crate) fn of_key(object: &Value, key: &Key) -> Option<Pointer> {
     let mut at = container(object, &key.container)?;
@@ -58,7 +59,7 @@ pub(crate) fn of_key(object: &Value, key: &Key) -> Option<Pointer> {
     Some(at)
 }
 
-/// The key of a place inside a container; nothing for any other place.
+/// Returns the mark's key for the field that `at` points to; `None` if the field is not inside a container.
 #[must_use]
 pub fn key_of(object: &Value, at: &Pointer) -> Option<Key> {
     let template = template(object);
@@ -77,7 +78,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_start_is_distinguished_from_another() {
+    fn containers_start_alike_only_with_equal_command_and_args() {
         let object = |fields: Value| {
             let mut container = json!({"name": "redis"});
             container.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
@@ -92,14 +93,14 @@ mod tests {
     }
 
     #[test]
-    fn keys_survive_a_change_of_order() {
+    fn a_key_finds_its_container_after_reordering() {
         let object = json!({"kind": "StatefulSet", "spec": {"template": {"spec": {"containers": [{"name": "a"}, {"name": "b"}]}}}});
         let at = Pointer::new("/spec/template/spec/containers/1/resources/requests/memory");
         let key = key_of(&object, &at).unwrap();
         assert_eq!((key.container.as_str(), key.path.as_str()), ("b", "resources.requests.memory"));
         assert_eq!(of_key(&object, &key), Some(at));
-        let turned = json!({"kind": "StatefulSet", "spec": {"template": {"spec": {"containers": [{"name": "b"}, {"name": "a"}]}}}});
-        assert!(of_key(&turned, &key).unwrap().as_str().starts_with("/spec/template/spec/containers/0/"));
+        let reordered = json!({"kind": "StatefulSet", "spec": {"template": {"spec": {"containers": [{"name": "b"}, {"name": "a"}]}}}});
+        assert!(of_key(&reordered, &key).unwrap().as_str().starts_with("/spec/template/spec/containers/0/"));
         assert_eq!(key_of(&object, &Pointer::new("/spec/replicas")), None);
     }
 }

@@ -1,7 +1,8 @@
-//! From two trees to the few operations that lead from one to the other.
+//! Computes a short JSON patch that turns one JSON value into another.
 //!
-//! Fixes change a working copy; the patch is what that copy differs in, so it is minimal, in order, and touches only
-//! paths that the object as received holds. Lists keep their common head and tail: a word appended to `args` is one `add`.
+//! Fixes change a working copy, and the patch is the difference between the received object and that copy. The patch is
+//! therefore minimal and in order, and refers only to paths in the received object. Lists keep their common prefix and
+//! suffix, so a word appended to `args` is a single `add`.
 
 use json_patch::jsonptr::{PointerBuf, Token};
 use json_patch::{AddOperation, PatchOperation, RemoveOperation, ReplaceOperation};
@@ -9,8 +10,8 @@ use serde_json::Value;
 
 use crate::kubernetes::json;
 
-/// The operations that turn `from` into `to`. `test`, `move` and `copy` are never among them: a `test` that fails would be
-/// an answer 500 without our name.
+/// Returns the operations that turn `from` into `to`. The patch never uses `test`, `move` or `copy`: a failed `test`
+/// would make the API server answer with status 500, without naming Plimsoll.
 #[must_use]
 pub fn diff(from: &Value, to: &Value) -> Vec<PatchOperation> {
     let mut operations = Vec::new();
@@ -18,7 +19,7 @@ pub fn diff(from: &Value, to: &Value) -> Vec<PatchOperation> {
     operations
 }
 
-/// How the walk came to a place: it is made into a pointer only where something differs.
+/// The path from the root to the value being compared. A JSON pointer is built from the path only if the values differ.
 #[derive(Clone, Copy)]
 enum Way<'a> {
     Root,
@@ -30,8 +31,8 @@ impl Way<'_> {
     fn pointer(&self) -> PointerBuf {
         match self {
             Self::Root => PointerBuf::root(),
-            Self::Key(above, key) => above.below(*key),
-            Self::Index(above, index) => above.below(*index),
+            Self::Key(parent, key) => parent.below(*key),
+            Self::Index(parent, index) => parent.below(*index),
         }
     }
 
@@ -58,11 +59,11 @@ fn diff_values(operations: &mut Vec<PatchOperation>, at: Way, from: &Value, to: 
     match (from, to) {
         (Value::Object(before), Value::Object(after)) => {
             let mut kept = 0;
-            for (key, value, other) in json::pairs(before, after) {
-                match other {
-                    Some(other) => {
+            for (key, value, new_value) in json::pairs(before, after) {
+                match new_value {
+                    Some(new_value) => {
                         kept += 1;
-                        diff_values(operations, Way::Key(&at, key), value, other);
+                        diff_values(operations, Way::Key(&at, key), value, new_value);
                     }
                     None => operations.push(remove(at.below(key.as_str()))),
                 }
@@ -80,21 +81,22 @@ fn diff_values(operations: &mut Vec<PatchOperation>, at: Way, from: &Value, to: 
 }
 
 fn diff_lists(operations: &mut Vec<PatchOperation>, at: Way, before: &[Value], after: &[Value]) {
-    let same = |(one, other): &(&Value, &Value)| json::equal(one, other);
-    let head = before.iter().zip(after).take_while(same).count();
-    let (rest_before, rest_after) = (before.get(head..).unwrap_or_default(), after.get(head..).unwrap_or_default());
-    let tail = rest_before.iter().rev().zip(rest_after.iter().rev()).take_while(same).count();
-    let (middle_before, middle_after) = (rest_before.len() - tail, rest_after.len() - tail);
+    let is_same = |(old_item, new_item): &(&Value, &Value)| json::equal(old_item, new_item);
+    let prefix_len = before.iter().zip(after).take_while(is_same).count();
+    let (rest_before, rest_after) =
+        (before.get(prefix_len..).unwrap_or_default(), after.get(prefix_len..).unwrap_or_default());
+    let suffix_len = rest_before.iter().rev().zip(rest_after.iter().rev()).take_while(is_same).count();
+    let (middle_before, middle_after) = (rest_before.len() - suffix_len, rest_after.len() - suffix_len);
     let common = middle_before.min(middle_after);
-    for (offset, (one, other)) in rest_before.iter().zip(rest_after).take(common).enumerate() {
-        diff_values(operations, Way::Index(&at, head + offset), one, other);
+    for (offset, (old_item, new_item)) in rest_before.iter().zip(rest_after).take(common).enumerate() {
+        diff_values(operations, Way::Index(&at, prefix_len + offset), old_item, new_item);
     }
     for _ in common..middle_before {
-        operations.push(remove(at.below(head + common)));
+        operations.push(remove(at.below(prefix_len + common)));
     }
     for (offset, value) in rest_after.iter().enumerate().take(middle_after).skip(common) {
-        let index = head + offset;
-        let path = if tail == 0 { at.below("-") } else { at.below(index) };
+        let index = prefix_len + offset;
+        let path = if suffix_len == 0 { at.below("-") } else { at.below(index) };
         operations.push(add(path, value));
     }
 }
@@ -107,7 +109,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn appends_words_one_by_one() {
+    fn each_appended_word_is_one_add_operation() {
         let from = json!({"args": ["a"]});
         let to = json!({"args": ["a", "--maxmemory", "768mb"]});
         let patch = serde_json::to_value(diff(&from, &to)).unwrap();
@@ -117,7 +119,7 @@ mod tests {
         );
     }
 
-    fn trees() -> impl Strategy<Value = Value> {
+    fn arbitrary_json() -> impl Strategy<Value = Value> {
         let leaf = prop_oneof![
             Just(Value::Null),
             any::<bool>().prop_map(Value::from),
@@ -134,7 +136,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn leads_from_one_to_the_other(from in trees(), to in trees()) {
+        fn the_patch_turns_the_source_into_the_target(from in arbitrary_json(), to in arbitrary_json()) {
             let patch = diff(&from, &to);
             let mut patched = from;
             json_patch::patch(&mut patched, &patch).unwrap();
@@ -142,7 +144,7 @@ mod tests {
         }
 
         #[test]
-        fn says_nothing_where_nothing_differs(tree in trees()) {
+        fn equal_values_give_an_empty_patch(tree in arbitrary_json()) {
             prop_assert!(diff(&tree, &tree).is_empty());
         }
     }

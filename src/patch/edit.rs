@@ -1,10 +1,10 @@
-//! Places in a JSON tree: writing to them, and making the way there.
+//! Sets and removes values in a JSON tree by pointer, and creates missing parent objects.
 
 use serde_json::{Map, Value};
 
 use crate::kubernetes::Pointer;
 
-/// Why a place can't be written.
+/// The error for a JSON pointer at which no value can be written.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("`{at}` can't be written: {why}")]
 pub struct TreeError {
@@ -16,50 +16,50 @@ pub(crate) fn error(at: &Pointer, why: &'static str) -> TreeError {
     TreeError { at: at.clone(), why }
 }
 
-/// Puts `value` at a place, making the objects on the way, and returns what was there. Nulls on the way count as unset,
-/// as they do for Kubernetes. Lists are never made; `-` appends to one.
+/// Sets `value` at the pointer `at`, creates missing parent objects, and returns the previous value. A null parent
+/// counts as unset, as in Kubernetes. Lists are never created; the segment `-` appends to an existing list.
 ///
 /// # Errors
-/// When something on the way is neither object nor list, or a list has no such index. Nothing is changed then: once an
-/// object had to be made, nothing stands in the way any more.
+/// Fails if a parent is neither an object nor a list, or if a list has no such index. `tree` is then unchanged, because
+/// no step can fail after the first parent object has been created.
 pub(crate) fn set(tree: &mut Value, at: &Pointer, value: Value) -> Result<Option<Value>, TreeError> {
-    let mut here = tree;
+    let mut current = tree;
     let segments: Vec<String> = at.segments().collect();
-    let Some((last, way)) = segments.split_last() else {
-        return Ok(Some(std::mem::replace(here, value)));
+    let Some((last, parents)) = segments.split_last() else {
+        return Ok(Some(std::mem::replace(current, value)));
     };
-    for segment in way {
-        here = match here {
+    for segment in parents {
+        current = match current {
             Value::Array(list) => {
                 parse_index(segment).and_then(|index| list.get_mut(index)).ok_or_else(|| error(at, "no such index"))?
             }
             other => ensure_object(other, at)?.entry(segment.as_str()).or_insert(Value::Null),
         };
     }
-    match here {
+    match current {
         Value::Array(list) if last == "-" => {
             list.push(value);
             Ok(None)
         }
         Value::Array(list) => {
-            let place =
+            let item =
                 parse_index(last).and_then(|index| list.get_mut(index)).ok_or_else(|| error(at, "no such index"))?;
-            Ok(Some(std::mem::replace(place, value)))
+            Ok(Some(std::mem::replace(item, value)))
         }
         other => Ok(ensure_object(other, at)?.insert(last.clone(), value).filter(|before| !before.is_null())),
     }
 }
 
-/// The same without the previous value. Returns whether anything changed.
+/// Sets `value` as [`set`] does, and returns true if the value at `at` changed.
 ///
 /// # Errors
-/// As [`set`].
+/// Fails in the same cases as [`set`].
 pub(crate) fn put(tree: &mut Value, at: &Pointer, value: Value) -> Result<bool, TreeError> {
-    let before = at.find(tree).is_some_and(|before| *before == value);
-    set(tree, at, value).map(|_| !before)
+    let is_unchanged = at.find(tree).is_some_and(|before| *before == value);
+    set(tree, at, value).map(|_| !is_unchanged)
 }
 
-/// Removes the value at a place, if any.
+/// Removes and returns the value at the pointer `at`; `None` if there is no such value.
 pub(crate) fn remove(tree: &mut Value, at: &Pointer) -> Option<Value> {
     let parent = tree.pointer_mut(at.parent()?.as_str())?;
     let last = at.segments().last()?;
@@ -77,10 +77,10 @@ fn ensure_object<'a>(value: &'a mut Value, at: &Pointer) -> Result<&'a mut Map<S
     value.as_object_mut().ok_or_else(|| error(at, "a parent field is not an object"))
 }
 
-/// An index as RFC 6901 has it: digits without a leading zero.
+/// Parses a list index as RFC 6901 defines it: digits without a leading zero.
 fn parse_index(segment: &str) -> Option<usize> {
-    let plain = segment == "0" || (!segment.starts_with('0') && segment.bytes().all(|byte| byte.is_ascii_digit()));
-    plain.then(|| segment.parse().ok()).flatten()
+    let is_valid = segment == "0" || (!segment.starts_with('0') && segment.bytes().all(|byte| byte.is_ascii_digit()));
+    is_valid.then(|| segment.parse().ok()).flatten()
 }
 
 #[cfg(test)]
@@ -90,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn makes_the_way_and_returns_the_previous_value() {
+    fn creates_parents_and_returns_the_previous_value() {
         let mut tree = json!({"containers": [{"resources": null}]});
         let at = Pointer::new("/containers/0/resources/limits/memory");
         assert_eq!(set(&mut tree, &at, json!("1Gi")), Ok(None));
@@ -99,10 +99,10 @@ mod tests {
     }
 
     #[test]
-    fn refuses_what_is_no_place() {
+    fn refuses_pointers_that_cannot_be_written() {
         let mut tree = json!({"containers": [], "name": "x"});
-        for absurd in ["/containers/0/name", "/containers/00", "/name/x", "/containers/x"] {
-            assert!(set(&mut tree, &Pointer::new(absurd), json!(1)).is_err(), "{absurd}");
+        for invalid_path in ["/containers/0/name", "/containers/00", "/name/x", "/containers/x"] {
+            assert!(set(&mut tree, &Pointer::new(invalid_path), json!(1)).is_err(), "{invalid_path}");
         }
         assert_eq!(remove(&mut tree, &Pointer::new("/containers/3")), None);
         assert_eq!(remove(&mut tree, &Pointer::root()), None);

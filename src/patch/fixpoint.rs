@@ -17,83 +17,85 @@ use crate::kubernetes::{ObjectRef, Pointer, Quantity};
 use crate::rules::{Derived, Edit, Finding, Stage};
 use crate::workload::Workload;
 
-/// What an evaluation of the working copy gives.
+/// The result of running the rules on the object that is being fixed.
 #[derive(Debug, Default)]
 pub struct Evaluation {
-    /// The model; `None` if the object under fix is not a workload (a Service).
+    /// The model; `None` if the object that is being fixed is not a workload, such as a Service.
     pub workload: Option<Arc<Workload>>,
     /// The findings whose fixes are to be applied.
     pub findings: Vec<Finding>,
 }
 
-/// What came of it.
+/// The result of [`apply_to_fixpoint`].
 #[derive(Debug, Default)]
 pub struct Fixed {
     /// The findings that were fixed.
     pub applied: Vec<Finding>,
-    /// Whether the last round changed nothing. Else nothing may be patched.
+    /// True if the last round of fixes changed nothing. If false, the caller must not patch the object.
     pub converged: bool,
 }
 
-/// Applies fixes to `object` until none is left, and records them in `mark`. `carried` is the mark as it was, for the
-/// values that the user had written before we replaced them. `evaluate` is given the object, and the findings that were
-/// fixed since it was asked before.
+/// Applies fixes to `object` until no fix remains, and records them in `mark`. `preserved` is the previous mark, which
+/// has the user's original values from before Plimsoll replaced them. `evaluate` receives the object, and the findings
+/// that were fixed since its previous call.
 pub fn apply_to_fixpoint(
     object: &mut Value,
     mark: &mut Mark,
-    carried: &Mark,
+    preserved: &Mark,
     evaluate: &mut dyn FnMut(&Value, &[Finding]) -> Evaluation,
 ) -> Fixed {
     let mut applied = Vec::new();
-    let converged = apply_until_settled(object, mark, carried, &mut applied, &mut |object, fixed| {
+    let converged = apply_until_settled(object, mark, preserved, &mut applied, &mut |object, fixed| {
         let Evaluation { workload, findings } = evaluate(object, fixed);
         (workload, findings)
     });
     Fixed { applied, converged }
 }
 
-/// A function that returns the model of the working copy, and the findings to fix in it.
+/// A callback that returns the model of the object that is being fixed, and the findings to fix next.
 type Evaluate<'a, F> = dyn FnMut(&Value, &[F]) -> (Option<Arc<Workload>>, Vec<F>) + 'a;
 
-/// Does the same for anything that holds a finding, and adds the fixed ones to `applied`. Returns true if the fixes settle.
+/// Applies fixes as [`apply_to_fixpoint`] does, for any type that contains a [`Finding`], and appends the fixed
+/// findings to `applied`. Returns true if the fixes converge.
 pub(crate) fn apply_until_settled<F: Borrow<Finding>>(
     object: &mut Value,
     mark: &mut Mark,
-    carried: &Mark,
+    preserved: &Mark,
     applied: &mut Vec<F>,
     evaluate: &mut Evaluate<F>,
 ) -> bool {
-    let mut record = Record { mark: std::mem::take(mark), carried };
-    let mut evaluated = applied.len();
+    let mut writer = Record { mark: std::mem::take(mark), carried: preserved };
+    let mut evaluated_count = applied.len();
     let converged = settle(|_| {
-        let (workload, findings) = evaluate(object, applied.get(evaluated..).unwrap_or_default());
-        evaluated = applied.len();
+        let (workload, findings) = evaluate(object, applied.get(evaluated_count..).unwrap_or_default());
+        evaluated_count = applied.len();
         by_stage(findings, |finding: &F| stage_of(finding.borrow())).any(|findings| {
             for finding in findings {
-                if record.apply_fix(object, workload.as_deref(), finding.borrow()) == Ok(true) {
+                if writer.apply_fix(object, workload.as_deref(), finding.borrow()) == Ok(true) {
                     applied.push(finding);
                 }
             }
-            applied.len() > evaluated
+            applied.len() > evaluated_count
         })
     });
-    *mark = record.mark;
+    *mark = writer.mark;
     converged
 }
 
-/// Applies the fix of one finding to `object`, without a mark. Edits of other objects are left out. Returns whether the
-/// object was changed.
+/// Applies the fix of a finding to `object`, without writing a mark. Edits of other objects are skipped. Returns true
+/// if `object` changed.
 ///
 /// # Errors
-/// When the object has no place for it. Nothing is changed then.
+/// Fails, and leaves `object` unchanged, if a field that has to be set can't be written.
 pub fn apply_fix(object: &mut Value, workload: Option<&Workload>, finding: &Finding) -> Result<bool, TreeError> {
     Record { mark: Mark::default(), carried: &Mark::default() }.apply_fix(object, workload, finding)
 }
 
-/// Puts a directive where it takes effect, and records it in `mark`. Returns whether the object was changed.
+/// Adds the directive that `key` names to its Redis container, and records it in `mark`. Returns true if `object`
+/// changed.
 ///
 /// # Errors
-/// When the object has no place for it. Nothing is changed then.
+/// Fails, and leaves `object` unchanged, if a field that has to be set can't be written.
 pub(crate) fn deliver_directive(
     (object, mark): (&mut Value, &mut Mark),
     workload: &Workload,
@@ -101,20 +103,20 @@ pub(crate) fn deliver_directive(
     value: &str,
     derived: Option<&Derived>,
 ) -> Result<bool, TreeError> {
-    let mut record = Record { mark: std::mem::take(mark), carried: &Mark::default() };
-    let asked = Asked { container: &key.container, directive: Directive { name: &key.path, value }, derived };
-    let delivered = record.deliver(object, workload, &asked);
-    *mark = record.mark;
-    delivered
+    let mut writer = Record { mark: std::mem::take(mark), carried: &Mark::default() };
+    let requested = Asked { container: &key.container, directive: Directive { name: &key.path, value }, derived };
+    let is_changed = writer.deliver(object, workload, &requested);
+    *mark = writer.mark;
+    is_changed
 }
 
-/// The values owned in the object being fixed, now and before.
+/// Applies fixes, and records each written value in `mark`. `preserved` is the mark from before this mutation.
 struct Record<'a> {
     mark: Mark,
     carried: &'a Mark,
 }
 
-/// A directive that a fix gives to a server.
+/// A directive that a fix sets for the Redis server in `container`.
 struct Asked<'a> {
     container: &'a str,
     directive: Directive<'a>,
@@ -122,7 +124,7 @@ struct Asked<'a> {
 }
 
 impl Record<'_> {
-    /// Applies the fix of one finding, and records it.
+    /// Applies the fix of a finding, and records the written values in the mark. Returns true if `object` changed.
     fn apply_fix(
         &mut self,
         object: &mut Value,
@@ -130,30 +132,31 @@ impl Record<'_> {
         finding: &Finding,
     ) -> Result<bool, TreeError> {
         let edits = finding.fix.as_ref().map_or(&[] as &[Edit], |fix| &fix.edits);
-        // One edit changes all or nothing; what comes before one that fails has to be taken back.
-        let before = (edits.len() > 1).then(|| {
+        // A single edit is atomic. A fix with several edits needs a backup, to undo the earlier edits if a later one
+        // fails.
+        let backup = (edits.len() > 1).then(|| {
             let at = changed_by(object, edits);
             (at.find(object).cloned(), at, self.mark.clone())
         });
         let mut is_changed = false;
         for edit in edits {
             let applied = match edit {
-                Edit::Set { object: other, at, value } => {
-                    let target = other.as_ref().unwrap_or(&finding.workload);
+                Edit::Set { object: edit_target, at, value } => {
+                    let target = edit_target.as_ref().unwrap_or(&finding.workload);
                     self.set(object, target, at, value, stage_of(finding))
                 }
                 Edit::Directive { container, name, value, derived } => {
                     let directive = Directive { name, value };
-                    let asked = Asked { container, directive, derived: derived.as_ref() };
-                    workload.map_or(Ok(false), |workload| self.deliver(object, workload, &asked))
+                    let requested = Asked { container, directive, derived: derived.as_ref() };
+                    workload.map_or(Ok(false), |workload| self.deliver(object, workload, &requested))
                 }
             };
             match applied {
-                Ok(more) => is_changed |= more,
+                Ok(has_edit_changed) => is_changed |= has_edit_changed,
                 Err(error) => {
-                    if let Some((Some(value), at, before)) = before {
+                    if let Some((Some(value), at, previous_mark)) = backup {
                         edit::set(object, &at, value)?;
-                        self.mark = before;
+                        self.mark = previous_mark;
                     }
                     return Err(error);
                 }
@@ -162,7 +165,8 @@ impl Record<'_> {
         Ok(is_changed)
     }
 
-    /// Puts a value at a place, where `object` is the one that it is meant for.
+    /// Sets `value` at the pointer `at`, and records a container's field in the mark. Changes nothing unless `object`
+    /// is the edit's `target`.
     fn set(
         &mut self,
         object: &mut Value,
@@ -171,17 +175,19 @@ impl Record<'_> {
         value: &Value,
         stage: Option<Stage>,
     ) -> Result<bool, TreeError> {
-        let this = ObjectRef::of(object);
-        if target.kind != this.kind || target.name != this.name {
+        let object_ref = ObjectRef::of(object);
+        if target.kind != object_ref.kind || target.name != object_ref.name {
             return Ok(false);
         }
         let previous = edit::set(object, at, value.clone())?;
         let is_changed = previous.as_ref() != Some(value);
         if let Some(key) = container_path::key_of(object, at) {
-            // If the previous value was already owned, the user's original is carried over.
-            let earlier = self.mark.entries.get(&key).or_else(|| self.carried.entries.get(&key));
-            let was = match (earlier, previous) {
-                (Some(earlier), Some(previous)) if same(&previous, &earlier.set) => earlier.was.clone(),
+            // If Plimsoll already owned the previous value, the new entry preserves the user's original value.
+            let previous_entry = self.mark.entries.get(&key).or_else(|| self.carried.entries.get(&key));
+            let was = match (previous_entry, previous) {
+                (Some(previous_entry), Some(previous)) if same(&previous, &previous_entry.set) => {
+                    previous_entry.was.clone()
+                }
                 (_, previous) => previous,
             };
             let entry = if stage == Some(Stage::Request) && key.path == LIMIT {
@@ -194,61 +200,67 @@ impl Record<'_> {
         Ok(is_changed)
     }
 
-    /// Puts a directive where it takes effect.
-    fn deliver(&mut self, object: &mut Value, workload: &Workload, asked: &Asked) -> Result<bool, TreeError> {
-        let key = Key::directive(asked.container, asked.directive.name);
-        if let Some(is_changed) = self.rewrite(object, &key, asked) {
+    /// Adds a directive to its Redis container, or changes its value if it is already owned. Returns true if `object`
+    /// changed.
+    fn deliver(&mut self, object: &mut Value, workload: &Workload, requested: &Asked) -> Result<bool, TreeError> {
+        let key = Key::directive(requested.container, requested.directive.name);
+        if let Some(is_changed) = self.rewrite(object, &key, requested) {
             return Ok(is_changed);
         }
-        let Some(put) = put(object, workload, asked.container, asked.directive)? else { return Ok(false) };
-        let via = put.path.name();
-        // The variable may hold another owned directive: then the user's value is the one from before that.
-        let was = self.mark.beside(&key, &via).map_or(put.was, |beside| beside.was.clone());
-        let entry = self.entry(&key, via, asked);
+        let Some(added) = put(object, workload, requested.container, requested.directive)? else { return Ok(false) };
+        let via = added.path.name();
+        // If the environment variable has another owned directive, that directive's entry has the user's original
+        // value.
+        let was = self.mark.beside(&key, &via).map_or(added.was, |sibling| sibling.was.clone());
+        let entry = self.entry(&key, via, requested);
         self.mark.entries.insert(key, Entry { was, ..entry });
-        Ok(put.is_change)
+        Ok(added.is_change)
     }
 
-    /// Gives a directive that we have put into `object` already another value; nothing where we have not.
-    fn rewrite(&mut self, object: &mut Value, key: &Key, asked: &Asked) -> Option<bool> {
-        let earlier = self.mark.entries.get(key)?;
-        let (delivered, old) = delivered(&self.mark, key).zip(directive(key, earlier))?;
-        if !delivered.holds(object, old) {
+    /// Changes the value of a directive that Plimsoll has already written into `object`. Returns whether the value
+    /// changed; `None` if `object` has no such owned directive.
+    fn rewrite(&mut self, object: &mut Value, key: &Key, requested: &Asked) -> Option<bool> {
+        let previous_entry = self.mark.entries.get(key)?;
+        let (delivered, old_directive) = delivered(&self.mark, key).zip(directive(key, previous_entry))?;
+        if !delivered.holds(object, old_directive) {
             return None;
         }
-        let is_changed = old != asked.directive;
-        delivered.rewrite(object, old, asked.directive.value);
-        let entry = self.entry(key, earlier.via.clone()?, asked);
-        let entry = Entry { was: earlier.was.clone(), ..entry };
+        let is_changed = old_directive != requested.directive;
+        delivered.rewrite(object, old_directive, requested.directive.value);
+        let entry = self.entry(key, previous_entry.via.clone()?, requested);
+        let entry = Entry { was: previous_entry.was.clone(), ..entry };
         self.mark.entries.insert(key.clone(), entry);
         Some(is_changed)
     }
 
-    /// The entry of a directive. How it was derived stays as it was under the same limit, whatever a new policy would say.
-    fn entry(&self, key: &Key, via: String, asked: &Asked) -> Entry {
-        let mut entry = Entry::delivered(via, asked.directive.value, asked.derived);
+    /// Builds the mark's entry for a directive. If the value and the memory limit are unchanged, the entry keeps its
+    /// previous formula (`derive`), even if the current policy has a different formula.
+    fn entry(&self, key: &Key, via: String, requested: &Asked) -> Entry {
+        let mut entry = Entry::delivered(via, requested.directive.value, requested.derived);
         let limit = entry.limit.as_deref().and_then(|limit| Quantity::parse(limit).ok()).and_then(Quantity::bytes);
-        let earlier = self.carried.entries.get(key).filter(|earlier| earlier.set == entry.set);
-        if let Some(earlier) = earlier.filter(|earlier| earlier.limit_bytes() == limit && earlier.derive.is_some()) {
-            entry.derive.clone_from(&earlier.derive);
+        let previous_entry = self.carried.entries.get(key).filter(|previous_entry| previous_entry.set == entry.set);
+        if let Some(previous_entry) =
+            previous_entry.filter(|previous| previous.limit_bytes() == limit && previous.derive.is_some())
+        {
+            entry.derive.clone_from(&previous_entry.derive);
         }
         entry
     }
 }
 
-/// The existing place in the object that contains all that these edits may change.
+/// Returns the pointer to the innermost existing value of `object` that contains every field that `edits` may change.
 fn changed_by(object: &Value, edits: &[Edit]) -> Pointer {
     let places = edits.iter().map(|edit| match edit {
         Edit::Set { at, .. } => at.clone(),
         Edit::Directive { .. } => Pointer::root(),
     });
-    let place = places.reduce(|one, other| share_place(&one, &other)).unwrap_or_default();
+    let place = places.reduce(|first, second| share_place(&first, &second)).unwrap_or_default();
     place.ancestors().find(|at| at.find(object).is_some_and(|value| !value.is_null())).unwrap_or_default()
 }
 
-/// The innermost place that holds both.
-fn share_place(one: &Pointer, other: &Pointer) -> Pointer {
-    one.ancestors().find(|above| other.is_within(above)).unwrap_or_default()
+/// Returns the deepest pointer that is equal to or an ancestor of both pointers.
+fn share_place(first: &Pointer, second: &Pointer) -> Pointer {
+    first.ancestors().find(|ancestor| second.is_within(ancestor)).unwrap_or_default()
 }
 
 #[cfg(test)]
@@ -258,8 +270,8 @@ mod tests {
     use super::*;
     use crate::rules::{Fix, Identity, Severity};
 
-    /// A finding whose fix puts 1 at these places.
-    fn finding(object: &Value, places: &[&str]) -> Finding {
+    /// Returns a finding whose fix sets the value 1 at each pointer in `places`.
+    fn finding_that_sets(object: &Value, places: &[&str]) -> Finding {
         let workload = ObjectRef::of(object);
         let fix = places.iter().fold(Fix::safe("fix"), |fix, at| fix.add(Pointer::new(at), 1));
         let at = crate::kubernetes::Place::new(workload.clone(), Pointer::root());
@@ -280,18 +292,18 @@ mod tests {
             ("env", "env/0"),
         ] {
             let places = [first, second].map(|field| format!("{container}/{field}"));
-            let finding = finding(&object, &[&places[0], &places[1]]);
+            let finding = finding_that_sets(&object, &[&places[0], &places[1]]);
             let mut edited = object.clone();
-            let mut record = Record { mark: Mark::default(), carried: &Mark::default() };
-            assert!(record.apply_fix(&mut edited, None, &finding).is_err(), "{first} {second}");
-            assert_eq!((&edited, &record.mark), (&object, &Mark::default()), "{first} {second}");
+            let mut writer = Record { mark: Mark::default(), carried: &Mark::default() };
+            assert!(writer.apply_fix(&mut edited, None, &finding).is_err(), "{first} {second}");
+            assert_eq!((&edited, &writer.mark), (&object, &Mark::default()), "{first} {second}");
         }
     }
 
     #[test]
-    fn a_value_that_is_set_already_is_no_change() {
+    fn setting_an_equal_value_reports_no_change() {
         let mut object = json!({"kind": "StatefulSet", "metadata": {"name": "a"}, "spec": {"replicas": 1}});
-        let finding = finding(&object, &["/spec/replicas"]);
+        let finding = finding_that_sets(&object, &["/spec/replicas"]);
         let edit = |object: &mut Value| apply_fix(object, None, &finding);
         assert_eq!(edit(&mut object), Ok(false));
         object["spec"]["replicas"] = json!(3);

@@ -1,4 +1,4 @@
-//! The owned values of an operator's resource as lines for its manifest.
+//! Extracts the owned values of an operator's custom resource, so that the user can copy them into the manifest.
 
 use serde_json::{Value, json};
 
@@ -8,15 +8,16 @@ use crate::kubernetes::{ObjectRef, plain};
 use crate::operators::{Field, operator_of};
 use crate::redis::holds_no_secret;
 
-/// Returns the owned fields with version, kind and name; `None` if nothing is owned, and for any other object. Lists in which
-/// the user may have written a password are left out.
+/// Returns a partial manifest with the resource's `apiVersion`, `kind`, name and owned fields; `None` if no value is
+/// owned, or if the object is not an operator's resource. Lists in which the user may have written a password are
+/// omitted.
 pub(crate) fn extract_resource_lines(resource: &Value) -> Option<Value> {
     let owned = Marked::of(resource).owned;
     let original = read_original(resource).filter(|_| !owned.is_empty())?;
     let metadata = json!({"name": resource["metadata"]["name"]});
     let mut lines = json!({"apiVersion": resource["apiVersion"], "kind": resource["kind"], "metadata": metadata});
     for (field, entry) in owned.iter().filter(|(field, _)| !may_hold_password(field, &original)) {
-        // A list is copied whole: another order of `command` would restart the Pods.
+        // A list is copied whole, because a different order of the words in `command` would restart the Pods.
         match field.list().and_then(|at| Some((at.find(resource)?.clone(), at))) {
             Some((list, at)) => drop(edit::set(&mut lines, &at, list).ok()?),
             None => drop(field.set(&mut lines, &entry.set)),
@@ -25,36 +26,37 @@ pub(crate) fn extract_resource_lines(resource: &Value) -> Option<Value> {
     Some(lines)
 }
 
-/// An owned value that is not printed, because a password may stand beside it.
+/// An owned value that is not printed, because the list that contains it may also contain a password.
 pub(crate) struct LeftOut {
     pub(crate) name: String,
-    /// The way to write it by hand.
+    /// The instruction for adding the value to the manifest by hand.
     pub(crate) advice: String,
 }
 
-/// Lists the values that [`extract_resource_lines`] leaves out.
+/// Lists the owned values that [`extract_owned_resource_fields`] omits because their lists may contain a password.
 pub(crate) fn list_left_out(resource: &Value) -> Vec<LeftOut> {
     let Some(original) = read_original(resource) else { return Vec::new() };
-    let mut described = Vec::new();
+    let mut omitted_values = Vec::new();
     let owned = Marked::of(resource).owned;
-    let mut shared: Vec<_> = owned.iter().filter(|(field, _)| may_hold_password(field, &original)).collect();
-    shared.sort_by_cached_key(|(field, _)| find_option(field.list()?.find(resource)?, field.name()));
-    for (field, entry) in shared {
+    let mut sensitive_fields: Vec<_> = owned.iter().filter(|(field, _)| may_hold_password(field, &original)).collect();
+    sensitive_fields.sort_by_cached_key(|(field, _)| find_option(field.list()?.find(resource)?, field.name()));
+    for (field, entry) in sensitive_fields {
         let dashes = if field.is_live() { "" } else { "--" };
         let words = format!("{dashes}{} {}", field.name(), plain(&entry.set));
         let advice =
             format!("append `{words}` to {} by hand: the list may hold a password, so it is not shown", field.path());
-        described.push(LeftOut { name: field.name().to_owned(), advice });
+        omitted_values.push(LeftOut { name: field.name().to_owned(), advice });
     }
-    described
+    omitted_values
 }
 
-/// Finds the last option of a name among a container's words. Appended in another order, options would restart the Pods.
+/// Returns the text offset of the last `--<name>` among a container's `words`. Callers sort options by this offset,
+/// because appending the options in a different order would restart the Pods.
 pub(crate) fn find_option(words: &Value, name: &str) -> Option<usize> {
     words.to_string().replace("\",\"", " ").rfind(&format!("--{name} "))
 }
 
-/// Returns the resource as the user wrote it; `None` for any other object.
+/// Returns an operator's resource without its owned values; `None` if the object is not an operator's resource.
 fn read_original(resource: &Value) -> Option<Value> {
     Some(
         Draft::new(operator_of(&ObjectRef::of(resource))?, resource.clone())

@@ -1,26 +1,32 @@
-//! The one loop that applies fixes, at admission and in files: evaluate, fix the first stage that changes anything, and
-//! evaluate again, since one fix is the ground of the next.
+//! The loop that applies fixes, both at admission and in files. Each round evaluates the rules, and applies the first
+//! stage of fixes that changes anything. The rules then run again, because later fixes depend on earlier fixes.
 
 use crate::rules::{self, Finding, Stage};
 
-/// Rounds of one loop: one for each stage, and more for fixes that depend on later ones or have no effect.
+/// The most rounds of the fix loop: a round for each stage, and spare rounds for fixes that depend on a later stage or
+/// have no effect.
 const MAX_ROUNDS: usize = 16;
 
-/// Repeats a round until it changes nothing. Returns false if the fixes do not settle. `round` learns whether it is the last.
+/// Calls `round` until it returns false, which means that it changed nothing. Returns false if [`MAX_ROUNDS`] are not
+/// enough. The argument of `round` is true in the last allowed round.
 pub(crate) fn settle(round: impl FnMut(bool) -> bool) -> bool {
     settle_with(0, round)
 }
 
-/// Does the same with more rounds, for changes that take one each.
-pub(crate) fn settle_with(more: usize, mut round: impl FnMut(bool) -> bool) -> bool {
-    let rounds = MAX_ROUNDS + more;
+/// Works like [`repeat_until_unchanged`], but allows `extra_rounds` more, for changes that each need their own round.
+pub(crate) fn settle_with(extra_rounds: usize, mut round: impl FnMut(bool) -> bool) -> bool {
+    let rounds = MAX_ROUNDS + extra_rounds;
     (1..=rounds).any(|number| !round(number == rounds))
 }
 
-/// Groups the due fixes by stage, in order. A round applies the first group that changes anything. A fix without a stage is
-/// left out.
-pub(crate) fn by_stage<T>(mut due: Vec<T>, stage_of: impl Fn(&T) -> Option<Stage>) -> impl Iterator<Item = Vec<T>> {
-    let stages = Stage::ALL.map(|stage| due.extract_if(.., |fix| stage_of(fix) == Some(stage)).collect::<Vec<T>>());
+/// Groups the applicable fixes by stage, in the order of the stages. A round applies the first group that changes
+/// anything. A fix without a stage is dropped.
+pub(crate) fn by_stage<T>(
+    mut applicable: Vec<T>,
+    stage_of: impl Fn(&T) -> Option<Stage>,
+) -> impl Iterator<Item = Vec<T>> {
+    let stages =
+        Stage::ALL.map(|stage| applicable.extract_if(.., |fix| stage_of(fix) == Some(stage)).collect::<Vec<T>>());
     stages.into_iter().filter(|fixes| !fixes.is_empty())
 }
 

@@ -1,4 +1,5 @@
-//! Writes the edits of a suggestion into an object. Plimsoll owns none of these values, so no mark is kept.
+//! Writes the edits of a suggestion (`fix --suggested`) into an object. Plimsoll owns none of these values, so it
+//! writes no mark.
 
 use serde_json::Value;
 
@@ -8,7 +9,8 @@ use super::edit;
 use crate::rules::Edit;
 use crate::workload::Workload;
 
-/// Makes one edit, where null removes a field. Returns `None` if the object has no place for it.
+/// Applies an edit to `object`; a null value removes the field. Returns `None` if the edit can't be applied to
+/// `object`.
 pub(crate) fn apply_edit(object: &mut Value, workload: &Workload, change: &Edit) -> Option<()> {
     match change {
         Edit::Set { at, value: Value::Null, .. } => edit::remove(object, at).map(drop),
