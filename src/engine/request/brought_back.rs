@@ -1,8 +1,8 @@
-//! Objects that a backup or sync tool creates as copies of what was admitted before. Denying one breaks a restore, or keeps
-//! a Pod from coming back after a drain.
+//! Recognises objects that a backup or sync tool creates as copies of objects that were already admitted. Denying such
+//! a copy breaks a restore, or keeps a Pod from being recreated after a node drain.
 //!
-//! A label is enough for Pods and ReplicaSets, though anybody may write it: see docs/security.md. StatefulSets, Deployments
-//! and DaemonSets take Velero's own account too.
+//! A label is enough for Pods and ReplicaSets, although any user can write it: see docs/security.md. For StatefulSets,
+//! Deployments and DaemonSets, the request must also come from Velero's service account.
 
 use serde_json::Value;
 
@@ -10,11 +10,12 @@ use super::kind::RequestKind;
 use crate::engine::verdict::{Operation, Request};
 use crate::kubernetes::{field, json, text};
 
-/// The labels and annotations that Velero and Portworx's Stork put on what they bring back.
+/// The labels and annotations that Velero and Portworx's Stork put on restored objects.
 const RESTORE_KEYS: [&str; 3] =
     ["velero.io/restore-name", "velero.io/backup-name", "stork.libopenstorage.org/migrated"];
 
-/// Those of Pods that vcluster, K3k, Liqo and Cluster API's nested provider copy from another cluster.
+/// The labels and annotations on Pods that vcluster, K3k, Liqo and Cluster API's nested provider copy from another
+/// cluster.
 const SYNC_KEYS: [&str; 4] =
     ["vcluster.loft.sh/managed-by", "k3k.io/clusterName", "offloading.liqo.io/origin", "tenancy.x-k8s.io/uid"];
 
@@ -24,17 +25,17 @@ const CONTROLLER_KEYS: [&str; 3] = ["controller-revision-hash", "pod-template-ha
 /// The namespaces in which Velero and Red Hat's OADP are installed by default.
 const VELERO_NAMESPACES: [&str; 2] = ["velero", "openshift-adp"];
 
-/// How a tool brings an object back.
+/// The source from which a tool copied an object.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum BroughtBack {
-    /// From a backup, which holds it as it ran.
+    /// The object comes from a backup, which contains the object as it ran.
     Restored,
-    /// From another cluster, which holds it without our patch: it gets the same patch each time.
+    /// The object comes from another cluster, whose original lacks Plimsoll's patch. Every copy gets the same patch.
     Synced,
 }
 
 impl BroughtBack {
-    /// Recognises the create of a workload by such a tool.
+    /// Returns the origin if a backup or sync tool creates a workload with this request; otherwise `None`.
     pub(crate) fn of_request(request: &Request) -> Option<Self> {
         if request.operation != Operation::Create || RequestKind::of(request) != RequestKind::Workload {
             return None;
@@ -42,7 +43,7 @@ impl BroughtBack {
         if is_restored_by_velero(request) { Some(Self::Restored) } else { Self::of_object(&request.object) }
     }
 
-    /// Recognises a Pod or ReplicaSet of such a tool, whoever sends it.
+    /// Returns the origin of a copied Pod or ReplicaSet from the object alone, regardless of the requesting user.
     pub(crate) fn of_object(object: &Value) -> Option<Self> {
         match text(object, "/kind") {
             "Pod" | "ReplicaSet" | "ReplicationController" if is_restored(object) => Some(Self::Restored),
@@ -52,7 +53,7 @@ impl BroughtBack {
         }
     }
 
-    /// The reason, as messages give it.
+    /// Returns the origin as a clause for messages.
     pub(crate) fn reason(self) -> &'static str {
         match self {
             Self::Restored => "it is restored from a backup",
@@ -66,18 +67,20 @@ pub(crate) fn is_restored_by_velero(request: &Request) -> bool {
     request.operation == Operation::Create && is_velero(&request.user) && has_key(&request.object, &RESTORE_KEYS)
 }
 
-/// Whether an object is a Pod from a backup. It is never patched: it holds what it ran with.
+/// Returns true if `object` is a Pod from a backup. Such a Pod is never patched, because it already has the values that
+/// it ran with.
 pub(crate) fn is_restored_pod(object: &Value) -> bool {
     text(object, "/kind") == "Pod" && is_restored(object)
 }
 
-/// Other backup tools count where a controller's object has a label such as `example.com/restore-id`.
+/// Returns true if `object` has a label or annotation of a known backup tool. Other tools are recognised by a key such
+/// as `example.com/restore-id` on an object that a controller created.
 fn is_restored(object: &Value) -> bool {
     let mut names = keys(object).filter_map(|key| Some(key.split_once('/')?.1));
     has_key(object, &RESTORE_KEYS) || (has_key(object, &CONTROLLER_KEYS) && names.any(|name| name.contains("restore")))
 }
 
-/// Whether a ReplicaSet is an earlier revision of a Deployment or Rollout, which starts no Pod.
+/// Returns true if a ReplicaSet is an old revision of a Deployment or Argo Rollout, scaled to zero replicas.
 fn is_old_revision(object: &Value) -> bool {
     let revisions = ["deployment.kubernetes.io/revision", "rollout.argoproj.io/revision"];
     json::at(object, "/spec/replicas").and_then(Value::as_u64) == Some(0)

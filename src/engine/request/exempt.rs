@@ -1,11 +1,11 @@
-//! Whom a policy exempts: a request of such a user passes as if nobody had been asked.
+//! Checks a policy's `exemptUsers`. A request from such a user is allowed without a patch or a warning.
 
 use super::related::RelatedWorkload;
 use super::review::Review;
 use crate::policy::{Policies, Policy, Target};
 
-/// Whether the policy that holds for the workload of a request, or for all workloads around a ConfigMap, Service or claim,
-/// exempts the user.
+/// Returns true if the workload's policy exempts the requesting user. For a ConfigMap, Service or claim, the policies
+/// of all related workloads must exempt the user.
 pub(crate) fn is_exempt(policies: &Policies, review: &Review) -> bool {
     let request = review.request;
     let exempts = |policy: &Policy| policy.exempts(&request.user);
@@ -13,7 +13,8 @@ pub(crate) fn is_exempt(policies: &Policies, review: &Review) -> bool {
         return false;
     }
     if !review.kind.is_judged_by_workloads() {
-        return !review.new.is_empty() && review.new.iter().all(|part| exempts(part.policy(policies, &request.object)));
+        return !review.new.is_empty()
+            && review.new.iter().all(|component| exempts(component.policy(policies, &request.object)));
     }
     if review.related.is_empty() {
         return exempts(policies.of(&Target::namespace(&request.target.namespace)));
@@ -37,7 +38,7 @@ mod tests {
                           match: {selector: {matchLabels: {app: ledger}}}\n  exemptUsers: ['system:serviceaccount:platform:*']";
     const EXEMPT: &str = "system:serviceaccount:platform:flux";
 
-    fn set(name: &str) -> Value {
+    fn stateful_set(name: &str) -> Value {
         json!({
             "apiVersion": "apps/v1", "kind": "StatefulSet",
             "metadata": {"name": name, "namespace": "shop", "labels": {"app": name}},
@@ -59,8 +60,8 @@ mod tests {
         })
     }
 
-    /// The verdicts of both hooks on a CREATE, with these workloads in the namespace.
-    fn both(object: &Value, user: &str, surroundings: &[Value]) -> [Verdict; 2] {
+    /// Returns the verdicts of both webhooks on a CREATE, with the workloads `surroundings` in the namespace.
+    fn decide_at_both_webhooks(object: &Value, user: &str, surroundings: &[Value]) -> [Verdict; 2] {
         let policies = Policies::parse(&[("mine.yaml".to_owned(), POLICY.to_owned())]).unwrap();
         let mut snapshot = Snapshot::complete([]);
         let surroundings = surroundings.iter().map(|object| Arc::new(object.clone())).collect();
@@ -69,7 +70,7 @@ mod tests {
         [Hook::Mutate, Hook::Validate].map(|hook| decide(&policies, hook, &request, &snapshot))
     }
 
-    fn is_silent(verdicts: &[Verdict; 2]) -> bool {
+    fn have_no_patch_denial_or_warning(verdicts: &[Verdict; 2]) -> bool {
         verdicts
             .iter()
             .all(|verdict| verdict.patch.is_empty() && verdict.denial.is_none() && verdict.warnings.is_empty())
@@ -77,21 +78,30 @@ mod tests {
 
     #[test]
     fn an_exempt_user_is_neither_patched_nor_denied_nor_warned() {
-        let [mutated, validated] = both(&set("ledger"), "jane", &[]);
+        let [mutated, validated] = decide_at_both_webhooks(&stateful_set("ledger"), "jane", &[]);
         assert!(!mutated.patch.is_empty() && validated.denial.is_some());
-        assert!(is_silent(&both(&set("ledger"), EXEMPT, &[])));
+        assert!(have_no_patch_denial_or_warning(&decide_at_both_webhooks(&stateful_set("ledger"), EXEMPT, &[])));
     }
 
     #[test]
     fn only_the_policy_that_matches_the_workload_exempts() {
-        let [mutated, validated] = both(&set("cart"), EXEMPT, &[]);
+        let [mutated, validated] = decide_at_both_webhooks(&stateful_set("cart"), EXEMPT, &[]);
         assert!(!mutated.patch.is_empty() && !validated.warnings.is_empty());
     }
 
     #[test]
-    fn what_is_around_a_config_map_decides_of_it() {
-        assert!(both(&config_map(), "jane", &[set("ledger")])[1].denial.is_some());
-        assert!(is_silent(&both(&config_map(), EXEMPT, &[set("ledger")])));
-        assert!(both(&config_map(), EXEMPT, &[set("ledger"), set("cart")])[1].denial.is_some(), "not of all");
+    fn config_map_is_exempt_only_if_all_related_workloads_exempt_the_user() {
+        assert!(decide_at_both_webhooks(&config_map(), "jane", &[stateful_set("ledger")])[1].denial.is_some());
+        assert!(have_no_patch_denial_or_warning(&decide_at_both_webhooks(
+            &config_map(),
+            EXEMPT,
+            &[stateful_set("ledger")]
+        )));
+        assert!(
+            decide_at_both_webhooks(&config_map(), EXEMPT, &[stateful_set("ledger"), stateful_set("cart")])[1]
+                .denial
+                .is_some(),
+            "not of all"
+        );
     }
 }

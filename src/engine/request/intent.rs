@@ -1,4 +1,5 @@
-//! The things that an update asks of Plimsoll's own values: to take them over, to lower a request, or to be rid of them.
+//! Detects what a user intends for the owned values with an update: to take them over, to lower a memory request, or to
+//! opt out.
 
 use std::sync::Arc;
 
@@ -14,28 +15,29 @@ use crate::patch::ownership::owned::value_of;
 use crate::patch::ownership::{self, MarkContent, MarkedObject, ParsedMark, REQUEST, Update};
 use crate::patch::{Entry, Mark, resource};
 
-/// The annotation by which the owner of a workload gives Plimsoll's values back, with the value `true`.
+/// The annotation by which a user has Plimsoll's values removed from a workload, if set to `true`.
 pub(crate) const OPT_OUT: &str = "plimsoll.dev/opt-out";
 
 pub(crate) fn is_opted_out(object: &Value) -> bool {
     field(object, "/metadata/annotations", OPT_OUT) == Some("true")
 }
 
-/// The meaning of an update for the owned values.
+/// The changes to the owned values that the user intends with an update.
 #[derive(Debug, Clone, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent wishes")]
 pub(crate) struct Intent {
-    /// True if a person changes the stored object.
+    /// True if a person edits the stored object with kubectl, instead of applying a manifest.
     pub(crate) is_edit: bool,
-    /// True if the values are in a plan, so that no request brings them along.
+    /// True if the owned values are in a plan, so that the Pod template of a request never contains them.
     pub(crate) is_planned: bool,
-    /// True if this update adds the opt-out.
+    /// True if this update adds the annotation [`OPT_OUT`].
     pub(crate) opts_out: bool,
-    /// True if it lowers an owned request, and not merely by bringing the old manifest again.
+    /// True if the update lowers an owned memory request. Applying the original manifest again doesn't count.
     pub(crate) lowers_request: bool,
     /// The stored mark without the values that the user has written since; `None` if there are no such values.
     taken_over: Option<Arc<ParsedMark>>,
-    /// The user's manifest, by each source that shows it.
+    /// The user's manifest, once for each source that reveals it, such as kubectl's last applied configuration or
+    /// `managedFields`.
     manifests: Arc<[Value]>,
 }
 
@@ -44,7 +46,7 @@ impl Intent {
         Self::read_with(request, marks, sender, None)
     }
 
-    /// Reads an update of a workload with a plan. `manifest` is its object, if all of that is the user's.
+    /// Reads the intent for a workload with a plan. `manifest` is the received object if the user wrote all of it.
     pub(crate) fn read_planned(request: &Request, marks: &RequestMarks, manifest: Option<Value>) -> Self {
         Self { is_planned: true, ..Self::read_with(request, marks, None, manifest) }
     }
@@ -53,7 +55,7 @@ impl Intent {
         let Some(stored) = marks.stored(request) else { return Self::default() };
         let (received, is_resource) = (&*request.object, operator_of(&request.target).is_some());
         let owned = resource::still_owned(stored, is_resource);
-        let (mut mark, brought) = (stored.listed().clone(), marks.received(request).listed());
+        let (mut mark, received_mark) = (stored.listed().clone(), marks.received(request).listed());
         if owned.entries.is_empty() && mark.entries.is_empty() {
             return Self::default();
         }
@@ -74,25 +76,28 @@ impl Intent {
                 Some(field) => resource::holds(manifest, field, entry) && resource::holds(received, field, entry),
                 None => ownership::is_in_manifest(manifest, received, &owned, key),
             });
-            // The API server may ask again with the mark of this very answer.
+            // On reinvocation, the received mark may come from Plimsoll's own earlier answer to this request.
             if is_written
-                || (brought.entries.get(key) == Some(&Entry::awaited()) && ownership::holds(received, &owned, key))
+                || (received_mark.entries.get(key) == Some(&Entry::awaited())
+                    && ownership::holds(received, &owned, key))
             {
                 is_taken_over = true;
                 mark.entries.remove(key);
-                // A directive or an amount waits for the day that the user removes it. Other fixes are always safe.
+                // A directive, request or limit stays in the mark as awaited, in case the user removes it later. Other
+                // fixes are always safe and need no entry.
                 if entry.is_directive() || key.is_amount() {
                     let via = if is_resource { entry.via.clone() } else { None };
                     mark.entries.insert(key.clone(), Entry { via, ..Entry::awaited() });
                 }
             } else if key.path == REQUEST {
-                let asked = field.map_or_else(|| value_of(received, key).cloned(), |field| field.get(received));
-                let asked = asked.as_ref().and_then(bytes);
-                let is_original = asked == entry.was.as_ref().and_then(bytes);
-                // A copy of the object from before its limit was raised has the request that Plimsoll set then.
-                let is_copied = asked == brought.entries.get(key).and_then(|brought| bytes(&brought.set));
+                let requested = field.map_or_else(|| value_of(received, key).cloned(), |field| field.get(received));
+                let requested = requested.as_ref().and_then(bytes);
+                let is_original = requested == entry.was.as_ref().and_then(bytes);
+                // A copy of the object from before its limit was raised has the request that Plimsoll set at that time.
+                let is_copied =
+                    requested == received_mark.entries.get(key).and_then(|received_entry| bytes(&received_entry.set));
                 lowers_request |=
-                    asked.is_some() && asked < bytes(&entry.set) && !is_copied && (is_edit || !is_original);
+                    requested.is_some() && requested < bytes(&entry.set) && !is_copied && (is_edit || !is_original);
             }
         }
         let taken_over = is_taken_over.then(|| {
@@ -102,30 +107,31 @@ impl Intent {
         Self { is_edit, is_planned: false, opts_out, lowers_request, taken_over, manifests: manifests.into() }
     }
 
-    /// Returns true if the update may change a Pod template that its user left as it was.
+    /// Returns true if Plimsoll may change the Pod template even though the user left it unchanged.
     pub(crate) fn may_roll_out(&self) -> bool {
         self.opts_out || self.lowers_request
     }
 
-    /// Returns true if the user's manifest has a directive of this mark.
+    /// Returns true if the user's manifest contains any directive that `mark` lists.
     pub(crate) fn has_written(&self, mark: &Mark) -> bool {
         let mut directives = mark.entries.iter().filter(|(_, entry)| entry.is_directive());
         directives.any(|(key, _)| self.manifests.iter().any(|manifest| ownership::holds(manifest, mark, key)))
     }
 
-    /// Returns the stored object with the mark that holds for this update.
+    /// Returns the stored object with a mark that no longer owns the values that the user takes over in this update.
     pub(crate) fn before<'a>(&'a self, stored: MarkedObject<'a>) -> MarkedObject<'a> {
         self.taken_over.as_ref().map_or(stored, |mark| mark.on(stored.object))
     }
 
-    /// Tells a rollout from an update that leaves the Pod template alone.
+    /// Classifies the update as a rollout, or as an update that leaves the Pod template unchanged.
     pub(crate) fn update(&self, stored: MarkedObject, received: MarkedObject) -> Update {
         let stored = self.before(stored);
         if self.may_roll_out() {
             return Update::Rollout(ownership::begin_update(stored.mark, received.object));
         }
         match ownership::classify_update(stored, received) {
-            // Values that move from a plan into the Pod template restart the Pods in any order.
+            // Moving values from a plan into the Pod template restarts the Pods anyway, so keeping the stored order
+            // only helps without a plan.
             Update::Rollout(rollout) if !self.is_planned => {
                 ownership::order::keep_order(stored, received).map_or(Update::Rollout(rollout), Update::Unchanged)
             }
@@ -134,8 +140,8 @@ impl Intent {
     }
 }
 
-/// Forgets the former value of each waiting directive that the user now writes, since it would count as owned again.
-/// Returns true if there was one.
+/// Clears the recorded value of each awaited directive that the user's manifest contains, because the directive would
+/// otherwise count as owned again. Returns true if `mark` changed.
 fn forget_written(mark: &mut Mark, owned: &Mark, manifests: &[Value]) -> bool {
     let before = mark.clone();
     for (key, entry) in &mut mark.entries {

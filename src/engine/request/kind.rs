@@ -1,19 +1,19 @@
-//! What a request is about.
+//! Classifies a request by its object, subresource and user.
 
 use super::maker::Maker;
 use crate::engine::verdict::Request;
 use crate::kubernetes::{Kind, KindRole, ObjectRef, is_made_from_another};
 
-/// What a request is about.
+/// The category of a request, which determines how the request is reviewed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum RequestKind {
-    /// A workload that somebody applies.
+    /// A workload that a user or a deployment tool applies.
     Workload,
-    /// One that a controller or an operator makes of another object.
+    /// A workload that a controller or an operator creates from another object.
     Child,
     /// A Pod whose resources change in place.
     Resize,
-    /// The scale of one.
+    /// The `scale` subresource of a workload.
     Scale,
     /// A ConfigMap.
     ConfigMap,
@@ -21,7 +21,7 @@ pub(crate) enum RequestKind {
     Service,
     /// A `PersistentVolumeClaim`.
     Claim,
-    /// Nothing that we judge.
+    /// Any other request, which Plimsoll doesn't judge.
     Other,
 }
 
@@ -43,30 +43,33 @@ impl RequestKind {
         }
     }
 
-    /// Whether it is about a workload, or a part of one.
+    /// Returns true if the request is for a workload or for one of its subresources.
     pub(crate) fn is_workload(self) -> bool {
         matches!(self, Self::Workload | Self::Child | Self::Resize | Self::Scale)
     }
 
-    /// Whether it is judged by the workloads around it: what they had before this request is none of its doing.
+    /// Returns true if the object is judged by its effect on related workloads. Findings that the workloads had before
+    /// the request don't count against it.
     pub(crate) fn is_judged_by_workloads(self) -> bool {
         matches!(self, Self::ConfigMap | Self::Service | Self::Claim)
     }
 }
 
-/// Returns true if an update takes an object from its owner, as the garbage collector does, and leaves its spec alone.
+/// Returns true if an update removes the object's owner reference, as the garbage collector does, and leaves `spec`
+/// unchanged.
 fn is_orphaning(request: &Request) -> bool {
     let spec = request.object.get("spec");
     request.old.as_deref().is_some_and(|old| is_made_from_another(old) && old.get("spec") == spec)
 }
 
-/// Returns true if a Redis operator sends an object that it makes of a resource. The resource is judged in its place.
+/// Returns true if a Redis operator sends an object that it generates from a custom resource. The custom resource is
+/// judged instead.
 pub(crate) fn is_by_operator(request: &Request) -> bool {
     Maker::of(&request.object, &request.user) == Some(Maker::Operator)
 }
 
-/// Why no mutating webhook is registered for a kind of workload; nothing where one is. A Deployment finds its ReplicaSet again by
-/// the Pod template, and would not find one that was patched.
+/// Returns a message if no mutating webhook is registered for this kind of workload; otherwise `None`. A Deployment
+/// identifies its ReplicaSet by the Pod template, and would not recognise a patched ReplicaSet.
 pub(crate) fn why_never_patched(workload: &ObjectRef) -> Option<String> {
     let kind = Kind::of(workload).filter(|kind| kind.role == KindRole::Controller)?;
     Some(format!("admission does not patch a {}", kind.name))

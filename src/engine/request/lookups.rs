@@ -21,16 +21,16 @@ use crate::policy::{Mode, Policies, Policy, Target};
 use crate::rules::{Context, Derivation, Door, Existing, Lifecycle, Scene};
 
 impl Review<'_> {
-    /// What has to be looked up before this can be decided, all at once: nothing on which the verdict of this hook under
-    /// these policies does not depend. What that tells may ask for more.
+    /// Lists the look-ups that are still needed to decide this review; they may run concurrently. Only objects that can
+    /// affect this webhook's verdict under `policies` are listed. The results may lead to further look-ups.
     pub(crate) fn missing(&self, policies: &Policies) -> Vec<Lookup> {
         if self.passes || (self.hook == Hook::Mutate && !self.may_be_fixed(policies)) {
             return Vec::new();
         }
         let mut wanted: BTreeSet<Lookup> = self.undecided.iter().chain(&self.sentinel_lookups).cloned().collect();
         if self.kind.is_workload() {
-            for part in &self.new {
-                self.component_lookups(policies, part, &mut wanted);
+            for component in &self.new {
+                self.component_lookups(policies, component, &mut wanted);
             }
             if self.operator.is_some() {
                 self.field_lookups(policies, &mut wanted);
@@ -46,7 +46,8 @@ impl Review<'_> {
         wanted.into_iter().collect()
     }
 
-    /// Returns the look-up of a new set's governing Service. The validation takes it over, and so saves a round.
+    /// Returns the look-up of a new StatefulSet's governing Service. The mutation fetches the Service so that the
+    /// validation can reuse the result and save a round.
     fn service_lookup(&self, policies: &Policies) -> Option<Lookup> {
         if self.kind != RequestKind::Workload || self.request.old.is_some() || self.operator.is_some() {
             return None;
@@ -58,7 +59,7 @@ impl Review<'_> {
         (needs.include(&lookup) && matches!(self.surroundings.look(&lookup), Seen::Unknown(_))).then_some(lookup)
     }
 
-    /// Whether a mutation may do more than put owned values back.
+    /// Returns true if the mutation may apply new fixes, beyond restoring owned values.
     fn may_be_fixed(&self, policies: &Policies) -> bool {
         let request = self.request;
         if !needs::may_be_patched(self.kind, request, policies) {
@@ -66,21 +67,22 @@ impl Review<'_> {
         }
         let Some(operator) = self.operator else { return true };
         let (stored, received) = (self.marks.stored(request), self.received());
-        // The API server may ask again with our own patch, which is then made anew.
+        // On reinvocation the object contains Plimsoll's own patch, which is then computed again.
         Carried::new(operator, stored, received).may_be_fixed()
             || stored.is_some_and(|stored| take_out_resubmitted(operator, received, stored).is_some())
     }
 
-    fn component_lookups(&self, policies: &Policies, part: &Part, wanted: &mut BTreeSet<Lookup>) {
-        let (inventory, request) = (self.surroundings.inventory, request_for(part, self.request));
-        let policy = part.policy(policies, &self.request.object);
+    fn component_lookups(&self, policies: &Policies, component: &Part, wanted: &mut BTreeSet<Lookup>) {
+        let (inventory, request) = (self.surroundings.inventory, request_for(component, self.request));
+        let policy = component.policy(policies, &self.request.object);
         let mut needs = LookupNeeds::of_hook(self.hook, policies, policy, self.request, self.received());
         match self.hook {
             Hook::Mutate => wanted.extend(self.owners.iter().cloned().map(Lookup::Object).chain(resize_lookup(self))),
             Hook::Validate => wanted.extend(shortage_lookup(self.kind, self.request)),
         }
         if self.hook == Hook::Mutate && policies.mode(policy) != Mode::Enforce && !self.has_owned_values() {
-            // Only owned values are written. An owner may have some, or the revision of Pods that still run.
+            // Outside `enforce`, only owned values are written. They may come from the Pod's owner, or from the
+            // revision of orphaned Pods that still run.
             if self.kind == RequestKind::Workload && self.operator.is_none() {
                 needs.claims = false;
                 wanted.extend(past_lookups(&request, inventory, &needs));
@@ -89,20 +91,20 @@ impl Review<'_> {
         }
         let is_judged = self.hook == Hook::Validate || needs::judges_at_mutation(policy);
         let reads_old = is_judged || self.depends_on_old(policy, &needs);
-        let old = if reads_old { find_part(&self.old, part.name()) } else { None };
-        for part in old.into_iter().chain([part]) {
-            wanted.extend(part.lookups(inventory, |lookup| needs.include(lookup)));
+        let old = if reads_old { find_part(&self.old, component.name()) } else { None };
+        for component in old.into_iter().chain([component]) {
+            wanted.extend(component.lookups(inventory, |lookup| needs.include(lookup)));
         }
         wanted.extend(needs.lists(&request.target.namespace));
         if self.kind != RequestKind::Workload {
             return;
         }
         wanted.extend(past_lookups(&request, inventory, &needs));
-        if needs.services && self.has_open_server(part) {
+        if needs.services && self.has_open_server(component) {
             wanted.insert(Lookup::All(&Kind::SERVICE, request.target.namespace.clone()));
         }
-        if self.hook == Hook::Mutate && is_judged && part.model.needs_more_sentinels() {
-            wanted.extend(OtherWorkloads::read(&part.model.object, self.surroundings).unseen);
+        if self.hook == Hook::Mutate && is_judged && component.model.needs_more_sentinels() {
+            wanted.extend(OtherWorkloads::read(&component.model.object, self.surroundings).unseen);
         }
         if self.may_need_default_limit() {
             wanted.insert(Lookup::All(&Kind::LIMIT_RANGE, request.target.namespace.clone()));
@@ -116,23 +118,24 @@ impl Review<'_> {
             wanted.extend(references.filter(|lookup| is_configuration(lookup)).cloned());
         }
         if self.operator.is_some() && self.request.old.is_none() && needs.pods {
-            wanted.insert(Lookup::Object(request.target.clone())); // It may have outlived an earlier resource.
+            wanted.insert(Lookup::Object(request.target.clone())); // The child may have outlived a deleted resource.
         }
         if !matches!(self.update, Some(Update::Unchanged(_))) && needs::fixes_amounts(policy) {
-            wanted.extend(capacity_lookups(self, &request, &part.model));
-            wanted.extend(scheduling_lookups(policies, self, part));
+            wanted.extend(capacity_lookups(self, &request, &component.model));
+            wanted.extend(scheduling_lookups(policies, self, component));
         }
     }
 
-    /// Returns true if the object may roll out with an owned limit from a default. Its model then names no LimitRange.
+    /// Returns true if the update may be a rollout and the mark lists a limit that was copied from a LimitRange's
+    /// default. The model then has no reference to a LimitRange, so the look-up must be added.
     fn may_need_default_limit(&self) -> bool {
         let mut objects = self.stored().into_iter().chain([self.received()]);
         !matches!(self.update, Some(Update::Unchanged(_))) && objects.any(|object| object.listed().has_default_limit())
     }
 
-    fn has_open_server(&self, part: &Part) -> bool {
+    fn has_open_server(&self, component: &Part) -> bool {
         let context = Context::new(Door::Admission, Lifecycle::Creating, Derivation::default());
-        Scene::new(&context, &part.model, part.object(&self.request.object), self.surroundings.inventory)
+        Scene::new(&context, &component.model, component.object(&self.request.object), self.surroundings.inventory)
             .has_open_server()
     }
 
@@ -140,9 +143,9 @@ impl Review<'_> {
     fn field_lookups(&self, policies: &Policies, wanted: &mut BTreeSet<Lookup>) {
         let request = self.request;
         let marked = Marked::from_parsed(self.marks.stored(request).unwrap_or(self.received()));
-        let brought = Marked::from_parsed(self.received());
+        let received = Marked::from_parsed(self.received());
         // An owned amount is taken out and fixed again, so the components as received don't tell what is raised.
-        if marked.owned.keys().chain(brought.owned.keys()).any(|field| field.name().starts_with("resources.")) {
+        if marked.owned.keys().chain(received.owned.keys()).any(|field| field.name().starts_with("resources.")) {
             wanted.extend(namespace_lookups(&request.target.namespace, self.surroundings.inventory));
         }
         if self.hook == Hook::Mutate {
@@ -150,8 +153,8 @@ impl Review<'_> {
         }
     }
 
-    /// Whether a patch depends on what the workload had before: an owned directive waits until that is gone, or a new
-    /// one may not be lower.
+    /// Returns true if the patch depends on the stored workload's configuration: an awaited directive is written only
+    /// once the old setting is gone, and a new directive must not lower the old value.
     fn depends_on_old(&self, policy: &Policy, needs: &LookupNeeds) -> bool {
         let waits = matches!(&self.update, Some(Update::Rollout(rollout)) if !rollout.waiting.entries.is_empty());
         waits || self.operator.is_some() || (needs.claims && policy.derivation.existing != Existing::Keep)
@@ -169,9 +172,12 @@ impl Review<'_> {
         }
         let inventory = self.surroundings.inventory;
         for name in related::exposed_resources(self.request, &self.related) {
-            for part in inventory.object(&name).found().map_or_else(Vec::new, |it| expand_parts(it, self.surroundings))
+            for component in inventory
+                .object(&name)
+                .found()
+                .map_or_else(Vec::new, |resource| expand_parts(resource, self.surroundings))
             {
-                wanted.extend(part.lookups(inventory, is_configuration));
+                wanted.extend(component.lookups(inventory, is_configuration));
             }
             wanted.insert(Lookup::Object(name));
         }

@@ -1,7 +1,8 @@
-//! The Kubernetes controller or operator that creates an object from another. Denying it turns a node drain into an
-//! outage, and it undoes patches.
+//! Identifies the controller or operator that creates an object from another. Denying its requests turns a node drain
+//! into an outage, and it reverts patches to its objects.
 //!
-//! An owner reference alone proves nothing, since anybody may write one. It takes the account that works for such an owner.
+//! An owner reference alone proves nothing, because any user can write it. The request must also come from the account
+//! of the owner's controller.
 
 use std::borrow::Cow;
 
@@ -14,14 +15,14 @@ use crate::workload::{CustomOwner, Needs, Workload};
 /// The controller or operator that creates an object from another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Maker {
-    /// A controller that copies a template, such as that of StatefulSets or of Argo's Rollouts.
+    /// A controller that copies a template, such as the StatefulSet controller or Argo Rollouts.
     Controller,
-    /// A Redis operator, from its custom resource.
+    /// A Redis operator, which creates the object from its custom resource.
     Operator,
 }
 
-/// The account of each controller, by the kind that it works for (kubernetes.io, "Using RBAC Authorization", "Roles for
-/// built-in controllers").
+/// The service account of each built-in controller, by the kind that it manages (kubernetes.io, "Using RBAC
+/// Authorization", "Roles for built-in controllers").
 const ACCOUNTS: [(&str, &str); 7] = [
     ("StatefulSet", "statefulset-controller"),
     ("ReplicaSet", "replicaset-controller"),
@@ -32,7 +33,7 @@ const ACCOUNTS: [(&str, &str); 7] = [
     ("CronJob", "cronjob-controller"),
 ];
 
-/// What the controllers are called where they share one account.
+/// The user name of the built-in controllers in a cluster in which they share one account.
 const CONTROLLER_MANAGER: &str = "system:kube-controller-manager";
 const SERVICE_ACCOUNT: &str = "system:serviceaccount:";
 
@@ -43,11 +44,12 @@ impl Maker {
             return Some(if owner.is_redis_operator { Self::Operator } else { Self::Controller });
         }
         let owner = controller(object)?;
-        let is_its_account = find_account(&owner).is_some_and(|account| account == user || user == CONTROLLER_MANAGER);
-        is_its_account.then_some(Self::Controller)
+        let is_owners_controller =
+            find_account(&owner).is_some_and(|account| account == user || user == CONTROLLER_MANAGER);
+        is_owners_controller.then_some(Self::Controller)
     }
 
-    /// The value of the label `maker`.
+    /// Returns the value of the metrics label `maker`.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -57,7 +59,8 @@ impl Maker {
     }
 }
 
-/// The account by which an object like this is made; nothing where that is whoever applies it.
+/// Returns the user that normally creates `object`, based on its owner references; `None` if no controller or operator
+/// creates it.
 #[must_use]
 pub fn usual_user(object: &Value) -> Option<String> {
     if CustomOwner::of(object).is_some() {
@@ -66,7 +69,8 @@ pub fn usual_user(object: &Value) -> Option<String> {
     controller(object).as_ref().and_then(find_account)
 }
 
-/// The kind of the object that one like this is usually made from; nothing where somebody writes it.
+/// Returns the kind of the owner from which a controller or operator creates `object`; `None` if a user writes the
+/// object.
 pub(crate) fn maker_kind(object: &Value) -> Option<String> {
     if let Some(owner) = CustomOwner::of(object) {
         return Some(owner.kind.to_owned());
@@ -74,21 +78,23 @@ pub(crate) fn maker_kind(object: &Value) -> Option<String> {
     controller(object).filter(|owner| find_account(owner).is_some()).map(|owner| owner.kind)
 }
 
-/// A workload as far as its object tells: an operator tells the servers of its own more, by its custom resource.
+/// Returns `workload`, with its Redis configuration marked as incomplete if a Redis operator owns `object`. The
+/// operator gives its servers further settings from the custom resource.
 pub(crate) fn as_its_maker_leaves_it<'w>(workload: &'w Workload, object: &Value) -> Cow<'w, Workload> {
     let Some(CustomOwner { kind, is_redis_operator: true }) = CustomOwner::of(object) else {
         return Cow::Borrowed(workload);
     };
-    let mut open = workload.clone();
-    open.leave_configuration_open(&Needs::answer("what its {} says").with(kind));
-    // Some operators name a Service that they never make, and reach their Pods by address.
+    let mut adjusted = workload.clone();
+    adjusted.leave_configuration_open(&Needs::answer("what its {} says").with(kind));
+    // Some operators set a governing Service that they never create, and reach their Pods by IP address.
     if resource_of(object).is_some() {
-        open.governing.take_if(|governing| governing.service.is_unset());
+        adjusted.governing.take_if(|governing| governing.service.is_unset());
     }
-    Cow::Owned(open)
+    Cow::Owned(adjusted)
 }
 
-/// The account that works for a built-in owner. A kubelet's is that of its node, to which its static Pods belong.
+/// Returns the user name of the controller of a built-in `owner`. Static Pods are owned by their Node, and created by
+/// that node's kubelet.
 fn find_account(owner: &ObjectRef) -> Option<String> {
     if (owner.group(), owner.kind.as_str()) == ("", "Node") {
         return Some(format!("system:node:{}", owner.name));
@@ -112,17 +118,17 @@ mod tests {
     }
 
     #[test]
-    fn an_owner_counts_with_the_account_that_works_for_it() {
+    fn owner_reference_counts_only_with_its_controllers_account() {
         let set = owned_by("apps/v1", "StatefulSet", true);
-        let of = |user: &str| Maker::of(&set, user);
-        assert_eq!(of("system:serviceaccount:kube-system:statefulset-controller"), Some(Maker::Controller));
-        assert_eq!(of("system:kube-controller-manager"), Some(Maker::Controller));
+        let maker_for = |user: &str| Maker::of(&set, user);
+        assert_eq!(maker_for("system:serviceaccount:kube-system:statefulset-controller"), Some(Maker::Controller));
+        assert_eq!(maker_for("system:kube-controller-manager"), Some(Maker::Controller));
         for other in [
             "jane",
             "system:serviceaccount:kube-system:job-controller",
             "system:serviceaccount:shop:statefulset-controller",
         ] {
-            assert_eq!(of(other), None, "{other}");
+            assert_eq!(maker_for(other), None, "{other}");
         }
         let node = owned_by("v1", "Node", true);
         assert_eq!(Maker::of(&node, "system:node:n1"), Some(Maker::Controller));
@@ -141,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn what_controls_nothing_makes_nothing() {
+    fn owner_without_a_controller_is_no_maker() {
         for (version, kind) in [("v1", "ConfigMap"), ("apps.example/v1", "StatefulSet"), ("storage.k8s.io/v1", "Lease")]
         {
             let object = owned_by(version, kind, true);
@@ -152,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn the_usual_user_is_the_maker() {
+    fn usual_user_is_recognised_as_the_maker() {
         for (version, kind) in
             [("apps/v1", "ReplicaSet"), ("batch/v1", "Job"), ("v1", "Node"), ("example.com/v1", "Valkey")]
         {

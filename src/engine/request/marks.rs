@@ -19,12 +19,13 @@ impl RequestMarks {
         Self { received: Arc::new(ParsedMark::read(&request.object)), stored }
     }
 
-    /// Returns the received object of the request from which these marks were read.
+    /// Returns the received object with its mark. `request` must be the request that these marks were read from.
     pub(crate) fn received<'a>(&'a self, request: &'a Request) -> MarkedObject<'a> {
         self.received.on(&request.object)
     }
 
-    /// Returns the stored object of the request from which these marks were read; `None` for a create.
+    /// Returns the stored object with its mark; `None` for a create. `request` must be the request that these marks
+    /// were read from.
     pub(crate) fn stored<'a>(&'a self, request: &'a Request) -> Option<MarkedObject<'a>> {
         Some(self.stored.as_ref()?.on(request.old.as_ref()?))
     }

@@ -1,4 +1,4 @@
-//! What a request is about, and all that it touches.
+//! Reads an admission request: its kind, its sender, its prior state and the objects that it affects.
 
 pub(super) mod brought_back;
 pub(super) mod exempt;

@@ -1,4 +1,4 @@
-//! What the rules that are active at a hook need looked up. Nothing is asked of which no answer depends.
+//! Determines which look-ups a webhook's active rules need. An object that can't affect the answer is never fetched.
 
 use super::brought_back::is_restored_pod;
 use super::kind::RequestKind;
@@ -10,24 +10,24 @@ use crate::policy::{Action, Mode, Policies, Policy, Replaces, custom_rules};
 use crate::rules::{self, Door, FixSafety, SettingGroup, ruleset, settings_of};
 use crate::workload;
 
-/// What the active rules of a policy need beyond a workload and its configuration.
+/// The objects that a policy's active rules need, in addition to the workload and its configuration.
 #[derive(Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent needs")]
 pub(crate) struct LookupNeeds {
-    /// The names of kinds.
+    /// The names of the Kubernetes kinds that the rules read.
     kinds: Vec<&'static str>,
-    /// Custom rules may read all that the model shows.
+    /// True if custom rules are active. They may read everything in the model.
     custom_rules: bool,
-    /// Whether it matters that Pods of a workload run already.
+    /// True if the answer depends on whether Pods of the workload are already running.
     pub(crate) pods: bool,
-    /// Whether it matters that its claims may hold data.
+    /// True if the answer depends on whether the workload's claims may contain data.
     pub(crate) claims: bool,
-    /// Whether it matters which Services expose a server without a password.
+    /// True if the answer depends on which Services expose a server that has no password.
     pub(crate) services: bool,
 }
 
 impl LookupNeeds {
-    /// What a hook needs under a policy for a workload, or for one that the object under review belongs to.
+    /// Returns the needs of `hook` under `policy`, for the workload under review or for a related workload.
     pub(crate) fn of_hook(
         hook: Hook,
         policies: &Policies,
@@ -45,7 +45,8 @@ impl LookupNeeds {
             }
             Hook::Validate => {
                 let mut needs = Self::of_findings(policy, policies.mode(policy));
-                // Not at an update: Argo itself scales down the Deployment whose template a Rollout takes over.
+                // Argo Rollouts are not looked up for an update: Argo itself scales down the Deployment whose template
+                // a Rollout takes over.
                 if request.operation == Operation::Create {
                     needs.kinds.push(Kind::ROLLOUT.name);
                 }
@@ -54,16 +55,16 @@ impl LookupNeeds {
         }
     }
 
-    /// For a mutation: what the fixes need that may be applied.
+    /// Returns the needs of the fixes that a mutation may apply.
     fn of_fixes(policy: &Policy, received: MarkedObject) -> Self {
         let mut needs = Self::default();
         for setting in policy.fixing() {
-            // Pods that run are not rolled out by any fix.
+            // No fix may restart Pods that are already running.
             needs.pods = true;
             needs.claims |= setting.info.fix == FixSafety::SafeOnCreate;
             needs.kinds.extend(setting.info.needs);
         }
-        // A mark's claims count only on a new workload.
+        // The entries of a received mark are trusted only on a new workload, so old claims must be ruled out.
         needs.claims = needs.claims || !received.mark.owned.entries.is_empty();
         needs
     }
@@ -77,8 +78,8 @@ impl LookupNeeds {
         self.custom_rules = policy.custom.iter().any(|rule| rule.action() == Action::Deny);
     }
 
-    /// For a validation: what the findings need. Whether Pods run matters to denials, and what claims hold to those who ask why
-    /// nothing was fixed.
+    /// Returns the needs of a validation. Running Pods affect denials, and data in claims is needed to explain why a
+    /// fix was withheld.
     fn of_findings(policy: &Policy, mode: Mode) -> Self {
         let claims = mode == Mode::Enforce && fixes_new_data(policy);
         let mut needs = Self { pods: claims, claims, ..Self::default() };
@@ -105,18 +106,19 @@ impl LookupNeeds {
         needs
     }
 
-    /// Returns the lists of neighbours that the active rules declare.
+    /// Returns a list look-up for each kind of neighbouring object that the active rules declare.
     pub(crate) fn lists(&self, namespace: &str) -> impl Iterator<Item = Lookup> {
         let neighbours = Kind::all().iter().filter(|kind| kind.listed && kind.role == KindRole::Neighbour);
         neighbours.filter(|kind| self.kinds.contains(&kind.name)).map(|kind| Lookup::All(kind, namespace.to_owned()))
     }
 
-    /// Whether a look-up that the model names is needed: the configuration always is, since it says what runs.
+    /// Returns true if a look-up from the model's references is needed. Configuration is always needed, because it
+    /// determines what the containers run.
     pub(crate) fn include(&self, lookup: &Lookup) -> bool {
         lookup.kind().is_none_or(|kind| self.include_kind(kind))
     }
 
-    /// Whether something that could not be seen matters: an object of which no active rule asks anything does not.
+    /// Returns true if a missing input matters. An unreadable object that no active rule reads doesn't matter.
     pub(crate) fn include_unseen(&self, unseen: &workload::Needs) -> bool {
         match unseen {
             workload::Needs::Lookup(lookup) => self.include(lookup),
@@ -126,21 +128,22 @@ impl LookupNeeds {
     }
 
     fn include_kind(&self, kind: &Kind) -> bool {
-        let is_asked = self.custom_rules && custom_rules::can_read(kind);
-        is_asked || kind.role == KindRole::Configuration || self.kinds.contains(&kind.name)
+        let is_read_by_custom_rules = self.custom_rules && custom_rules::can_read(kind);
+        is_read_by_custom_rules || kind.role == KindRole::Configuration || self.kinds.contains(&kind.name)
     }
 }
 
-/// Returns true if a mutation runs the rules that may deny, to record their findings and to keep quiet before a denial.
+/// Returns true if the mutation also runs the rules that may deny, to record their findings in the mark and to omit
+/// warnings for a request that will be denied.
 pub(crate) fn judges_at_mutation(policy: &Policy) -> bool {
     ruleset::records_findings(policy.ruleset) || ruleset::denies_alone(policy.ruleset)
 }
 
-/// Whether a mutation may change the object under review at all: else nothing is looked up for it.
+/// Returns true if the mutation may change the object under review. Otherwise the mutation needs no look-ups.
 pub(crate) fn may_be_patched(kind: RequestKind, request: &Request, policies: &Policies) -> bool {
     match kind {
         RequestKind::Workload if is_restored_pod(&request.object) => false,
-        // The template of a Pod that exists can't be changed.
+        // The spec of an existing Pod can't be changed.
         RequestKind::Workload if request.target.kind == "Pod" => request.operation == Operation::Create,
         RequestKind::Workload => true,
         RequestKind::Child => request.operation == Operation::Create && request.target.kind == "Pod",
@@ -150,7 +153,7 @@ pub(crate) fn may_be_patched(kind: RequestKind, request: &Request, policies: &Po
     }
 }
 
-/// Whether a ConfigMap may get or lose an owned line.
+/// Returns true if the mutation may add an owned line to the ConfigMap, or remove such a line.
 fn may_get_line(request: &Request, policies: &Policies) -> bool {
     let is_created = request.operation == Operation::Create;
     let stored = request.old.as_deref().unwrap_or(&request.object);
@@ -158,18 +161,18 @@ fn may_get_line(request: &Request, policies: &Policies) -> bool {
         || (is_created && policies.any(|policy| policy.adds_to_config_map("maxmemory")))
 }
 
-/// Whether a policy fixes another object than the workload on which a rule found something, such as its Service.
+/// Returns true if `policy` applies a fix to an object other than the workload, such as its Service.
 fn fixes_other_objects(policy: &Policy) -> bool {
     let mut fixing = policy.active_at(Door::Admission).filter(|setting| setting.info.fixes_kind.is_some());
     fixing.any(|setting| setting.may_respond(|response| response.action == Action::Mutate))
 }
 
-/// Whether a policy has anything fixed that is safe only where no data set runs.
+/// Returns true if `policy` applies a fix that is safe only for a workload without existing data.
 fn fixes_new_data(policy: &Policy) -> bool {
     policy.fixing().any(|setting| setting.info.fix == FixSafety::SafeOnCreate)
 }
 
-/// Whether a policy has fixes made that change how much memory Pods ask for: then it matters what the namespace holds.
+/// Returns true if `policy` applies fixes to memory requests or limits. The namespace's capacity must then be checked.
 pub(crate) fn fixes_amounts(policy: &Policy) -> bool {
     policy
         .fixing()
@@ -182,12 +185,13 @@ mod tests {
 
     use super::*;
 
-    /// Whether admission lists a kind that belongs to a workload: where a rule that it checks needs the kind.
+    /// Returns true if admission lists `kind`. A neighbouring kind is listed only if an admission rule needs it.
     fn is_listed_at_admission(kind: &Kind) -> bool {
         kind.listed && (kind.role != KindRole::Neighbour || is_needed_at_admission(kind))
     }
 
-    /// Whether admission asks for a kind by name: for all that a workload names, belongs to, or makes.
+    /// Returns true if admission gets `kind` by name, as it does for objects that a workload refers to, is owned by, or
+    /// creates.
     fn is_looked_up_by_name(kind: &Kind) -> bool {
         match kind.role {
             KindRole::Workload | KindRole::Controller => kind.template.is_some() || kind.is_operator_resource(),
@@ -202,21 +206,21 @@ mod tests {
         custom_rules::can_read(kind) || rules.any(|entry| entry.info.needs.contains(&kind.name))
     }
 
-    /// The texts of a list.
-    fn words(list: &serde_json::Value) -> Vec<&str> {
-        list.as_array().unwrap().iter().map(|word| word.as_str().unwrap()).collect()
+    /// Returns the strings of a JSON array.
+    fn list_strings(list: &serde_json::Value) -> Vec<&str> {
+        list.as_array().unwrap().iter().map(|item| item.as_str().unwrap()).collect()
     }
 
     #[test]
-    fn the_rights_are_those_that_admission_takes() {
+    fn cluster_role_grants_exactly_the_verbs_that_admission_uses() {
         let manifest = include_str!("../../../deploy/manifests/rbac.yaml");
         let documents: Vec<serde_json::Value> = serde_saphyr::from_multiple(manifest).unwrap();
         let role = documents.iter().find(|document| document["kind"] == "ClusterRole").unwrap();
         let mut granted = BTreeSet::new();
         for rule in role["rules"].as_array().unwrap() {
             let group = rule["apiGroups"][0].as_str().unwrap();
-            for resource in words(&rule["resources"]) {
-                granted.extend(words(&rule["verbs"]).into_iter().map(|verb| (group, resource, verb)));
+            for resource in list_strings(&rule["resources"]) {
+                granted.extend(list_strings(&rule["verbs"]).into_iter().map(|verb| (group, resource, verb)));
             }
         }
         for kind in Kind::all() {
@@ -241,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn what_rules_need_is_in_the_table_of_kinds() {
+    fn every_kind_that_a_rule_needs_is_known() {
         for entry in rules::entries() {
             for name in entry.info.needs {
                 assert!(Kind::all().iter().any(|kind| kind.name == *name), "{}: {name}", entry.info.id);

@@ -13,32 +13,32 @@ use crate::patch::ownership::Update;
 use crate::rules::Lifecycle;
 use crate::workload::Workload;
 
-/// The circumstances of a review. It has no default, so that each caller states all of them.
+/// The options of a review. The type has no default, so that each caller states every option.
 pub(crate) struct ReviewOptions<'a> {
-    /// The rules that run. A simulation needs fewer than a user's request does.
+    /// The rules that run. A simulation needs fewer rules than a real request.
     pub(crate) scope: Scope<'a>,
-    /// The time of the request. The core has no clock, so this is `None` unless the door passes one.
+    /// The time of the request. The engine has no clock, so this is `None` unless the door passes the time.
     pub(crate) now: Option<Timestamp>,
     /// True for the dry run of an apply, which may change other objects too.
     pub(crate) is_dry_run: bool,
-    /// True if a person edits this one object with kubectl, so that no other object of a release follows it.
+    /// True if a person edits only this object with kubectl, so that no update of a related object follows.
     pub(crate) is_lone_edit: bool,
     pub(crate) prior: PriorSource,
 }
 
 /// The source of a review's prior state.
 pub(crate) enum PriorSource {
-    /// The request and the inventory.
+    /// The prior state is read from the request and the inventory.
     Inventory,
-    /// No source: the workload counts as new, even if its Pods or claims remain.
+    /// There is no prior state: the workload counts as new, even if its Pods or claims remain.
     NewWorkload,
-    /// The request and the inventory, but with the lifecycle that a simulation has found in the manifests.
+    /// Like `Inventory`, but with the lifecycle that a simulation has derived from the manifests.
     InventoryWithLifecycle(Lifecycle),
-    /// A simulation's own state. Only the orphaned workloads of an operator still come from the inventory.
+    /// A simulation supplies the prior state. Only an operator's orphaned workloads are still read from the inventory.
     Simulated(Past),
 }
 
-/// Results of an earlier round of the same request that no look-up changes; empty by default.
+/// Values from a previous round of the same request that no look-up can change; empty by default.
 #[derive(Default)]
 pub(crate) struct CachedReads<'a> {
     /// The workloads that mention the name of the ConfigMap, Service or claim under review.

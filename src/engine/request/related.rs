@@ -1,5 +1,5 @@
-//! The workloads that an object under review belongs to: those that read a ConfigMap, are governed or exposed by a Service or
-//! mount a claim, and the controllers of a Pod.
+//! Finds the workloads that are related to the object under review: the workloads that read a ConfigMap, are governed
+//! or exposed by a Service, or mount a claim, and the owners of a Pod.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -16,26 +16,26 @@ use crate::operators::resource_of;
 use crate::rules::{Finding, exposes};
 use crate::workload::{Needs, Role, Surroundings, Workload};
 
-/// The memory of the workloads that one review judges, in bytes: a hundred usual ones.
+/// The maximum total size of the related models in one review, in bytes. About a hundred typical workloads fit.
 const MAX_BYTES: usize = 2 << 20;
 
-/// A Redis workload that the object under review belongs to.
+/// A Redis workload that uses the ConfigMap, Service or claim under review.
 pub(crate) struct RelatedWorkload {
-    /// Its model, with the object as it would be after this request.
+    /// The workload's model, read as if the request had already been applied.
     pub(crate) workload: Arc<Workload>,
-    /// The workload itself.
+    /// The workload's Kubernetes object.
     pub(crate) object: Arc<Value>,
 }
 
-/// The look-ups of all workloads of a namespace.
+/// Returns the look-ups that list all workloads of a namespace.
 pub(crate) fn workload_lookups(namespace: &str) -> impl Iterator<Item = Lookup> {
     Kind::with_template().map(|kind| Lookup::All(kind, namespace.to_owned()))
 }
 
-/// The workloads of the namespace that say the name of the object under review, whatever they are; nothing where some
-/// could not be seen. Of a namespace's many workloads few do, and only those have to be read.
+/// Returns the namespace's workloads, Redis or not, that refer to the object under review; `None` if any list is
+/// unknown. This cheap filter leaves few workloads whose model has to be read.
 pub(crate) fn candidates(kind: RequestKind, request: &Request, inventory: &dyn Inventory) -> Option<Vec<Arc<Value>>> {
-    let own = ObjectRef::of(&request.object);
+    let reviewed = ObjectRef::of(&request.object);
     let mut candidates = Vec::new();
     for lookup in workload_lookups(&request.target.namespace) {
         let objects = match inventory.look(&lookup) {
@@ -44,17 +44,17 @@ pub(crate) fn candidates(kind: RequestKind, request: &Request, inventory: &dyn I
             Seen::Unknown(_) => return None,
         };
         for object in objects {
-            let says_name = match kind {
-                RequestKind::ConfigMap => reads_config_map(object, &own.name),
+            let refers_to_object = match kind {
+                RequestKind::ConfigMap => reads_config_map(object, &reviewed.name),
                 RequestKind::Service => {
-                    json::at(object, "/spec/serviceName").and_then(Value::as_str) == Some(&own.name)
+                    json::at(object, "/spec/serviceName").and_then(Value::as_str) == Some(&reviewed.name)
                         || exposes(&request.object, object)
                 }
-                // The model names only the first claim of a set, so all are matched by name.
+                // The model refers only to a StatefulSet's first claim, so claims are matched by name instead.
                 RequestKind::Claim => Workload::mounts_claim(object, &request.target.name),
                 _ => false,
             };
-            if says_name {
+            if refers_to_object {
                 candidates.push(Arc::clone(object));
             }
         }
@@ -62,22 +62,26 @@ pub(crate) fn candidates(kind: RequestKind, request: &Request, inventory: &dyn I
     Some(candidates)
 }
 
-/// Whether a Pod template says the name of a ConfigMap where it can mean one: in its volumes, or in what the environment
-/// of a container comes from. A namespace may have a thousand of them, so nothing else is looked at.
+/// Returns true if a Pod template mentions `name` in a ConfigMap or projected volume, in `envFrom` or in `valueFrom`.
+/// No other field is searched, because a namespace may have a thousand workloads.
 fn reads_config_map(object: &Value, name: &str) -> bool {
     let Some(spec) = json::at(object, "/spec/template/spec") else { return false };
-    let says = |value: &Value, field: &str| member(value, field).is_some_and(|value| json::holds(value, name));
-    if list(spec, "/volumes").iter().any(|volume| says(volume, "configMap") || says(volume, "projected")) {
+    let mentions_name = |value: &Value, field: &str| member(value, field).is_some_and(|value| json::holds(value, name));
+    if list(spec, "/volumes")
+        .iter()
+        .any(|volume| mentions_name(volume, "configMap") || mentions_name(volume, "projected"))
+    {
         return true;
     }
     let mut containers = list(spec, "/containers").iter().chain(list(spec, "/initContainers"));
     containers.any(|container| {
-        says(container, "envFrom") || list(container, "/env").iter().any(|variable| says(variable, "valueFrom"))
+        mentions_name(container, "envFrom")
+            || list(container, "/env").iter().any(|variable| mentions_name(variable, "valueFrom"))
     })
 }
 
-/// Those of the candidates that are Redis workloads and have to do with the object under review, and whether some were not
-/// read since they take too much, alone or together.
+/// Returns the `candidates` that run Redis and use the object under review. The flag is true if some were not fully
+/// read because they exceed the budget, alone or together.
 pub(crate) fn related(
     kind: RequestKind,
     request: &Request,
@@ -86,7 +90,7 @@ pub(crate) fn related(
 ) -> (Vec<RelatedWorkload>, bool) {
     let after = Layered::with(surroundings.inventory, Arc::clone(&request.object));
     let after = surroundings.with(&after);
-    let own = Lookup::Object(ObjectRef::of(&request.object));
+    let reviewed = Lookup::Object(ObjectRef::of(&request.object));
     let (mut related, mut bytes, mut has_unread) = (Vec::new(), 0, false);
     for object in candidates {
         let Some(workload) = after.read_workload(object) else { continue };
@@ -96,19 +100,21 @@ pub(crate) fn related(
         bytes += workload.size();
         has_unread |= workload.unknown.iter().any(|unknown| unknown.needs == Needs::Budget);
         let is_matched = kind == RequestKind::Claim || is_external_service(request);
-        if is_matched || workload.references.contains(&own) || hides_its_start(&workload, &after) {
+        if is_matched || workload.references.contains(&reviewed) || hides_its_start(&workload, &after) {
             related.push(RelatedWorkload { workload, object: Arc::clone(object) });
         }
     }
     (related, has_unread)
 }
 
-/// Returns true for a Service with an address outside the cluster. It concerns the workloads that it selects.
+/// Returns true for a Service that is reachable from outside the cluster. Such a Service affects every workload that it
+/// selects.
 pub(crate) fn is_external_service(request: &Request) -> bool {
     request.target.kind == "Service" && is_external(&request.object)
 }
 
-/// Names the operators' resources whose Pods a Service under review exposes. Only a resource tells its password.
+/// Lists the operators' custom resources whose Pods the Service under review exposes. Only the custom resource shows
+/// whether a password is set.
 pub(crate) fn exposed_resources(request: &Request, related: &[RelatedWorkload]) -> BTreeSet<ObjectRef> {
     if request.target.kind != "Service" {
         return BTreeSet::new();
@@ -117,31 +123,33 @@ pub(crate) fn exposed_resources(request: &Request, related: &[RelatedWorkload]) 
     exposed.filter_map(|related| resource_of(&related.object)).collect()
 }
 
-/// Returns true if a finding is in a Service that only selects the workload's Pods. Admission sees that by a list alone.
+/// Returns true if a finding is located in a Service other than the workload's governing Service. Admission can find
+/// such a Service only by listing Services.
 pub(crate) fn is_in_unnamed_service(finding: &Finding, workload: &Workload) -> bool {
     let object = &finding.at.object;
     object.kind == "Service" && workload.governing.as_ref().is_none_or(|governing| governing.name != object.name)
 }
 
-/// Whether it takes a look at more objects to know what a workload runs, and so what it reads.
+/// Returns true if more look-ups are needed to know what a container runs, and therefore which objects the workload
+/// reads.
 fn hides_its_start(workload: &Workload, inventory: &dyn Inventory) -> bool {
     workload.containers.iter().any(|container| container.role == Role::Unknown)
         && workload.references.iter().any(|lookup| matches!(inventory.look(lookup), Seen::Unknown(_)))
 }
 
-/// The workload that a Pod was made from, as far as it is seen: its controller, the controller of that, and the Deployment
-/// whose template a Rollout runs.
+/// Returns the known chain of a Pod's owners: its controller, that controller's owner, and the Deployment whose
+/// template an Argo Rollout refers to.
 pub(crate) fn owners(request: &Request, inventory: &dyn Inventory) -> Vec<ObjectRef> {
     let namespace = &request.target.namespace;
     let Some(first) = find_owner(&request.object, namespace) else { return Vec::new() };
-    let behind = inventory.object(&first).found().and_then(|object| find_owner(object, namespace));
-    let referenced = behind.as_ref().and_then(|owner| referenced_deployment(inventory.object(owner).found()?));
-    std::iter::once(first).chain(behind).chain(referenced).collect()
+    let second = inventory.object(&first).found().and_then(|object| find_owner(object, namespace));
+    let referenced = second.as_ref().and_then(|owner| referenced_deployment(inventory.object(owner).found()?));
+    std::iter::once(first).chain(second).chain(referenced).collect()
 }
 
 fn find_owner(object: &Value, namespace: &str) -> Option<ObjectRef> {
     let mut owner = controller(object).filter(|owner| Kind::of(owner).is_some_and(|kind| kind.template.is_some()))?;
-    namespace.clone_into(&mut owner.namespace); // A Pod under review may not name its own yet.
+    namespace.clone_into(&mut owner.namespace); // A Pod under review may not have a namespace yet.
     Some(owner)
 }
 
@@ -154,7 +162,7 @@ mod tests {
     use crate::engine::verdict::Hook;
     use crate::kubernetes::Snapshot;
 
-    fn set(name: &str, spec: &Value, container: &Value) -> Arc<Value> {
+    fn stateful_set(name: &str, spec: &Value, container: &Value) -> Arc<Value> {
         let mut set = json!({
             "apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": name, "namespace": "shop"},
             "spec": {"serviceName": "other", "template": {"spec": {"containers": [{
@@ -169,23 +177,27 @@ mod tests {
     }
 
     #[test]
-    fn a_workload_is_related_by_whatever_names_the_config_map() {
+    fn workload_is_related_by_any_kind_of_config_map_reference() {
         let plain = json!({"volumes": [{"name": "conf", "configMap": {"name": "ours"}}]});
         let projected =
             json!({"volumes": [{"name": "conf", "projected": {"sources": [{"configMap": {"name": "ours"}}]}}]});
         let key = json!({"env": [{"name": "A", "valueFrom": {"configMapKeyRef": {"name": "ours", "key": "a"}}}]});
-        // What it reads is known once its script is seen.
+        // The ConfigMaps that this workload reads are unknown until its script is fetched.
         let scripts = json!({"name": "scripts", "configMap": {"name": "scripts"}});
         let scripted = json!({"volumes": [{"name": "conf", "configMap": {"name": "ours"}}, scripts]});
         let mounts = json!([{"name": "scripts", "mountPath": "/scripts"}, {"name": "conf", "mountPath": "/conf"}]);
         let sets = vec![
-            set("volume", &plain, &json!({})),
-            set("projected", &projected, &json!({})),
-            set("env-from", &json!({}), &json!({"envFrom": [{"configMapRef": {"name": "ours"}}]})),
-            set("key", &json!({}), &key),
-            set("scripted", &scripted, &json!({"command": ["sh", "/scripts/start.sh"], "volumeMounts": mounts})),
-            set("mentions", &json!({}), &json!({"env": [{"name": "A", "value": "ours"}]})),
-            set("ours", &json!({}), &json!({})),
+            stateful_set("volume", &plain, &json!({})),
+            stateful_set("projected", &projected, &json!({})),
+            stateful_set("env-from", &json!({}), &json!({"envFrom": [{"configMapRef": {"name": "ours"}}]})),
+            stateful_set("key", &json!({}), &key),
+            stateful_set(
+                "scripted",
+                &scripted,
+                &json!({"command": ["sh", "/scripts/start.sh"], "volumeMounts": mounts}),
+            ),
+            stateful_set("mentions", &json!({}), &json!({"env": [{"name": "A", "value": "ours"}]})),
+            stateful_set("ours", &json!({}), &json!({})),
         ];
         let mut snapshot = Snapshot::new();
         snapshot.insert_workloads("shop", &Seen::Found(sets));

@@ -1,4 +1,5 @@
-//! One request with all that it touches, each read once: what has to be looked up, and the verdict.
+//! Reads an admission request and the objects that it affects into a [`Review`], from which the look-ups and the
+//! verdict are derived.
 
 use std::sync::Arc;
 
@@ -25,56 +26,57 @@ use crate::policy::{Policies, Policy, Target, WriteTo};
 use crate::rules::{Lifecycle, ruleset};
 use crate::workload::{Reading, Surroundings, Workload};
 
-/// One request with all that it touches, as far as an inventory holds it.
+/// An admission request with the objects that it affects, as far as the inventory contains them.
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct Review<'a> {
     pub(crate) hook: Hook,
     pub(crate) request: &'a Request,
     pub(crate) surroundings: Surroundings<'a>,
     pub(crate) kind: RequestKind,
-    /// Who made the object under review from another one.
+    /// The controller or operator that created the object under review from another object.
     pub(crate) maker: Option<Maker>,
     /// The operator whose resource is under review.
     pub(crate) operator: Option<&'static dyn Operator>,
-    /// The components of the object under review; none if it runs no Redis.
+    /// The components of the received object; empty if the object runs no Redis.
     pub(crate) new: Vec<Part>,
-    /// Those of the object before. A patch of a Pod template depends on them only at a rollout.
+    /// The components of the prior object. The mutation of a plain workload reads them only for a rollout.
     pub(crate) old: Vec<Part>,
-    /// The workloads that a ConfigMap, Service or claim belongs to.
+    /// The Redis workloads that use the ConfigMap, Service or claim under review.
     pub(crate) related: Vec<RelatedWorkload>,
-    /// Whether more may belong to it, which could not be listed or were too many.
+    /// True if `related` may be incomplete, because the workloads could not be listed or were too many to read.
     pub(crate) has_unread: bool,
-    /// The controllers of a Pod, the nearest first.
+    /// The chain of a Pod's owners, starting with the direct owner.
     pub(crate) owners: Vec<ObjectRef>,
-    /// What was there before.
+    /// The state of the workload before this request.
     pub(crate) past: Past,
     pub(crate) marks: RequestMarks,
-    /// The mark of the object in `past`. After a create over running Pods, that object is not one of the request's.
+    /// The mark of `prior.object`. For a create over orphaned Pods, that object is rebuilt from their revision and is
+    /// not in the request.
     pub(crate) prior_mark: Option<Arc<ParsedMark>>,
     /// The time of the request; `None` if the door passes none.
     pub(crate) now: Option<Timestamp>,
-    /// For a mutation, what an update does to owned values.
+    /// For a mutation, the effect of the update on the owned values.
     pub(crate) update: Option<Update>,
-    /// The wishes of an update about the owned values.
+    /// The changes to owned values that the user intends with an update.
     pub(crate) intent: Intent,
-    /// For a create over old data, what ran on it.
+    /// For a create over existing data, the models of the deleted workloads that last ran on that data.
     pub(super) last_runs: Vec<LastRun>,
-    /// What has to be seen to know whether the objects are Redis workloads.
+    /// The look-ups that are needed to determine whether the received and prior objects run Redis.
     pub(super) undecided: Vec<Lookup>,
-    /// The look-ups that tell how many Sentinels other workloads add.
+    /// The look-ups that are needed to count the Sentinels of other workloads.
     pub(super) sentinel_lookups: Vec<Lookup>,
-    /// Whether it is a dry run of an apply, which may change other objects too.
+    /// True for the dry run of an apply, which may change other objects too.
     pub(crate) is_dry_run: bool,
-    /// True if a person edits this one object, so that no other object of a release follows it.
+    /// True if a person edits only this object with kubectl, so that no update of a related object follows.
     pub(crate) is_lone_edit: bool,
-    /// The rules that a validation runs. A simulation needs fewer than a user does.
+    /// The rules that a validation runs. A simulation needs fewer rules than a real request.
     pub(crate) scope: Scope<'a>,
-    /// Whether nothing that could be seen changes the verdict: it passes.
+    /// True if the request is allowed unchanged, regardless of any look-up.
     pub(crate) passes: bool,
 }
 
 impl<'a> Review<'a> {
-    /// Reads all that the request touches, as far as the surroundings hold it.
+    /// Reads the request and the objects that it affects, as far as `surroundings` contains them.
     pub(crate) fn read(
         hook: Hook,
         request: &'a Request,
@@ -92,14 +94,14 @@ impl<'a> Review<'a> {
             PriorSource::InventoryWithLifecycle(lifecycle) => {
                 Self { past: Past { lifecycle, ..review.past }, ..review }
             }
-            PriorSource::Simulated(past) => {
+            PriorSource::Simulated(prior) => {
                 let is_unseen = has_orphan(&review.new, surroundings.inventory);
-                Self { past: Past { is_unseen, ..past }, ..review }
+                Self { past: Past { is_unseen, ..prior }, ..review }
             }
         }
     }
 
-    /// Reads the models of the object under review, or of the workloads that it belongs to.
+    /// Reads the models of the object under review, or of the workloads that use the object.
     fn read_models(&mut self, model: Option<Arc<Workload>>, candidates: Option<&[Arc<Value>]>, is_new: bool) {
         let Self { request, surroundings, .. } = *self;
         if self.operator.is_some() {
@@ -117,7 +119,7 @@ impl<'a> Review<'a> {
         self.read_last_runs();
     }
 
-    /// What can be decided before any model is read.
+    /// Builds a review with the fields that don't depend on any model.
     fn begin(
         hook: Hook,
         request: &'a Request,
@@ -129,17 +131,17 @@ impl<'a> Review<'a> {
         let operator = operator_of(&request.target);
         let marks = cached.marks.unwrap_or_else(|| RequestMarks::read(request));
         let intent = cached.intent.unwrap_or_else(|| Intent::read(request, &marks, None));
-        let past = match operator {
+        let prior = match operator {
             _ if matches!(options.prior, PriorSource::NewWorkload) => Past::nothing(),
-            Some(_) if request.operation == Operation::Create => Past::nothing(), // Its components tell.
+            Some(_) if request.operation == Operation::Create => Past::nothing(), // Set with the components.
             _ => Past::read(request, surroundings.inventory, options.now),
         };
-        let prior_mark = match (&past.object, request.operation) {
+        let prior_mark = match (&prior.object, request.operation) {
             (None, _) => None,
             (Some(_), Operation::Update) => marks.stored.clone(),
             (Some(object), _) => Some(Arc::new(ParsedMark::read(object))),
         };
-        let update = match (cached.update, past.object.as_ref().zip(prior_mark.as_ref())) {
+        let update = match (cached.update, prior.object.as_ref().zip(prior_mark.as_ref())) {
             (None, Some((old, mark)))
                 if hook == Hook::Mutate && kind == RequestKind::Workload && operator.is_none() =>
             {
@@ -148,7 +150,7 @@ impl<'a> Review<'a> {
             (known, _) => known,
         };
         // Most updates change neither the Pod template nor any owned value.
-        let is_kept = matches!(&update, Some(Update::Unchanged(kept)) if json::equal(kept, &request.object));
+        let is_unchanged = matches!(&update, Some(Update::Unchanged(kept)) if json::equal(kept, &request.object));
         Self {
             hook,
             request,
@@ -161,7 +163,7 @@ impl<'a> Review<'a> {
             related: Vec::new(),
             has_unread: kind.is_judged_by_workloads(),
             owners: Vec::new(),
-            past,
+            past: prior,
             marks,
             prior_mark,
             now: options.now,
@@ -173,7 +175,7 @@ impl<'a> Review<'a> {
             is_dry_run: options.is_dry_run,
             is_lone_edit: options.is_lone_edit,
             scope: options.scope,
-            passes: is_kept || is_part_of_deletion(request) || (operator.is_some() && is_bookkeeping(request)),
+            passes: is_unchanged || is_part_of_deletion(request) || (operator.is_some() && is_bookkeeping(request)),
         }
     }
 
@@ -182,17 +184,18 @@ impl<'a> Review<'a> {
         self.scope != Scope::All
     }
 
-    /// Returns true if the answer is the short one.
+    /// Returns true if the policy's ruleset selects the brief style of warnings and denials.
     pub(crate) fn answers_briefly(&self, policies: &Policies) -> bool {
         ruleset::answers_briefly(self.answering_policy(policies).ruleset)
     }
 
-    /// Returns the policy whose ruleset decides the form of the answer.
+    /// Returns the policy whose ruleset selects the style of the messages: the workload's policy, or else the
+    /// namespace's.
     pub(crate) fn answering_policy<'p>(&self, policies: &'p Policies) -> &'p Policy {
         self.policy(policies).unwrap_or_else(|| policies.of(&Target::namespace(&self.request.target.namespace)))
     }
 
-    /// Whether something has to be seen before it is known what the objects run.
+    /// Returns true if more look-ups are needed to determine whether the objects run Redis.
     pub(crate) fn is_undecided(&self) -> bool {
         !self.undecided.is_empty()
     }
@@ -202,12 +205,14 @@ impl<'a> Review<'a> {
         self.marks.received(self.request)
     }
 
-    /// Returns the prior object with its mark: the stored one, or for a create the one whose Pods still run.
+    /// Returns the prior object with its mark: the stored object, or for a create the deleted workload whose Pods still
+    /// run.
     pub(crate) fn stored(&self) -> Option<MarkedObject<'_>> {
         Some(self.prior_mark.as_ref()?.on(self.past.object.as_ref()?))
     }
 
-    /// Whether the mark of the stored object names any value. A new resource of an operator may bring its own.
+    /// Returns true if the stored object's mark lists any value. For a new custom resource, the received mark counts
+    /// instead.
     pub(crate) fn has_owned_values(&self) -> bool {
         match self.operator {
             Some(_) => !Marked::from_parsed(self.stored().unwrap_or(self.received())).owned.is_empty(),
@@ -224,24 +229,26 @@ impl<'a> Review<'a> {
         Some(self.new.first()?.policy(policies, &self.request.object))
     }
 
-    /// Returns true if the policy wants the fixes of the object in a plan. Bare Pods and operators' resources have none.
+    /// Returns true if the policy stores this object's fixes in a plan. Bare Pods and custom resources never have a
+    /// plan.
     pub(crate) fn writes_to_pods(&self, policies: &Policies) -> bool {
         self.operator.is_none()
             && self.request.target.kind != "Pod"
             && self.policy(policies).is_some_and(|policy| policy.write_to == WriteTo::Pods)
     }
 
-    /// Returns the object before and its model, if it has a Pod template: only there a mark records rollouts.
+    /// Returns the prior object and its model; `None` unless it is a plain workload, because only a plain workload's
+    /// mark records rollouts.
     pub(crate) fn old_template(&self) -> Option<(MarkedObject<'_>, &Workload)> {
         let old = self.old.first().filter(|old| old.expanded.is_none())?;
         Some((self.stored()?, &old.model))
     }
 
-    /// Returns the assessor of the object under review.
+    /// Returns the [`Assessor`] that evaluates the findings of the object under review.
     pub(crate) fn assessor<'p>(&self, policies: &'p Policies) -> Assessor<'p, '_> {
         let is_applied = self.kind == RequestKind::Workload;
         Assessor {
-            // The policy of a workload also judges its earlier states, whatever their labels were.
+            // The workload's current policy also applies to its prior states, even if their labels were different.
             policy: if self.operator.is_none() { self.policy(policies) } else { None },
             scope: self.scope,
             lifecycle: self.past.lifecycle,
@@ -262,17 +269,19 @@ impl<'a> Review<'a> {
         }
     }
 
-    /// Returns true if the user lowers an owned request to get a Pod onto a node.
+    /// Returns true if the user lowers an owned memory request while a Pod may be waiting for a node.
     pub(crate) fn obeys_request(&self) -> bool {
         let inventory = self.surroundings.inventory;
         self.intent.lowers_request
             && match self.operator {
-                Some(_) => self.new.iter().any(|part| has_pending_pod(&request_for(part, self.request), inventory)),
+                Some(_) => {
+                    self.new.iter().any(|component| has_pending_pod(&request_for(component, self.request), inventory))
+                }
                 None => has_pending_pod(self.request, inventory),
             }
     }
 
-    /// Returns true for a create over old data, of which no earlier object is known.
+    /// Returns true for a create over existing data when the deleted workload's object is unknown.
     pub(super) fn is_created_again(&self) -> bool {
         let Past { object, lifecycle, .. } = &self.past;
         self.request.operation == Operation::Create && object.is_none() && *lifecycle == Lifecycle::MayHoldData
@@ -282,10 +291,10 @@ impl<'a> Review<'a> {
         if !self.is_created_again() {
             return;
         }
-        for part in &self.new {
-            let ran = find_last_run(&request_for(part, self.request), self.surroundings.inventory);
-            let model = ran.and_then(|ran| self.surroundings.read_workload(&ran));
-            self.last_runs.extend(model.map(|model| LastRun { part: part.name().to_owned(), model }));
+        for component in &self.new {
+            let last_run = find_last_run(&request_for(component, self.request), self.surroundings.inventory);
+            let model = last_run.and_then(|last_run| self.surroundings.read_workload(&last_run));
+            self.last_runs.extend(model.map(|model| LastRun { part: component.name().to_owned(), model }));
         }
         if !self.last_runs.is_empty() {
             self.past.recovery.get_or_insert_with(|| "it ran before".to_owned());
@@ -332,12 +341,13 @@ impl<'a> Review<'a> {
         }
     }
 
-    /// Reads the other workloads of the namespace, but only for Sentinels that are too few by themselves.
+    /// Adds the Sentinels of the namespace's other workloads to the models, but only if this workload has too few of
+    /// its own.
     fn count_other_sentinels(&mut self) {
         let Some(new) = self.new.first().filter(|new| new.model.needs_more_sentinels()) else { return };
         let others = OtherWorkloads::read(&new.model.object, self.surroundings);
-        for part in self.new.iter_mut().chain(&mut self.old) {
-            others.add_sentinels_to(&mut part.model);
+        for component in self.new.iter_mut().chain(&mut self.old) {
+            others.add_sentinels_to(&mut component.model);
         }
         self.sentinel_lookups = others.unseen;
     }
@@ -355,10 +365,11 @@ fn is_bookkeeping(request: &Request) -> bool {
             && ["/spec", "/metadata/annotations", "/metadata/labels"].into_iter().all(is_same))
 }
 
-/// Whether an UPDATE has to pass whatever it holds: denying the removal of a finalizer would hang the deletion.
+/// Returns true for an update of an object that is being deleted. Such an update is always allowed, because denying the
+/// removal of a finalizer would block the deletion.
 fn is_part_of_deletion(request: &Request) -> bool {
     request.operation == Operation::Update
-        && request.old.iter().chain([&request.object]).any(|one| is_being_deleted(one))
+        && request.old.iter().chain([&request.object]).any(|object| is_being_deleted(object))
 }
 
 #[cfg(test)]
@@ -370,7 +381,7 @@ mod tests {
     use crate::kubernetes::Snapshot;
     use crate::rules;
 
-    fn set() -> Value {
+    fn stateful_set() -> Value {
         json!({
             "apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "a", "namespace": "shop"},
             "spec": {"replicas": 3, "serviceName": "other", "selector": {"matchLabels": {"app": "a"}}, "template": {"spec": {
@@ -385,8 +396,8 @@ mod tests {
     }
 
     #[test]
-    fn the_stored_object_is_understood_as_if_it_were_read() {
-        let new = set();
+    fn model_of_stored_object_equals_a_fresh_read() {
+        let new = stateful_set();
         let mut other = new.clone();
         other["spec"]["template"]["spec"]["containers"][0]["resources"] = json!({"limits": {"memory": "2Gi"}});
         other["metadata"]["resourceVersion"] = json!("7");
@@ -397,30 +408,30 @@ mod tests {
             let read = Workload::read(&old, &Snapshot::new()).unwrap().to_json();
             let snapshot = Snapshot::new();
             let model = review(Hook::Validate, &request, &snapshot).old;
-            assert_eq!(model.first().map(|part| part.model.to_json()), Some(read));
+            assert_eq!(model.first().map(|component| component.model.to_json()), Some(read));
             let is_rolled_out = new["spec"]["template"] != old["spec"]["template"];
             assert_eq!(review(Hook::Mutate, &request, &snapshot).old.len(), usize::from(is_rolled_out));
         }
     }
 
-    /// The kinds of what is looked up for a new set, sorted.
-    fn asked(hook: Hook, policy: &str, object: &Value, old: Option<&Value>) -> Vec<String> {
+    /// Returns the sorted kinds that `hook` looks up in the first round for `object`.
+    fn lookup_kinds(hook: Hook, policy: &str, object: &Value, old: Option<&Value>) -> Vec<String> {
         let spec =
             format!("apiVersion: plimsoll.dev/v1alpha1\nkind: RedisPolicy\nmetadata: {{name: mine}}\nspec: {policy}\n");
         let policies = Policies::parse(&[("mine.yaml".to_owned(), spec)]).unwrap();
         let request = request(object, old);
-        let mut asked: Vec<String> = review(hook, &request, &Snapshot::new())
+        let mut kinds: Vec<String> = review(hook, &request, &Snapshot::new())
             .missing(&policies)
             .iter()
             .map(|lookup| lookup.kind().unwrap().name.to_owned())
             .collect();
-        asked.sort_unstable();
-        asked.dedup();
-        asked
+        kinds.sort_unstable();
+        kinds.dedup();
+        kinds
     }
 
-    /// The spec of a policy in which this rule alone is on.
-    fn only(rule: &str, action: &str, mode: &str) -> String {
+    /// Returns the spec of a policy that enables only `rule`.
+    fn policy_with_only_rule(rule: &str, action: &str, mode: &str) -> String {
         let others = rules::entries().map(|entry| entry.info.id).filter(|id| *id != rule);
         let off: String = others.map(|id| format!("{id}: off, ")).collect();
         format!("{{mode: {mode}, rules: {{{off}{rule}: {action}}}}}")
@@ -428,38 +439,48 @@ mod tests {
 
     #[test]
     fn a_mutation_looks_up_what_its_fixes_depend_on() {
-        let new = set();
-        let mut changed = set();
+        let new = stateful_set();
+        let mut changed = stateful_set();
         changed["spec"]["template"]["spec"]["containers"][0]["image"] = json!("redis:8");
-        let on_create = only("maxmemory-missing", "mutate", "enforce");
-        assert_eq!(asked(Hook::Mutate, &on_create, &new, None), ["ConfigMap", "PersistentVolumeClaim", "Pod"]);
-        assert_eq!(asked(Hook::Mutate, &on_create, &changed, Some(&new)), ["ConfigMap"]);
-        assert_eq!(asked(Hook::Mutate, &on_create, &new, Some(&new)), [""; 0], "nothing is put back");
-        let always = only("probe-timeout-short", "mutate", "enforce");
-        assert_eq!(asked(Hook::Mutate, &always, &new, None), ["ConfigMap", "Pod"], "old data is no matter");
-        assert_eq!(asked(Hook::Mutate, "{mode: warn}", &new, None), ["Pod", "Service"], "it may run with owned values");
+        let on_create = policy_with_only_rule("maxmemory-missing", "mutate", "enforce");
+        assert_eq!(lookup_kinds(Hook::Mutate, &on_create, &new, None), ["ConfigMap", "PersistentVolumeClaim", "Pod"]);
+        assert_eq!(lookup_kinds(Hook::Mutate, &on_create, &changed, Some(&new)), ["ConfigMap"]);
+        assert_eq!(lookup_kinds(Hook::Mutate, &on_create, &new, Some(&new)), [""; 0], "nothing is put back");
+        let always = policy_with_only_rule("probe-timeout-short", "mutate", "enforce");
+        assert_eq!(lookup_kinds(Hook::Mutate, &always, &new, None), ["ConfigMap", "Pod"], "old data is no matter");
+        assert_eq!(
+            lookup_kinds(Hook::Mutate, "{mode: warn}", &new, None),
+            ["Pod", "Service"],
+            "it may run with owned values"
+        );
     }
 
     #[test]
     fn a_validation_looks_up_what_its_findings_depend_on() {
-        let asked = |rule, action, mode| asked(Hook::Validate, &only(rule, action, mode), &set(), None);
-        assert_eq!(asked("governing-service-missing", "deny", "enforce"), ["ConfigMap", "Pod", "Service"]);
-        assert_eq!(asked("governing-service-missing", "deny", "warn"), ["ConfigMap", "Service"], "nothing is denied");
-        assert_eq!(asked("volume-too-small", "warn", "enforce"), ["ConfigMap", "PersistentVolumeClaim"]);
-        assert_eq!(asked("maxmemory-above-ratio", "warn", "enforce"), ["ConfigMap"]);
+        let lookup_kinds = |rule, action, mode| {
+            lookup_kinds(Hook::Validate, &policy_with_only_rule(rule, action, mode), &stateful_set(), None)
+        };
+        assert_eq!(lookup_kinds("governing-service-missing", "deny", "enforce"), ["ConfigMap", "Pod", "Service"]);
+        assert_eq!(
+            lookup_kinds("governing-service-missing", "deny", "warn"),
+            ["ConfigMap", "Service"],
+            "nothing is denied"
+        );
+        assert_eq!(lookup_kinds("volume-too-small", "warn", "enforce"), ["ConfigMap", "PersistentVolumeClaim"]);
+        assert_eq!(lookup_kinds("maxmemory-above-ratio", "warn", "enforce"), ["ConfigMap"]);
     }
 
     #[test]
-    fn a_neighbour_is_looked_around_only_where_it_may_be_patched_or_judged() {
+    fn workloads_are_listed_only_if_a_config_map_or_claim_may_be_patched_or_judged() {
         let config_map =
             json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a", "namespace": "shop"}});
         let workloads = ["CloneSet", "DaemonSet", "Deployment", "DeploymentConfig", "Rollout", "StatefulSet"];
-        assert_eq!(asked(Hook::Mutate, "{}", &config_map, None), [""; 0]);
-        assert_eq!(asked(Hook::Mutate, "{delivery: configmap}", &config_map, None), workloads);
-        assert_eq!(asked(Hook::Validate, "{}", &config_map, None), workloads);
+        assert_eq!(lookup_kinds(Hook::Mutate, "{}", &config_map, None), [""; 0]);
+        assert_eq!(lookup_kinds(Hook::Mutate, "{delivery: configmap}", &config_map, None), workloads);
+        assert_eq!(lookup_kinds(Hook::Validate, "{}", &config_map, None), workloads);
         let mut claim = config_map.clone();
         claim["kind"] = json!("PersistentVolumeClaim");
-        assert_eq!(asked(Hook::Mutate, "{}", &claim, None), [""; 0]);
-        assert_eq!(asked(Hook::Validate, "{}", &claim, None), workloads);
+        assert_eq!(lookup_kinds(Hook::Mutate, "{}", &claim, None), [""; 0]);
+        assert_eq!(lookup_kinds(Hook::Validate, "{}", &claim, None), workloads);
     }
 }

@@ -1,7 +1,7 @@
-//! The program that sends an update, and the part of the object that its user wrote.
+//! Identifies the client that sends an update, and the fields of the object that the user wrote.
 //!
-//! A request holds the user's values and Plimsoll's alike. Only kubectl's last applied configuration and the API server's
-//! `managedFields` tell them apart.
+//! A request contains both the user's values and Plimsoll's. Only kubectl's last applied configuration and the API
+//! server's `managedFields` distinguish them.
 
 use serde_json::{Map, Value, json};
 
@@ -20,20 +20,22 @@ pub(crate) struct Sender {
     pub(crate) manager: String,
     /// True for a server-side apply.
     pub(crate) is_apply: bool,
-    /// Its `fieldsV1` in the received object.
+    /// The field manager's `fieldsV1` in the `managedFields` of the received object.
     pub(crate) fields: Value,
 }
 
 impl Sender {
-    /// The memory of the tree of `fields` or of a manifest. A review's budget counts them as mere texts.
+    /// The maximum memory of `fields` or of a manifest once parsed. A review's memory budget counts only their unparsed
+    /// text.
     pub(crate) const MAX_TREE_BYTES: usize = 512 << 10;
 
-    /// Returns true if the stored object, as text, may have owned values.
+    /// Returns true if the JSON text of the stored object may have a mark. Without a mark, the sender is irrelevant.
     pub(crate) fn matters_to(stored: &str) -> bool {
         stored.contains(MARK_ANNOTATION)
     }
 
-    /// Returns true for `kubectl edit` and `kubectl patch`. An apply, a create or a replace may be part of a whole release.
+    /// Returns true for `kubectl edit` and `kubectl patch`. An apply, a create or a replace may be one step of a
+    /// release that changes other objects too.
     pub(crate) fn edits_one_object(&self) -> bool {
         matches!(self.manager.as_str(), "kubectl-edit" | "kubectl-patch")
     }
@@ -43,11 +45,11 @@ impl Sender {
         EDITORS.contains(&self.manager.as_str()) && mark_text(&request.object).is_some()
     }
 
-    /// Returns the part of a Pod template's workload that comes from the sender's manifest.
+    /// Returns the fields of a plain workload that come from the sender's manifest; `None` if they can't be determined.
     ///
-    /// When the API server asks a second time, Plimsoll's own patch is in the sender's fields. So this holds only for a
-    /// rollout whose mark is still the stored one. An update that only lacks owned values is none: another webhook may
-    /// have just replaced one of them.
+    /// On reinvocation, the sender's managed fields include Plimsoll's own patch. The fields are therefore used only
+    /// for a rollout whose mark still equals the stored mark. An update that only lacks owned values doesn't count as a
+    /// rollout, because another webhook may have just replaced an owned value.
     pub(crate) fn manifest(&self, stored: MarkedObject, received: MarkedObject, opts_out: bool) -> Option<Value> {
         let object = received.object;
         if same_template(stored.object, object) {
@@ -72,7 +74,8 @@ impl Sender {
     }
 }
 
-/// Returns the manifest of the last `kubectl apply`. One with a mark is a copy of a stored object, as `kubectl edit` leaves.
+/// Returns the manifest of the last `kubectl apply`. A manifest with a mark is ignored, because it is a copy of a
+/// stored object, such as `kubectl edit` leaves behind.
 pub(crate) fn read_last_applied(object: &Value) -> Option<Value> {
     let text = field(object, "/metadata/annotations", LAST_APPLIED)?;
     if tree_bytes(text) > Sender::MAX_TREE_BYTES {
@@ -81,20 +84,22 @@ pub(crate) fn read_last_applied(object: &Value) -> Option<Value> {
     parse_object(text).ok().filter(|manifest| mark_text(manifest).is_none())
 }
 
-/// Copies the parts of a value that a `fieldsV1` tree names.
+/// Returns a copy of `value` with only the fields that the `fieldsV1` tree `fields` lists.
 fn select(value: &Value, fields: &Value) -> Option<Value> {
     let fields = fields.as_object()?;
     match value {
         Value::Object(members) => {
             let mut selected = Map::new();
             for (key, member) in members {
-                if let Some(member) = fields.get(&format!("f:{key}")).and_then(|below| select(member, below)) {
+                if let Some(member) =
+                    fields.get(&format!("f:{key}")).and_then(|nested_fields| select(member, nested_fields))
+                {
                     selected.insert(key.clone(), member);
                 }
             }
             Some(Value::Object(selected))
         }
-        // Items with a name have an owner each. Any other list has one owner.
+        // In a list of named items, each item has its own field manager. Any other list is managed as a whole.
         Value::Array(items) if items.iter().any(|item| item.get("name").is_some()) => {
             let mut selected = Vec::new();
             for item in items {

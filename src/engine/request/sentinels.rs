@@ -1,4 +1,4 @@
-//! Counts the Sentinels that other workloads of the namespace add to those under review.
+//! Counts the Sentinels in the namespace's other workloads, which add to the Sentinels of the workload under review.
 
 use std::sync::Arc;
 
@@ -6,32 +6,32 @@ use super::related::workload_lookups;
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Seen, is_being_deleted};
 use crate::workload::{Peer, Reading, Surroundings, Workload, find_ties};
 
-/// Workloads of a namespace that are read for this. With more, the number of Sentinels is unknown.
+/// The maximum number of workloads that are read to count Sentinels. With more workloads, the count is unknown.
 const MAX_WORKLOADS: usize = 100;
 
 /// The other Redis workloads of a namespace.
 #[derive(Default)]
 pub(crate) struct OtherWorkloads {
     peers: Vec<Peer>,
-    /// The lists and ConfigMaps that were not seen.
+    /// The look-ups of workload lists and ConfigMaps whose results are unknown.
     pub(crate) unseen: Vec<Lookup>,
-    /// Whether all of them were read whole.
+    /// True if every other workload was read completely.
     is_complete: bool,
 }
 
 impl OtherWorkloads {
-    /// Reads the workloads of `own`'s namespace, without `own`.
-    pub(crate) fn read(own: &ObjectRef, surroundings: Surroundings) -> Self {
+    /// Reads all workloads in the namespace of `reviewed`, except `reviewed` itself.
+    pub(crate) fn read(reviewed: &ObjectRef, surroundings: Surroundings) -> Self {
         let mut others = Self { is_complete: true, ..Self::default() };
         let mut objects = Vec::new();
-        for lookup in workload_lookups(&own.namespace) {
+        for lookup in workload_lookups(&reviewed.namespace) {
             match surroundings.inventory.look(&lookup) {
-                Seen::Found(found) => objects.extend(found),
+                Seen::Found(listed) => objects.extend(listed),
                 Seen::Absent => {}
                 Seen::Unknown(_) => others.unseen.push(lookup),
             }
         }
-        objects.retain(|object| ObjectRef::of(object) != *own && !is_being_deleted(object));
+        objects.retain(|object| ObjectRef::of(object) != *reviewed && !is_being_deleted(object));
         if objects.len() > MAX_WORKLOADS {
             return Self::default();
         }
@@ -55,13 +55,14 @@ impl OtherWorkloads {
         }
     }
 
-    /// Adds their Sentinels to a workload's. Its topology, and so its policy, stays as the mutating webhook saw it.
+    /// Adds the other workloads' Sentinels to the counts in `workload`. The topology stays as the mutating webhook saw
+    /// it, so that both webhooks select the same policy.
     pub(crate) fn add_sentinels_to(&self, workload: &mut Arc<Workload>) {
-        let own = workload.peer();
-        let peers = [std::slice::from_ref(&own), self.peers.as_slice()].concat();
+        let own_peer = workload.peer();
+        let peers = [std::slice::from_ref(&own_peer), self.peers.as_slice()].concat();
         let mut ties = find_ties(&peers, |_, _, _| false, |_, _| true).into_iter().next().unwrap_or_default();
         if !self.is_complete {
-            own.doubt_short_counts(&mut ties);
+            own_peer.doubt_short_counts(&mut ties);
         }
         Arc::make_mut(workload).tie(&ties);
     }

@@ -1,8 +1,8 @@
-//! Claims that outlived their workload, or were made for it: they may hold data.
+//! Detects `PersistentVolumeClaims` that may already contain data when a workload is created.
 //!
-//! A claim counts that is bound and was made over ten minutes ago: a release that was installed a moment ago and is installed
-//! again holds nothing yet. One that was filled from elsewhere, or that chose its volume, counts at any age. Who may write claims may so keep fixes
-//! away from his own data set, and no more: nothing is denied the less.
+//! A claim counts if it is bound and over ten minutes old, because a release that is reinstalled right after its
+//! installation has no data yet. A claim that has a data source, or that selects its volume, counts at any age. A user
+//! who can write claims can thereby only keep fixes away from their own data, and can't avoid a denial.
 
 use std::collections::BTreeSet;
 
@@ -15,38 +15,40 @@ use crate::engine::verdict::Request;
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Seen, field, is_being_deleted, json, list, text};
 use crate::workload::{VolumeSource, Workload};
 
-/// Anything younger than this has not written much yet.
+/// A claim younger than this is assumed to contain little data.
 const YOUNG: SignedDuration = SignedDuration::from_mins(10);
 
-/// The labels by which Velero marks what it restored.
+/// The labels that Velero puts on restored objects.
 const RESTORE_LABELS: [&str; 2] = ["velero.io/restore-name", "velero.io/backup-name"];
 
-/// The annotation of a claim whose volume the binder chose.
+/// The annotation on a claim whose volume was chosen by Kubernetes' volume binder.
 const BOUND_BY_CONTROLLER: &str = "pv.kubernetes.io/bound-by-controller";
 /// The annotation of every claim that is bound.
 const BIND_COMPLETED: &str = "pv.kubernetes.io/bind-completed";
 /// The annotation by which the scheduler notes the node of a claim's first Pod.
 const SELECTED_NODE: &str = "volume.kubernetes.io/selected-node";
-/// The start of the name of a volume that was provisioned for a claim.
+/// The name prefix of a dynamically provisioned volume.
 const PROVISIONED_VOLUME: &str = "pvc-";
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
 /// The kinds of volume whose content Kubernetes writes itself.
 const CONFIGURATION: [&str; 4] = ["configMap", "secret", "projected", "downwardAPI"];
 
-/// The look-ups of the claims of a workload's first Pod.
+/// Returns the look-ups for the claims of a workload's first Pod.
 pub(super) fn claim_lookups(request: &Request) -> impl Iterator<Item = Lookup> {
     list_claims(&request.target, &request.object).into_iter().map(Lookup::Object)
 }
 
-/// Describes a claim that could not be read, and so may hold data.
+/// Returns a message about the first claim that could not be read, and so may contain data; `None` if there is no such
+/// claim.
 pub(super) fn describe_unread_claim(request: &Request, inventory: &dyn Inventory) -> Option<String> {
     let mut claims = list_claims(&request.target, &request.object).into_iter();
     let unseen = claims.find(|claim| matches!(inventory.object(claim), Seen::Unknown(_)))?;
     Some(format!("claim {} could not be read", unseen.name))
 }
 
-/// Describes a claim that can be seen and may hold data.
+/// Returns a message about a claim or claim template that may contain data; `None` if there is none. Unreadable claims
+/// are skipped.
 pub(crate) fn describe_old_claims(
     (target, object): (&ObjectRef, &Value),
     inventory: &dyn Inventory,
@@ -60,17 +62,19 @@ pub(crate) fn describe_old_claims(
             return Some("its claims choose existing volumes".to_owned());
         }
     }
-    // A synced Pod is created again after each drain, and has to get what it got when its claim was new.
+    // A Pod that is synced from another cluster is recreated after each node drain, and must get the same patch as when
+    // its claim was new.
     let is_synced = BroughtBack::of_object(object) == Some(BroughtBack::Synced);
     list_claims(target, object).iter().find_map(|claim| match inventory.object(claim) {
-        Seen::Found(found) if is_synced && !has_data_from_start(found) => None,
-        Seen::Found(found) => Some(format!("claim {} {}", claim.name, describe_data(found, now)?)),
+        Seen::Found(existing) if is_synced && !has_data_from_start(existing) => None,
+        Seen::Found(existing) => Some(format!("claim {} {}", claim.name, describe_data(existing, now)?)),
         Seen::Absent | Seen::Unknown(_) => None,
     })
 }
 
-/// Describes a claim that proves a recovery: a Pod has used it, or it was filled with earlier data. A volume that a new claim
-/// only selects proves nothing, since many first installations bring their own.
+/// Returns a message about a claim that proves that the workload ran before: a Pod has used the claim, or it was filled
+/// with existing data. A new claim that only selects a volume proves nothing, because many first installations provide
+/// their own volume.
 pub(crate) fn describe_used_claim(
     target: &ObjectRef,
     object: &Value,
@@ -80,13 +84,13 @@ pub(crate) fn describe_used_claim(
     if list_claim_templates(target, object).any(is_filled) {
         return Some("its claims have a dataSource".to_owned());
     }
-    let of_templates = name_template_claims(target, object);
+    let template_claim_names = name_template_claims(target, object);
     for name in list_claims(target, object) {
         let Some(claim) = inventory.object(&name).found() else { continue };
         if is_being_deleted(claim) {
             continue;
         }
-        if of_templates.contains(&name.name) || was_used(claim, now) {
+        if template_claim_names.contains(&name.name) || was_used(claim, now) {
             return Some(format!("it is created again over its claim {}", name.name));
         }
     }
@@ -105,16 +109,20 @@ fn is_restored(claim: &Value) -> bool {
 }
 
 fn list_claim_templates<'v>(target: &ObjectRef, object: &'v Value) -> impl Iterator<Item = &'v Value> {
-    let ephemeral = list_volumes(target, object).iter().filter_map(|it| json::at(it, "/ephemeral/volumeClaimTemplate"));
+    let ephemeral =
+        list_volumes(target, object).iter().filter_map(|volume| json::at(volume, "/ephemeral/volumeClaimTemplate"));
     list(object, "/spec/volumeClaimTemplates").iter().chain(ephemeral)
 }
 
-/// Describes a volume without a claim that outlives the Pod and holds a server's data directory. Nothing tells its age.
+/// Returns a message if a server's data directory is on a volume that outlives the Pod without a claim, such as a
+/// `hostPath`. The age of such a volume is unknown.
 pub(super) fn describe_inline_volume(object: &Value, workload: &Workload) -> Option<String> {
     for server in workload.servers() {
         let Some(volume) = server.storage.as_ref().and_then(|storage| storage.volume.value()) else { continue };
-        let mut written = list_volumes(&workload.object, object).iter().filter(|it| text(it, "/name") == volume.name);
-        let is_configuration = written.any(|it| CONFIGURATION.iter().any(|kind| it[kind].is_object()));
+        let mut pod_volumes =
+            list_volumes(&workload.object, object).iter().filter(|pod_volume| text(pod_volume, "/name") == volume.name);
+        let is_configuration =
+            pod_volumes.any(|pod_volume| CONFIGURATION.iter().any(|kind| pod_volume[kind].is_object()));
         if matches!(volume.source, VolumeSource::HostPath | VolumeSource::Other) && !is_configuration {
             return Some(format!("volume {} may hold data", volume.name));
         }
@@ -126,7 +134,7 @@ fn list_volumes<'v>(target: &ObjectRef, object: &'v Value) -> &'v [Value] {
     list(object, if target.kind == "Pod" { "/spec/volumes" } else { "/spec/template/spec/volumes" })
 }
 
-/// Names the claims that a set makes for its first Pod.
+/// Returns the names of the claims that a StatefulSet creates for its first Pod.
 fn name_template_claims(target: &ObjectRef, object: &Value) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     if !text(object, "/metadata/name").is_empty() {
@@ -138,7 +146,7 @@ fn name_template_claims(target: &ObjectRef, object: &Value) -> BTreeSet<String> 
     names
 }
 
-/// The claims of the first Pod: those that a set makes for it, and those that its volumes name.
+/// Lists the claims of the first Pod, from `volumeClaimTemplates` and from the Pod's volumes.
 fn list_claims(target: &ObjectRef, object: &Value) -> BTreeSet<ObjectRef> {
     let mut names = name_template_claims(target, object);
     for volume in list_volumes(target, object) {
@@ -148,7 +156,7 @@ fn list_claims(target: &ObjectRef, object: &Value) -> BTreeSet<ObjectRef> {
     names.iter().map(|name| ObjectRef::new("v1", "PersistentVolumeClaim", &target.namespace, name)).collect()
 }
 
-/// Why a claim may hold data; nothing where it holds none.
+/// Returns the reason why a claim may contain data; `None` if the claim counts as empty.
 fn describe_data(claim: &Value, now: Option<Timestamp>) -> Option<&'static str> {
     if !text(claim, "/metadata/deletionTimestamp").is_empty() {
         return None;
@@ -159,8 +167,8 @@ fn describe_data(claim: &Value, now: Option<Timestamp>) -> Option<&'static str> 
     if is_restored(claim) {
         return Some("was restored");
     }
-    let made: Option<Timestamp> = text(claim, "/metadata/creationTimestamp").parse().ok();
-    let is_young = now.zip(made).is_some_and(|(now, made)| now.duration_since(made) < YOUNG);
+    let created: Option<Timestamp> = text(claim, "/metadata/creationTimestamp").parse().ok();
+    let is_young = now.zip(created).is_some_and(|(now, created)| now.duration_since(created) < YOUNG);
     let is_bound = text(claim, "/status/phase") == "Bound";
     if is_bound && !is_young {
         return Some("is bound and over ten minutes old");
@@ -168,15 +176,17 @@ fn describe_data(claim: &Value, now: Option<Timestamp>) -> Option<&'static str> 
     chooses_volume(claim).then_some("chooses an existing volume")
 }
 
-/// Whether a synced claim is known to have had data when it was new. A syncer may have removed the binder's annotations.
+/// Returns true if a synced claim is known to have contained data when it was created. The sync tool may have removed
+/// the volume binder's annotations.
 fn has_data_from_start(claim: &Value) -> bool {
     let is_stripped =
         text(claim, "/status/phase") == "Bound" && field(claim, "/metadata/annotations", BIND_COMPLETED).is_none();
     is_filled(claim) || (chooses_volume(claim) && !is_stripped)
 }
 
-/// Whether a claim selects or names its volume. The binder writes the name into every other claim, and notes that; a claim
-/// that was exported and applied again has both.
+/// Returns true if the user gave the claim a selector or a `volumeName`. The volume binder sets `volumeName` on every
+/// other claim, and adds `BOUND_BY_CONTROLLER`. A claim that was exported and applied again has that annotation too, so
+/// its last applied configuration is checked.
 fn chooses_volume(claim: &Value) -> bool {
     let annotation = |key| field(claim, "/metadata/annotations", key);
     let is_applied = annotation(LAST_APPLIED)
@@ -191,7 +201,7 @@ fn chooses_volume(claim: &Value) -> bool {
         })
 }
 
-/// Whether a claim is filled from a snapshot or another claim when it is made.
+/// Returns true if a claim is populated from a snapshot or another claim when it is created.
 fn is_filled(claim: &Value) -> bool {
     ["/spec/dataSource", "/spec/dataSourceRef"].iter().any(|at| json::at(claim, at).is_some_and(Value::is_object))
 }

@@ -1,5 +1,5 @@
-//! The last Pods of a workload. After a deletion they show what its servers ran with; before an update, whether they
-//! found a node.
+//! Reads a workload's most recent Pods. After a deletion they show the configuration that the servers ran with. Before
+//! an update they show whether a Pod is still unscheduled.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use super::pods::{first_ordinal, has_replica_sets, pod_lookup, workload_of};
 use crate::engine::verdict::Request;
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Seen, controller, field, json, selects, text};
 
-/// Lists the look-ups of [`find_last_run`] that can be named so far.
+/// Lists the look-ups that [`find_last_pod_or_revision`] needs, as far as the results so far determine them.
 pub(crate) fn last_run_lookups(request: &Request, inventory: &dyn Inventory) -> Vec<Lookup> {
     match name_newest_pod(request, inventory) {
         Seen::Found(pod) => vec![Lookup::Object(pod)],
@@ -18,7 +18,8 @@ pub(crate) fn last_run_lookups(request: &Request, inventory: &dyn Inventory) -> 
     }
 }
 
-/// Returns a Pod of the deleted workload, even a terminating one, or else that workload as its newest revision shows it.
+/// Returns the newest Pod of the deleted workload, even if it is terminating, or else the workload as rebuilt from its
+/// newest revision.
 pub(crate) fn find_last_run(request: &Request, inventory: &dyn Inventory) -> Option<Arc<Value>> {
     if let Seen::Found(pod) = name_newest_pod(request, inventory) {
         return inventory.look(&Lookup::Object(pod)).found()?.first().cloned();
@@ -32,12 +33,12 @@ pub(crate) fn find_last_run(request: &Request, inventory: &dyn Inventory) -> Opt
     Some(workload_of(request, newest))
 }
 
-/// Lists the look-ups of [`has_pending_pod`] that can be named so far.
+/// Lists the look-ups that [`may_have_unscheduled_pod`] needs, as far as the results so far determine them.
 pub(crate) fn pending_lookups(request: &Request, inventory: &dyn Inventory) -> Vec<Lookup> {
     let mut lookups = Vec::from_iter(pod_lookup(request));
     lookups.extend(name_newest_pod(request, inventory).found().map(Lookup::Object));
     if request.target.kind == "StatefulSet" {
-        // A rollout begins with the last Pod, and is stuck at the one that it replaced last.
+        // A StatefulSet's rollout starts at the highest ordinal, and gets stuck at the most recently replaced Pod.
         let replicas = json::at(&request.object, "/spec/replicas").and_then(Value::as_u64).unwrap_or(1);
         let updated = request.old.as_deref().and_then(|old| json::at(old, "/status/updatedReplicas")?.as_u64());
         for from_end in [1, updated.unwrap_or(1).max(1)] {
@@ -52,7 +53,7 @@ pub(crate) fn pending_lookups(request: &Request, inventory: &dyn Inventory) -> V
     lookups
 }
 
-/// Returns true if a Pod waits for a node, or if that can't be seen.
+/// Returns true if a Pod of the workload has no node yet, or if the Pods can't be read.
 pub(crate) fn has_pending_pod(request: &Request, inventory: &dyn Inventory) -> bool {
     pending_lookups(request, inventory).iter().any(|lookup| match (lookup, inventory.look(lookup)) {
         (Lookup::Object(_), Seen::Found(pods)) => pods.iter().any(|pod| text(pod, "/spec/nodeName").is_empty()),
@@ -67,12 +68,12 @@ fn name_newest_pod(request: &Request, inventory: &dyn Inventory) -> Seen<ObjectR
         Seen::Absent => return Seen::Absent,
         Seen::Unknown(needs) => return Seen::Unknown(needs),
     };
-    let own = pods.iter().filter(|pod| {
+    let own_pods = pods.iter().filter(|pod| {
         let is_own =
             controller(pod).is_none_or(|owner| owner.name == request.target.name || owner.kind == "ReplicaSet");
         is_own && is_named_after(request, text(pod, "/metadata/name"))
     });
-    let newest = own.max_by_key(|pod| text(pod, "/metadata/creationTimestamp"));
+    let newest = own_pods.max_by_key(|pod| text(pod, "/metadata/creationTimestamp"));
     newest.map_or(Seen::Absent, |pod| Seen::Found(ObjectRef::of(pod)))
 }
 
@@ -86,7 +87,7 @@ fn revisions_lookup(request: &Request) -> Option<Lookup> {
     Some(Lookup::All(Kind::find("apps", kind)?, request.target.namespace.clone()))
 }
 
-/// Returns the number of a revision. A rollback gives an old one the highest.
+/// Returns the number of a revision. A rollback gives the old revision the highest number.
 fn read_number(revision: &Value) -> Option<u64> {
     let keys = ["deployment.kubernetes.io/revision", "rollout.argoproj.io/revision"];
     let annotated = keys.iter().find_map(|key| field(revision, "/metadata/annotations", key)?.parse().ok());

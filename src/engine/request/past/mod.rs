@@ -1,5 +1,5 @@
-//! What was there before a request: the stored object, or what is left of a workload that was deleted, its Pods or its
-//! claims. A CREATE is not always new data.
+//! Reads the state before a request: the stored object, or the Pods and claims that remain of a deleted workload. A
+//! CREATE doesn't always start with empty data.
 
 mod claims;
 mod last;
@@ -23,25 +23,29 @@ use crate::engine::verdict::{Operation, Request};
 use crate::kubernetes::{Inventory, Lookup, Seen, controller, is_being_deleted};
 use crate::rules::Lifecycle;
 
-/// What was there before a request.
+/// The state of a workload before a request.
 #[derive(Debug, Clone)]
 pub(crate) struct Past {
-    /// The object before it: the stored one, or on a CREATE the one whose Pods still run, as far as their revision tells.
+    /// The prior object: the stored object, or on a CREATE the deleted workload whose Pods still run, rebuilt from
+    /// their revision.
     pub(crate) object: Option<Arc<Value>>,
-    /// Whether `object` may be made up by whoever edits the namespace: then what it had excuses nothing.
+    /// True if any user with edit rights in the namespace could have forged `object`. Its findings then don't turn a
+    /// denial into a warning.
     pub(crate) is_forgeable: bool,
-    /// On a CREATE what is there already, in the words of messages: `Pod redis-0 runs`.
+    /// On a CREATE, a message about something that already exists and may have data, such as `Pod redis-0 runs`.
     pub(crate) leftover: Option<String>,
-    /// On a CREATE, the sign that the workload ran before, in the words of messages. A volume that only may hold data is none.
+    /// On a CREATE, a message with the evidence that the workload ran before. A volume that only might contain data is
+    /// no evidence.
     pub(crate) recovery: Option<String>,
-    /// Whether Pods may run of which it is unknown what they were made from: then nothing is denied that they may have had.
+    /// True if Pods with an unknown template may be running. No finding is denied then, because those Pods may already
+    /// have it.
     pub(crate) is_unseen: bool,
-    /// Whether a data set may be running.
+    /// Distinguishes a new workload from a workload that may already have data.
     pub(crate) lifecycle: Lifecycle,
 }
 
 impl Past {
-    /// That of a workload that is new.
+    /// Returns the prior state of a new workload.
     pub(crate) fn nothing() -> Self {
         Self {
             object: None,
@@ -53,7 +57,7 @@ impl Past {
         }
     }
 
-    /// Returns the past of a workload that is created again, for this reason.
+    /// Returns the prior state of a recreated workload. `reason` describes the evidence that it ran before.
     fn recovered(reason: String) -> Self {
         Self {
             leftover: Some(reason.clone()),
@@ -63,52 +67,56 @@ impl Past {
         }
     }
 
-    /// Reads what was there, as far as the inventory holds it. Without a time, every claim may be old.
+    /// Reads the prior state, as far as the inventory contains it. If `now` is `None`, every bound claim counts as old.
     pub(crate) fn read(request: &Request, inventory: &dyn Inventory, now: Option<Timestamp>) -> Self {
-        let past = Self::read_in_namespace(request, inventory, now);
-        let Some(how) = BroughtBack::of_request(request) else { return past };
-        let reason = Some(how.reason().to_owned());
-        match how {
+        let prior = Self::read_in_namespace(request, inventory, now);
+        let Some(origin) = BroughtBack::of_request(request) else { return prior };
+        let reason = Some(origin.reason().to_owned());
+        match origin {
             BroughtBack::Restored => {
-                Self { leftover: reason.clone(), recovery: reason, lifecycle: Lifecycle::MayHoldData, ..past }
+                Self { leftover: reason.clone(), recovery: reason, lifecycle: Lifecycle::MayHoldData, ..prior }
             }
-            BroughtBack::Synced => Self { leftover: past.leftover.or(reason), ..past },
+            BroughtBack::Synced => Self { leftover: prior.leftover.or(reason), ..prior },
         }
     }
 
-    /// Reads what is left of an earlier resource of an operator: its workloads, their Pods or their claims.
+    /// Reads the prior state of a new custom resource from the workloads, Pods or claims that remain of a deleted
+    /// resource.
     pub(crate) fn of_components(
         request: &Request,
-        parts: &[Part],
+        components: &[Part],
         inventory: &dyn Inventory,
         now: Option<Timestamp>,
     ) -> Self {
-        let is_unseen = has_orphan(parts, inventory);
+        let is_unseen = has_orphan(components, inventory);
         if is_restored_by_velero(request) {
             return Self { is_unseen, ..Self::recovered(BroughtBack::Restored.reason().to_owned()) };
         }
         let mut recovery = None;
-        for part in parts {
-            if find_orphan(part, inventory).is_some() {
+        for component in components {
+            if find_orphan(component, inventory).is_some() {
                 return Self {
                     is_unseen,
-                    ..Self::recovered(format!("{} {} runs", part.model.object.kind, part.name()))
+                    ..Self::recovered(format!("{} {} runs", component.model.object.kind, component.name()))
                 };
             }
-            let own = Self::read(&request_for(part, request), inventory, now);
-            recovery = recovery.or(own.recovery);
-            if own.leftover.is_some() {
-                let (is_unseen, lifecycle) = (is_unseen || own.is_unseen, Lifecycle::MayHoldData);
-                return Self { leftover: own.leftover, recovery, is_unseen, lifecycle, ..Self::nothing() };
+            let component_state = Self::read(&request_for(component, request), inventory, now);
+            recovery = recovery.or(component_state.recovery);
+            if component_state.leftover.is_some() {
+                let (is_unseen, lifecycle) = (is_unseen || component_state.is_unseen, Lifecycle::MayHoldData);
+                return Self { leftover: component_state.leftover, recovery, is_unseen, lifecycle, ..Self::nothing() };
             }
         }
         Self { recovery, ..Self::nothing() }
     }
 
-    /// Assumes old data behind a new workload if a server writes to a volume such as a `hostPath`. Only its model tells.
-    pub(crate) fn assume_data_on_volumes(&mut self, resource: &Value, parts: &[Part]) {
+    /// Assumes that a new workload has existing data if a server writes to a volume such as a `hostPath`. This is a
+    /// separate step because it needs the models.
+    pub(crate) fn assume_data_on_volumes(&mut self, resource: &Value, components: &[Part]) {
         if self.lifecycle == Lifecycle::Creating
-            && let Some(volume) = parts.iter().find_map(|it| describe_inline_volume(it.object(resource), &it.model))
+            && let Some(volume) = components
+                .iter()
+                .find_map(|component| describe_inline_volume(component.object(resource), &component.model))
         {
             (self.lifecycle, self.leftover) = (Lifecycle::MayHoldData, Some(volume));
         }
@@ -142,24 +150,28 @@ impl Past {
     }
 }
 
-/// Finds a workload that outlived its resource (`kubectl delete --cascade=orphan`). A new resource takes it over.
-pub(crate) fn find_orphan<'a>(part: &Part, inventory: &'a dyn Inventory) -> Option<&'a Value> {
-    part.component()?;
-    inventory.object(&part.model.object).found().filter(|child| controller(child).is_none() && !is_being_deleted(child))
+/// Finds the component's workload if it outlived its custom resource (`kubectl delete --cascade=orphan`). A new
+/// resource adopts that workload.
+pub(crate) fn find_orphan<'a>(component_model: &Part, inventory: &'a dyn Inventory) -> Option<&'a Value> {
+    component_model.component()?;
+    inventory
+        .object(&component_model.model.object)
+        .found()
+        .filter(|child| controller(child).is_none() && !is_being_deleted(child))
 }
 
-pub(crate) fn has_orphan(parts: &[Part], inventory: &dyn Inventory) -> bool {
-    parts.iter().any(|part| find_orphan(part, inventory).is_some())
+pub(crate) fn has_orphan(components: &[Part], inventory: &dyn Inventory) -> bool {
+    components.iter().any(|component| find_orphan(component, inventory).is_some())
 }
 
-/// Returns the request as if its user had sent a component.
-pub(crate) fn request_for<'a>(part: &Part, request: &'a Request) -> Cow<'a, Request> {
-    let Some(component) = part.component() else { return Cow::Borrowed(request) };
-    let (target, object) = (part.model.object.clone(), Arc::clone(&component.object));
+/// Returns the request as if the user had sent the component's workload instead of the custom resource.
+pub(crate) fn request_for<'a>(component_model: &Part, request: &'a Request) -> Cow<'a, Request> {
+    let Some(component) = component_model.component() else { return Cow::Borrowed(request) };
+    let (target, object) = (component_model.model.object.clone(), Arc::clone(&component.object));
     Cow::Owned(Request { target, object, old: None, ..request.clone() })
 }
 
-/// What has to be looked up next to know what is left of a workload that is created.
+/// Lists the next look-ups that are needed to find remaining Pods and claims when a workload is created.
 pub(crate) fn past_lookups(request: &Request, inventory: &dyn Inventory, needs: &LookupNeeds) -> Vec<Lookup> {
     let mut lookups = Vec::new();
     if request.operation == Operation::Create && needs.pods {
@@ -171,7 +183,7 @@ pub(crate) fn past_lookups(request: &Request, inventory: &dyn Inventory, needs: 
     lookups
 }
 
-/// Returns true once the claims were looked up. Until then every workload may be over old data.
+/// Returns true once all claims are looked up. Until then, any workload may have existing data.
 pub(crate) fn has_seen_claims(request: &Request, inventory: &dyn Inventory) -> bool {
     claim_lookups(request).all(|lookup| !matches!(inventory.look(&lookup), Seen::Unknown(_)))
 }
@@ -184,8 +196,8 @@ mod tests {
     use crate::engine::testing::request;
     use crate::kubernetes::Snapshot;
 
-    /// What is looked up at first for a workload that is created.
-    fn asked(object: &Value) -> Vec<String> {
+    /// Returns the first round of look-ups for a create of `object`, as text.
+    fn first_lookups(object: &Value) -> Vec<String> {
         let request = request(object, None);
         let lookups = pod_lookups(&request, &Snapshot::new()).into_iter().chain(claim_lookups(&request));
         let shown = |lookup| if let Lookup::Object(name) = &lookup { name.to_string() } else { lookup.needs() };
@@ -200,8 +212,8 @@ mod tests {
     }
 
     #[test]
-    fn of_a_set_the_first_pod_and_its_claims_are_asked_for_by_name() {
-        let set = |spec: Value| asked(&workload("StatefulSet", &spec));
+    fn stateful_sets_first_pod_and_claims_are_looked_up_by_name() {
+        let set = |spec: Value| first_lookups(&workload("StatefulSet", &spec));
         assert_eq!(set(json!({})), ["Pod shop/a-0"]);
         assert_eq!(set(json!({"replicas": 100})), ["Pod shop/a-0"]);
         let claimed = json!({"replicas": 2, "ordinals": {"start": 5}, "volumeClaimTemplates": [
@@ -217,14 +229,14 @@ mod tests {
             let volume = json!({"name": "data", "persistentVolumeClaim": {"claimName": "data"}});
             let spec = json!({"template": {"spec": {"volumes": [volume]}}});
             let expected = ["a list of pods in shop", "PersistentVolumeClaim shop/data"];
-            assert_eq!(asked(&workload(kind, &spec)), expected, "{kind}");
+            assert_eq!(first_lookups(&workload(kind, &spec)), expected, "{kind}");
         }
     }
 
     #[test]
-    fn whose_name_is_yet_to_be_made_has_nothing_behind_it() {
+    fn workload_with_generate_name_needs_no_lookups() {
         let mut set = workload("StatefulSet", &json!({"volumeClaimTemplates": [{"metadata": {"name": "data"}}]}));
         set["metadata"] = json!({"generateName": "a-", "namespace": "shop"});
-        assert_eq!(asked(&set), [""; 0]);
+        assert_eq!(first_lookups(&set), [""; 0]);
     }
 }

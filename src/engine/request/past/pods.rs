@@ -1,8 +1,10 @@
-//! Pods that run without their workload (`kubectl delete --cascade=orphan`, a restore), and what they were made from.
+//! Finds orphaned Pods, which run without their workload (after `kubectl delete --cascade=orphan` or a restore), and
+//! the template that they were created from.
 //!
-//! A workload of the same name adopts them. What it was tells its revision: the `ControllerRevision` that a Pod of a StatefulSet
-//! or DaemonSet names in a label, the ReplicaSet of a Deployment. Both have the workload's annotations, and so its mark. Who
-//! edits a namespace may write ReplicaSets, but no `ControllerRevisions` (both tried in tests/it/cluster/orphans.rs).
+//! A new workload with the same name adopts these Pods. The deleted workload is rebuilt from its revision: the
+//! `ControllerRevision` in the label of a StatefulSet's or DaemonSet's Pod, or a Deployment's ReplicaSet. Both have the
+//! workload's annotations, including the mark. The role `edit` can write ReplicaSets but not `ControllerRevisions`
+//! (both are tested in tests/it/cluster/orphans.rs).
 //!
 //! A StatefulSet's first Pod is looked up by name, `<set>-<ordinal>` (kubernetes.io, "StatefulSets", "Pod Identity"): a
 //! list by selector costs much more, see docs/performance.md. If that Pod is gone, other running Pods are not seen.
@@ -17,24 +19,24 @@ use crate::kubernetes::{
 };
 use crate::patch::{ownership, plan};
 
-/// The label by which a Pod names its revision, and a ReplicaSet its template.
+/// The label that identifies a Pod's `ControllerRevision`.
 const REVISION_LABEL: &str = "controller-revision-hash";
 const TEMPLATE_LABELS: [&str; 2] = ["pod-template-hash", "rollouts-pod-template-hash"];
 
-/// Revisions that are asked for. Pods of more run only in the middle of several rollouts.
+/// The maximum number of revisions to look up. Pods of more revisions run only while several rollouts overlap.
 const MAX_REVISIONS: usize = 4;
 
-/// What runs of a workload that is created.
+/// The orphaned Pods that a newly created workload would adopt.
 pub(super) enum Pods {
-    /// Nothing that stays.
+    /// No Pod remains.
     None,
-    /// A Pod, and the workload that it was made for, as far as its revision tells.
+    /// The name of a remaining Pod, and the deleted workload if it can be rebuilt from a revision.
     Running { name: String, workload: Option<Arc<Value>> },
-    /// It could not be seen.
+    /// The Pods or their revisions could not be read.
     Unseen,
 }
 
-/// The look-ups that tell what runs: of Pods, then of the revisions that they name.
+/// Lists the look-ups for orphaned Pods: first the Pods, then the revisions that the Pods refer to.
 pub(super) fn pod_lookups(request: &Request, inventory: &dyn Inventory) -> Vec<Lookup> {
     let Some(first) = pod_lookup(request) else { return Vec::new() };
     let revisions = match inventory.look(&first) {
@@ -62,7 +64,7 @@ pub(super) fn read_pods(request: &Request, inventory: &dyn Inventory) -> Pods {
             Seen::Unknown(_) => return Pods::Unseen,
         }
     }
-    // A Pod of a Deployment belongs to a ReplicaSet of its own, or to nobody whom this one adopts.
+    // A Deployment adopts Pods only through their ReplicaSet, and no adoptable ReplicaSet was found.
     if has_replica_sets(&request.target) { Pods::None } else { Pods::Running { name, workload: None } }
 }
 
@@ -71,11 +73,11 @@ pub(super) fn has_replica_sets(workload: &ObjectRef) -> bool {
     matches!(workload.kind.as_str(), "Deployment" | "Rollout")
 }
 
-/// The look-up of Pods that a workload may adopt; nothing for one that adopts none.
+/// Returns the look-up of the Pods that a workload may adopt; `None` if the workload can't adopt any.
 pub(super) fn pod_lookup(request: &Request) -> Option<Lookup> {
     let (target, object) = (&request.target, &request.object);
     if target.kind == "Pod" || text(object, "/metadata/name").is_empty() {
-        return None; // A name that is yet to be made belongs to nobody.
+        return None; // A bare Pod adopts nothing, and a name from `generateName` has no old Pods.
     }
     if target.kind == "StatefulSet" {
         let name = format!("{}-{}", target.name, first_ordinal(object));
@@ -90,12 +92,13 @@ pub(super) fn pod_lookup(request: &Request) -> Option<Lookup> {
     (!labels.is_empty()).then(|| Lookup::Pods(target.namespace.clone(), labels))
 }
 
-/// The ordinal of a set's first Pod.
+/// Returns the ordinal of a StatefulSet's first Pod.
 pub(super) fn first_ordinal(object: &Value) -> u64 {
     tree::at(object, "/spec/ordinals/start").and_then(Value::as_u64).unwrap_or(0)
 }
 
-/// The Pods that stay, the newest first: not those that are being deleted, or will be with the workload that they belong to.
+/// Returns the Pods that will keep running, newest first. Pods that are being deleted, or that will be deleted with
+/// their owner, are omitted.
 fn find_remaining_pods<'a>(request: &Request, pods: &'a [Arc<Value>]) -> Vec<&'a Value> {
     let mut staying: Vec<&Value> = pods.iter().map(|pod| &**pod).collect();
     staying.retain(|pod| {
@@ -110,7 +113,7 @@ fn find_remaining_pods<'a>(request: &Request, pods: &'a [Arc<Value>]) -> Vec<&'a
     staying
 }
 
-/// The revisions that these Pods were made from, each once.
+/// Lists the distinct revisions that `pods` were created from.
 fn list_revisions(request: &Request, pods: &[&Value]) -> Vec<ObjectRef> {
     let target = &request.target;
     let mut revisions = Vec::new();
@@ -125,7 +128,8 @@ fn list_revisions(request: &Request, pods: &[&Value]) -> Vec<ObjectRef> {
             }
             _ => ("ControllerRevision", label.map(|hash| format!("{}-{hash}", target.name))),
         };
-        // A label can hold anything: an invalid name means no revision, not an unseen one.
+        // A label can have any value. An invalid name means that there is no revision, not that the revision is
+        // unreadable.
         let Some(name) = name.filter(|name| is_subdomain(name)) else { continue };
         let revision = ObjectRef::new("apps/v1", kind, &target.namespace, &name);
         if !revisions.contains(&revision) && revisions.len() < MAX_REVISIONS {
@@ -135,14 +139,14 @@ fn list_revisions(request: &Request, pods: &[&Value]) -> Vec<ObjectRef> {
     revisions
 }
 
-/// Whether a workload that is created takes a revision over: it selects it, and nobody else has it.
+/// Returns true if the new workload would adopt `revision`: its selector matches, and the revision has no controller.
 fn is_adopted(request: &Request, revision: &Value) -> bool {
     let selector = tree::at(&request.object, "/spec/selector");
     let labels = tree::at(revision, "/metadata/labels").and_then(Value::as_object);
     controller(revision).is_none() && selects(selector, labels)
 }
 
-/// The workload as it was when this revision of it was made.
+/// Rebuilds the workload as it was when `revision` was created.
 pub(super) fn workload_of(request: &Request, revision: &Value) -> Arc<Value> {
     let template = tree::at(revision, "/data/spec/template").or_else(|| tree::at(revision, "/spec/template"));
     let mut template = template.cloned().unwrap_or_default();
@@ -160,7 +164,7 @@ pub(super) fn workload_of(request: &Request, revision: &Value) -> Arc<Value> {
     workload["metadata"] = json!({"name": name, "namespace": namespace, "annotations": annotations});
     workload["spec"]["template"] = template;
     if has_replica_sets(&request.target) {
-        ownership::forget_record(&mut workload); // It would excuse the next update.
+        ownership::forget_record(&mut workload); // A forged record could exempt the next update from a denial.
     }
     plan::unfolded(&Arc::new(workload))
 }
