@@ -1,6 +1,6 @@
-//! The limit that Plimsoll writes with a request, where a LimitRange's default gave it. An owned request never stands without
-//! its limit, since the API server would refuse the Pods under a lower default. And no rollout follows a default that fell:
-//! the data might not fit.
+//! Chooses the memory limit that Plimsoll writes along with a request when the limit came from a LimitRange's default.
+//! An owned request always gets an explicit limit, because the API server would reject the Pods under a lower default.
+//! A rollout also never follows a lowered default, because the data might not fit.
 
 use serde_json::Value;
 
@@ -11,19 +11,19 @@ use crate::policy::{Action, Policy};
 use crate::rules::{SettingGroup, settings_of};
 use crate::workload::Memory;
 
-/// The owned memory of a container whose new manifest has no limit.
+/// The owned memory limit and request of a container whose new manifest has no limit.
 pub(crate) struct OwnedMemory<'a> {
-    /// The entries that the stored object holds.
+    /// The mark's entry for the limit, if the stored object has that owned value.
     pub(crate) limit: Option<&'a Entry>,
     pub(crate) request: Option<&'a Entry>,
-    /// True if the stored container has a limit, whoever wrote it.
+    /// True if the stored container has a limit, set by the user or by Plimsoll.
     pub(crate) had_limit: bool,
-    /// True if the owned request stays, whatever the rules say.
+    /// True if the owned request is kept regardless of the rules' findings.
     pub(crate) keeps_request: bool,
 }
 
 impl OwnedMemory<'_> {
-    /// Returns the limit to write into a container of a workload before the rules run; `None` if they decide.
+    /// Returns the limit to write into `container` before the rules run; `None` to leave the limit to the rules.
     pub(crate) fn choose_limit(
         &self,
         workload: &Value,
@@ -33,20 +33,21 @@ impl OwnedMemory<'_> {
         let pod = container.parent()?.parent()?;
         let has_pod_memory = |path| pod.join(path).find(workload).is_some();
         if ["resources/requests/memory", "resources/limits/memory"].into_iter().any(has_pod_memory) {
-            return None; // The Pod's own memory bounds its containers.
+            return None; // Pod-level memory resources apply to the containers.
         }
         let default = Memory::of_defaults(limit_ranges_of(workload, inventory)).default_limit;
         let request = container.join("resources/requests/memory").find(workload).and_then(bytes);
-        let kept = self.ran_with(default).filter(|limit| {
+        let running_limit = self.ran_with(default).filter(|limit| {
             Some(*limit) > default
                 && (self.keeps_request || request <= Some(*limit))
                 && allows_memory(workload, container, *limit, inventory)
         });
-        let limit = kept.or(default.filter(|_| self.keeps_request))?;
+        let limit = running_limit.or(default.filter(|_| self.keeps_request))?;
         Some(Quantity::of_bytes(limit).to_string().into())
     }
 
-    /// Returns the limit that a default gave the running server. Releases before 0.7 wrote it only as the request.
+    /// Returns the limit that the running server got from a LimitRange's default. Plimsoll before 0.7 wrote that amount
+    /// only as the request.
     fn ran_with(&self, default: Option<u64>) -> Option<u64> {
         let entry = match self.limit {
             Some(limit) => Some(limit).filter(|limit| limit.is_default_limit()),
@@ -56,8 +57,10 @@ impl OwnedMemory<'_> {
     }
 }
 
-/// Returns true if a policy denies a low request, so that opting out removes neither the request nor its limit.
+/// Returns true if `policy` denies a memory request that is too low. Opting out then removes neither the owned request
+/// nor its limit.
 pub(crate) fn demands_request(policy: &Policy) -> bool {
-    let mut on_requests = policy.fixing().filter(|setting| settings_of(setting.info.id) == Some(SettingGroup::Request));
-    on_requests.any(|setting| setting.may_respond(|response| response.otherwise == Action::Deny))
+    let mut request_rules =
+        policy.fixing().filter(|setting| settings_of(setting.info.id) == Some(SettingGroup::Request));
+    request_rules.any(|setting| setting.may_respond(|response| response.otherwise == Action::Deny))
 }

@@ -1,4 +1,4 @@
-//! What has to be looked up to know whether a namespace has room: nothing where no answer depends on it.
+//! Lists the look-ups for the capacity checks. An object that can't affect the answer is never fetched.
 
 use serde_json::Value;
 
@@ -15,18 +15,20 @@ use crate::patch::{Key, Mark};
 use crate::policy::Policies;
 use crate::workload::Workload;
 
-/// What has to be looked up to know whether a namespace holds what a hook may raise.
+/// Lists the look-ups that are needed to check a raised memory request or limit against the namespace's quotas and
+/// LimitRanges.
 pub(crate) fn capacity_lookups(review: &Review, request: &Request, workload: &Workload) -> Vec<Lookup> {
-    let seen = review.surroundings.inventory;
-    // An amount that validation finds already raised is not new. A request that replaces the object has no mark.
+    let inventory = review.surroundings.inventory;
+    // Only the mutation reapplies owned requests and limits; the validation finds them already raised. The stored mark
+    // is checked too, because a request that replaces the object has no mark.
     let mut objects = review.marks.stored(review.request).into_iter().chain([review.received()]);
-    let may_return = review.hook == Hook::Mutate && objects.any(|object| has_amounts(&object.mark.owned));
-    if !may_return && !may_be_raised(workload) {
+    let may_reapply_owned = review.hook == Hook::Mutate && objects.any(|object| has_amounts(&object.mark.owned));
+    if !may_reapply_owned && !may_be_raised(workload) {
         return Vec::new();
     }
-    let mut lookups = namespace_lookups(&workload.object.namespace, seen);
+    let mut lookups = namespace_lookups(&workload.object.namespace, inventory);
     let has_quota = lookups.len() > 1;
-    let namespace = has_quota.then(|| Namespace::read(&workload.object, request.old.as_deref(), seen)).flatten();
+    let namespace = has_quota.then(|| Namespace::read(&workload.object, request.old.as_deref(), inventory)).flatten();
     let Some(namespace) = namespace else { return lookups };
     let classes = namespace.runtime_class_lookups(&request.object);
     if classes.is_empty() && is_refused_by_quotas(&namespace, &request.object, workload) {
@@ -36,24 +38,24 @@ pub(crate) fn capacity_lookups(review: &Review, request: &Request, workload: &Wo
     lookups
 }
 
-/// What has to be looked up to know whether a component's Pods can run with what a hook may raise.
-pub(crate) fn scheduling_lookups(policies: &Policies, review: &Review, part: &Part) -> Vec<Lookup> {
+/// Lists the look-ups that are needed to check that a component's Pods can be scheduled with raised memory.
+pub(crate) fn scheduling_lookups(policies: &Policies, review: &Review, component: &Part) -> Vec<Lookup> {
     let mut objects = review.stored().into_iter().chain([review.received()]);
-    let may_return = review.hook == Hook::Mutate && objects.any(|object| has_amounts(object.listed()));
-    if !may_return && !may_be_raised(&part.model) {
+    let may_reapply_owned = review.hook == Hook::Mutate && objects.any(|object| has_amounts(object.listed()));
+    if !may_reapply_owned && !may_be_raised(&component.model) {
         return Vec::new();
     }
-    review.assessor(policies).scheduling_lookups(review.resource(), part)
+    review.assessor(policies).scheduling_lookups(review.resource(), component)
 }
 
-/// What has to be looked up to know whether there is room for more or larger Pods; nothing where an update asks for none.
+/// Returns the look-up of the `ResourceQuotas` if an update may add or enlarge Pods; otherwise `None`.
 pub(crate) fn shortage_lookup(kind: RequestKind, request: &Request) -> Option<Lookup> {
     if !matches!(kind, RequestKind::Workload | RequestKind::Scale) || request.operation != Operation::Update {
         return None;
     }
     let old = request.old.as_deref()?;
-    let nothing = Snapshot::new();
-    let number = |object| Pods::read(object, &nothing).number;
+    let empty_inventory = Snapshot::new();
+    let number = |object| Pods::read(object, &empty_inventory).number;
     let may_grow = match operator_of(&request.target) {
         Some(_) => old.get("spec") != request.object.get("spec"),
         None => number(&request.object) > number(old) || !same_template(old, &request.object),
@@ -61,7 +63,8 @@ pub(crate) fn shortage_lookup(kind: RequestKind, request: &Request) -> Option<Lo
     may_grow.then(|| Lookup::All(&Kind::RESOURCE_QUOTA, request.target.namespace.clone()))
 }
 
-/// Whether any memory of a workload could be raised.
+/// Returns true if a Redis container has no memory limit, or a request below its limit, so that a fix could raise
+/// either.
 fn may_be_raised(workload: &Workload) -> bool {
     let mut containers = workload.redis_containers().map(|redis| &redis.memory);
     containers.any(|memory| match (&memory.request, memory.limit_bytes()) {
@@ -76,7 +79,8 @@ fn has_amounts(mark: &Mark) -> bool {
     mark.entries.keys().any(Key::is_amount)
 }
 
-/// Whether quotas refuse each raise by what they have given out: then it does not matter who else waits for Pods.
+/// Returns true if the quotas' current usage already rules out every raise of a request. The other workloads then don't
+/// need to be listed.
 fn is_refused_by_quotas(namespace: &Namespace, object: &Value, workload: &Workload) -> bool {
     if namespace.unseen.is_some() {
         return false;

@@ -1,5 +1,6 @@
-//! Checks that a namespace and the nodes have room for the memory that a fix adds to a workload's Pods. A Pod that the API server
-//! refuses, or that stays Pending, is a lost replica, so such a fix is withheld and the user sees the numbers.
+//! Checks that the namespace and the nodes have capacity for the memory that a fix adds to a workload's Pods. A Pod
+//! that the API server rejects, or that stays Pending, is a lost replica, so such a fix is withheld and the message
+//! gives the amounts.
 
 pub(super) mod default_limit;
 pub(super) mod lookups;
@@ -28,46 +29,46 @@ use crate::workload::Workload;
 const MEMORY: [&str; 2] = ["/resources/requests/memory", "/resources/limits/memory"];
 
 impl Assessor<'_, '_> {
-    /// Withholds the fixes of `object` that do not fit its namespace. Fixes that would not be applied are flagged too,
-    /// if the capacity is known: applying them by hand would also lose a Pod.
-    pub(crate) fn check_room(&self, found: &mut [Assessment], object: &Value, workload: &Workload) {
-        if !found.iter().any(wants_more_memory) {
+    /// Withholds the memory fixes of `object` that exceed a quota or LimitRange of its namespace. Fixes that would not
+    /// be applied are flagged too if the capacity is known, because applying them by hand would also lose a Pod.
+    pub(crate) fn check_room(&self, assessments: &mut [Assessment], object: &Value, workload: &Workload) {
+        if !assessments.iter().any(wants_more_memory) {
             return;
         }
         let Some(namespace) = self.read_namespace(object) else { return };
-        let mut held = object.clone();
-        for one in found.iter_mut().filter(|one| wants_more_memory(one)) {
-            let is_applied = one.is_allowed(self.policies);
-            let mut fixed = held.clone();
-            let is_left = !is_applied && namespace.unseen.is_some();
-            if is_left || patch::apply_fix(&mut fixed, Some(workload), &one.violation) != Ok(true) {
+        let mut patched = object.clone();
+        for assessment in assessments.iter_mut().filter(|assessment| wants_more_memory(assessment)) {
+            let is_applied = assessment.is_allowed(self.policies);
+            let mut fixed = patched.clone();
+            let should_skip = !is_applied && namespace.unseen.is_some();
+            if should_skip || patch::apply_fix(&mut fixed, Some(workload), &assessment.violation) != Ok(true) {
                 continue;
             }
-            if let Some(why) = namespace.refusal(&held, &fixed) {
-                one.hold(Hold::NoRoom(why));
+            if let Some(reason) = namespace.refusal(&patched, &fixed) {
+                assessment.hold(Hold::NoRoom(reason));
             } else if is_applied {
-                held = fixed;
+                patched = fixed;
             }
         }
     }
 
-    /// Restores the user's requests if the raised ones no longer fit the namespace or the nodes, or if an autoscaler
-    /// sets them. If that is unknown, nothing changes.
+    /// Restores the user's memory requests if the raised requests no longer fit the namespace or the nodes, or if an
+    /// autoscaler sets them. If the capacity is unknown, nothing changes.
     pub(crate) fn return_requests(&self, rollout: &mut Rollout, model: &Arc<Workload>) {
-        let part = Part::plain(Arc::clone(model));
+        let component = Part::plain(Arc::clone(model));
         let resource = Resource { object: &rollout.object, parts: &[] };
         let mut raised = rollout.mark.entries.keys().filter(|key| key.path == REQUEST);
-        if raised.any(|key| self.is_unschedulable(resource, &part, &key.container))
-            && let Some(returned) = rollout.with_requests_returned()
+        if raised.any(|key| self.is_unschedulable(resource, &component, &key.container))
+            && let Some(restored) = rollout.with_requests_returned()
         {
-            *rollout = returned;
+            *rollout = restored;
         }
         let Some(namespace) = self.read_namespace(&rollout.object) else {
             return;
         };
-        let Some(returned) = rollout.with_requests_returned().filter(|_| namespace.unseen.is_none()) else { return };
-        if namespace.refusal(&returned.object, &rollout.object).is_some() {
-            *rollout = returned;
+        let Some(restored) = rollout.with_requests_returned().filter(|_| namespace.unseen.is_none()) else { return };
+        if namespace.refusal(&restored.object, &rollout.object).is_some() {
+            *rollout = restored;
         }
     }
 
@@ -81,9 +82,9 @@ impl Assessor<'_, '_> {
     }
 }
 
-/// Whether the policy asks for a fix that changes the memory that a container asks for or may take.
-fn wants_more_memory(one: &Assessment) -> bool {
-    let mut edits = one.edits().iter();
+/// Returns true if the policy asks for a fix that sets a container's memory request or limit.
+fn wants_more_memory(assessment: &Assessment) -> bool {
+    let mut edits = assessment.edits().iter();
     edits.any(|edit| matches!(edit, Edit::Set { at, .. } if MEMORY.iter().any(|memory| at.as_str().ends_with(memory))))
-        && one.is_asked_for()
+        && assessment.is_asked_for()
 }

@@ -1,8 +1,8 @@
-//! What bounds the memory of a namespace, and who takes of it.
+//! Checks a workload's memory against the `ResourceQuotas` and LimitRanges of its namespace.
 //!
-//! A quota has to hold, at every step of a rollout: what it has given out to others, what other workloads still wait for,
-//! and all Pods of this one with those that surge, each as large as it is or will be. What can't be seen holds nothing but
-//! what runs already.
+//! At every step of a rollout, a quota must cover the usage of other Pods, the Pods that other workloads have yet to
+//! create, and all Pods of this workload including surge Pods, each at the larger of its old and new size. If a quota
+//! can't be read, Pods may not grow beyond their running size.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -16,28 +16,30 @@ use crate::kubernetes::capacity::{
 };
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Quantity, Seen, Snapshot};
 
-/// What bounds the memory of a namespace, and who else takes of it.
+/// The memory quotas and LimitRanges of a namespace, with the workloads that use the quotas.
 pub(super) struct Namespace<'a> {
     inventory: &'a dyn Inventory,
     quotas: Vec<ResourceQuota>,
     limit_ranges: &'a [Arc<Value>],
-    /// What it takes to see all that counts, where that could not be seen.
+    /// A description of a missing input that the check needs; `None` if everything was read.
     pub(super) unseen: Option<String>,
     /// The workload under review as it is stored.
     stored: Option<&'a Value>,
-    /// The other workloads.
+    /// The other workloads of the namespace; empty if there is no quota.
     others: Vec<&'a Value>,
-    /// What these take of a quota's resource, once it was added up: each fix asks.
+    /// A cache of the bytes that other workloads use, by quota name and resource. The check of every fix needs this
+    /// sum.
     taken: RefCell<BTreeMap<(String, &'static str), u64>>,
 }
 
 impl<'a> Namespace<'a> {
-    /// Nothing for one in which nothing bounds memory.
+    /// Returns `None` if the namespace is known to have no memory quota, and no LimitRange was found.
     pub(super) fn read(workload: &ObjectRef, stored: Option<&'a Value>, inventory: &'a dyn Inventory) -> Option<Self> {
         let namespace = &workload.namespace;
         let list = |kind| inventory.look(&Lookup::All(kind, namespace.clone()));
         let quotas = read_quotas(list(&Kind::RESOURCE_QUOTA));
-        // Where a quota says what it has given out, the workloads only add what they still wait for.
+        // If every quota reports its usage, the other workloads only add their missing Pods, so an unreadable list of
+        // workloads is tolerated.
         let is_counted = quotas.iter().flat_map(|quota| &quota.bounds).all(|bound| bound.used.is_some());
         let mut unseen = None;
         for lookup in namespace_lookups(namespace, inventory) {
@@ -62,13 +64,14 @@ impl<'a> Namespace<'a> {
         Some(Self { inventory, quotas, limit_ranges, unseen, stored, others, taken: RefCell::default() })
     }
 
-    /// Why Pods of the object `after` a fix might not be made, where those `before` it ask for less.
+    /// Returns the reason why the API server might reject the Pods of `after`, which is the object `before` with a fix
+    /// applied; `None` if the added memory fits.
     pub(super) fn refusal(&self, before: &Value, after: &Value) -> Option<String> {
         let pods = Pods::read(after, self.inventory);
         let before = Pods::read(before, self.inventory);
-        let by_range = refusal_by_limit_range(&pods, self.limit_ranges);
-        if by_range.is_some() && refusal_by_limit_range(&before, self.limit_ranges).is_none() {
-            return by_range;
+        let limit_range_reason = refusal_by_limit_range(&pods, self.limit_ranges);
+        if limit_range_reason.is_some() && refusal_by_limit_range(&before, self.limit_ranges).is_none() {
+            return limit_range_reason;
         }
         if let Some(needs) = &self.unseen {
             return self.refusal_unseen(&before, &pods, needs);
@@ -78,9 +81,9 @@ impl<'a> Namespace<'a> {
             for bound in &quota.bounds {
                 let grows = count_memory(&pods, quota, bound) > count_memory(&before, quota, bound);
                 is_counted |= grows;
-                if grows && let Some(why) = self.excess(after, quota, bound) {
+                if grows && let Some(reason) = self.excess(after, quota, bound) {
                     let (name, hard, resource) = (&quota.name, Quantity::of_bytes(bound.hard), bound.resource);
-                    return Some(format!("ResourceQuota {name} allows {hard} of {resource}, {why}"));
+                    return Some(format!("ResourceQuota {name} allows {hard} of {resource}, {reason}"));
                 }
             }
         }
@@ -88,21 +91,23 @@ impl<'a> Namespace<'a> {
         self.refusal_unseen(&before, &pods, &format!("the overhead of RuntimeClass {}", class.name))
     }
 
-    /// Why Pods may not ask for more than they do now, where a quota can't be checked.
+    /// Returns a reason to withhold a fix when the quotas can't be checked; `None` if the Pods don't grow beyond both
+    /// `before` and their running size.
     fn refusal_unseen(&self, before: &Pods, after: &Pods, needs: &str) -> Option<String> {
         let running = self.stored.map(|stored| Pods::read(stored, self.inventory));
         let grows = takes_more_memory(after, before) && running.is_none_or(|old| takes_more_memory(after, &old));
         grows.then(|| format!("cannot check it against the ResourceQuotas without {needs}"))
     }
 
-    /// The look-ups of the `RuntimeClasses` of a workload and of the others, where a quota counts their overhead.
+    /// Lists the look-ups for the `RuntimeClasses` of all workloads, because quotas count their Pod overhead. The list
+    /// is empty if there is no quota.
     pub(super) fn runtime_class_lookups(&self, object: &Value) -> Vec<Lookup> {
         let objects =
             self.others.iter().copied().chain(self.stored).chain([object]).filter(|_| !self.quotas.is_empty());
         objects.filter_map(|object| Pods::read(object, self.inventory).runtime_class()).map(Lookup::Object).collect()
     }
 
-    /// What would exceed a bound of a quota while the workload is rolled out; nothing where the quota holds it.
+    /// Returns a message if rolling out `object` would exceed the quota's hard limit `bound`; `None` if the Pods fit.
     fn excess(&self, object: &Value, quota: &ResourceQuota, bound: &Bound) -> Option<String> {
         let pods = Pods::read(object, self.inventory);
         let running = self.stored.map(|stored| Pods::read(stored, self.inventory));
@@ -113,43 +118,45 @@ impl<'a> Namespace<'a> {
         let number = scheduled.map_or(pods.number, |running| running.number);
         let surge = count_surge(object, number);
         let at_once = number.saturating_add(surge);
-        let each =
+        let bytes_per_pod =
             running.map_or(0, |running| count_memory(&running, quota, bound)).max(count_memory(&pods, quota, bound));
         let key = (quota.name.clone(), bound.resource);
         let others = *self.taken.borrow_mut().entry(key).or_insert_with(|| self.taken_by_others(quota, bound));
-        if at_once.saturating_mul(each).saturating_add(others) <= bound.hard {
+        if at_once.saturating_mul(bytes_per_pod).saturating_add(others) <= bound.hard {
             return None;
         }
         let taken = if others == 0 { String::new() } else { format!("others take {}, ", Quantity::of_bytes(others)) };
         let (pods, do_not) = if at_once == 1 { ("Pod", "does not") } else { ("Pods", "do not") };
-        let why = if surge == 0 { "" } else { ", as many as a rollout may run" };
-        Some(format!("{taken}and {at_once} {pods} of {} {do_not} fit{why}", Quantity::of_bytes(each)))
+        let surge_note = if surge == 0 { "" } else { ", as many as a rollout may run" };
+        Some(format!("{taken}and {at_once} {pods} of {} {do_not} fit{surge_note}", Quantity::of_bytes(bytes_per_pod)))
     }
 
-    /// What a quota has given out to others, and what these still wait for, in bytes. Of what it has given out only those
-    /// Pods of the workload are taken off that are surely there, and surely counted.
+    /// Returns the bytes of a quota that other Pods use, plus the bytes of Pods that other workloads have yet to
+    /// create. This workload's Pods are subtracted from the quota's usage only if they certainly exist and are
+    /// certainly counted.
     fn taken_by_others(&self, quota: &ResourceQuota, bound: &Bound) -> u64 {
-        let nothing = Snapshot::new(); // What a LimitRange gives now it may not have given when the Pods were made.
-        let own = self.stored.map_or(0, |stored| {
-            let pods = Pods::read(stored, &nothing).with_overhead(self.inventory);
+        let empty_inventory = Snapshot::new(); // LimitRange defaults may have changed since the Pods were created.
+        let own_bytes = self.stored.map_or(0, |stored| {
+            let pods = Pods::read(stored, &empty_inventory).with_overhead(self.inventory);
             if quota.surely_counts(&pods) {
                 pods.memory(bound.counted).saturating_mul(count_updated(stored))
             } else {
                 0
             }
         });
-        let mut taken = bound.used.map_or(0, |used| used.saturating_sub(own));
+        let mut taken = bound.used.map_or(0, |used| used.saturating_sub(own_bytes));
         for other in &self.others {
             let pods = Pods::read(other, self.inventory);
-            let made = if bound.used.is_some() { count_updated(other) } else { 0 };
-            let waiting = pods.number.saturating_sub(made);
+            let created = if bound.used.is_some() { count_updated(other) } else { 0 };
+            let waiting = pods.number.saturating_sub(created);
             taken = taken.saturating_add(count_memory(&pods, quota, bound).saturating_mul(waiting));
         }
         taken
     }
 }
 
-/// What bounds the memory of a namespace. The workloads, of which some may wait for their Pods, matter only beside a quota.
+/// Lists the look-ups for a namespace's memory capacity. LimitRanges and workloads, which may still have Pods to
+/// create, are listed only if a quota exists.
 pub(crate) fn namespace_lookups(namespace: &str, inventory: &dyn Inventory) -> Vec<Lookup> {
     let quotas = Lookup::All(&Kind::RESOURCE_QUOTA, namespace.to_owned());
     let mut lookups = Vec::new();
@@ -161,17 +168,17 @@ pub(crate) fn namespace_lookups(namespace: &str, inventory: &dyn Inventory) -> V
     lookups
 }
 
-/// The quotas that bound memory.
+/// Returns the quotas that limit memory.
 pub(super) fn read_quotas(seen: Seen<&[Arc<Value>]>) -> Vec<ResourceQuota> {
     seen.found().unwrap_or_default().iter().filter_map(|quota| ResourceQuota::read(quota)).collect()
 }
 
-/// Whether `pods` have a higher memory request or limit than `other`.
+/// Returns true if `pods` have a higher memory request or limit than `other`.
 fn takes_more_memory(pods: &Pods, other: &Pods) -> bool {
     [Counted::Requests, Counted::Limits].iter().any(|counted| pods.memory(*counted) > other.memory(*counted))
 }
 
-/// What a quota may count of one Pod, in bytes.
+/// Returns the bytes that `quota` may count for one Pod; 0 if the quota doesn't apply to the Pod.
 fn count_memory(pods: &Pods, quota: &ResourceQuota, bound: &Bound) -> u64 {
     if quota.may_count(pods) { pods.memory(bound.counted) } else { 0 }
 }

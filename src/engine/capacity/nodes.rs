@@ -1,7 +1,8 @@
-//! Checks that a Pod with a raised memory request finds a node.
+//! Checks that a Pod with a raised memory request can be scheduled on a node.
 //!
-//! A new Pod only has to fit the size of a node: others may leave, or a cluster autoscaler may add one like it. But a
-//! StatefulSet deletes its Pod before it makes the next, so there the memory has to be free now.
+//! A new Pod only has to fit a node's allocatable memory, because other Pods may leave or a cluster autoscaler may add
+//! a similar node. A StatefulSet deletes a Pod before it creates the replacement, so in that case the memory must
+//! already be free.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,26 +16,27 @@ use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Quantity, Seen, cont
 use crate::patch::ownership::same_template;
 use crate::rules::maxmemory::size;
 
-/// The most nodes whose Pods are listed for one workload.
+/// The maximum number of nodes whose Pods are listed for one workload.
 const MAX_LISTED: usize = 32;
-/// The most nodes among them that run none of its Pods.
+/// The maximum number of listed nodes that run no Pod of the workload.
 const MAX_OTHERS: usize = 8;
 
 /// The nodes that the Pods of a workload could use.
 pub(super) struct Nodes<'a> {
     inventory: &'a dyn Inventory,
     workload: &'a Value,
-    /// The largest first.
+    /// The nodes that the Pods may be scheduled on, largest first.
     usable: Vec<UsableNode<'a>>,
     /// The workload as it is stored.
     stored: Option<&'a Value>,
-    /// The workloads whose Pods grow together: itself, and the like components of its operator's resource.
+    /// The workloads whose Pods grow together: this workload, and the components of its custom resource that have the
+    /// same memory limit.
     owners: Vec<ObjectRef>,
 }
 
 /// A Pod that a rollout replaces.
 struct Replaced<'a> {
-    /// Empty while it has none.
+    /// The name of the Pod's node; empty if the Pod is unscheduled.
     node: &'a str,
     bytes: u64,
 }
@@ -44,7 +46,7 @@ pub(super) fn node_lookup() -> Lookup {
 }
 
 impl<'a> Nodes<'a> {
-    /// Returns `None` if no node is seen: then nothing is checked.
+    /// Returns `None` if the list of nodes is unavailable. The node check is then skipped.
     pub(super) fn read(
         workload: &'a Value,
         stored: Option<&'a Value>,
@@ -61,56 +63,60 @@ impl<'a> Nodes<'a> {
         Pods::read(object, self.inventory).memory(Counted::Requests)
     }
 
-    /// Says why Pods that request `each` bytes might stay Pending.
-    pub(super) fn refusal(&self, each: u64) -> Option<String> {
-        let pod = Quantity::of_bytes(each);
+    /// Returns the reason why Pods that each request `pod_bytes` might stay Pending; `None` if they fit.
+    pub(super) fn refusal(&self, pod_bytes: u64) -> Option<String> {
+        let pod = Quantity::of_bytes(pod_bytes);
         let (which, node) = match text(self.workload, "/kind") {
             "DaemonSet" => ("smallest", self.usable.last()),
             _ => ("largest", self.usable.first()),
         };
         let Some(node) = node else {
-            // Its pool may be scaled to zero.
-            return self.grows(each).then(|| format!("no node is there to tell whether a Pod of {pod} fits"));
+            // The workload's node pool may be scaled to zero.
+            return self.grows(pod_bytes).then(|| format!("no node is there to tell whether a Pod of {pod} fits"));
         };
-        if each > node.allocatable {
-            let most = size::quantity(node.allocatable >> 20 << 20);
-            return Some(format!("a Pod of {pod} does not fit the {which} node that it may use, which has {most}"));
+        if pod_bytes > node.allocatable {
+            let allocatable = size::quantity(node.allocatable >> 20 << 20);
+            return Some(format!(
+                "a Pod of {pod} does not fit the {which} node that it may use, which has {allocatable}"
+            ));
         }
-        if !self.needs_free_memory(each) {
+        if !self.needs_free_memory(pod_bytes) {
             return None;
         }
-        match self.has_free_memory(each) {
+        match self.has_free_memory(pod_bytes) {
             Some(true) => None,
             Some(false) => Some(format!("a Pod of {pod} does not fit the free memory of its nodes")),
             None => Some(format!("cannot check that {pod} are free on its nodes")),
         }
     }
 
-    /// Lists the look-ups that [`Nodes::refusal`] needs for up to `each` bytes: its Pods, then those of their nodes.
-    pub(super) fn lookups(&self, each: u64) -> Vec<Lookup> {
-        if !self.needs_free_memory(each) || self.usable.is_empty() {
+    /// Lists the look-ups that [`Nodes::find_unschedulable_reason`] needs for a request of up to `pod_bytes`: first the
+    /// workload's Pods, then all Pods on the candidate nodes.
+    pub(super) fn lookups(&self, pod_bytes: u64) -> Vec<Lookup> {
+        if !self.needs_free_memory(pod_bytes) || self.usable.is_empty() {
             return Vec::new();
         }
         let Some(pods) = self.list_replaced() else { return vec![self.pod_lookup()] };
         self.list_candidates(&pods).iter().map(|node| pods_of(node.name)).collect()
     }
 
-    fn grows(&self, each: u64) -> bool {
-        self.stored.is_none_or(|stored| each > self.request_of(stored))
+    fn grows(&self, pod_bytes: u64) -> bool {
+        self.stored.is_none_or(|stored| pod_bytes > self.request_of(stored))
     }
 
     /// Returns true if a rollout deletes a Pod before its larger successor runs.
-    fn needs_free_memory(&self, each: u64) -> bool {
+    fn needs_free_memory(&self, pod_bytes: u64) -> bool {
         let Some(stored) = self.stored else { return false };
         let number = Pods::read(stored, self.inventory).number;
         number > 0
             && count_surge(self.workload, number) == 0
-            && self.grows(each)
+            && self.grows(pod_bytes)
             && !same_template(stored, self.workload)
     }
 
-    /// Replaces one Pod after the other; `None` if the Pods can't be seen.
-    fn has_free_memory(&self, each: u64) -> Option<bool> {
+    /// Simulates replacing the Pods one at a time, and returns true if every new Pod fits into free memory; `None` if
+    /// the Pods can't be read.
+    fn has_free_memory(&self, pod_bytes: u64) -> Option<bool> {
         let pods = self.list_replaced()?;
         let mut free = BTreeMap::new();
         for node in self.list_candidates(&pods) {
@@ -119,30 +125,37 @@ impl<'a> Nodes<'a> {
         }
         let may_move = may_change_nodes(self.workload);
         for pod in &pods {
-            if let Some(left) = free.get_mut(pod.node) {
-                *left = left.saturating_add(pod.bytes);
+            if let Some(free_bytes) = free.get_mut(pod.node) {
+                *free_bytes = free_bytes.saturating_add(pod.bytes);
             }
-            let stays = free.get(pod.node).is_some_and(|left| *left >= each);
-            let left = match free.get_mut(pod.node) {
-                Some(left) if stays => Some(left),
+            let stays = free.get(pod.node).is_some_and(|free_bytes| *free_bytes >= pod_bytes);
+            let free_bytes = match free.get_mut(pod.node) {
+                Some(free_bytes) if stays => Some(free_bytes),
                 _ if may_move || pod.node.is_empty() => free.values_mut().max(),
                 _ => None,
             };
-            match left {
-                Some(left) if *left >= each => *left -= each,
+            match free_bytes {
+                Some(free_bytes) if *free_bytes >= pod_bytes => *free_bytes -= pod_bytes,
                 _ => return Some(false),
             }
         }
         Some(true)
     }
 
-    /// Lists the Pods of the workload. If it has none, one without a node stands for them.
+    /// Lists the Pods of the workload. If there are none, the list has one unscheduled placeholder.
     fn list_replaced(&self) -> Option<Vec<Replaced<'a>>> {
         let selector = json::at(self.workload, "/spec/selector");
         let mut replaced = Vec::new();
         for pod in self.list(&self.pod_lookup())? {
             let is_own = match controller(pod) {
-                Some(owner) if self.owners.iter().any(|own| own.kind == owner.kind && own.name == owner.name) => true,
+                Some(owner)
+                    if self
+                        .owners
+                        .iter()
+                        .any(|workload| workload.kind == owner.kind && workload.name == owner.name) =>
+                {
+                    true
+                }
                 _ => selects(selector, json::at(pod, "/metadata/labels").and_then(Value::as_object)),
             };
             if is_own && let Some(bytes) = requested_memory(pod) {
@@ -155,15 +168,15 @@ impl<'a> Nodes<'a> {
         Some(replaced)
     }
 
-    /// Lists the nodes of these Pods, and the largest others if a Pod could go there.
+    /// Lists the nodes that run `pods`, and the largest other nodes if a Pod could be scheduled there.
     fn list_candidates(&self, pods: &[Replaced]) -> Vec<UsableNode<'a>> {
-        let (mut own, others): (Vec<UsableNode>, Vec<UsableNode>) =
+        let (mut candidates, others): (Vec<UsableNode>, Vec<UsableNode>) =
             self.usable.iter().partition(|node| pods.iter().any(|pod| pod.node == node.name));
         if may_change_nodes(self.workload) || pods.iter().any(|pod| pod.node.is_empty()) {
-            own.extend(others.into_iter().take(MAX_OTHERS));
+            candidates.extend(others.into_iter().take(MAX_OTHERS));
         }
-        own.truncate(MAX_LISTED);
-        own
+        candidates.truncate(MAX_LISTED);
+        candidates
     }
 
     fn pod_lookup(&self) -> Lookup {

@@ -1,5 +1,6 @@
-//! Withholds the memory fixes with which a Pod could not run: it would fit no node, or a VerticalPodAutoscaler sets its
-//! memory. The autoscaler keeps the template's ratio of limit to request, so equal ones leave a server no room to grow.
+//! Withholds a memory fix if the Pod would fit no node, or if a VerticalPodAutoscaler sets the Pod's memory. The
+//! autoscaler keeps the template's ratio of limit to request, so a request that equals the limit leaves a server no
+//! memory to grow into.
 
 use std::borrow::Cow;
 
@@ -23,7 +24,7 @@ pub(crate) fn autoscaler_lookup(namespace: &str) -> Lookup {
     Lookup::All(&Kind::VERTICAL_POD_AUTOSCALER, namespace.to_owned())
 }
 
-/// Finds the autoscaler that sets the memory of a container in one of these workloads.
+/// Finds the VerticalPodAutoscaler that sets the memory of `container` in any of `workloads`.
 pub(crate) fn find_autoscaler<'a>(
     workloads: &[ObjectRef],
     container: &str,
@@ -34,63 +35,67 @@ pub(crate) fn find_autoscaler<'a>(
 }
 
 impl<'a> Assessor<'_, 'a> {
-    /// Withholds such fixes of a component. A request that can't be raised stays as it ran.
-    pub(crate) fn check_scheduling(&self, found: &mut [Assessment], resource: Resource, part: &Part) {
-        if self.room == Room::Unchecked || !found.iter().any(wants_more_memory) {
+    /// Withholds a component's memory fixes that fit no node or conflict with an autoscaler. A request that can't be
+    /// raised keeps its running value.
+    pub(crate) fn check_scheduling(&self, assessments: &mut [Assessment], resource: Resource, component: &Part) {
+        if self.room == Room::Unchecked || !assessments.iter().any(wants_more_memory) {
             return;
         }
-        let nodes = self.read_nodes(resource, part);
-        let mut held = Cow::Borrowed(part.object(resource.object));
+        let nodes = self.read_nodes(resource, component);
+        let mut patched = Cow::Borrowed(component.object(resource.object));
         let mut refused = Vec::new();
-        for one in found.iter_mut().filter(|one| wants_more_memory(one)) {
-            let refusal = match (self.refusal_by_autoscaler(one, part), &nodes) {
-                (None, Some(nodes)) if one.is_safe() || self.owns_request() => {
-                    self.fit_to_nodes(one, &mut held, part, nodes)
+        for assessment in assessments.iter_mut().filter(|assessment| wants_more_memory(assessment)) {
+            let refusal = match (self.refusal_by_autoscaler(assessment, component), &nodes) {
+                (None, Some(nodes)) if assessment.is_safe() || self.owns_request() => {
+                    self.fit_to_nodes(assessment, &mut patched, component, nodes)
                 }
                 (refusal, _) => refusal,
             };
-            if let Some(why) = refusal {
-                one.hold(Hold::Unschedulable(why));
-                refused.push(one.violation.subject.clone());
+            if let Some(reason) = refusal {
+                assessment.hold(Hold::Unschedulable(reason));
+                refused.push(assessment.violation.subject.clone());
             }
         }
-        // No maxmemory can be derived while the first limit is withheld.
-        for one in found.iter_mut().filter(|one| one.added_directive() == Some(MAXMEMORY)) {
-            let mut servers = part.model.servers().filter(|server| server.name == one.violation.subject);
-            if servers.any(|it| it.memory.limit_bytes().is_none() && refused.contains(&it.name)) {
-                one.hold(Hold::RanAsItIs);
+        // `maxmemory` is derived from the memory limit, so it can't be added while the fix that adds the limit is
+        // withheld.
+        for assessment in assessments.iter_mut().filter(|assessment| assessment.added_directive() == Some(MAXMEMORY)) {
+            let mut servers = component.model.servers().filter(|server| server.name == assessment.violation.subject);
+            if servers.any(|server| server.memory.limit_bytes().is_none() && refused.contains(&server.name)) {
+                assessment.hold(Hold::RanAsItIs);
             }
         }
     }
 
-    /// Returns true if the owned request of a container has to go back to the user's.
-    pub(crate) fn is_unschedulable(&self, resource: Resource, part: &Part, container: &str) -> bool {
-        self.find_autoscaler(part, container).is_some()
+    /// Returns true if the Pod fits no node, or if an autoscaler sets the memory of `container`. The user's request
+    /// must then replace the owned request.
+    pub(crate) fn is_unschedulable(&self, resource: Resource, component: &Part, container: &str) -> bool {
+        self.find_autoscaler(component, container).is_some()
             || self
-                .read_nodes(resource, part)
-                .is_some_and(|nodes| nodes.refusal(nodes.request_of(part.object(resource.object))).is_some())
+                .read_nodes(resource, component)
+                .is_some_and(|nodes| nodes.refusal(nodes.request_of(component.object(resource.object))).is_some())
     }
 
-    /// Lists the look-ups for the fixes of a component. Pods are listed only if its request may grow beyond the stored one.
-    pub(crate) fn scheduling_lookups(&self, resource: Resource, part: &Part) -> Vec<Lookup> {
-        let mut lookups = vec![node_lookup(), autoscaler_lookup(&part.model.object.namespace)];
-        let Some(nodes) = self.read_nodes(resource, part) else { return lookups };
-        let object = part.object(resource.object);
+    /// Lists the look-ups that are needed to check a component's memory fixes against nodes and autoscalers. Pods are
+    /// listed only if the request may grow beyond the stored request.
+    pub(crate) fn scheduling_lookups(&self, resource: Resource, component: &Part) -> Vec<Lookup> {
+        let mut lookups = vec![node_lookup(), autoscaler_lookup(&component.model.object.namespace)];
+        let Some(nodes) = self.read_nodes(resource, component) else { return lookups };
+        let object = component.object(resource.object);
         lookups.extend(Pods::read(object, self.surroundings.inventory).runtime_class().map(Lookup::Object));
-        let existing = derivation_for(self.policy_of(resource.object, part), resource.object).existing;
+        let existing = derivation_for(self.policy_of(resource.object, component), resource.object).existing;
         let is_owned = self.owns_request();
         if is_owned || existing == Existing::AtRollout {
-            let mut most = nodes.request_of(object);
-            for container in part.model.redis_containers() {
+            let mut max_request = nodes.request_of(object);
+            for container in component.model.redis_containers() {
                 let request = container.memory.request.as_ref().map(|request| request.bytes);
-                most = most.saturating_add(match (container.memory.limit_bytes(), request) {
+                max_request = max_request.saturating_add(match (container.memory.limit_bytes(), request) {
                     (Some(limit), Some(request)) => limit.saturating_sub(request),
                     (Some(_), None) if container.memory.limit.is_some() => 0,
                     (None, Some(_)) if is_owned => 0,
                     _ => u64::MAX,
                 });
             }
-            lookups.extend(nodes.lookups(most));
+            lookups.extend(nodes.lookups(max_request));
         }
         lookups
     }
@@ -99,75 +104,94 @@ impl<'a> Assessor<'_, 'a> {
         self.stored.is_some_and(|stored| stored.listed().entries.keys().any(|key| key.path == REQUEST))
     }
 
-    fn refusal_by_autoscaler(&self, one: &Assessment, part: &Part) -> Option<String> {
-        let scaler = self.find_autoscaler(part, &one.violation.subject)?;
-        let sets_limit = settings_of(&one.violation.rule) == Some(SettingGroup::Limit);
+    fn refusal_by_autoscaler(&self, assessment: &Assessment, component: &Part) -> Option<String> {
+        let scaler = self.find_autoscaler(component, &assessment.violation.subject)?;
+        let sets_limit = settings_of(&assessment.violation.rule) == Some(SettingGroup::Limit);
         let name = text(scaler.autoscaler, "/metadata/name");
         (scaler.moves_limit || !sets_limit).then(|| format!("VerticalPodAutoscaler {name} sets its memory"))
     }
 
-    fn find_autoscaler(&self, part: &Part, container: &str) -> Option<MemoryScaler<'a>> {
-        let mut workloads = part.children();
-        workloads.extend(part.component().map(|component| component.resource.clone()));
+    fn find_autoscaler(&self, component_model: &Part, container: &str) -> Option<MemoryScaler<'a>> {
+        let mut workloads = component_model.children();
+        workloads.extend(component_model.component().map(|component| component.resource.clone()));
         find_autoscaler(&workloads, container, self.surroundings.inventory)
     }
 
-    /// Says why a fix fits no node, unless it can be cut down to the stored request. `held` has the fixes before it.
-    fn fit_to_nodes(&self, one: &mut Assessment, held: &mut Cow<Value>, part: &Part, nodes: &Nodes) -> Option<String> {
-        let stored = self.stored_object(part).and_then(|stored| request_in(stored, &one.violation.subject));
-        let is_lowered = request_in(held, &one.violation.subject).and_then(bytes) < stored.and_then(bytes);
-        // Memory may have become free since the mutation withheld this raise.
-        if one.is_safe() && stored.is_some() && !is_lowered {
-            one.hold(Hold::RanAsItIs);
+    /// Returns the reason why the Pod would fit no node after the fix; `None` if it fits, or if the fix could be
+    /// reduced to the stored request. `patched` is the object with the preceding fixes applied.
+    fn fit_to_nodes(
+        &self,
+        assessment: &mut Assessment,
+        patched: &mut Cow<Value>,
+        component: &Part,
+        nodes: &Nodes,
+    ) -> Option<String> {
+        let stored = self.stored_object(component).and_then(|stored| request_in(stored, &assessment.violation.subject));
+        let is_lowered = request_in(patched, &assessment.violation.subject).and_then(bytes) < stored.and_then(bytes);
+        // Memory may have become free since the mutation withheld this fix, so the validation must not deny the
+        // finding.
+        if assessment.is_safe() && stored.is_some() && !is_lowered {
+            assessment.hold(Hold::RanAsItIs);
         }
-        let is_applied = one.is_allowed(self.policies);
-        let why = try_fix(one, held, nodes, is_applied)?;
-        let mut as_stored = one.clone();
-        let can_be_cut = one.edits().len() == 1 || settings_of(&one.violation.rule) == Some(SettingGroup::Request);
-        if let (Some(fix), Some(stored), true) = (&mut as_stored.violation.fix, stored, is_lowered && can_be_cut)
+        let is_applied = assessment.is_allowed(self.policies);
+        let reason = try_fix(assessment, patched, nodes, is_applied)?;
+        let mut reduced = assessment.clone();
+        let can_be_reduced =
+            assessment.edits().len() == 1 || settings_of(&assessment.violation.rule) == Some(SettingGroup::Request);
+        if let (Some(fix), Some(stored), true) = (&mut reduced.violation.fix, stored, is_lowered && can_be_reduced)
             && let [Edit::Set { value, .. }, ..] = fix.edits.as_mut_slice()
             && bytes(stored) < bytes(value)
         {
             value.clone_from(stored);
             fix.description = format!("raise the request to {}, with which it ran", plain(stored));
-            as_stored.violation.remarks.retain(|remark| !matches!(remark, Remark::MoreToSchedule { .. }));
-            if try_fix(&as_stored, held, nodes, is_applied).is_none() {
-                *one = as_stored;
+            reduced.violation.remarks.retain(|remark| !matches!(remark, Remark::MoreToSchedule { .. }));
+            if try_fix(&reduced, patched, nodes, is_applied).is_none() {
+                *assessment = reduced;
                 return None;
             }
         }
-        Some(why)
+        Some(reason)
     }
 
-    fn read_nodes<'n>(&'n self, resource: Resource<'n>, part: &'n Part) -> Option<Nodes<'n>> {
-        let mut owners = part.children();
-        for other in resource.parts.iter().filter(|other| other.name() != part.name()) {
-            if other.limit_bytes() == part.limit_bytes() {
+    fn read_nodes<'n>(&'n self, resource: Resource<'n>, component: &'n Part) -> Option<Nodes<'n>> {
+        let mut owners = component.children();
+        for other in resource.parts.iter().filter(|other| other.name() != component.name()) {
+            if other.limit_bytes() == component.limit_bytes() {
                 owners.extend(other.children());
             }
         }
-        Nodes::read(part.object(resource.object), self.stored_object(part), owners, self.surroundings.inventory)
+        Nodes::read(
+            component.object(resource.object),
+            self.stored_object(component),
+            owners,
+            self.surroundings.inventory,
+        )
     }
 
-    fn stored_object(&self, part: &Part) -> Option<&'a Value> {
+    fn stored_object(&self, component: &Part) -> Option<&'a Value> {
         let stored = self.stored_value()?;
-        if part.expanded.is_some() { Some(find_part(self.old, part.name())?.object(stored)) } else { Some(stored) }
+        if component.expanded.is_some() {
+            Some(find_part(self.old, component.name())?.object(stored))
+        } else {
+            Some(stored)
+        }
     }
 }
 
-/// Says why the Pods of `held` would fit no node after a fix. Otherwise a fix that `is_applied` is written into `held`.
-fn try_fix(one: &Assessment, held: &mut Cow<Value>, nodes: &Nodes, is_applied: bool) -> Option<String> {
-    let mut fixed = Value::clone(held);
-    patch::apply_fix(&mut fixed, None, &one.violation).ok()?;
-    let each = nodes.request_of(&fixed);
-    let refusal = if each > nodes.request_of(held) { nodes.refusal(each) } else { None };
+/// Returns the reason why the Pods of `patched` would fit no node after the fix. If they fit and `is_applied` is true,
+/// the fix is written into `patched`.
+fn try_fix(assessment: &Assessment, patched: &mut Cow<Value>, nodes: &Nodes, is_applied: bool) -> Option<String> {
+    let mut fixed = Value::clone(patched);
+    patch::apply_fix(&mut fixed, None, &assessment.violation).ok()?;
+    let pod_bytes = nodes.request_of(&fixed);
+    let refusal = if pod_bytes > nodes.request_of(patched) { nodes.refusal(pod_bytes) } else { None };
     if refusal.is_none() && is_applied {
-        *held = Cow::Owned(fixed);
+        *patched = Cow::Owned(fixed);
     }
     refusal
 }
 
-/// Returns the memory that a container asks for: without a request, its limit.
+/// Returns a container's memory request, or its limit if it has no request.
 fn request_in<'v>(object: &'v Value, container: &str) -> Option<&'v Value> {
     let at = patch::container_at(object, container)?;
     ["resources/requests/memory", "resources/limits/memory"].iter().find_map(|path| at.join(path).find(object))

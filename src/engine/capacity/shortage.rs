@@ -1,8 +1,8 @@
-//! An update that asks for more or larger Pods than the quotas of its namespace have room for. Kubernetes takes it, and some of
-//! the Pods never come: only an event tells why.
+//! Warns about an update that adds or enlarges Pods beyond the namespace's quotas. Kubernetes accepts such an update
+//! but never creates some of the Pods, and only an Event gives the reason.
 //!
-//! What a quota has left is known from what it has given out. Of a create nothing is said: what was deleted a moment ago may
-//! still count.
+//! The remaining quota is computed from the reported usage. A create gets no warning, because the usage may still
+//! include Pods that were just deleted.
 
 use serde_json::Value;
 
@@ -21,7 +21,7 @@ struct Change<'a> {
     after: Pods<'a>,
 }
 
-/// A warning for each bound of a quota that the update exceeds.
+/// Returns a warning for each hard limit of a quota that the update exceeds.
 pub(crate) fn warn_of_shortage(policies: &Policies, review: &Review) -> Vec<String> {
     let (Some(policy), Some(lookup), Some(old)) =
         (review.policy(policies), shortage_lookup(review.kind, review.request), &review.request.old)
@@ -33,12 +33,12 @@ pub(crate) fn warn_of_shortage(policies: &Policies, review: &Review) -> Vec<Stri
     }
     let inventory = review.surroundings.inventory;
     let mut changes = Vec::new();
-    for part in &review.new {
+    for component in &review.new {
         let before = match review.operator {
-            Some(_) => find_part(&review.old, part.name()).map(|part| read_pods(part, old, inventory)),
-            None => Some(Pods::read(old, inventory)), // They count even if they ran no Redis.
+            Some(_) => find_part(&review.old, component.name()).map(|component| read_pods(component, old, inventory)),
+            None => Some(Pods::read(old, inventory)), // The old Pods count even if they ran no Redis.
         };
-        changes.push(Change { before, after: read_pods(part, &review.request.object, inventory) });
+        changes.push(Change { before, after: read_pods(component, &review.request.object, inventory) });
     }
     let mut warnings = Vec::new();
     for quota in read_quotas(inventory.look(&lookup)) {
@@ -47,39 +47,41 @@ pub(crate) fn warn_of_shortage(policies: &Policies, review: &Review) -> Vec<Stri
     warnings
 }
 
-/// Reads the Pods of a component and of its twins.
-fn read_pods<'a>(part: &'a Part, resource: &'a Value, inventory: &'a dyn Inventory) -> Pods<'a> {
-    let mut pods = Pods::read(part.object(resource), inventory);
-    pods.number = pods.number.saturating_mul(part.copies());
+/// Reads the Pods of all identical workloads that a component represents.
+fn read_pods<'a>(component: &'a Part, resource: &'a Value, inventory: &'a dyn Inventory) -> Pods<'a> {
+    let mut pods = Pods::read(component.object(resource), inventory);
+    pods.number = pods.number.saturating_mul(component.copies());
     pods
 }
 
-/// Says so if the components together ask for more than a bound has left. It counts the Pods of those that grow.
+/// Returns a warning if the components together add more memory than remains under the hard limit `bound`. The Pod
+/// count in the warning covers only the components that grow.
 fn describe_shortage(changes: &[Change], quota: &ResourceQuota, bound: &Bound) -> Option<String> {
-    let (mut more, mut less, mut pods) = (0_u64, 0_u64, 0_u64);
+    let (mut added_bytes, mut freed_bytes, mut pods) = (0_u64, 0_u64, 0_u64);
     for Change { before, after } in changes.iter().filter(|change| quota.surely_counts(&change.after)) {
-        let each = after.memory(bound.counted);
-        let new = each.saturating_mul(after.number);
+        let bytes_per_pod = after.memory(bound.counted);
+        let new = bytes_per_pod.saturating_mul(after.number);
         let old = match before.as_ref().filter(|before| quota.may_count(before)) {
             None => 0,
             Some(before) if before.names_all(bound.counted) => {
                 before.memory(bound.counted).saturating_mul(before.number)
             }
-            // A LimitRange may have given what is not written.
-            Some(before) => before.memory(bound.counted).max(each).saturating_mul(before.number),
+            // The old Pods may have got the amounts that their template omits from a LimitRange.
+            Some(before) => before.memory(bound.counted).max(bytes_per_pod).saturating_mul(before.number),
         };
         if new > old {
-            more = more.saturating_add(new - old);
+            added_bytes = added_bytes.saturating_add(new - old);
             pods = pods.saturating_add(after.number);
         } else {
-            less = less.saturating_add(old - new);
+            freed_bytes = freed_bytes.saturating_add(old - new);
         }
     }
-    let asked = more.saturating_sub(less);
-    let left = bound.used.map(|used| bound.hard.saturating_sub(used)).filter(|left| asked > *left)?;
-    let [left, asked] = [left, asked].map(Quantity::of_bytes);
+    let requested = added_bytes.saturating_sub(freed_bytes);
+    let remaining =
+        bound.used.map(|used| bound.hard.saturating_sub(used)).filter(|remaining| requested > *remaining)?;
+    let [remaining, requested] = [remaining, requested].map(Quantity::of_bytes);
     Some(format!(
-        "not all {pods} Pods can run now: ResourceQuota {} has {left} of {} left, and this asks for {asked} more",
+        "not all {pods} Pods can run now: ResourceQuota {} has {remaining} of {} left, and this asks for {requested} more",
         quota.name, bound.resource
     ))
 }
