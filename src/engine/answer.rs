@@ -1,4 +1,4 @@
-//! The last step from a review to the answer that a door sends.
+//! The last step of a review: turns the verdict into the answer that a door sends.
 
 use std::sync::Arc;
 
@@ -19,28 +19,30 @@ use crate::policy::Policies;
 use crate::rules::ruleset;
 use crate::workload::Surroundings;
 
-/// Decides a review. Each patch of a marked workload passes here and gets its receipt, whichever way it was made.
+/// Decides a review. Every patch of a workload that has a mark passes through this function, which adds the receipt.
 pub(super) fn answer_review(policies: &Policies, review: Review, sent: &Arc<Value>) -> Answer {
     if review.hook == Hook::Validate {
         return review.answer(policies);
     }
     let ran_redis = !review.old.is_empty() || review.has_owned_values();
-    let is_guarded = review.kind == RequestKind::Workload && !review.is_simulation() && ran_redis;
+    let needs_receipt = review.kind == RequestKind::Workload && !review.is_simulation() && ran_redis;
     let runs_redis = !review.new.is_empty();
     let operator = review.operator;
     let stored = review.past.object.clone().zip(review.prior_mark.clone());
-    let is_alone = ruleset::denies_alone(review.answering_policy(policies).ruleset);
-    let next = (is_alone && review.kind == RequestKind::Workload).then(|| Validation::after(&review));
+    let denies_without_warnings = ruleset::denies_alone(review.answering_policy(policies).ruleset);
+    let validation =
+        (denies_without_warnings && review.kind == RequestKind::Workload).then(|| Validation::after(&review));
     let mut verdict = planned::decide(policies, review, sent);
-    // A refused object is not stored, so its sender must not read that it was changed.
-    if !verdict.warnings.is_empty() && next.is_some_and(|next| next.refuses(policies, sent, &verdict)) {
+    // A denied object is not stored, so the user must not get warnings about changes to it.
+    if !verdict.warnings.is_empty() && validation.is_some_and(|validation| validation.refuses(policies, sent, &verdict))
+    {
         verdict.warnings.clear();
     }
-    if is_alone && (!verdict.audit_annotations.contains_key(FIXED) || !runs_redis) {
-        message::sign(&mut verdict.warnings); // The list of changes names Plimsoll itself.
+    if denies_without_warnings && (!verdict.audit_annotations.contains_key(FIXED) || !runs_redis) {
+        message::sign(&mut verdict.warnings); // Otherwise the list of fixes already names Plimsoll.
     }
     let Some(stored) = stored.as_ref().map(|(object, mark)| mark.on(object)) else { return verdict.into() };
-    if !is_guarded || verdict.patch.is_empty() || !stored.has_mark() {
+    if !needs_receipt || verdict.patch.is_empty() || !stored.has_mark() {
         return verdict.into();
     }
     let mut object = Arc::clone(sent);
@@ -57,12 +59,13 @@ pub(super) fn answer_review(policies: &Policies, review: Review, sent: &Arc<Valu
     verdict.into()
 }
 
-/// Writes the receipt into the patched object of an update. An update that changes no ownership keeps the stored receipt.
+/// Writes the receipt into the patched object of an update. If the update leaves ownership unchanged, the stored
+/// receipt is kept.
 fn write_receipt(stored: MarkedObject, patched: &mut Arc<Value>, runs_redis: bool) {
     let mark = ParsedMark::read(patched);
     let keeps_ownership = if plan::has_plan(patched) {
-        let unfolded = plan::unfolded(patched);
-        keeps_ownership(stored, ParsedMark::read(&unfolded).on(&unfolded))
+        let expanded = plan::unfolded(patched);
+        keeps_ownership(stored, ParsedMark::read(&expanded).on(&expanded))
     } else {
         keeps_ownership(stored, mark.on(patched))
     };
@@ -75,7 +78,7 @@ fn write_receipt(stored: MarkedObject, patched: &mut Arc<Value>, runs_redis: boo
     }
 }
 
-/// The validation that follows a mutation.
+/// The inputs for predicting the validating webhook's answer during a mutation.
 struct Validation<'a> {
     request: &'a Request,
     surroundings: Surroundings<'a>,
@@ -89,7 +92,7 @@ impl<'a> Validation<'a> {
         Self { request, surroundings, now, is_dry_run }
     }
 
-    /// Returns true if it denies the object with the mutation's patch.
+    /// Returns true if the validating webhook would deny `sent` once the patch of `mutation` is applied.
     fn refuses(&self, policies: &Policies, sent: &Value, mutation: &Verdict) -> bool {
         let mut patched = sent.clone();
         if json_patch::patch(&mut patched, &mutation.patch).is_err() {
@@ -118,44 +121,48 @@ mod tests {
     use crate::engine::testing::request;
     use crate::kubernetes::{Inventory as _, Snapshot};
 
-    /// Returns a manifest in which each bit of `own` takes over one of the values that Plimsoll writes.
-    fn manifest(own: u8) -> Value {
+    /// Returns a manifest in which each bit of `user_set_bits` makes the user set a value that Plimsoll would write.
+    fn manifest(user_set_bits: u8) -> Value {
         let mut server = json!({
             "name": "redis", "image": "redis:7.4.11", "args": ["--save", ""],
             "resources": {"requests": {"memory": "256Mi"}, "limits": {"memory": "1Gi"}},
             "readinessProbe": {"tcpSocket": {"port": 6379}, "timeoutSeconds": 1},
         });
-        if own & 1 != 0 {
+        if user_set_bits & 1 != 0 {
             server["args"] = json!(["--save", "", "--maxmemory", "768mb"]);
         }
-        if own & 2 != 0 {
+        if user_set_bits & 2 != 0 {
             server["resources"]["requests"]["memory"] = json!("1Gi");
         }
-        if own & 4 != 0 {
+        if user_set_bits & 4 != 0 {
             server["readinessProbe"]["timeoutSeconds"] = json!(5);
         }
         json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "cart", "namespace": "shop"},
             "spec": {"template": {"spec": {"containers": [server]}}}})
     }
 
-    /// Asks a hook as `kubectl replace` does. Only its field manager tells that the object is a manifest.
-    fn ask(policies: &Policies, hook: Hook, object: &Value, stored: Option<&Value>) -> Verdict {
+    /// Calls a webhook as `kubectl replace` does. Only the field manager shows that the object is a user's manifest.
+    fn call_webhook(policies: &Policies, hook: Hook, object: &Value, stored: Option<&Value>) -> Verdict {
         let sender = Sender { manager: "kubectl-replace".to_owned(), ..Sender::default() };
         let resolution = Resolution::new(policies.clone(), hook, request(object, stored), Snapshot::new());
         resolution.with_sender(Some(Arc::new(sender))).finish(&mut |lookup| Snapshot::complete([]).answer(lookup))
     }
 
     #[track_caller]
-    fn admit(policies: &Policies, own: u8, stored: Option<&Value>) -> Value {
-        let mut object = manifest(own);
-        let patch = ask(policies, Hook::Mutate, &object, stored).patch;
+    fn admit(policies: &Policies, user_set_bits: u8, stored: Option<&Value>) -> Value {
+        let mut object = manifest(user_set_bits);
+        let patch = call_webhook(policies, Hook::Mutate, &object, stored).patch;
         json_patch::patch(&mut object, &patch).unwrap();
-        assert_eq!(ask(policies, Hook::Validate, &object, stored).denial, None, "{own:03b} over {stored:?}");
+        assert_eq!(
+            call_webhook(policies, Hook::Validate, &object, stored).denial,
+            None,
+            "{user_set_bits:03b} over {stored:?}"
+        );
         object
     }
 
     #[test]
-    fn any_values_are_taken_over_and_given_back_without_a_restart() {
+    fn user_takes_over_and_releases_any_values_without_a_restart() {
         let policies = Policies::profile("production").unwrap();
         let created = admit(&policies, 0, None);
         for first in 0..7 {
@@ -167,7 +174,12 @@ mod tests {
             }
             let mut missed = manifest(0);
             missed["metadata"] = stored["metadata"].clone();
-            assert!(ask(&policies, Hook::Validate, &missed, Some(&stored)).denial.unwrap().starts_with("try again"));
+            assert!(
+                call_webhook(&policies, Hook::Validate, &missed, Some(&stored))
+                    .denial
+                    .unwrap()
+                    .starts_with("try again")
+            );
         }
     }
 }

@@ -1,10 +1,10 @@
-//! Where two states of an object differ.
+//! Lists the fields in which two versions of an object differ.
 
 use serde_json::{Value, json};
 
 use crate::patch;
 
-/// The JSON pointers at which a patch would make `after` of `before`.
+/// Returns the JSON pointers of the patch operations that turn `before` into `after`.
 pub(crate) fn changed_paths(before: &Value, after: &Value) -> Vec<String> {
     let mut paths = Vec::new();
     for operation in patch::diff(before, after) {

@@ -1,5 +1,5 @@
-//! Objects that a controller made from another one. Their findings are those of their owner, unless a Pod got less memory than
-//! its template says.
+//! Objects that a controller created from an owner. Their findings are reported on the owner, unless a Pod got less
+//! memory than its template declares.
 
 use serde_json::Value;
 
@@ -8,14 +8,14 @@ use crate::kubernetes::{Inventory, ObjectRef, json, list, owning_workloads, refe
 use crate::rules::{self, Ratio, Strongest};
 use crate::workload::{Container, CustomOwner, Workload};
 
-/// How a workload relates to its owner.
+/// The relation of a workload to its owner, which decides on which of the two a finding is reported.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Standing {
-    /// No owner is given.
+    /// The inventory contains no owner of the workload.
     Alone,
-    /// Its owner is judged in its place.
+    /// The owner is judged instead of the workload.
     Child,
-    /// A Pod whose memory limit was lowered, as by an autoscaler, and is too small for its maxmemory.
+    /// A Pod whose memory limit was lowered, for example by an autoscaler, and is too small for its `maxmemory`.
     Shrunk,
 }
 
@@ -24,18 +24,20 @@ impl Standing {
         let Some(owner) = find_owner(object, inventory) else { return Self::Alone };
         let owner = referenced_deployment(owner).and_then(|name| inventory.object(&name).found()).unwrap_or(owner);
         // An operator may set another maxmemory at run time.
-        let is_operators = [object, owner].into_iter().filter_map(CustomOwner::of).any(|owner| owner.is_redis_operator);
+        let is_managed_by_operator =
+            [object, owner].into_iter().filter_map(CustomOwner::of).any(|owner| owner.is_redis_operator);
         let is_shrunk = workload.object.kind == "Pod" && workload.servers().any(|server| is_shrunk(server, owner));
-        if is_shrunk && !is_operators { Self::Shrunk } else { Self::Child }
+        if is_shrunk && !is_managed_by_operator { Self::Shrunk } else { Self::Child }
     }
 
-    /// Returns false for a rule whose findings are reported on the owner. A shrunk Pod keeps those that a resize is refused for.
+    /// Returns true if findings of `rule` are reported on this workload. A shrunk Pod keeps only the findings of rules
+    /// that can deny a resize.
     pub(crate) fn reports(self, rule: &str) -> bool {
         self != Self::Shrunk || rules::entry(rule).is_some_and(|entry| entry.info.at_resize.high == Strongest::Deny)
     }
 }
 
-/// The workload that made an object, if it is given too.
+/// Returns the workload that owns `object`; `None` if the inventory contains no such workload.
 fn find_owner<'a>(object: &Value, inventory: &'a dyn Inventory) -> Option<&'a Value> {
     let namespace = text(object, "/metadata/namespace");
     for reference in list(object, "/metadata/ownerReferences") {
@@ -45,14 +47,14 @@ fn find_owner<'a>(object: &Value, inventory: &'a dyn Inventory) -> Option<&'a Va
             namespace,
             text(reference, "/name"),
         );
-        if let Some(found) = owning_workloads(&owner).iter().find_map(|name| inventory.object(name).found()) {
-            return Some(found);
+        if let Some(workload) = owning_workloads(&owner).iter().find_map(|name| inventory.object(name).found()) {
+            return Some(workload);
         }
     }
     None
 }
 
-/// Returns true if a server's limit is below that of its owner's template, and leaves its maxmemory too little room.
+/// Returns true if a server's memory limit is lower than in its owner's template, and too low for its `maxmemory`.
 fn is_shrunk(server: &Container, owner: &Value) -> bool {
     let maxmemory = server.config.as_ref().and_then(|config| config.maxmemory.value());
     let (Some(maxmemory), Some(limit)) = (maxmemory, server.memory.limit_bytes()) else { return false };

@@ -1,4 +1,5 @@
-//! From a review to its verdict: whoever is exempt passes, a mutation patches, a validation denies or warns.
+//! Turns a review into its verdict. An exempt user's request is allowed, a mutation patches, and a validation denies or
+//! warns.
 
 use super::mutate::mutate;
 use super::request::exempt::is_exempt;
@@ -8,7 +9,8 @@ use super::verdict::{Answer, Hook, Verdict};
 use crate::policy::Policies;
 
 impl Review<'_> {
-    /// The verdict, by what was read. Never denies at [`Hook::Mutate`], never patches at [`Hook::Validate`].
+    /// Returns the verdict, based on the objects read so far. [`Hook::Mutate`] never denies, and [`Hook::Validate`]
+    /// never patches.
     pub(crate) fn decide(self, policies: &Policies) -> Verdict {
         self.answer(policies).verdict
     }

@@ -1,4 +1,4 @@
-//! Pods that started without their [plan](crate::patch::plan), as an audit reports them.
+//! Detects Pods that started without the values of their [plan](crate::patch::plan), for the audit's report.
 
 use serde_json::Value;
 
@@ -9,7 +9,7 @@ use crate::patch::plan::{Missed, find_missed};
 pub(crate) struct MissedPlan(Missed);
 
 impl MissedPlan {
-    /// Returns `None` for a Pod that has no plan, or got it.
+    /// Returns `None` if the Pod has no plan, or if the plan was applied.
     pub(crate) fn of(pod: &Value) -> Option<Self> {
         find_missed(pod).map(Self)
     }
@@ -18,7 +18,7 @@ impl MissedPlan {
         self.0.lacks_maxmemory
     }
 
-    /// Names the cause and the remedy.
+    /// Returns a message with the cause and the steps to take.
     pub(crate) fn advice(self) -> &'static str {
         if self.0.fits {
             "the webhook was down or switched off; once it answers, replace such Pods one at a time"

@@ -3,21 +3,21 @@
 //!
 //! | where | what |
 //! |---|---|
-//! | `verdict` | a request and its answer, as the doors know them |
+//! | `verdict` | the request and answer types that the doors use |
 //! | `resource` | the input: an object with its components; a plain workload has one |
-//! | `request/` | what a request is about, all that it touches, and what has to be looked up for it |
-//! | `findings/` | what a policy finds wrong with a workload |
-//! | `assess/` | the findings on all components, with the fixes that are safe there; every door uses it |
-//! | `capacity/` | whether a namespace holds the memory that a fix or an update asks for |
+//! | `request/` | the kind of a request, the objects that it affects, and the look-ups that it needs |
+//! | `findings/` | runs a policy's rules on a workload |
+//! | `assess/` | evaluates the findings of all components and withholds unsafe fixes, for every door |
+//! | `capacity/` | checks that quotas and nodes allow the memory that a fix or an update adds |
 //! | `mutate/` | the patch |
 //! | `validate/` | denials and warnings: the caps of each door, the ratchet |
 //! | `operator/` | fixes as fields of an operator's resource |
-//! | `message/` | what a user reads of it |
-//! | `notices` | the same for a sender that shows no warnings |
-//! | `decide`, `answer`, `resolve` | from a review to its verdict; and there in rounds of look-ups: [`Resolution`] |
-//! | `planned` | plans unfolded before a review, and folded after a mutation |
-//! | `simulate` | both hooks asked about one object, as the API server asks |
-//! | `judge/` | the same findings for manifests and stored objects, which nobody is applying: [`judge()`] |
+//! | `message/` | the texts of warnings and denials |
+//! | `notices` | the messages for clients that don't show warnings |
+//! | `decide`, `answer`, `resolve` | turn a review into its verdict; [`Resolution`] runs the rounds of look-ups |
+//! | `planned` | expands plans before a review, and stores owned values as a plan after a mutation |
+//! | `simulate` | calls both webhooks for one object, as the API server does |
+//! | `judge/` | findings for manifests and stored objects, outside an admission request: [`judge()`] |
 
 mod answer;
 mod assess;

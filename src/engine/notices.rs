@@ -1,6 +1,7 @@
-//! The fixes and warnings of an admitted request, for a sender that shows no warnings, such as Argo CD or Flux.
+//! The fixes and warnings of an admitted request, for a client that doesn't show admission warnings, such as Argo CD or
+//! Flux.
 //!
-//! The fixes are read from the mark: the validation may reach another replica than the mutation did.
+//! The fixes are read from the mark, because the validating and the mutating call may reach different webhook replicas.
 
 use serde_json::Value;
 
@@ -18,14 +19,14 @@ const SERVICE_ACCOUNT: &str = "system:serviceaccount:";
 /// The messages for one revision of an object.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Notices {
-    /// The values that this request has set, in one sentence.
+    /// One sentence that lists the values that Plimsoll set in this request.
     pub(crate) fixed: Option<String>,
     pub(crate) warnings: Vec<String>,
 }
 
 impl Notices {
-    /// Collects the notices of a validation. There are none if a person or a controller sent the request, if it is denied, or
-    /// if it repeats the stored object, as a self-heal does.
+    /// Collects the notices of a validation. The result is empty if a person or a controller sent the request, if the
+    /// request is denied, or if it repeats the stored object, as a GitOps self-heal does.
     pub(crate) fn of(request: &Request, answer: &Answer) -> Self {
         let verdict = &answer.verdict;
         let kind = RequestKind::of(request);
@@ -38,12 +39,13 @@ impl Notices {
         {
             return Self::default();
         }
-        let new = new_values(request);
+        let new_values_mark = new_values(request);
         let mut warnings = answer.all_warnings.as_ref().unwrap_or(&verdict.warnings).clone();
-        for finding in reported_with(&new, verdict) {
+        for finding in reported_with(&new_values_mark, verdict) {
             warnings.extend(warn_of_worded(finding, &request.target));
         }
-        let values: Vec<String> = new.entries.iter().map(|(key, entry)| describe_value(key, entry)).collect();
+        let values: Vec<String> =
+            new_values_mark.entries.iter().map(|(key, entry)| describe_value(key, entry)).collect();
         let fixed = (!values.is_empty()).then(|| printable(&format!("Plimsoll set {}", values.join("; "))));
         Self { fixed, warnings: message::fit(warnings) }
     }
@@ -56,7 +58,7 @@ impl Notices {
         self.fixed.is_none() && self.warnings.is_empty()
     }
 
-    /// Returns the part of an object that makes a revision: its Pod template, or else all of its content.
+    /// Returns the content that identifies a revision of `object`: the Pod template, or else all of `spec` or `data`.
     pub(crate) fn revision(object: &Value) -> Option<&Value> {
         object.pointer("/spec/template").or_else(|| content(object))
     }
@@ -76,12 +78,13 @@ pub(super) fn new_values(request: &Request) -> Mark {
     mark
 }
 
-/// Returns the audited findings that the mutation warns of, because they matter with a directive that it has added.
-fn reported_with<'v>(new: &Mark, verdict: &'v Verdict) -> Vec<&'v Finding> {
+/// Returns the findings with action `Audit` that still get a warning, because their rule is `reported_with` a directive
+/// that this request added.
+fn reported_with<'v>(new_values_mark: &Mark, verdict: &'v Verdict) -> Vec<&'v Finding> {
     let mut findings = Vec::new();
     for judged in &verdict.judged {
         let directive = rules::entry(&judged.finding.rule).and_then(|entry| entry.info.reported_with);
-        let is_added = new.entries.keys().any(|key| directive == Some(key.path.as_str()));
+        let is_added = new_values_mark.entries.keys().any(|key| directive == Some(key.path.as_str()));
         if is_added && judged.action == Action::Audit && judged.suppressed_by.is_none() {
             findings.push(&judged.finding);
         }
@@ -89,7 +92,8 @@ fn reported_with<'v>(new: &Mark, verdict: &'v Verdict) -> Vec<&'v Finding> {
     findings
 }
 
-/// Describes a value as `maxmemory of redis to 768mb`. A list or an object is only named: it may hold a command line.
+/// Formats an owned value as `maxmemory of redis to 768mb`. The content of a list or object is omitted, because it may
+/// contain a command line.
 fn describe_value(key: &Key, entry: &Entry) -> String {
     let set = scalar(&entry.set).map(|set| format!(" to {set}")).unwrap_or_default();
     let was = match &entry.was {

@@ -8,12 +8,12 @@ use crate::purpose::KnownPurpose;
 use crate::rules::{Context, Derivation, Door, Lifecycle, Scene, ruleset};
 use crate::workload::Workload;
 
-/// Returns the declared purpose, or else the inferred one. Sentinels alone have none.
+/// Returns the declared purpose, or else the inferred purpose; `None` for a workload that runs only Sentinels.
 pub(super) fn find_purpose(policies: &Policies, policy: &Policy, scene: &Scene) -> Option<KnownPurpose> {
     if scene.workload().servers().next().is_none() && !scene.workload().is_dragonfly() {
         return None;
     }
-    // `check` simulates admission, and must not know more there than the webhook would.
+    // `check` simulates admission, and must not use evidence from the repository that the webhook would lack.
     let repository = if scene.context().door == Door::Admission { None } else { policies.evidence.as_deref() };
     let declared = scene.find_declared_purpose(policy.purpose, repository);
     if declared.is_some() || !ruleset::follows_purposes(policy.ruleset) {
@@ -22,7 +22,7 @@ pub(super) fn find_purpose(policies: &Policies, policy: &Policy, scene: &Scene) 
     scene.infer_purpose(repository)
 }
 
-/// Returns the purpose of a manifest or a stored object. `object` is the one that `workload` was read from.
+/// Returns the purpose of a manifest or a stored object. `workload` must be the model of `object`.
 pub(crate) fn purpose_at_rest(
     policies: &Policies,
     workload: &Workload,
@@ -33,13 +33,13 @@ pub(crate) fn purpose_at_rest(
     find_purpose(policies, policy, &Scene::new(&context_at_rest(object), workload, object, inventory))
 }
 
-/// Names the Services through which clients reach a workload.
+/// Returns the names of the Services through which clients reach a workload.
 pub(crate) fn name_services(workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Vec<String> {
     let context = context_at_rest(object);
     Scene::new(&context, workload, object, inventory).service_names().into_iter().map(str::to_owned).collect()
 }
 
-/// Names those Services, and the ones that select a single Pod.
+/// Returns the names of a workload's Services, including Services that select a single Pod.
 pub(crate) fn name_all_services(workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Vec<String> {
     let context = context_at_rest(object);
     Scene::new(&context, workload, object, inventory).all_service_names().into_iter().map(str::to_owned).collect()

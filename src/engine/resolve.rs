@@ -1,5 +1,5 @@
-//! The one way from a request to a verdict: read, look up what is missing, read again, decide. It does no look-up itself:
-//! whoever asks fetches, at once or one after the other, with or without waiting.
+//! Drives a request to its verdict: read the request, look up missing objects, read again, and decide. The caller
+//! performs the look-ups, concurrently or in sequence, and synchronously or asynchronously.
 
 use std::sync::Arc;
 
@@ -22,46 +22,47 @@ use crate::patch::plan::has_plan;
 use crate::policy::Policies;
 use crate::workload::{ModelCache, Surroundings};
 
-/// What comes next.
+/// The next step of a [`Resolution`].
 #[derive(Debug)]
 pub enum Step {
-    /// All of these are to be looked up, at once, and their answers to be [recorded](Resolution::record).
+    /// The caller must perform these look-ups, which may run concurrently, and [record](Resolution::record) the
+    /// results.
     LookUp(Vec<Lookup>),
-    /// It is decided.
+    /// The request is decided.
     Done(Box<Verdict>),
 }
 
-/// A [`Step`] with the whole answer.
+/// A [`Step`] whose final variant has the whole [`Answer`] instead of only the verdict.
 pub(crate) enum Progress {
     LookUp(Vec<Lookup>),
     Done(Box<Answer>),
 }
 
-/// The workloads that reviews have read, for the reviews after them, bounded in memory. Clones share them.
+/// A cache of workload models that reviews share, with bounded memory. Clones share the entries.
 #[derive(Debug, Clone, Default)]
 pub struct WorkloadCache(Arc<ModelCache>);
 
-/// A request on its way to a verdict.
+/// The state of one admission request across its rounds of look-ups.
 #[derive(Debug)]
 pub struct Resolution {
     policies: Policies,
     hook: Hook,
-    /// Unfolded, from the first step on.
+    /// The request under review. The first step expands its plans.
     request: Request,
-    /// The request as it was sent, from the first step on.
+    /// The request as it was sent, before plans were expanded; `None` until the first step.
     sent: Option<Request>,
     seen: Snapshot,
-    /// The look-ups whose answers are not unfolded yet.
+    /// The look-ups whose results contain plans that are not expanded yet.
     recorded: Vec<Lookup>,
     rounds: LookupRounds,
-    /// The workloads that say the name of the object under review, once they were sought.
+    /// The workloads that refer to the ConfigMap, Service or claim under review; `None` until the workloads are listed.
     candidates: Option<Vec<Arc<Value>>>,
-    /// For a mutation, what an update does to owned values, once computed.
+    /// For a mutation, the effect of the update on the owned values, once computed.
     update: Option<Update>,
     sender: Option<Arc<Sender>>,
     /// The marks of `request`, once parsed.
     marks: Option<RequestMarks>,
-    /// The wishes of an update, once computed.
+    /// The changes to owned values that the user intends with an update, once computed.
     intent: Option<Intent>,
     cache: WorkloadCache,
     is_dry_run: bool,
@@ -69,7 +70,7 @@ pub struct Resolution {
 }
 
 impl Resolution {
-    /// A request of which this was seen already.
+    /// Starts to resolve `request`. `seen` contains the look-up results that are already known.
     #[must_use]
     pub fn new(policies: Policies, hook: Hook, request: Request, seen: Snapshot) -> Self {
         Self {
@@ -91,7 +92,7 @@ impl Resolution {
         }
     }
 
-    /// Says whether the request is the dry run of an apply, which may change other objects too.
+    /// Sets whether the request is the dry run of an apply, which may change other objects too.
     pub(crate) fn with_dry_run(self, is_dry_run: bool) -> Self {
         Self { is_dry_run, ..self }
     }
@@ -100,18 +101,18 @@ impl Resolution {
         Self { scope, ..self }
     }
 
-    /// Says which program sends an update.
+    /// Sets the client (field manager) that sent an update.
     pub(crate) fn with_sender(self, sender: Option<Arc<Sender>>) -> Self {
         Self { sender, ..self }
     }
 
-    /// With the workloads that other reviews have read, to which this one adds.
+    /// Sets the model cache that this review shares with other reviews.
     #[must_use]
     pub fn with_cache(self, cache: WorkloadCache) -> Self {
         Self { cache, ..self }
     }
 
-    /// The next step. After the last round of look-ups it decides by what was seen.
+    /// Returns the next step. After the last round of look-ups, the request is decided with the results so far.
     pub fn advance(&mut self) -> Step {
         match self.progress() {
             Progress::LookUp(missing) => Step::LookUp(missing),
@@ -132,7 +133,7 @@ impl Resolution {
         }
     }
 
-    /// Records what a look-up saw.
+    /// Records the result of a look-up.
     pub fn record(&mut self, lookup: Lookup, seen: Seen<Vec<Arc<Value>>>) {
         if matches!(&seen, Seen::Found(objects) if objects.iter().any(|object| has_plan(object))) {
             self.recorded.push(lookup.clone());
@@ -140,7 +141,7 @@ impl Resolution {
         self.seen.insert(lookup, seen);
     }
 
-    /// The verdict, where a look-up answers at once.
+    /// Runs all steps and returns the verdict. `fetch` performs each look-up synchronously.
     pub fn finish(&mut self, fetch: &mut dyn FnMut(&Lookup) -> Seen<Vec<Arc<Value>>>) -> Verdict {
         loop {
             match self.advance() {
@@ -155,20 +156,20 @@ impl Resolution {
         }
     }
 
-    /// All that was seen.
+    /// Returns all look-up results.
     #[must_use]
     pub fn into_seen(self) -> Snapshot {
         self.seen
     }
 
-    /// Reads the request with what was seen so far, and decides unless something is missing.
+    /// Reads the request with the look-up results so far, and decides it unless more look-ups are needed.
     fn review(&mut self) -> Progress {
         for lookup in self.recorded.drain(..) {
             planned::unfold_found(&mut self.seen, lookup);
         }
         if self.sent.is_none() {
-            let unfolded = planned::unfold_request(self.hook, &self.request);
-            self.sent = Some(std::mem::replace(&mut self.request, unfolded));
+            let expanded = planned::unfold_request(self.hook, &self.request);
+            self.sent = Some(std::mem::replace(&mut self.request, expanded));
         }
         self.seek_candidates();
         let sent = self.sent.as_ref().unwrap_or(&self.request);
@@ -206,8 +207,9 @@ impl Resolution {
         }
     }
 
-    /// A user may name an object of another namespace, which he may not be allowed to read: none is looked into. Nodes
-    /// and `RuntimeClasses` belong to no namespace, and only their amounts of memory are told.
+    /// Removes look-ups in other namespaces from `missing` and records them as unknown, because the user may not be
+    /// allowed to read those objects. Nodes, their Pods and `RuntimeClasses` are allowed: messages reveal only their
+    /// memory amounts.
     fn refuse_foreign(&mut self, missing: &mut Vec<Lookup>) {
         const SHARED: [Kind; 3] = [Kind::RUNTIME_CLASS, Kind::NODE, Kind::PODS_OF_NODE];
         let namespace = &self.request.target.namespace;
@@ -228,7 +230,7 @@ mod tests {
     use crate::engine::verdict::Operation;
     use crate::kubernetes::ObjectRef;
 
-    fn set_of(namespace: &str, replicas: u64) -> Arc<Value> {
+    fn stateful_set(namespace: &str, replicas: u64) -> Arc<Value> {
         Arc::new(json!({
             "apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "a", "namespace": namespace},
             "spec": {"replicas": replicas, "serviceName": "a", "template": {
@@ -237,35 +239,35 @@ mod tests {
         }))
     }
 
-    /// What a validation of the set in namespace `shop` looks up, where nothing is found.
-    fn look_ups(policies: &Policies, set: Arc<Value>) -> Vec<Lookup> {
+    /// Returns the look-ups that validating `set` in namespace `shop` performs if every object is absent.
+    fn list_validation_lookups(policies: &Policies, set: Arc<Value>) -> Vec<Lookup> {
         let mut target = ObjectRef::of(&set);
         target.namespace = "shop".to_owned();
         let (operation, user) = (Operation::Create, String::new());
         let request = Request { operation, subresource: None, target, object: set, old: None, user };
-        let mut asked = Vec::new();
+        let mut requested = Vec::new();
         Resolution::new(policies.clone(), Hook::Validate, request, Snapshot::new()).finish(&mut |lookup| {
-            asked.push(lookup.clone());
+            requested.push(lookup.clone());
             Seen::Absent
         });
-        asked
+        requested
     }
 
     #[test]
-    fn others_namespaces_are_not_looked_into() {
-        let asked = look_ups(&Policies::profile("production").unwrap(), set_of("other", 1));
-        assert!(asked.iter().all(|lookup| ["shop", ""].contains(&lookup.namespace())), "{asked:?}");
+    fn other_namespaces_are_never_looked_up() {
+        let requested = list_validation_lookups(&Policies::profile("production").unwrap(), stateful_set("other", 1));
+        assert!(requested.iter().all(|lookup| ["shop", ""].contains(&lookup.namespace())), "{requested:?}");
     }
 
     #[test]
-    fn a_custom_rule_asks_for_nothing_that_it_can_not_read() {
+    fn custom_rule_causes_lookups_only_of_kinds_it_can_read() {
         let rule = "{name: a, message: m, expression: 'workload.kind != \"Pod\"'}";
         let policy = format!(
             "{{apiVersion: plimsoll.dev/v1alpha1, kind: RedisPolicy, metadata: {{name: p}}, spec: {{customRules: [{rule}]}}}}"
         );
         let policies = Policies::parse(&[("mine.yaml".to_owned(), policy)]).unwrap();
-        let asked = look_ups(&policies, set_of("shop", 3));
-        let kinds: Vec<&str> = asked.iter().filter_map(Lookup::kind).map(|kind| kind.name).collect();
+        let requested = list_validation_lookups(&policies, stateful_set("shop", 3));
+        let kinds: Vec<&str> = requested.iter().filter_map(Lookup::kind).map(|kind| kind.name).collect();
         assert!(kinds.contains(&"Service") && !kinds.contains(&"PodDisruptionBudget"), "{kinds:?}");
     }
 }

@@ -1,4 +1,5 @@
-//! The input of the engine: an object as users write it, with its components. A plain workload is its own only component.
+//! The input of the engine: an object as users write it, with its components. A plain workload is its own only
+//! component.
 
 use std::sync::Arc;
 
@@ -24,7 +25,7 @@ pub(crate) struct Part {
     pub(crate) expanded: Option<Arc<Expanded>>,
 }
 
-/// A workload that an operator would make.
+/// A child workload that an operator would create from its custom resource.
 pub(crate) struct Expanded {
     pub(crate) operator: &'static dyn Operator,
     pub(crate) component: Component,
@@ -32,22 +33,21 @@ pub(crate) struct Expanded {
     references: Vec<Lookup>,
 }
 
-/// Reads the components of an operator's resource; any other object has none.
+/// Returns the components of an operator's custom resource; empty for any other object.
 pub(crate) fn expand_parts(resource: &Value, surroundings: Surroundings) -> Vec<Part> {
     let Some(expansion) = expand(resource, surroundings.inventory) else { return Vec::new() };
     let references = expansion.references.clone();
-    let read = expansion.read(surroundings).into_iter();
-    read.map(|(component, model)| Part::of_component(component, model, references.clone())).collect()
+    let models = expansion.read(surroundings).into_iter();
+    models.map(|(component, model)| Part::of_component(component, model, references.clone())).collect()
 }
 
-/// Finds a component by its name.
-pub(crate) fn find_part<'p>(parts: &'p [Part], name: &str) -> Option<&'p Part> {
-    parts.iter().find(|part| part.name() == name)
+pub(crate) fn find_part<'p>(components: &'p [Part], name: &str) -> Option<&'p Part> {
+    components.iter().find(|component| component.name() == name)
 }
 
-/// Lists the components that read a field of their resource, each with its index.
-pub(crate) fn find_readers<'p>(resource: &Value, parts: &'p [Part], field: &Field) -> Vec<(usize, &'p Part)> {
-    parts.iter().enumerate().filter(|(_, part)| part.reads(resource, field)).collect()
+/// Lists the components whose configuration depends on `field` of the custom resource, each with its index.
+pub(crate) fn find_readers<'p>(resource: &Value, components: &'p [Part], field: &Field) -> Vec<(usize, &'p Part)> {
+    components.iter().enumerate().filter(|(_, component)| component.reads(resource, field)).collect()
 }
 
 impl Part {
@@ -57,9 +57,9 @@ impl Part {
 
     pub(crate) fn of_component(component: Component, mut model: Workload, references: Vec<Lookup>) -> Self {
         if let Some(server) = model.containers.iter_mut().find(|container| container.at.as_str() == CONTAINER) {
-            server.delivery = Delivery::Args; // The resource's fields decide where a directive goes.
+            server.delivery = Delivery::Args; // The custom resource's fields determine the real delivery.
         }
-        // Admission reads a resource by itself, so only its own Sentinels count, wherever it is judged.
+        // Admission reads a custom resource in isolation, so at every door only the resource's own Sentinels count.
         for master in model.sentinels.iter_mut().flat_map(|sentinels| &mut sentinels.masters) {
             master.fellows = Some(0);
         }
@@ -72,39 +72,40 @@ impl Part {
         Some(&self.expanded.as_ref()?.component)
     }
 
-    /// Returns the name that tells it from the other components; empty for a plain workload.
+    /// Returns the component's name, which is unique within the resource; empty for a plain workload.
     pub(crate) fn name(&self) -> &str {
         self.component().map_or("", |component| &component.name)
     }
 
-    /// Returns the object that its model was read from.
+    /// Returns the object that the model was read from: the generated child workload, or `resource` for a plain
+    /// workload.
     pub(crate) fn object<'a>(&'a self, resource: &'a Value) -> &'a Value {
         self.component().map_or(resource, |component| &component.object)
     }
 
-    /// Chooses its policy, by the labels of its resource.
+    /// Returns the component's policy, which is selected by the labels of `resource`.
     pub(crate) fn policy<'p>(&self, policies: &'p Policies, resource: &Value) -> &'p Policy {
         policies.of(&Target::workload(&self.model, resource))
     }
 
-    /// Names the workloads that it stands for.
+    /// Lists the workloads that this component represents: its own, and any that differ from it only in name.
     pub(crate) fn children(&self) -> Vec<ObjectRef> {
         let own = &self.model.object;
         let twins = self.component().into_iter().flat_map(|component| &component.twins);
         twins.map(|name| ObjectRef { name: name.clone(), ..own.clone() }).chain([own.clone()]).collect()
     }
 
-    /// Counts these workloads.
+    /// Returns the number of identical workloads that this component represents.
     pub(crate) fn copies(&self) -> u64 {
         u64::try_from(self.component().map_or(0, |component| component.twins.len()) + 1).unwrap_or(u64::MAX)
     }
 
-    /// Counts their Pods; `None` if that is unknown.
+    /// Returns the total number of Pods of the workloads that this component represents; `None` if unknown.
     pub(crate) fn pods(&self) -> Option<u64> {
         Some(self.model.replicas.value()?.saturating_mul(self.copies()))
     }
 
-    /// Returns the operator's own server or Sentinel.
+    /// Returns the Redis or Sentinel container that the operator generates.
     pub(crate) fn container(&self) -> Option<&Container> {
         self.model.containers.iter().find(|container| container.at.as_str() == CONTAINER)
     }
@@ -113,7 +114,7 @@ impl Part {
         self.model.servers().find(|server| server.at.as_str() == CONTAINER)
     }
 
-    /// Returns the memory limit of its server.
+    /// Returns the memory limit of the Redis container that the operator generates.
     pub(crate) fn limit_bytes(&self) -> Option<u64> {
         self.server()?.memory.limit_bytes()
     }
@@ -122,18 +123,20 @@ impl Part {
         self.expanded.as_ref().is_some_and(|expanded| expanded.operator.reads(resource, self.name(), field))
     }
 
-    /// Lists the fields of its resource that give its servers a directive.
+    /// Lists the fields of the custom resource that set the directive `name` for this component's servers.
     pub(crate) fn directive_fields(&self, resource: &Value, name: &str) -> Vec<Field> {
         let Some(expanded) = &self.expanded else { return Vec::new() };
         expanded.operator.directive_fields(resource, self.name(), name)
     }
 
-    /// Lists the look-ups of its expansion, and those of its model that are wanted. The operator's own objects need none.
+    /// Lists the look-ups that expanding the custom resource needs, and the model's look-ups that pass `is_wanted`.
+    /// Objects that the operator generates need no look-up.
     pub(crate) fn lookups(&self, inventory: &dyn Inventory, is_wanted: impl Fn(&Lookup) -> bool) -> Vec<Lookup> {
-        let mut lookups: Vec<Lookup> = self.model.references.iter().filter(|it| is_wanted(it)).cloned().collect();
+        let mut lookups: Vec<Lookup> =
+            self.model.references.iter().filter(|lookup| is_wanted(lookup)).cloned().collect();
         if let Some(expanded) = &self.expanded {
-            let made = expanded.component.inventory(inventory);
-            lookups.retain(|lookup| made.look(lookup).found().is_none());
+            let generated = expanded.component.inventory(inventory);
+            lookups.retain(|lookup| generated.look(lookup).found().is_none());
             lookups.extend(expanded.references.iter().cloned());
         }
         lookups

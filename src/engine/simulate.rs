@@ -1,4 +1,4 @@
-//! What admission does to one object, asked as the API server asks: the mutating webhook, then the validating one.
+//! Simulates the admission of one object in the API server's order: the mutating webhook, then the validating webhook.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -16,35 +16,35 @@ use crate::patch::{ownership, plan};
 use crate::policy::{Action, Mode, Policies, Policy};
 use crate::rules::{self, Finding, SettingGroup, settings_of};
 
-/// What it does, by the ids of the rules.
+/// The result of a simulated admission. The sets contain rule ids.
 #[derive(Debug, Default)]
 pub(crate) struct Outcome {
     pub(crate) denied: BTreeSet<String>,
     pub(crate) warned: BTreeSet<String>,
     pub(crate) patched: BTreeSet<String>,
-    /// Its fixes did not settle, so nothing is patched.
+    /// True if the fixes did not converge, so nothing is patched.
     pub(crate) unsettled: bool,
-    /// The object as it would be stored if nothing were denied, with its plan unfolded.
+    /// The object as it would be stored if nothing were denied, with its plan expanded.
     pub(crate) stored: Arc<Value>,
-    /// The findings whose fix adds a directive, and is withheld because the workload is not adopted.
+    /// The findings whose fix adds a directive, and is withheld because the workload lacks `plimsoll.dev/adopt`.
     pub(crate) withheld: Vec<Finding>,
-    /// True if a memory request is not raised because the workload is not adopted.
+    /// True if a memory request is not raised because the workload lacks `plimsoll.dev/adopt`.
     pub(crate) keeps_request: bool,
 }
 
 impl Outcome {
-    /// Whether a directive is added that was missing.
+    /// Returns true if `directive` was missing and the mutation added it.
     pub(crate) fn is_given(&self, directive: &str) -> bool {
         reports_missing(&self.patched, directive)
     }
 
-    /// Whether a directive is still missing.
+    /// Returns true if a warning or a denial reports that `directive` is still missing.
     pub(crate) fn is_left_without(&self, directive: &str) -> bool {
         reports_missing(&self.warned, directive) || reports_missing(&self.denied, directive)
     }
 
-    /// Takes the withheld findings, and returns the rules of those that this update of `old` would fix if the workload were
-    /// annotated `plimsoll.dev/adopt`.
+    /// Empties `withheld`, and returns the ids of the rules that this update of `old` would fix if the workload had the
+    /// annotation `plimsoll.dev/adopt`.
     pub(crate) fn take_adoptable(&mut self, policies: &Policies, policy: &Policy, old: &Value) -> Vec<String> {
         let withheld = std::mem::take(&mut self.withheld);
         if withheld.is_empty()
@@ -57,24 +57,24 @@ impl Outcome {
         let owned = ownership::owned_values(old);
         let mut adoptable = BTreeSet::new();
         for finding in withheld {
-            let mut one = Assessment::new(policy, finding.into());
-            one.trust();
-            one.check_delivery(&owned);
-            if one.is_due(policies) {
-                adoptable.insert(one.violation.rule.to_string());
+            let mut assessment = Assessment::new(policy, finding.into());
+            assessment.trust();
+            assessment.check_delivery(&owned);
+            if assessment.is_due(policies) {
+                adoptable.insert(assessment.violation.rule.to_string());
             }
         }
         if self.denied.is_subset(&adoptable) { adoptable.into_iter().collect() } else { Vec::new() }
     }
 }
 
-/// Whether one of these rules is that a directive is missing.
+/// Returns true if any rule in `ids` reports that `directive` is missing.
 fn reports_missing(ids: &BTreeSet<String>, directive: &str) -> bool {
     let mut entries = ids.iter().filter_map(|id| rules::entry(id));
     entries.any(|entry| entry.info.adds_directive == Some(directive))
 }
 
-/// Creates `object`, or updates `old` to it.
+/// Simulates creating `object`, or updating `old` to `object`.
 pub(crate) fn ask(
     policies: &Policies,
     object: &Arc<Value>,
@@ -84,26 +84,27 @@ pub(crate) fn ask(
     Simulation { scope: Scope::All, ..Simulation::of_outcomes(policies, inventory, &[]) }.ask(object, old)
 }
 
-/// Simulates requests for one workload. They share its models, but no look-ups: each must see only what the webhook would.
+/// Simulates requests for one workload. The requests share cached models but no look-up results, because each request
+/// must see only the objects that the webhook would fetch.
 pub(crate) struct Simulation<'a> {
     policies: &'a Policies,
     inventory: &'a dyn Inventory,
-    /// The objects that the workload is known to name, so that it is not read without them first.
+    /// The look-ups that the workload is known to need. They are fetched first, which saves reading the workload twice.
     references: &'a [Lookup],
     scope: Scope<'static>,
     cache: WorkloadCache,
 }
 
 impl<'a> Simulation<'a> {
-    /// Returns one that tells what is patched, denied and withheld. It leaves out other warnings.
+    /// Returns a simulation that reports only patched, denied and withheld findings, and omits other warnings.
     pub(crate) fn of_outcomes(policies: &'a Policies, inventory: &'a dyn Inventory, references: &'a [Lookup]) -> Self {
         Self { policies, inventory, references, scope: Scope::Outcome(&[]), cache: WorkloadCache::default() }
     }
 
-    /// Creates `object`, or updates `old` to it.
+    /// Simulates creating `object`, or updating `old` to `object`.
     pub(crate) fn ask(&self, object: &Arc<Value>, old: Option<&Arc<Value>>) -> Outcome {
         let Self { policies, inventory, scope, .. } = *self;
-        // No request brings planned values in its template, and a policy may refuse to plan them again.
+        // A real request has no planned values in its Pod template, and the policy may refuse to plan them again.
         let object = &if old.is_some() { plan::folded(object) } else { plan::as_written(object) };
         let mut request = Request {
             operation: if old.is_some() { Operation::Update } else { Operation::Create },
@@ -116,7 +117,7 @@ impl<'a> Simulation<'a> {
         let mut fetch = |lookup: &Lookup| inventory.answer(lookup);
         let mut seen = Snapshot::new();
         if let Some(budget) = inventory.budget() {
-            seen.draw_on(budget.clone()); // It is a part of the review that asks.
+            seen.draw_on(budget.clone()); // The simulation counts against the budget of the calling review.
         }
         let mutation = Resolution::new(policies.clone(), Hook::Mutate, request.clone(), seen);
         let mut mutation = mutation.with_cache(self.cache.clone()).with_scope(scope);
@@ -131,7 +132,7 @@ impl<'a> Simulation<'a> {
             let _ = json_patch::patch(Arc::make_mut(&mut request.object), &mutated.patch);
         }
         let stored = plan::unfolded(&request.object);
-        // What one hook has looked up and read serves the other.
+        // The validation reuses the look-up results and models of the mutation.
         let validation = Resolution::new(policies.clone(), Hook::Validate, request, mutation.into_seen());
         let verdict = validation.with_cache(self.cache.clone()).with_scope(scope).finish(&mut fetch);
         Outcome {
@@ -163,7 +164,7 @@ fn awaits_adoption(finding: &Finding) -> bool {
         && rules::entry(&finding.rule).is_some_and(|entry| entry.info.adds_directive.is_some())
 }
 
-/// The rules whose findings came to this action.
+/// Returns the ids of the rules that have an unsuppressed finding with `action`.
 fn list_rules(judged: &[Judged], action: Action) -> BTreeSet<String> {
     let counted = judged.iter().filter(|judged| judged.action == action && judged.suppressed_by.is_none());
     counted.map(|judged| judged.finding.rule.to_string()).collect()

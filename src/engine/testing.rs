@@ -1,4 +1,4 @@
-//! What tests ask the engine: one request, in an inventory that holds all there is to see.
+//! Test helpers that run one request through the engine, against a given inventory.
 
 use std::sync::Arc;
 
@@ -14,7 +14,7 @@ use super::verdict::{Hook, Operation, Request, Verdict};
 use crate::kubernetes::{Inventory, ObjectRef, Snapshot};
 use crate::policy::Policies;
 
-/// The request of nobody in particular that creates an object, or makes it of an old one.
+/// Returns a request with an empty user name that creates `object`, or updates `old` to `object`.
 pub(crate) fn request(object: &Value, old: Option<&Value>) -> Request {
     Request {
         operation: if old.is_some() { Operation::Update } else { Operation::Create },
@@ -26,13 +26,13 @@ pub(crate) fn request(object: &Value, old: Option<&Value>) -> Request {
     }
 }
 
-/// The verdict of a hook.
+/// Returns the verdict of `hook`, with look-ups answered from `inventory`.
 pub(crate) fn decide(policies: &Policies, hook: Hook, request: &Request, inventory: &dyn Inventory) -> Verdict {
     let mut resolution = Resolution::new(policies.clone(), hook, request.clone(), Snapshot::new());
     resolution.finish(&mut |lookup| inventory.answer(lookup))
 }
 
-/// The request with all that it touches.
+/// Reads `request` into a [`Review`] with default options.
 pub(crate) fn review<'a>(hook: Hook, request: &'a Request, snapshot: &'a Snapshot) -> Review<'a> {
     let candidates = related::candidates(RequestKind::of(request), request, snapshot);
     let inventory: &dyn Inventory = snapshot;

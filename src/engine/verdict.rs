@@ -1,5 +1,5 @@
-//! A request to the API server, as the engine sees it, and the engine's answer. No HTTP, no envelope: a door decodes
-//! the one and encodes the other.
+//! The engine's input and output: an admission request and its verdict. These types contain no HTTP and no
+//! `AdmissionReview` envelope; a door decodes the request and encodes the verdict.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,15 +19,15 @@ use crate::policy::Action;
 /// The audit annotation that names the rules whose findings were fixed, joined by commas.
 pub(crate) const FIXED: &str = "fixed";
 
-/// What is asked of the API server.
+/// A create or update request to the API server.
 #[derive(Debug, Clone)]
 pub struct Request {
-    /// Create or update; a DELETE never gets here.
+    /// The operation. A DELETE never reaches the engine.
     pub operation: Operation,
-    /// `scale`, `resize`, …; nothing for the object itself.
+    /// The subresource, such as `scale` or `resize`; `None` for the object itself.
     pub subresource: Option<String>,
-    /// The name of the object itself, from the review's fields (a Scale's own kind is `autoscaling/v1 Scale`; this
-    /// names the StatefulSet: the review's `requestKind`/`resource` and `name`).
+    /// The object that the request changes, from the `AdmissionReview`'s `requestKind`, `resource` and `name`. For a
+    /// `scale` request this is the workload, such as the StatefulSet, not the `autoscaling/v1` Scale.
     pub target: ObjectRef,
     /// The object as received.
     pub object: Arc<Value>,
@@ -46,39 +46,39 @@ pub enum Operation {
     Update,
 }
 
-/// Which of the two webhooks asks.
+/// The webhook that the API server calls.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Hook {
-    /// May patch, never denies.
+    /// The mutating webhook, which may patch and never denies.
     Mutate,
-    /// May deny, never patches.
+    /// The validating webhook, which may deny and never patches.
     Validate,
 }
 
-/// The answer.
+/// The engine's decision on a request.
 #[derive(Debug, Clone, Default)]
 pub struct Verdict {
-    /// The text of a denial: one line a finding. `None` allows.
+    /// The denial message, with one line for each finding; `None` if the request is allowed.
     pub denial: Option<String>,
-    /// What to change; empty for nothing.
+    /// The JSON patch for the received object; empty if nothing changes.
     pub patch: Vec<PatchOperation>,
-    /// Most severe first, each on one line of at most 256 characters, 4,096 in all.
+    /// The warnings, most severe first. Each is one line of at most 256 characters, with at most 4,096 in total.
     pub warnings: Vec<String>,
-    /// Keys without prefix or slash.
+    /// The annotations for the API server's audit log. The keys have no prefix or slash.
     pub audit_annotations: BTreeMap<String, String>,
-    /// Everything found, with what is done about it.
+    /// All findings, each with its action.
     pub judged: Vec<Judged>,
-    /// Set where fixes did not converge within the rounds allowed: nothing was patched.
+    /// True if the fixes did not converge within the allowed rounds, so nothing was patched.
     pub unsettled: bool,
-    /// Who made the Redis workload under review, where that is a controller or an operator.
+    /// The controller or operator that created the Redis workload under review; `None` if there is none.
     pub made_by: Option<Maker>,
 }
 
-/// A verdict with the facts for which it has no field.
+/// A [`Verdict`] with internal data for which the public type has no field.
 #[derive(Debug, Default)]
 pub(crate) struct Answer {
     pub(crate) verdict: Verdict,
-    /// The warnings for Events, if the verdict has only the worst.
+    /// The full list of warnings, for Kubernetes Events; `Some` if the verdict contains only the most severe.
     pub(crate) all_warnings: Option<Vec<String>>,
 }
 
@@ -88,23 +88,26 @@ impl From<Verdict> for Answer {
     }
 }
 
-/// A finding and what the policy does about it.
+/// A finding with the action that the policy takes on it.
 #[derive(Debug, Clone)]
 pub struct Judged {
     /// The finding.
     pub finding: Finding,
-    /// What is done about it at this door, after the door's cap and the ratchet.
+    /// The action at this door. It may be weaker than the policy's, because each door has a maximum action and the
+    /// ratchet doesn't deny a finding that the stored object already had.
     pub action: Action,
-    /// What keeps it out of the exit code and the denials, such as an ignore annotation; nothing where it counts.
+    /// The reason why the finding affects neither the exit code nor a denial, such as an ignore annotation; `None` if
+    /// the finding counts.
     pub suppressed_by: Option<String>,
     /// The fix as patches per object, ready to print.
     pub patches: Vec<ObjectPatch>,
-    /// Why admission does not apply a safe fix; `None` if it does, or if this is not reported.
+    /// The reason why admission does not apply a safe fix; `None` if the fix is applied, or if the reason is not
+    /// reported.
     pub unapplied: Option<String>,
 }
 
 impl Judged {
-    /// A finding without patches.
+    /// Returns a judged finding without patches.
     pub(crate) fn new(finding: Finding, action: Action, suppressed_by: Option<String>) -> Self {
         Self { finding, action, suppressed_by, patches: Vec::new(), unapplied: None }
     }
@@ -113,16 +116,17 @@ impl Judged {
         self.action == Action::Deny && self.suppressed_by.is_none()
     }
 
-    /// Lowers the action in a namespace for which the webhook is never called.
+    /// Caps the action at `Audit`, for a namespace in which the webhook is never called.
     pub(crate) fn pass_unreviewed(&mut self) {
         self.action = self.action.min(Action::Audit);
     }
 
-    /// Reports a fix that the namespace has no room for as unsafe, with the reason: applying it by hand loses Pods too.
+    /// Marks a fix that exceeds the available capacity as unsafe, and adds the reason to its description, because
+    /// applying the fix by hand would lose Pods too.
     pub(crate) fn warn_of_no_room(mut self) -> Self {
         let Some(fix) = &mut self.finding.fix else { return self };
-        let Some(why) = &fix.no_room else { return self };
-        fix.description = format!("{}, if the namespace has room: {why}", fix.description);
+        let Some(reason) = &fix.no_room else { return self };
+        fix.description = format!("{}, if the namespace has room: {reason}", fix.description);
         if fix.applicability == Applicability::Safe {
             fix.applicability = Applicability::Unsafe;
         }
@@ -133,14 +137,15 @@ impl Judged {
 /// A patch for one object.
 #[derive(Debug, Clone, Serialize)]
 pub struct ObjectPatch {
-    /// The object.
+    /// The object to patch.
     pub object: ObjectRef,
-    /// RFC 6902.
+    /// The JSON patch (RFC 6902).
     pub patch: Vec<PatchOperation>,
 }
 
 impl ObjectPatch {
-    /// Whether it changes the Pod template of a workload that has Pods, which then restart.
+    /// Returns true if the patch changes the Pod template of `workload` and so restarts Pods. A workload with zero
+    /// replicas has none to restart.
     #[must_use]
     pub fn restarts(&self, workload: &Workload) -> bool {
         let mut paths = self.patch.iter().map(|operation| operation.path().as_str());
@@ -150,7 +155,8 @@ impl ObjectPatch {
     }
 }
 
-/// Returns true if a path leads into the Pod template, or to a field of an operator's resource that is copied there.
+/// Returns true if `path` points into the Pod template, or to a custom resource's field that the operator copies into
+/// the template.
 fn is_of_template(workload: &Workload, path: &str) -> bool {
     let Some(operator) = operator_of(&workload.object) else { return path.starts_with(workload.template.as_str()) };
     path.starts_with("/spec/") && !path.split('/').any(|key| operator.keys_without_rollout().contains(&key))
