@@ -1,5 +1,5 @@
-//! A server that had a maxmemory does not lose it at a rollout or when it is created again, and a rollback gets the one
-//! that its revision ran with.
+//! Ensures that a server which had a maxmemory keeps one at a rollout or when its workload is recreated. A rollback
+//! gets the maxmemory that the target revision ran with.
 
 use crate::engine::assess::assessment::Assessment;
 use crate::patch::ownership::{PastRevision, Rollout};
@@ -11,7 +11,7 @@ use crate::rules::{
 };
 use crate::workload::{Container, Workload};
 
-/// How the mark names the origin of a maxmemory that was kept, not derived.
+/// The derivation name that the mark records for a maxmemory that was kept instead of derived.
 const KEPT: &str = "kept";
 
 /// The maxmemory values that the servers of a workload had before a rollout.
@@ -19,59 +19,62 @@ pub(crate) struct Bounds<'a> {
     pub(super) policy: &'a Policy,
     /// The stored workload, with the settings of its last rollout.
     pub(super) old: Option<&'a Workload>,
-    /// Whether `old` may differ from what runs: it reads a ConfigMap, and its last rollout was not recorded.
+    /// True if `old` may differ from the running servers, because it reads a ConfigMap and its last rollout was not
+    /// recorded.
     pub(super) is_old_uncertain: bool,
-    /// The earlier revision to which the rollout goes back.
+    /// The target revision, if the rollout is a rollback.
     pub(super) revision: Option<&'a PastRevision>,
-    /// Whether the stored workload has a mark.
+    /// True if the stored workload has a mark.
     pub(super) is_marked: bool,
 }
 
-/// A maxmemory to write.
+/// A maxmemory to write, with the memory limit and the derivation to record for it in the mark.
 pub(crate) struct Bound {
     pub(crate) bytes: u64,
     pub(crate) derived: Option<Derived>,
 }
 
 impl Bounds<'_> {
-    /// Replaces the fix of a missing maxmemory where a rollback decides the value, or where the server would lose its bound.
-    pub(crate) fn adjust_fix(&self, one: &mut Assessment, workload: &Workload) {
-        let server = workload.servers().find(|server| server.name == one.violation.subject);
-        let (Some(server), Some(MAXMEMORY)) = (server, one.added_directive()) else { return };
-        let (bound, reason) = match self.of_revision(workload, server) {
-            Some(bound) => (bound, "this revision ran with it"),
-            None if one.is_safe() || self.is_left_alone(&one.violation) => return,
+    /// Replaces the fix for a missing maxmemory if a rollback determines the value, or if the server had a maxmemory
+    /// and would otherwise lose it.
+    pub(crate) fn adjust_fix(&self, assessment: &mut Assessment, workload: &Workload) {
+        let server = workload.servers().find(|server| server.name == assessment.violation.subject);
+        let (Some(server), Some(MAXMEMORY)) = (server, assessment.added_directive()) else { return };
+        let (maxmemory, reason) = match self.of_revision(workload, server) {
+            Some(maxmemory) => (maxmemory, "this revision ran with it"),
+            None if assessment.is_safe() || self.is_left_alone(&assessment.violation) => return,
             None => match self.no_lower_than(bound_of(self.old, &server.name), workload, server) {
-                Some(bound) => (bound, "it had a maxmemory before"),
+                Some(maxmemory) => (maxmemory, "it had a maxmemory before"),
                 None => return,
             },
         };
-        bound.replace_fix(one, server, reason);
+        maxmemory.replace_fix(assessment, server, reason);
     }
 
-    /// The maxmemory to keep where no rule is applied: the revision's, the owned one, or the one that waited for the user's
-    /// own to go.
+    /// Returns the maxmemory to keep if no rule is applied. The first choice is the value of the rollback's target
+    /// revision, then the owned value, then the waiting entry that applies once the user removes their own maxmemory.
     pub(super) fn to_keep(&self, rollout: &Rollout, workload: &Workload, server: &Container) -> Option<Bound> {
         let owned = || find_entry(&rollout.carried, server);
-        let may_have_bound = self.is_old_uncertain || bound_of(self.old, &server.name).is_some();
-        let waiting = || find_entry(&rollout.waiting, server).filter(|_| may_have_bound);
-        if let Some(bound) = self.of_revision(workload, server) {
-            return Some(bound);
+        let may_have_maxmemory = self.is_old_uncertain || bound_of(self.old, &server.name).is_some();
+        let waiting = || find_entry(&rollout.waiting, server).filter(|_| may_have_maxmemory);
+        if let Some(maxmemory) = self.of_revision(workload, server) {
+            return Some(maxmemory);
         }
-        // An entry that the user took over has no value of its own.
+        // If the user took the directive over, its entry has no value, so the stored workload's maxmemory is used.
         let entry = owned().or_else(waiting)?;
         self.of_entry(entry, workload, server)
             .or_else(|| self.no_lower_than(bound_of(self.old, &server.name), workload, server))
     }
 
-    /// Lists the `save ""` and the limits on output buffers that were owned in the revision of a rollback.
+    /// Lists the `save ""` directives and output buffer limits that were owned in the target revision of a rollback.
     pub(super) fn returning_directives(&self) -> Vec<(Key, Entry)> {
         let mut entries = self.revision.map(|revision| revision.mark.entries.clone()).unwrap_or_default();
         entries.retain(|key, _| key.path == SAVE || Buffer::of_directive(&key.path).is_some());
         entries.into_iter().collect()
     }
 
-    /// Whether `existing: keep` holds: for a workload that Plimsoll never marked, and where the policy denies the update.
+    /// Returns true if the policy's `existing: keep` applies. It applies if the stored workload has no mark, or if the
+    /// policy denies the unfixed finding.
     fn is_left_alone(&self, finding: &Finding) -> bool {
         let (_, otherwise) = self.policy.action(&finding.rule, finding.severity);
         self.policy.derivation.existing == Existing::Keep && (!self.is_marked || otherwise == Action::Deny)
@@ -86,14 +89,15 @@ impl Bounds<'_> {
         Some(self.within_limit((entry.maxmemory_bytes()?, entry.limit_bytes()), by, workload, server))
     }
 
-    /// The derived maxmemory, or the one before where that is higher: a lower one could evict keys or refuse writes.
+    /// Returns the higher of the derived and the `previous` maxmemory, because lowering maxmemory could evict keys or
+    /// make the server refuse writes. `previous` is a maxmemory and its memory limit, in bytes.
     fn no_lower_than(
         &self,
-        before: Option<(u64, Option<u64>)>,
+        previous: Option<(u64, Option<u64>)>,
         workload: &Workload,
         server: &Container,
     ) -> Option<Bound> {
-        let kept = self.within_limit(before?, KEPT, workload, server);
+        let kept = self.within_limit(previous?, KEPT, workload, server);
         Some(
             derive(self.policy.derivation, workload, server)
                 .filter(|derived| derived.bytes >= kept.bytes)
@@ -101,10 +105,12 @@ impl Bounds<'_> {
         )
     }
 
-    /// A maxmemory that ran under a limit, both in bytes; the derived one if the limit was lowered and leaves less.
-    fn within_limit(&self, before: (u64, Option<u64>), by: &str, workload: &Workload, server: &Container) -> Bound {
-        let (bytes, limit) = before;
-        let is_lowered = server.memory.limit_bytes().is_some_and(|now| limit.is_none_or(|limit| now < limit));
+    /// Returns the `previous` maxmemory, or the derived value if the memory limit was lowered and the derived value is
+    /// smaller. `previous` is a maxmemory and the memory limit that it ran under, in bytes.
+    fn within_limit(&self, previous: (u64, Option<u64>), by: &str, workload: &Workload, server: &Container) -> Bound {
+        let (bytes, limit) = previous;
+        let is_lowered =
+            server.memory.limit_bytes().is_some_and(|new_limit| limit.is_none_or(|limit| new_limit < limit));
         let lower =
             derive(self.policy.derivation, workload, server).filter(|derived| is_lowered && derived.bytes < bytes);
         let derived = server.memory.limit_text().map(|limit| Derived { limit, by: by.to_owned() });
@@ -113,25 +119,26 @@ impl Bounds<'_> {
 }
 
 impl Bound {
-    /// Makes this the Safe fix of a missing maxmemory.
-    fn replace_fix(self, one: &mut Assessment, server: &Container, reason: &str) {
+    /// Replaces the fix of a missing-maxmemory finding with a safe fix that sets this value.
+    fn replace_fix(self, assessment: &mut Assessment, server: &Container, reason: &str) {
         let mut value = DirectiveValue::from(size::directive(self.bytes)).because(reason.to_owned());
         if let Some(Derived { limit, by }) = self.derived {
             value = value.derived(limit, by);
         }
-        let trusted = Context::new(Door::Admission, Lifecycle::Creating, one.policy.derivation);
-        one.replace_fix(Proposal::directive(&trusted, server, MAXMEMORY, value, Vec::new()));
-        one.violation.take_costs(); // The server has run with a maxmemory.
+        let trusted = Context::new(Door::Admission, Lifecycle::Creating, assessment.policy.derivation);
+        assessment.replace_fix(Proposal::directive(&trusted, server, MAXMEMORY, value, Vec::new()));
+        assessment.violation.take_costs(); // The server already ran with a maxmemory, so the fix adds no cost.
     }
 }
 
 /// Replaces the fix of a missing maxmemory if the server had one before its workload was deleted.
-pub(crate) fn give_maxmemory_back(one: &mut Assessment, workload: &Workload, ran: &Container) {
-    let bounds = Bounds { policy: one.policy, old: None, is_old_uncertain: false, revision: None, is_marked: false };
-    if let Some(server) = workload.servers().find(|server| server.name == one.violation.subject)
-        && let Some(bound) = bounds.no_lower_than(read_bound(ran), workload, server)
+pub(crate) fn give_maxmemory_back(assessment: &mut Assessment, workload: &Workload, previous_server: &Container) {
+    let prior_maxmemory =
+        Bounds { policy: assessment.policy, old: None, is_old_uncertain: false, revision: None, is_marked: false };
+    if let Some(server) = workload.servers().find(|server| server.name == assessment.violation.subject)
+        && let Some(maxmemory) = prior_maxmemory.no_lower_than(read_bound(previous_server), workload, server)
     {
-        bound.replace_fix(one, server, "it had a maxmemory before");
+        maxmemory.replace_fix(assessment, server, "it had a maxmemory before");
     }
 }
 
@@ -141,7 +148,8 @@ pub(crate) fn derive(derivation: Derivation, workload: &Workload, server: &Conta
     Some(Bound { bytes, derived: Some(Derived { limit: server.memory.limit_text()?, by: derivation.name() }) })
 }
 
-/// The maxmemory of a server and its memory limit, in bytes; `None` if it has no known maxmemory.
+/// Returns the maxmemory and the memory limit of the named server container, in bytes; `None` if the container has no
+/// known maxmemory.
 pub(crate) fn bound_of(workload: Option<&Workload>, container: &str) -> Option<(u64, Option<u64>)> {
     read_bound(workload?.servers().find(|server| server.name == container)?)
 }

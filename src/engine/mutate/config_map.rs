@@ -1,9 +1,10 @@
-//! A derived maxmemory in the mounted ConfigMap, where a policy wants it there (`delivery: configmap`), and with it the
-//! maxmemory-policy and the limits on output buffers that the policy gives to servers without them.
+//! Writes a derived maxmemory into the mounted ConfigMap if the policy sets `delivery: configmap`. The
+//! `maxmemory-policy` and the output buffer limits that the policy gives to servers without them are written with it.
 //!
-//! It is written if exactly one known workload reads the ConfigMap and has no maxmemory: when the ConfigMap is created
-//! and no Pod of the workload is ready (it may be recreated, or optional); later only if it had an owned line. A
-//! maxmemory from the user replaces that line, which comes back when the user's goes.
+//! The maxmemory is written only if exactly one known workload reads the ConfigMap and has no maxmemory. On a create,
+//! no Pod of that workload may be ready: the ConfigMap may be recreated, or optional. On an update, the ConfigMap must
+//! have had an owned line. A maxmemory from the user replaces the owned line, which is restored when the user removes
+//! theirs.
 
 use std::sync::Arc;
 
@@ -23,14 +24,15 @@ use crate::rules::maxmemory::size;
 use crate::rules::{Context, Cost, Derived, Door, Edit, Lifecycle, MAXMEMORY_POLICY, OwnedValues, Scene};
 use crate::workload::{Container, ExternalSetting, Workload};
 
-/// The directive that is written.
+/// The name of the Redis directive that this module writes into the ConfigMap.
 const MAXMEMORY: &str = "maxmemory";
 
-/// The lines that were owned before a request.
+/// The configuration lines that Plimsoll owned in the ConfigMap before the request.
 struct OwnedLines {
     lines: Vec<Line>,
-    /// Whether they are only kept, not derived anew: under `warn` and `observe`, and when they come back. A rollback applies
-    /// the ConfigMap while the workload still has the later limit.
+    /// True if the lines keep their values instead of being derived again: in `warn` and `observe` mode, and when
+    /// waiting lines are restored. The reason is that a rollback applies the ConfigMap while the workload still has the
+    /// newer memory limit.
     are_kept: bool,
 }
 
@@ -43,29 +45,29 @@ pub(crate) fn patch_config_map(policies: &Policies, review: &Review) -> Verdict 
     let present = patch::lines(stored);
     let is_created = request.operation == Operation::Create;
     let are_kept = !is_enforced || present.is_empty();
-    let earlier = OwnedLines { lines: if is_created { present } else { patch::marked_lines(stored) }, are_kept };
-    if earlier.lines.is_empty() && !(is_enforced && is_created && policy.adds_to_config_map(MAXMEMORY)) {
+    let owned_lines = OwnedLines { lines: if is_created { present } else { patch::marked_lines(stored) }, are_kept };
+    if owned_lines.lines.is_empty() && !(is_enforced && is_created && policy.adds_to_config_map(MAXMEMORY)) {
         return Verdict::default();
     }
     let mut object = (*request.object).clone();
     patch::take_out_lines(&mut object);
-    let wanted = wanted_lines(policies, policy, review, &earlier, &object);
-    if wanted.is_empty() {
+    let new_lines = wanted_lines(policies, policy, review, &owned_lines, &object);
+    if new_lines.is_empty() {
         patch::keep_lines(&mut object, stored);
     }
-    for line in &wanted {
+    for line in &new_lines {
         if patch::put_line(&mut object, line).is_err() {
             return Verdict::default();
         }
     }
     if !is_created && patch::lines(&object).is_empty() {
-        Mark::of(stored).write(&mut object); // The lines wait until the user's maxmemory goes.
+        Mark::of(stored).write(&mut object); // The entries wait until the user removes their own maxmemory.
     }
-    let warnings = if earlier.lines.is_empty() { warn_of_costs(review, &wanted) } else { Vec::new() };
+    let warnings = if owned_lines.lines.is_empty() { warn_of_costs(review, &new_lines) } else { Vec::new() };
     Verdict { patch: patch::diff(&request.object, &object), warnings, ..Verdict::default() }
 }
 
-/// Says what the first lines cost the server that reads them.
+/// Returns warnings about the side effects that newly added `lines` have on the server that reads them.
 fn warn_of_costs(review: &Review, lines: &[Line]) -> Vec<String> {
     let Some(related) = review.related.first() else { return Vec::new() };
     let with_object = Layered::with(review.surroundings.inventory, Arc::clone(&review.request.object));
@@ -76,7 +78,7 @@ fn warn_of_costs(review: &Review, lines: &[Line]) -> Vec<String> {
     let writes_policy = lines.iter().any(|line| line.name == MAXMEMORY_POLICY);
     let mut warnings = Vec::new();
     for Line { name, value, .. } in lines {
-        // A new eviction policy decides what the maxmemory costs.
+        // If a `maxmemory-policy` is added too, that policy determines the side effects of reaching maxmemory.
         if name == MAXMEMORY && writes_policy {
             continue;
         }
@@ -87,7 +89,8 @@ fn warn_of_costs(review: &Review, lines: &[Line]) -> Vec<String> {
     warnings
 }
 
-/// The policy of the one workload that reads the ConfigMap; of the namespace where none is seen.
+/// Returns the policy of the first workload that reads the ConfigMap, or the namespace's policy if no such workload is
+/// known.
 pub(crate) fn choose_policy<'a>(policies: &'a Policies, review: &Review) -> &'a Policy {
     match review.related.first() {
         Some(RelatedWorkload { workload, object }) => policies.of(&Target::workload(workload, object)),
@@ -95,35 +98,36 @@ pub(crate) fn choose_policy<'a>(policies: &'a Policies, review: &Review) -> &'a 
     }
 }
 
-/// The lines that `object` should end with, based on the one workload that reads it. `object` has no owned lines.
+/// Returns the lines to append to the ConfigMap `object`, based on the only workload that reads it. `object` must
+/// contain no owned lines.
 fn wanted_lines(
     policies: &Policies,
     policy: &Policy,
     review: &Review,
-    earlier: &OwnedLines,
+    owned_lines: &OwnedLines,
     object: &Value,
 ) -> Vec<Line> {
-    let Some((maxmemory, workload)) = maxmemory_line(policy, review, earlier, object) else { return Vec::new() };
-    let before = &earlier.lines;
-    if before.is_empty() && wakes_eviction(policies, policy, review, &workload) {
+    let Some((maxmemory, workload)) = maxmemory_line(policy, review, owned_lines, object) else { return Vec::new() };
+    let previous_lines = &owned_lines.lines;
+    if previous_lines.is_empty() && wakes_eviction(policies, policy, review, &workload) {
         return Vec::new();
     }
-    let mut beside = policy_lines(policies, review, &workload, &maxmemory);
-    if earlier.are_kept && !before.is_empty() {
-        beside.clone_from(before);
-        beside.retain(|line| line.name != MAXMEMORY && is_unset(&workload, &line.name));
+    let mut extra_lines = policy_lines(policies, review, &workload, &maxmemory);
+    if owned_lines.are_kept && !previous_lines.is_empty() {
+        extra_lines.clone_from(previous_lines);
+        extra_lines.retain(|line| line.name != MAXMEMORY && is_unset(&workload, &line.name));
     }
     let mut lines = vec![maxmemory];
-    for line in beside {
-        // We do not set an eviction policy on data that was never evicted.
-        if before.is_empty() || before.iter().any(|previous| previous.name == line.name) {
+    for line in extra_lines {
+        // An update adds no new directive, so that data that was never evicted does not get an eviction policy.
+        if previous_lines.is_empty() || previous_lines.iter().any(|previous| previous.name == line.name) {
             lines.push(line);
         }
     }
     lines
 }
 
-/// Returns true if a first maxmemory would make a queue or store evict keys.
+/// Returns true if adding a maxmemory would make a server that is used as a queue or store start to evict keys.
 fn wakes_eviction(policies: &Policies, policy: &Policy, review: &Review, workload: &Workload) -> bool {
     let Some(related) = review.related.first() else { return false };
     let context = Context::new(Door::Admission, Lifecycle::Creating, policy.derivation);
@@ -137,22 +141,22 @@ fn is_unset(workload: &Workload, directive: &str) -> bool {
     configs.all(|config| config.directive(directive).is_unset())
 }
 
-/// What the policy gives to a server together with a maxmemory.
+/// Returns the lines of the other directives that the policy adds to a server together with `maxmemory`.
 fn policy_lines(policies: &Policies, review: &Review, workload: &Workload, maxmemory: &Line) -> Vec<Line> {
     let Some(related) = review.related.first() else { return Vec::new() };
     let policy = Some(choose_policy(policies, review));
     let assessor = Assessor { policy, scope: Scope::Builtin, ..Assessor::new(policies, review.surroundings) };
-    let mut bounded = workload.clone();
+    let mut with_maxmemory = workload.clone();
     for server in workload.servers() {
         let (container, value) = (server.name.clone(), Some(maxmemory.value.clone()));
-        bounded.assume(&ExternalSetting { container, name: MAXMEMORY.to_owned(), value });
+        with_maxmemory.assume(&ExternalSetting { container, name: MAXMEMORY.to_owned(), value });
     }
     let mut lines = Vec::new();
-    for one in assessor.assess_workload(&related.object, &Arc::new(bounded)) {
-        if one.reported_with() != Some(size::MAXMEMORY) || !one.is_asked_for() {
+    for assessment in assessor.assess_workload(&related.object, &Arc::new(with_maxmemory)) {
+        if assessment.reported_with() != Some(size::MAXMEMORY) || !assessment.is_asked_for() {
             continue;
         }
-        for edit in one.edits().iter().cloned() {
+        for edit in assessment.edits().iter().cloned() {
             if let Edit::Directive { name, value, derived, .. } = edit {
                 lines.push(Line { key: maxmemory.key.clone(), name, value, derived });
             }
@@ -161,14 +165,14 @@ fn policy_lines(policies: &Policies, review: &Review, workload: &Workload, maxme
     lines
 }
 
-/// The line of maxmemory, and the workload that reads it.
+/// Returns the maxmemory line to write and the workload that reads it; `None` if the ConfigMap must not get that line.
 fn maxmemory_line(
     policy: &Policy,
     review: &Review,
-    earlier: &OwnedLines,
+    owned_lines: &OwnedLines,
     object: &Value,
 ) -> Option<(Line, Arc<Workload>)> {
-    let lines = &earlier.lines;
+    let lines = &owned_lines.lines;
     let [RelatedWorkload { object: reader, .. }] = review.related.as_slice() else { return None };
     if review.has_unread || (lines.is_empty() && is_ready(reader)) {
         return None;
@@ -182,18 +186,20 @@ fn maxmemory_line(
     let servers: Vec<&Container> = workload.servers().collect();
     let [server] = *servers.as_slice() else { return None };
     let key = winning_key(server, &ObjectRef::of(object))?;
-    let before = lines.iter().find(|line| line.key == key && line.name == size::MAXMEMORY);
-    if before.is_none() && !lines.is_empty() {
+    let previous_line = lines.iter().find(|line| line.key == key && line.name == size::MAXMEMORY);
+    if previous_line.is_none() && !lines.is_empty() {
         return None;
     }
-    let mut owned: OwnedValues = before.iter().map(|line| line.owned_by(&server.name)).collect();
-    if let Some(derived) = before.and_then(|line| line.derived.as_ref()) {
+    let mut owned: OwnedValues = previous_line.iter().map(|line| line.owned_by(&server.name)).collect();
+    if let Some(derived) = previous_line.and_then(|line| line.derived.as_ref()) {
         owned.derived_by(&server.name, &derived.by);
     }
     let context = Context::new(Door::Admission, Lifecycle::Creating, policy.derivation).owned(owned);
-    let line = match (before, derive_line(&context, &workload, server, key)) {
-        (Some(before), Some(derived)) if earlier.are_kept && !is_lower(&derived, before) => before.clone(),
-        (before, derived) => derived.or_else(|| before.cloned())?,
+    let line = match (previous_line, derive_line(&context, &workload, server, key)) {
+        (Some(previous_line), Some(derived)) if owned_lines.are_kept && !is_lower(&derived, previous_line) => {
+            previous_line.clone()
+        }
+        (previous_line, derived) => derived.or_else(|| previous_line.cloned())?,
     };
     Some((line, workload))
 }
@@ -209,17 +215,18 @@ fn is_lower(line: &Line, other: &Line) -> bool {
     size::of_directive(&line.value) < size::of_directive(&other.value)
 }
 
-/// Whether any Pod of a stored workload serves, and so may hold data.
+/// Returns true if a stored workload has a ready Pod, which may contain data.
 fn is_ready(workload: &Value) -> bool {
     let counts =
         ["/status/readyReplicas", "/status/numberReady"].iter().filter_map(|at| json::at(workload, at)?.as_u64());
     counts.sum::<u64>() > 0
 }
 
-/// The key of the ConfigMap that the server reads last, where it has no maxmemory yet.
+/// Returns the ConfigMap key of the configuration file that `server` reads last. Returns `None` if that file is not in
+/// `config_map`, or if the server's maxmemory is already set or unknown.
 fn winning_key(server: &Container, config_map: &ObjectRef) -> Option<String> {
     let config = server.config.as_ref()?;
-    // A key of `binaryData` can't get lines.
+    // Lines can be appended only to a key under `data`, not under `binaryData`.
     let last = config
         .files
         .last()

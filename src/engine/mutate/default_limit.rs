@@ -1,4 +1,5 @@
-//! Keeps the [limit from a default](crate::engine::capacity::default_limit) in a Pod template that rolls out.
+//! Keeps a [memory limit that came from a LimitRange default](crate::engine::capacity::default_limit) in the Pod
+//! template at a rollout.
 
 use std::collections::BTreeSet;
 
@@ -9,8 +10,9 @@ use crate::kubernetes::Inventory;
 use crate::patch::ownership::{LIMIT, REQUEST, Rollout};
 use crate::patch::{self, Key, Mark};
 
-/// Writes the limits that have to stay. `keeps` lists the owned values that stay without any rule.
-pub(super) fn keep_default_limits(rollout: &mut Rollout, stored: &Value, keeps: &Mark, inventory: &dyn Inventory) {
+/// Writes the memory limit from a LimitRange default into each container that has an owned memory request or limit and
+/// would otherwise have no limit. `staying` lists the owned values that stay even if no rule is applied.
+pub(super) fn keep_default_limits(rollout: &mut Rollout, stored: &Value, staying: &Mark, inventory: &dyn Inventory) {
     let amounts = rollout.carried.entries.keys().filter(|key| key.is_amount());
     let containers: BTreeSet<String> = amounts.map(|key| key.container.clone()).collect();
     for name in containers {
@@ -23,7 +25,7 @@ pub(super) fn keep_default_limits(rollout: &mut Rollout, stored: &Value, keeps: 
             limit: rollout.carried.entries.get(&limit),
             request: rollout.carried.entries.get(&request),
             had_limit: has_limit(stored, &name),
-            keeps_request: keeps.entries.contains_key(&request),
+            keeps_request: staying.entries.contains_key(&request),
         };
         if let Some(limit) = owned.choose_limit(&rollout.object, &at, inventory) {
             rollout.put_default_limit(&name, &limit);

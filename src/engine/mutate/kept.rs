@@ -1,5 +1,6 @@
-//! A rollout under `warn` or `observe`: the values that Plimsoll wrote earlier stay, and no rule is applied. A value changes
-//! only where a lower limit can't hold it, where it is a buffer's share of the limit, or where a rollback returns to another.
+//! Handles a rollout in `warn` or `observe` mode: the owned values are kept, and no rule is applied. A value changes
+//! only if it exceeds a lowered memory limit, if it is an output buffer size derived from the limit, or if a rollback
+//! restores a different value.
 
 use std::sync::Arc;
 
@@ -11,55 +12,65 @@ use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{Buffer, Derived, SAVE, is_unbounded};
 use crate::workload::{Surroundings, Workload};
 
-/// Writes the owned values into the rollout again, and returns the model of the result.
+/// Writes the owned values back into the rollout's object, and returns the model of the result.
 pub(super) fn keep_owned(
     rollout: &mut Rollout,
-    bounds: &Bounds,
+    prior_maxmemory: &Bounds,
     states: &ObjectStates,
     surroundings: Surroundings,
 ) -> Option<Arc<Workload>> {
-    let bare = surroundings.read_draft(&rollout.object);
-    if let Some(revision) = bounds.revision {
-        // A directive that the user sets keeps waiting.
-        let mut bounding = rollout.carried.entries.clone();
-        bounding.extend(rollout.waiting.entries.clone());
-        bounding.retain(|key, entry| key.path == LIMIT || (entry.is_directive() && !is_set(bare.as_deref(), key)));
-        rollout.release(|key| bounding.contains_key(key) && revision.ran_without(key));
+    let model_without_owned = surroundings.read_draft(&rollout.object);
+    if let Some(revision) = prior_maxmemory.revision {
+        // A rollback gives up the memory limits and directives that its target revision ran without. A directive that
+        // the user sets is excluded, so that its entry stays in the mark as waiting.
+        let mut releasable = rollout.carried.entries.clone();
+        releasable.extend(rollout.waiting.entries.clone());
+        releasable.retain(|key, entry| {
+            key.path == LIMIT || (entry.is_directive() && !is_set(model_without_owned.as_deref(), key))
+        });
+        rollout.release(|key| releasable.contains_key(key) && revision.ran_without(key));
     }
-    rollout.keep_values(bounds.revision, &|container| Some(bound_of(bare.as_deref(), container)?.0));
-    restore_unseen(bounds.policy, rollout, states, surroundings);
+    rollout.keep_values(prior_maxmemory.revision, &|container| {
+        Some(bound_of(model_without_owned.as_deref(), container)?.0)
+    });
+    restore_unseen(prior_maxmemory.policy, rollout, states, surroundings);
     let mut workload = surroundings.read_draft(&rollout.object)?;
     let (saves, others): (Vec<_>, Vec<_>) =
-        list_others(rollout, bounds, &workload).into_iter().partition(|it| it.key.path == SAVE);
-    // A maxmemory may depend on whether the server forks.
+        list_others(rollout, prior_maxmemory, &workload).into_iter().partition(|directive| directive.key.path == SAVE);
+    // `save` is written first, because the derived maxmemory may depend on whether the server forks for snapshots.
     if !saves.is_empty() {
         deliver(rollout, &workload, saves);
         workload = surroundings.read_draft(&rollout.object)?;
     }
-    let mut wanted = Vec::new();
+    let mut directives = Vec::new();
     for server in workload.servers().filter(|server| is_unbounded(server)) {
-        if let Some(Bound { bytes, derived }) = bounds.to_keep(rollout, &workload, server) {
-            wanted.push(Kept { key: Key::directive(&server.name, MAXMEMORY), value: size::directive(bytes), derived });
+        if let Some(Bound { bytes, derived }) = prior_maxmemory.to_keep(rollout, &workload, server) {
+            directives.push(Kept {
+                key: Key::directive(&server.name, MAXMEMORY),
+                value: size::directive(bytes),
+                derived,
+            });
         }
     }
-    wanted.extend(others);
-    deliver(rollout, &workload, wanted);
+    directives.extend(others);
+    deliver(rollout, &workload, directives);
     surroundings.read_draft(&rollout.object)
 }
 
-/// A directive to write again.
+/// An owned directive to write back into the object.
 struct Kept {
     key: Key,
     value: String,
     derived: Option<Derived>,
 }
 
-/// Lists the owned directives besides maxmemory that nobody else sets.
-fn list_others(rollout: &Rollout, bounds: &Bounds, workload: &Workload) -> Vec<Kept> {
+/// Lists the owned directives, other than maxmemory, that are still needed and that the Redis configuration does not
+/// set.
+fn list_others(rollout: &Rollout, prior_maxmemory: &Bounds, workload: &Workload) -> Vec<Kept> {
     let mut entries = rollout.carried.entries.clone();
-    entries.extend(bounds.returning_directives());
+    entries.extend(prior_maxmemory.returning_directives());
     entries.retain(|key, entry| key.path != MAXMEMORY && entry.via.is_some());
-    let mut kept = Vec::new();
+    let mut directives = Vec::new();
     for (key, entry) in entries {
         let Some(server) = workload.servers().find(|server| server.name == key.container) else { continue };
         let is_unset = server.config.as_ref().is_some_and(|config| config.directive(&key.path).is_unset());
@@ -67,14 +78,16 @@ fn list_others(rollout: &Rollout, bounds: &Bounds, workload: &Workload) -> Vec<K
             continue;
         }
         match Buffer::of_directive(&key.path).and_then(|buffer| buffer.derive(server)) {
-            Some((value, derived)) => kept.push(Kept { key, value, derived: Some(derived) }),
-            None => kept.extend(entry.set.as_str().map(|value| Kept { key, value: value.to_owned(), derived: None })),
+            Some((value, derived)) => directives.push(Kept { key, value, derived: Some(derived) }),
+            None => {
+                directives.extend(entry.set.as_str().map(|value| Kept { key, value: value.to_owned(), derived: None }))
+            }
         }
     }
-    kept
+    directives
 }
 
-/// Writes directives. One that has no place any more is left out.
+/// Writes `directives` into the rollout's object and mark. A directive that can no longer be delivered is skipped.
 fn deliver(rollout: &mut Rollout, workload: &Workload, directives: Vec<Kept>) {
     for Kept { key, value, derived } in directives {
         let _ = patch::deliver_directive(

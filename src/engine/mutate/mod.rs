@@ -1,4 +1,4 @@
-//! The patch of a request: applies Safe fixes in stages and keeps owned values.
+//! Builds the patch of the mutating webhook, which applies safe fixes in stages and keeps owned values.
 
 pub(super) mod bounds;
 pub(super) mod config_map;
@@ -37,9 +37,10 @@ pub(crate) fn mutate(policies: &Policies, review: Review) -> Verdict {
     }
 }
 
-/// Puts the owned values back into a bare Pod. Its spec can't change, so an apply without them would be refused.
+/// Restores the owned values in an update of a bare Pod. A Pod's spec is immutable, so the API server would reject an
+/// apply that lacks them.
 fn keep_pod(review: &Review) -> Verdict {
     let Some(stored) = review.marks.stored(review.request) else { return Verdict::default() };
-    let kept = ownership::with_owned(stored, review.received());
-    Verdict { patch: patch::diff(&review.request.object, &kept), ..Verdict::default() }
+    let restored = ownership::with_owned(stored, review.received());
+    Verdict { patch: patch::diff(&review.request.object, &restored), ..Verdict::default() }
 }

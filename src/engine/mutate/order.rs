@@ -1,4 +1,5 @@
-//! One order of options for the webhook and for `fix`, since another order restarts the Pods.
+//! Keeps the `redis-server` options in the same order in the webhook and in `plimsoll fix`, because a different order
+//! changes the Pod template and restarts the Pods.
 
 use serde_json::Value;
 
@@ -7,10 +8,10 @@ use crate::patch::ownership::order;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{Buffer, Edit, Violation};
 
-/// Moves the limit on subscribers' buffers before the other fixes, if the last round wrote a maxmemory.
+/// Sorts the fix that limits the output buffer of pub/sub clients first, if the last round of fixes wrote a maxmemory.
 ///
-/// A new server gets that limit in the same round as its maxmemory. A running server qualifies only once it has the
-/// maxmemory, and its options must still end up in the same order.
+/// A new server gets that buffer limit in the same round as its maxmemory. A running server qualifies for the buffer
+/// limit only after it has a maxmemory, but its options must end up in the same order.
 pub(super) fn order_as_for_new_server(applicable: &mut [Violation], last_round: &[Violation]) {
     if last_round.iter().any(|violation| writes_directive(violation, MAXMEMORY)) {
         applicable.sort_by_key(|violation| !writes_directive(violation, Buffer::Subscriber.directive()));
@@ -22,10 +23,10 @@ fn writes_directive(violation: &Violation, directive: &str) -> bool {
     edits.any(|edit| matches!(edit, Edit::Directive { name, .. } if name == directive))
 }
 
-/// Tells the user that `kept` has the options of `received` in another order.
-pub(super) fn warn_of_order(received: &Value, kept: &Value) -> Vec<String> {
+/// Returns a warning for each container whose options are in a different order in `to_store` than in `received`.
+pub(super) fn warn_of_order(received: &Value, to_store: &Value) -> Vec<String> {
     let mut warnings = Vec::new();
-    for order::Reordered { container, names, .. } in order::find_reordered(kept, &Mark::of(kept), received) {
+    for order::Reordered { container, names, .. } in order::find_reordered(to_store, &Mark::of(to_store), received) {
         warnings.push(format!(
             "container {container}: its options keep their order, so no Pod restarts; before you remove Plimsoll, write them \
              as --{}",

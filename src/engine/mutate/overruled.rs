@@ -1,5 +1,6 @@
-//! A ConfigMap's maxmemory replaces an owned one at the next rollout, unless the policy would deny it. Then the owned one
-//! stays where it overrides the file. Anywhere else the validation denies the rollout.
+//! A maxmemory in a ConfigMap replaces an owned maxmemory at the next rollout, unless the policy would deny the
+//! ConfigMap's value. In that case Plimsoll keeps the owned value if it overrides the configuration file. If it does
+//! not, the validating webhook denies the rollout.
 
 use std::sync::Arc;
 
@@ -17,35 +18,39 @@ use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{OwnedValues, SettingGroup, settings_of};
 use crate::workload::{Container, Workload};
 
-/// Lists the findings on a maxmemory that is too high and comes from another object. `bare` holds no owned one.
+/// Lists the findings about a maxmemory that is too high and is set in another object, such as a ConfigMap. The object
+/// `without_owned` must contain no owned maxmemory.
 pub(crate) fn find_unfit_maxmemory<'p>(
     assessor: &Assessor<'p, '_>,
-    bare: &Value,
+    without_owned: &Value,
     model: &Arc<Workload>,
 ) -> Vec<Assessment<'p>> {
     if !model.servers().any(|server| has_external_maxmemory(model, server)) {
         return Vec::new();
     }
-    let none = OwnedValues::default();
-    let mut found = Assessor { owned: Owned::InTemplate(&none), ..*assessor }.assess_workload(bare, model);
-    found.retain(|one| {
-        let is_on_value = settings_of(&one.violation.rule) == Some(SettingGroup::MaxmemoryValue);
-        is_on_value && one.violation.at.object != model.object
+    let no_owned_values = OwnedValues::default();
+    let mut assessments =
+        Assessor { owned: Owned::InTemplate(&no_owned_values), ..*assessor }.assess_workload(without_owned, model);
+    assessments.retain(|assessment| {
+        let is_on_value = settings_of(&assessment.violation.rule) == Some(SettingGroup::MaxmemoryValue);
+        is_on_value && assessment.violation.at.object != model.object
     });
-    found
+    assessments
 }
 
-/// Returns true if the policy denies a finding in a workload, in whatever mode.
-pub(crate) fn is_denied(policies: &Policies, one: &Assessment) -> bool {
-    let is_proved = one.assumed.is_none() && one.exception(policies).is_none();
-    is_proved && one.policy.action_on(&one.violation).0 == Action::Deny
+/// Returns true if the policy's action for the finding is `deny`, regardless of the mode. A finding that is assumed or
+/// has an exception is not denied.
+pub(crate) fn is_denied(policies: &Policies, assessment: &Assessment) -> bool {
+    let is_proved = assessment.assumed.is_none() && assessment.exception(policies).is_none();
+    is_proved && assessment.policy.action_on(&assessment.violation).0 == Action::Deny
 }
 
-/// Writes each owned maxmemory again that a denied one would replace, and returns the warnings that say so.
+/// Restores each owned maxmemory that would be replaced by a value which the policy denies. Returns a warning for each
+/// restored value.
 pub(super) fn overrule_denied(
     policies: &Policies,
     review: &Review,
-    bounds: &Bounds,
+    prior_maxmemory: &Bounds,
     rollout: &mut Rollout,
 ) -> Vec<String> {
     let mut warnings = Vec::new();
@@ -55,24 +60,29 @@ pub(super) fn overrule_denied(
         return warnings;
     }
     let Some(model) = surroundings.read_draft(&rollout.object) else { return warnings };
-    let assessor =
-        Assessor { policy: Some(bounds.policy), scope: Scope::Staged, ..Assessor::new(policies, surroundings) };
-    for one in find_unfit_maxmemory(&assessor, &rollout.object, &model) {
-        let key = Key::directive(&one.violation.subject, MAXMEMORY);
+    let assessor = Assessor {
+        policy: Some(prior_maxmemory.policy),
+        scope: Scope::Staged,
+        ..Assessor::new(policies, surroundings)
+    };
+    for assessment in find_unfit_maxmemory(&assessor, &rollout.object, &model) {
+        let key = Key::directive(&assessment.violation.subject, MAXMEMORY);
         let Some(server) = model.servers().find(|server| server.name == key.container) else { continue };
-        if !rollout.carried.entries.contains_key(&key) || !is_denied(policies, &one) || has_run(review, &model, server)
+        if !rollout.carried.entries.contains_key(&key)
+            || !is_denied(policies, &assessment)
+            || has_run(review, &model, server)
         {
             continue;
         }
-        let Some(Bound { bytes, derived }) = bounds.to_keep(rollout, &model, server) else { continue };
+        let Some(Bound { bytes, derived }) = prior_maxmemory.to_keep(rollout, &model, server) else { continue };
         let (mut object, mut mark) = (rollout.object.clone(), rollout.mark.clone());
         let kept = size::directive(bytes);
-        // A directive that has no place fails the next check too.
+        // The error is ignored, because a directive that can't be written also fails the check below.
         let _ = patch::deliver_directive((&mut object, &mut mark), &model, &key, &kept, derived.as_ref());
         let effective = bound_of(surroundings.read_draft(&object).as_deref(), &server.name);
         if effective.is_some_and(|(effective, _)| effective == bytes) {
             (rollout.object, rollout.mark) = (object, mark);
-            warnings.extend(describe_overruled(&one, server, &kept));
+            warnings.extend(describe_overruled(&assessment, server, &kept));
         }
     }
     warnings
@@ -83,7 +93,8 @@ fn has_external_maxmemory(model: &Workload, server: &Container) -> bool {
     maxmemory.is_some_and(|maxmemory| maxmemory.value > 0 && maxmemory.origin.object != model.object)
 }
 
-/// Returns true if the update goes back to a revision that ran with this server's maxmemory.
+/// Returns true if the update rolls back to a revision that ran with the maxmemory that `server` reads from another
+/// object.
 fn has_run(review: &Review, model: &Workload, server: &Container) -> bool {
     let Some(stored) = review.stored() else { return false };
     let Some(record) = Record::from_mark(&stored.mark.content) else { return false };
@@ -94,13 +105,13 @@ fn has_run(review: &Review, model: &Workload, server: &Container) -> bool {
     record.settings_that_ran(stored, review.received()).iter().any(|settings| settings.contains(maxmemory))
 }
 
-fn describe_overruled(one: &Assessment, server: &Container, kept: &str) -> Option<String> {
+fn describe_overruled(assessment: &Assessment, server: &Container, kept: &str) -> Option<String> {
     let written = size::as_written(server, server.config.as_ref()?.maxmemory.value()?.value);
-    let source = &one.violation.at.object;
+    let source = &assessment.violation.at.object;
     Some(format!(
         "{}: Plimsoll keeps its maxmemory {kept} in container {}, which overrides {} {}: maxmemory {written} is too high \
          for the limit {}; lower it, or raise the limit",
-        one.violation.rule,
+        assessment.violation.rule,
         server.name,
         source.kind,
         source.name,

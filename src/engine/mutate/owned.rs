@@ -1,5 +1,5 @@
-//! Values owned before a rollout: directives are restored if the configuration can't be seen, and unchanged values are
-//! not reported again.
+//! Handles the values that were owned before a rollout. Directives are restored if the Redis configuration is
+//! unreadable, and unchanged values are not reported again.
 
 use serde_json::Value;
 
@@ -11,41 +11,43 @@ use crate::rules::maxmemory::size;
 use crate::rules::{Buffer, Edit, Finding, SAVE, is_on_no_volume};
 use crate::workload::{Container, LastWord, Surroundings, Workload};
 
-/// Whether a fix only restored the previous value, even by another derivation. Such a fix is not reported.
-pub(super) fn restores_previous(finding: &Finding, object: &Value, carried: &Mark, mark: &Mark) -> bool {
+/// Returns true if the fix of `finding` only wrote the previously owned values again, even if they were derived
+/// differently. Such a fix is not reported.
+pub(super) fn restores_previous(finding: &Finding, object: &Value, previous_mark: &Mark, mark: &Mark) -> bool {
     let edits: Vec<&Edit> = finding.fix.iter().flat_map(|fix| &fix.edits).collect();
     let overrides = finding.fix.as_ref().is_some_and(replaces_directive);
-    !overrides && !edits.is_empty() && edits.into_iter().all(|edit| is_kept(edit, object, carried, mark))
+    !overrides && !edits.is_empty() && edits.into_iter().all(|edit| is_kept(edit, object, previous_mark, mark))
 }
 
-/// Whether what an edit sets is owned in both marks, and the same.
-fn is_kept(edit: &Edit, object: &Value, carried: &Mark, mark: &Mark) -> bool {
+/// Returns true if the value that `edit` sets is owned, and identical, in both `previous_mark` and `mark`.
+fn is_kept(edit: &Edit, object: &Value, previous_mark: &Mark, mark: &Mark) -> bool {
     let key = match edit {
         Edit::Directive { container, name, .. } => Some(Key::directive(container, name)),
         Edit::Set { at, .. } => patch::key_of(object, at),
     };
-    let entries = key.and_then(|key| Some((carried.entries.get(&key)?, mark.entries.get(&key)?)));
-    entries.is_some_and(|(before, now)| {
-        (&before.via, &before.set, &before.was) == (&now.via, &now.set, &now.was)
-            && before.limit_bytes() == now.limit_bytes()
+    let entries = key.and_then(|key| Some((previous_mark.entries.get(&key)?, mark.entries.get(&key)?)));
+    entries.is_some_and(|(previous, current)| {
+        (&previous.via, &previous.set, &previous.was) == (&current.via, &current.set, &current.was)
+            && previous.limit_bytes() == current.limit_bytes()
     })
 }
 
-/// Where the effective configuration can't be seen, owned directives go back; a maxmemory lowered to the new limit if
-/// need be. None goes where it would no longer reach the server.
+/// Restores each owned directive whose effective value is unknown because the Redis configuration is unreadable. A
+/// maxmemory is lowered to fit a new memory limit if necessary. A directive that would no longer reach the server is
+/// not restored.
 pub(super) fn restore_unseen(
     policy: &Policy,
     rollout: &mut Rollout,
-    before: &ObjectStates,
+    states: &ObjectStates,
     surroundings: Surroundings,
 ) {
-    let carried = rollout.carried.clone();
-    if carried.entries.values().all(|entry| entry.via.is_none()) {
+    let previous_mark = rollout.carried.clone();
+    if previous_mark.entries.values().all(|entry| entry.via.is_none()) {
         return;
     }
     let Some(workload) = surroundings.read_draft(&rollout.object) else { return };
-    let stored = ownership::roll_out(before.stored, carried.clone()).object;
-    for (key, entry) in carried.entries.iter().filter(|(_, entry)| entry.via.is_some()) {
+    let stored = ownership::roll_out(states.stored, previous_mark.clone()).object;
+    for (key, entry) in previous_mark.entries.iter().filter(|(_, entry)| entry.via.is_some()) {
         let Some(server) = workload.containers.iter().find(|server| server.name == key.container) else { continue };
         if server.config.as_ref().is_some_and(|config| config.directive(&key.path).is_known())
             || is_outgrown(key, server)
@@ -55,20 +57,21 @@ pub(super) fn restore_unseen(
         let in_args = entry.via.as_deref().and_then(DeliveryPath::parse) == Some(DeliveryPath::Args);
         let has_script = server.config.as_ref().is_some_and(|config| config.last_word == Some(LastWord::Script));
         let in_script = has_script && entry.via.as_deref() == Some("script");
-        // The default command of one image (`was`) does not start another.
+        // If `entry.was` is set, Plimsoll wrote out the image's default command, which may not start a different image.
         let is_reached = in_script || (in_args && server.hands_on_args && entry.was.is_none());
         if !is_reached && !patch::starts_alike(&stored, &rollout.object, &key.container) {
             continue;
         }
-        let wanted = match Buffer::of_directive(&key.path) {
+        let adjusted_value = match Buffer::of_directive(&key.path) {
             Some(buffer) => buffer.derive(server).map(|(value, _)| value),
             None => lower_maxmemory(policy, &workload, server, entry).filter(|_| key.path == size::MAXMEMORY),
         };
-        rollout.restore(before, key, wanted.as_deref());
+        rollout.restore(states, key, adjusted_value.as_deref());
     }
 }
 
-/// Returns true if the reason for an owned directive is gone: a volume may keep snapshots, or the limit is large enough.
+/// Returns true if an owned directive is no longer needed: `save ""` if the server may have a volume for snapshots, or
+/// an output buffer limit if the memory limit is large enough.
 pub(super) fn is_outgrown(key: &Key, server: &Container) -> bool {
     match Buffer::of_directive(&key.path) {
         Some(buffer) => server.memory.limit_bytes().is_some_and(|limit| !buffer.is_sized_under(limit)),
@@ -76,14 +79,15 @@ pub(super) fn is_outgrown(key: &Key, server: &Container) -> bool {
     }
 }
 
-/// Lowers an owned maxmemory that exceeds what a lowered limit allows. Another derivation alone lowers nothing.
+/// Returns a lower maxmemory if the owned value exceeds what a lowered memory limit allows; otherwise `None`. A changed
+/// derivation alone lowers the value only if the policy sets `override`.
 fn lower_maxmemory(policy: &Policy, workload: &Workload, server: &Container, entry: &Entry) -> Option<String> {
     let limit = server.memory.limit_bytes()?;
-    if !policy.derivation.override_ && entry.limit_bytes().is_some_and(|before| before <= limit) {
+    if !policy.derivation.override_ && entry.limit_bytes().is_some_and(|previous_limit| previous_limit <= limit) {
         return None;
     }
     if entry.limit_bytes() == Some(limit) && entry.derive == Some(policy.derivation.name()) {
-        return None; // An earlier release may have derived it by another model.
+        return None; // An older Plimsoll release may have derived the value with a different formula.
     }
     let allowed = policy.derivation.maxmemory_for(workload, server, limit)?;
     (allowed < entry.maxmemory_bytes()?).then(|| size::directive(allowed))

@@ -1,4 +1,4 @@
-//! The verdict of a mutation: the patch, and what it fixes.
+//! The result of a mutation: the patch, and the findings that the patch fixes.
 
 use json_patch::PatchOperation;
 use serde_json::Value;
@@ -9,31 +9,31 @@ use crate::patch;
 use crate::policy::Action;
 use crate::rules::Violation;
 
-/// The changes to a workload or an operator's resource; none by default.
+/// The changes to a workload or an operator's resource. The default value changes nothing.
 #[derive(Default)]
 pub(crate) struct Mutation<'p> {
-    /// The object to store; `None` for the one that was received.
+    /// The object to store; `None` if the received object is stored unchanged.
     pub(crate) object: Option<Value>,
-    /// The findings whose fixes are news to the user.
+    /// The fixed findings to report to the user. Fixes that only restore a previously owned value are omitted.
     pub(crate) fixed: Vec<Violation>,
-    /// The findings that are left after the fixes.
+    /// The findings that remain after the fixes are applied.
     pub(crate) left: Vec<Assessment<'p>>,
     pub(crate) warnings: Vec<String>,
 }
 
 impl Mutation<'_> {
-    /// Returns a mutation that fixes nothing.
+    /// Returns a mutation that stores `object` and reports no findings.
     pub(crate) fn storing(object: Value) -> Self {
         Self { object: Some(object), ..Self::default() }
     }
 
-    /// Returns the JSON patch from the received object to the one to store.
+    /// Returns the JSON patch that turns `received` into the object to store.
     pub(crate) fn diff(&self, received: &Value) -> Vec<PatchOperation> {
         self.object.as_ref().map_or_else(Vec::new, |object| patch::diff(received, object))
     }
 }
 
-/// The verdict of a patch that applies the fixes of these findings. It has no warnings yet.
+/// Returns a verdict with `patch` that records the `applied` findings as fixed. The caller adds the warnings.
 pub(crate) fn patched(patch: Vec<PatchOperation>, applied: &[Violation]) -> Verdict {
     let mut verdict = Verdict { patch, ..Verdict::default() };
     for violation in applied {

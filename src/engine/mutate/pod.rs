@@ -1,8 +1,9 @@
-//! A Pod that a controller makes: an owned maxmemory or buffer size follows a limit that somebody changed on the way (a
-//! VerticalPodAutoscaler, a LimitRange), in every mode. Nothing else is ever touched, or the controller would fight.
+//! Patches a Pod that a controller creates. If a VerticalPodAutoscaler or a LimitRange changed the Pod's memory limit,
+//! an owned maxmemory or output buffer size is adjusted to that limit, in every mode. Nothing else is changed, because
+//! that would conflict with the controller.
 //!
-//! A server that loads data at its start would refuse writes under a maxmemory below that data, and nobody sees the
-//! warnings on a controller's Pod. So there it is only raised.
+//! If a server may load data at startup, its maxmemory is only raised. The server would refuse writes under a maxmemory
+//! below the size of that data, and users do not see the warnings for a Pod that a controller creates.
 
 use serde_json::Value;
 
@@ -21,7 +22,7 @@ pub(crate) fn patch_pod(policies: &Policies, review: &Review) -> Verdict {
     let Some((pod, owner)) = find_pod_and_owner(review) else { return Verdict::default() };
     let derivation = policies.of(&Target::workload(pod, &request.object)).derivation;
     let (mut object, mark) = ((*request.object).clone(), read_mark(review, owner));
-    let followed = ownership::follow_limits(&mut object, &mark, &|key, _| {
+    let is_adjusted = ownership::follow_limits(&mut object, &mark, &|key, _| {
         if let Some(buffer) = Buffer::of_directive(&key.path) {
             let server = pod.servers().find(|server| server.name == key.container)?;
             return server.memory.limit_bytes().map(|limit| buffer.value(limit));
@@ -31,15 +32,16 @@ pub(crate) fn patch_pod(policies: &Policies, review: &Review) -> Verdict {
         choose_maxmemory(review, derivation, pod, server, owned).map(size::directive)
     });
     let mut verdict = Verdict { patch: patch::diff(&request.object, &object), ..Verdict::default() };
-    if followed {
-        let following = rules::entries().filter(|entry| entry.info.follows_limit == Some(size::MAXMEMORY));
-        let ids: Vec<&str> = following.map(|entry| entry.info.id).collect();
+    if is_adjusted {
+        let rules_following_limit = rules::entries().filter(|entry| entry.info.follows_limit == Some(size::MAXMEMORY));
+        let ids: Vec<&str> = rules_following_limit.map(|entry| entry.info.id).collect();
         verdict.audit_annotations.insert(FIXED.to_owned(), ids.join(","));
     }
     verdict
 }
 
-/// Returns the look-up of the autoscalers, if the Pod's limit was changed and its server may load data.
+/// Returns the look-up of the namespace's VerticalPodAutoscalers if the Pod's memory limit was changed and its server
+/// may load data at startup.
 pub(crate) fn resize_lookup(review: &Review) -> Option<Lookup> {
     let (pod, owner) = find_pod_and_owner(review)?;
     let mark = read_mark(review, owner);
@@ -53,12 +55,14 @@ fn find_pod_and_owner<'r>(review: &'r Review) -> Option<(&'r Workload, &'r Value
     pod.operator.is_none().then_some((pod, owner))
 }
 
-/// Returns the mark of a Pod's plan, which is that of its own revision, or else the owner's.
+/// Returns the mark from the Pod's plan, which matches the Pod's own revision. Falls back to the mark of `owner` if the
+/// Pod has no plan.
 fn read_mark(review: &Review, owner: &Value) -> Mark {
     if plan::is_unfolded(&review.request.object) { review.received().listed().clone() } else { Mark::of(owner) }
 }
 
-/// Finds the server of an owned maxmemory, if that was derived from another limit than the server has.
+/// Returns the server container for `key` if `key` is an owned maxmemory that was derived from a memory limit other
+/// than the container's current limit.
 fn find_resized<'w>(pod: &'w Workload, mark: &Mark, key: &Key) -> Option<&'w Container> {
     let server = pod.servers().find(|server| server.name == key.container && key.path == size::MAXMEMORY)?;
     (server.memory.limit_bytes()? != mark.entries.get(key)?.limit_bytes()?).then_some(server)
@@ -69,22 +73,23 @@ fn choose_maxmemory(
     derivation: Derivation,
     pod: &Workload,
     server: &Container,
-    owned: u64,
+    owned_maxmemory: u64,
 ) -> Option<u64> {
     let limit = server.memory.limit_bytes()?;
     let derived = derivation.maxmemory_for(pod, server, limit)?;
     if !may_load_data(pod, server) {
         return Some(derived);
     }
-    // An earlier Pod may have had more than the template. The autoscaler's request covers what that one used.
+    // A previous Pod may have had a higher maxmemory than the template sets. The memory request that the autoscaler
+    // chose covers the memory which that Pod used.
     let used = match find_autoscaler(&review.owners, &server.name, review.surroundings.inventory) {
         Some(_) => server.memory.request.as_ref().map_or(limit, |request| request.bytes).min(most_data_under(limit)),
         None => 0,
     };
-    Some(derived.max(used)).filter(|bytes| *bytes > owned)
+    Some(derived.max(used)).filter(|bytes| *bytes > owned_maxmemory)
 }
 
-/// Returns false if a server is known to start empty: it has no master, and no volume that outlives a Pod.
+/// Returns false if the server is known to start empty: it is standalone, and has no volume that outlives the Pod.
 fn may_load_data(pod: &Workload, server: &Container) -> bool {
     let is_empty = match server.storage.as_ref().map(|storage| &storage.volume) {
         Some(Fact::Set(volume)) => matches!(volume.source, VolumeSource::EmptyDir | VolumeSource::Memory),

@@ -1,4 +1,5 @@
-//! What a workload takes from other objects when it rolls out is written into its mark: later nobody could tell.
+//! Records in the mark the settings that a workload reads from other objects at a rollout, because they can't be
+//! recovered after those objects change.
 
 use std::sync::Arc;
 
@@ -9,8 +10,8 @@ use crate::patch::ownership::{self, MarkedObject, Record};
 use crate::policy::Policies;
 use crate::workload::Workload;
 
-/// Returns the record of the rollout to `patched`, whose model is `workload`; `None` for a Pod, which never rolls out again.
-/// The record that the request brings is ignored.
+/// Returns the record of the rollout to `patched`, whose model is `workload`; `None` for a bare Pod, which never rolls
+/// out again. A record in the received object is ignored.
 pub(super) fn record_rollout(
     policies: &Policies,
     review: &Review,
@@ -20,20 +21,21 @@ pub(super) fn record_rollout(
     if workload.object.kind == "Pod" {
         return None;
     }
-    // The mutation never checked the mark of an object that ran no Redis.
+    // If the stored object ran no Redis, the mutating webhook never checked its mark, so that mark is not trusted.
     let ran_redis =
         review.past.object.as_ref().is_some_and(|stored| review.surroundings.read_workload(stored).is_some());
     let stored = if ran_redis { review.stored() } else { None };
-    let earlier = stored.and_then(|stored| Record::from_mark(&stored.mark.content));
-    if earlier.is_some() && stored.is_some_and(|stored| ownership::same_template(stored.object, patched.object)) {
-        return earlier; // The fixes have led to the stored template again.
+    let previous_record = stored.and_then(|stored| Record::from_mark(&stored.mark.content));
+    if previous_record.is_some() && stored.is_some_and(|stored| ownership::same_template(stored.object, patched.object))
+    {
+        return previous_record; // After the fixes, the Pod template equals the stored template.
     }
     let owned = &patched.mark.owned;
     let mut facts = workload.outside_facts();
-    // Owned values are in the template for as long as it lasts.
+    // Owned values are part of the Pod template itself, so they need no record.
     facts.retain(|fact| !owned.entries.contains_key(&Key::directive(&fact.container, &fact.name)));
     let findings = record_findings(policies, review, patched, workload);
-    let record = Record::of_rollout(patched.object, owned, facts, earlier).with_findings(findings);
+    let record = Record::of_rollout(patched.object, owned, facts, previous_record).with_findings(findings);
     Some(match stored {
         Some(stored) => record.replacing(stored),
         None => record,

@@ -1,9 +1,10 @@
-//! An update whose mark claims values that the stored mark does not. It has two readings.
+//! Handles an update whose mark lists owned values that the stored mark does not. These are the claimed values, and
+//! such an update has two interpretations.
 //!
-//! The values may be Plimsoll's own patch: another mutating webhook ran after this one, and the API server calls again. Or
-//! the manifest was copied from a stored object, and its mark is outdated. A mark in a request proves nothing, so the
-//! claimed values are removed, and the update is patched as if it came for the first time. One rule then chooses between
-//! that result and the update as received: a claim must never restart the Pods.
+//! The claimed values may be Plimsoll's own patch: another mutating webhook ran after this one, and the API server
+//! reinvokes Plimsoll. Or the manifest was copied from a stored object, and its mark is outdated. A mark in a request
+//! proves nothing, so the claimed values are removed, and the update is patched as on a first invocation. That result
+//! is then compared with the received update, and the choice between them must never let a claim restart the Pods.
 
 use serde_json::Value;
 
@@ -12,16 +13,16 @@ use crate::patch::ownership::receipt::has_receipt;
 use crate::patch::ownership::{self, MarkedObject, ParsedMark, Record, Update, WithoutResubmitted};
 use crate::patch::{Entry, Key, resource};
 
-/// The object from which a mutation starts.
+/// The interpretation of an update whose mark claims new owned values. It selects the object that is mutated.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Reading {
-    /// The received object without the claimed values, which are Plimsoll's.
+    /// The claimed values are Plimsoll's own patch, so the mutation starts from the received object without them.
     WithoutClaimedValues,
-    /// The received object, in which the claimed values are the user's.
+    /// The claimed values are the user's, so the mutation starts from the object as received.
     AsReceived,
 }
 
-/// The effect of a reading on the running Pods.
+/// The effect that an interpretation of the update has on the running Pods.
 #[derive(Clone, Copy)]
 enum Effect {
     KeepsPods,
@@ -38,8 +39,8 @@ pub(super) fn remove_claimed_values(review: &Review) -> Option<WithoutResubmitte
     }
 }
 
-/// Returns true if the mark claims a directive that the user has taken over, and has no receipt. The first apply of a copied
-/// manifest makes its directives the user's, and Plimsoll's own patch would have a receipt.
+/// Returns true if the received mark has no receipt and claims a directive that the user has taken over. The first
+/// apply of a copied manifest makes its directives the user's, whereas Plimsoll's own patch would have a receipt.
 fn claims_users_directive(stored: MarkedObject, received: MarkedObject) -> bool {
     let claimed = &received.mark.owned;
     let is_taken_over = claimed.entries.iter().any(|(key, entry)| {
@@ -50,7 +51,8 @@ fn claims_users_directive(stored: MarkedObject, received: MarkedObject) -> bool 
     is_taken_over && !has_receipt(stored.object, received.mark)
 }
 
-/// Chooses the reading of an update. `repatched` is the result of patching it without the `claimed` values.
+/// Decides whether the `claimed` values are Plimsoll's or the user's. `repatched` is the result of removing those
+/// values from the update and patching it again.
 pub(super) fn choose_reading(review: &Review, claimed: &[Key], repatched: &Value) -> Reading {
     let Some(stored) = review.stored() else { return Reading::AsReceived };
     let is_resource = review.operator.is_some();
@@ -61,12 +63,12 @@ pub(super) fn choose_reading(review: &Review, claimed: &[Key], repatched: &Value
     };
     let without_claimed = if keeps_template { Effect::KeepsPods } else { Effect::RollsOut };
     match (without_claimed, as_received) {
-        // A rollback is meant to restart the Pods.
+        // Prefer the interpretation that keeps the Pods running, except in a rollback, which is meant to restart them.
         (Effect::KeepsPods, _) if Record::revision_returned_to(stored, &review.request.object).is_none() => {
             Reading::WithoutClaimedValues
         }
         (Effect::RollsOut, Effect::KeepsPods) => Reading::AsReceived,
-        // The Pods decide nothing, so the claim counts if the patch confirms it.
+        // The effect on the Pods does not decide, so accept the claim if the new patch owns every claimed value.
         _ if owns_all(repatched, claimed, is_resource) => Reading::WithoutClaimedValues,
         _ => Reading::AsReceived,
     }

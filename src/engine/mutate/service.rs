@@ -1,4 +1,5 @@
-//! A Service that is created: headless where a StatefulSet names it as governing, or where it is meant to be.
+//! Makes a new Service headless if a StatefulSet names it in `serviceName`, or if the Service itself appears meant to
+//! be headless.
 
 use super::patched::patched;
 use crate::engine::assess::assessment::Assessment;
@@ -13,21 +14,24 @@ use crate::patch;
 use crate::policy::{Mode, Policies};
 
 pub(crate) fn patch_service(policies: &Policies, review: &Review) -> Verdict {
-    let (request, own) = (review.request, ObjectRef::of(&review.request.object));
+    let (request, service) = (review.request, ObjectRef::of(&review.request.object));
     let assessor =
         Assessor { scope: Scope::Builtin, service_is_new: true, ..Assessor::new(policies, review.surroundings) };
-    let mut found: Vec<Assessment> = review
+    let mut assessments: Vec<Assessment> = review
         .related
         .iter()
         .flat_map(|related| assessor.assess_workload(&related.object, &related.workload))
         .collect();
-    found.retain(|one| one.violation.at.object == own);
-    // A set that is there already knows more than the Service tells: a mapped port, or a variable in use.
-    if found.iter().all(Assessment::is_safe) {
-        found.extend(unnamed_findings(policies, &request.target.namespace, &request.object));
+    assessments.retain(|assessment| assessment.violation.at.object == service);
+    // An existing StatefulSet can show that the fix is unsafe, for example by a mapped port or a Service environment
+    // variable in use. The Service is judged by itself only if no such risk was found.
+    if assessments.iter().all(Assessment::is_safe) {
+        assessments.extend(unnamed_findings(policies, &request.target.namespace, &request.object));
     }
-    let wanted = found.into_iter().find(|one| policies.mode(one.policy) == Mode::Enforce && one.is_allowed(policies));
-    let Some(finding) = wanted.map(Assessment::into_violation) else { return Verdict::default() };
+    let applicable = assessments
+        .into_iter()
+        .find(|assessment| policies.mode(assessment.policy) == Mode::Enforce && assessment.is_allowed(policies));
+    let Some(finding) = applicable.map(Assessment::into_violation) else { return Verdict::default() };
     let mut object = (*request.object).clone();
     if patch::apply_fix(&mut object, None, &finding).is_err() {
         return Verdict::default();

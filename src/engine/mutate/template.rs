@@ -1,5 +1,5 @@
-//! The patch of a Pod template: a rollout gets all Safe fixes of its policy; other updates only get owned values restored.
-//! Under `warn` and `observe` a rollout gets only those, too.
+//! Patches a Pod template. A rollout in `enforce` mode gets all safe fixes of its policy. Any other update, and a
+//! rollout in `warn` or `observe` mode, only gets its owned values restored.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -32,17 +32,17 @@ use crate::policy::{Mode, Policies, Policy};
 use crate::rules::{Edit, Lifecycle, SAVE, Violation};
 use crate::workload::{Surroundings, Workload};
 
-/// Returns the changes to a workload; `None` if the fixes do not settle.
+/// Returns the changes to a workload; `None` if the fixes do not converge.
 pub(super) fn patch_template<'p>(
     policies: &'p Policies,
     review: &Review,
     update: Option<Update>,
 ) -> Option<Mutation<'p>> {
     let received = &review.request.object;
-    let part = review.new.first().filter(|part| !part.model.is_dragonfly());
-    let Some(part) = part else { return Some(take_back(policies, review, update)) };
-    let policy = part.policy(policies, received);
-    if !may_be_patched(&part.model) || (policies.mode(policy) != Mode::Enforce && !review.has_owned_values()) {
+    let component = review.new.first().filter(|component| !component.model.is_dragonfly());
+    let Some(component) = component else { return Some(take_back(policies, review, update)) };
+    let policy = component.policy(policies, received);
+    if !may_be_patched(&component.model) || (policies.mode(policy) != Mode::Enforce && !review.has_owned_values()) {
         return Some(Mutation::default());
     }
     let rollout = match update {
@@ -54,11 +54,12 @@ pub(super) fn patch_template<'p>(
         Some(Update::Rollout(rollout)) => rollout,
         None => begin_rollout(review.received(), review.past.lifecycle),
     };
-    let mutation = patch_rollout(policies, policy, review, Arc::clone(&part.model), rollout)?;
+    let mutation = patch_rollout(policies, policy, review, Arc::clone(&component.model), rollout)?;
     Some(find_needless_rollout(review, &mutation).map_or(mutation, Mutation::storing))
 }
 
-/// Returns the object with its stored Pod template, if the update only asked to be rid of owned values and they all stay.
+/// Returns the object with its stored Pod template if the update only asked to remove owned values and `mutation` keeps
+/// them all. The Pods then need no restart.
 fn find_needless_rollout(review: &Review, mutation: &Mutation) -> Option<Value> {
     if !review.intent.may_roll_out() {
         return None;
@@ -72,7 +73,7 @@ fn find_needless_rollout(review: &Review, mutation: &Mutation) -> Option<Value> 
     }
 }
 
-/// Returns the changes at a rollout. `workload` is the model of the object as received.
+/// Returns the changes to a workload whose Pod template rolls out. `workload` is the model of the received object.
 fn patch_rollout<'p>(
     policies: &'p Policies,
     policy: &'p Policy,
@@ -83,14 +84,14 @@ fn patch_rollout<'p>(
     let received = &*review.request.object;
     let stored = review.stored();
 
-    // The user's wishes come first, because they hold in every mode.
+    // A rollback and an opt-out are handled first, because they apply in every mode.
     let revision = stored.and_then(|stored| Record::revision_returned_to(stored, received));
     follow_way_back(&mut rollout, review, revision.as_ref());
 
-    // The servers run with the settings of their last rollout. A ConfigMap may say otherwise by now.
+    // The servers run with the settings of their last rollout, although their ConfigMap may have changed since.
     let at_rollout = part_at_last_rollout(review);
     let old = at_rollout.as_ref().map_or(review.old.as_slice(), std::slice::from_ref);
-    let bounds = Bounds {
+    let prior_maxmemory = Bounds {
         policy,
         old: old.first().map(|old| &*old.model),
         is_old_uncertain: at_rollout.is_none() && old.iter().any(|old| !old.model.outside_facts().is_empty()),
@@ -98,23 +99,23 @@ fn patch_rollout<'p>(
         is_marked: stored.is_some_and(MarkedObject::has_mark),
     };
 
-    // A new value would turn an update in place into a restart.
+    // Adding a value would turn an in-place update (OpenKruise) into a restart of the Pods.
     let mode = policies.mode(policy);
-    let only_keeps =
+    let only_keeps_owned =
         mode != Mode::Enforce || stored.is_some_and(|stored| is_updated_in_place(stored.object, &rollout.object));
     let mut warnings = Vec::new();
     if mode == Mode::Enforce || !is_opted_out(received) {
-        warnings = overrule_denied(policies, review, &bounds, &mut rollout);
+        warnings = overrule_denied(policies, review, &prior_maxmemory, &mut rollout);
     }
     if mode == Mode::Observe {
         warnings.clear();
     }
-    if only_keeps {
-        return Some(Mutation { warnings, ..keep_without_rules(policies, review, mode, bounds, rollout)? });
+    if only_keeps_owned {
+        return Some(Mutation { warnings, ..keep_without_rules(policies, review, mode, prior_maxmemory, rollout)? });
     }
 
-    // These steps change the object and what is owned in it, so the model is read after them.
-    await_directives(&mut rollout, review, &bounds, &workload);
+    // The next steps change the object and its owned values, so the model is read again after them.
+    await_directives(&mut rollout, review, &prior_maxmemory, &workload);
     review.assessor(policies).return_requests(&mut rollout, &workload);
     if !is_opted_out(received) || demands_request(policy) {
         let in_object = rollout.mark.clone();
@@ -130,9 +131,9 @@ fn patch_rollout<'p>(
         policy: Some(policy),
         scope: Scope::Patching,
         old,
-        revision: bounds.revision,
+        revision: prior_maxmemory.revision,
         owned: Owned::InTemplate(&owned),
-        bounds: stored.and(Some(&bounds)),
+        bounds: stored.and(Some(&prior_maxmemory)),
         ..review.assessor(policies)
     };
     let mut mutation = apply_fixes(&assessor, review, model, rollout)?;
@@ -145,7 +146,8 @@ fn states_of<'a>(review: &'a Review) -> ObjectStates<'a> {
     ObjectStates { received, stored: review.past.object.as_deref().unwrap_or(received) }
 }
 
-/// Follows a rollback, and then an opt-out, which also gives up the values that the rollback has brought.
+/// Applies a rollback and then an opt-out. In this order, the opt-out also removes the values that the rollback
+/// restored.
 fn follow_way_back(rollout: &mut Rollout, review: &Review, revision: Option<&PastRevision>) {
     if let Some(revision) = revision
         && !review.intent.has_written(&revision.mark)
@@ -157,12 +159,13 @@ fn follow_way_back(rollout: &mut Rollout, review: &Review, revision: Option<&Pas
     }
 }
 
-/// Writes the owned values again, except those that the user gives up, and adds none.
+/// Restores the owned values without running any rule, so no new value is added. Values that the user opts out of or
+/// overrides are not restored.
 fn keep_without_rules<'p>(
     policies: &Policies,
     review: &Review,
     mode: Mode,
-    mut bounds: Bounds,
+    mut prior_maxmemory: Bounds,
     mut rollout: Rollout,
 ) -> Option<Mutation<'p>> {
     let is_opted_out = is_opted_out(&review.request.object);
@@ -170,66 +173,68 @@ fn keep_without_rules<'p>(
     let releases_request = review.obeys_request();
     rollout.release(|key| releases_all || (releases_request && key.path == REQUEST));
     if is_opted_out {
-        bounds.revision = None;
+        prior_maxmemory.revision = None;
     }
     let states = states_of(review);
-    // A new limit would turn an update in place into a restart.
+    // Adding a memory limit would turn an in-place update (OpenKruise) into a restart of the Pods.
     if !is_updated_in_place(states.stored, &rollout.object) {
-        let returning = bounds.revision.map_or(&rollout.carried, |revision| &revision.mark).clone();
-        keep_default_limits(&mut rollout, states.stored, &returning, review.surroundings.inventory);
+        let staying = prior_maxmemory.revision.map_or(&rollout.carried, |revision| &revision.mark).clone();
+        keep_default_limits(&mut rollout, states.stored, &staying, review.surroundings.inventory);
     }
-    let model = keep_owned(&mut rollout, &bounds, &states, review.surroundings);
+    let model = keep_owned(&mut rollout, &prior_maxmemory, &states, review.surroundings);
     write_mark(policies, &mut rollout, model.as_ref(), review)?;
     Some(Mutation::storing(rollout.object))
 }
 
-/// Notes the directives that a running server may still get: those that a new one has to wait for, and those of a rollback.
-fn await_directives(rollout: &mut Rollout, review: &Review, bounds: &Bounds, workload: &Workload) {
+/// Adds waiting entries for the directives that a running server may still get: directives that a new workload can't
+/// get until its configuration is readable, and directives that the target revision of a rollback owned.
+fn await_directives(rollout: &mut Rollout, review: &Review, prior_maxmemory: &Bounds, workload: &Workload) {
     if review.past.lifecycle == Lifecycle::Creating {
-        rollout.waiting = awaited_directives(bounds.policy, workload, review.surroundings.inventory);
+        rollout.waiting = awaited_directives(prior_maxmemory.policy, workload, review.surroundings.inventory);
     }
-    for (key, entry) in bounds.returning_directives() {
+    for (key, entry) in prior_maxmemory.returning_directives() {
         rollout.waiting.entries.entry(key).or_insert(entry);
     }
 }
 
-/// Applies the policy's fixes until none is left. `model` is that of the rollout's object.
+/// Applies the policy's fixes until no applicable fix remains. `model` is the model of `rollout.object`.
 fn apply_fixes<'p>(
     assessor: &Assessor<'p, '_>,
     review: &Review,
     mut model: Option<Arc<Workload>>,
     mut rollout: Rollout,
 ) -> Option<Mutation<'p>> {
-    let mut left = Vec::new();
-    let Rollout { object, carried, mark, .. } = &mut rollout;
+    let mut unfixed = Vec::new();
+    let Rollout { object, carried: preserved, mark, .. } = &mut rollout;
     let mut fixed: Vec<Violation> = Vec::new();
-    let is_settled = patch::apply_until_settled(object, mark, carried, &mut fixed, &mut |object, fixed| {
+    let is_settled = patch::apply_until_settled(object, mark, preserved, &mut fixed, &mut |object, fixed| {
         if !fixed.is_empty() {
             model = model.take().and_then(|model| model_after_fixes(model, fixed, object, assessor.surroundings));
         }
-        let parts = Vec::from_iter(model.clone().map(Part::plain));
-        let resource = Resource { object, parts: &parts };
-        left = assessor.assess(resource);
-        let applicable = left.extract_if(.., |assessment| assessment.is_due(assessor.policies));
+        let components = Vec::from_iter(model.clone().map(Part::plain));
+        let resource = Resource { object, parts: &components };
+        unfixed = assessor.assess(resource);
+        let applicable = unfixed.extract_if(.., |assessment| assessment.is_due(assessor.policies));
         let mut applicable: Vec<Violation> = applicable.map(Assessment::into_violation).collect();
         order_as_for_new_server(&mut applicable, fixed);
-        left.retain(|assessment| assessment.reported_with().is_some());
+        unfixed.retain(|assessment| assessment.reported_with().is_some());
         (model.clone(), applicable)
     });
     if !is_settled {
         return None;
     }
     if !review.is_simulation() {
-        let parts = Vec::from_iter(model.clone().map(Part::plain));
-        ChartWording::rewrite_all(assessor, Resource { object: &rollout.object, parts: &parts }, &mut left);
+        let components = Vec::from_iter(model.clone().map(Part::plain));
+        ChartWording::rewrite_all(assessor, Resource { object: &rollout.object, parts: &components }, &mut unfixed);
     }
     let mark = write_mark(assessor.policies, &mut rollout, model.as_ref(), review)?;
     fixed.retain(|finding| !restores_previous(finding, &rollout.object, &rollout.carried, &mark));
     let warnings = assessor.warn_of_unmeasured(&fixed, &review.request.object);
-    Some(Mutation { fixed, left, warnings, ..Mutation::storing(rollout.object) })
+    Some(Mutation { fixed, left: unfixed, warnings, ..Mutation::storing(rollout.object) })
 }
 
-/// The model once these findings were fixed. Most fixes change what no configuration depends on: then nothing is read again.
+/// Returns the model after the fixes of `fixed` were applied. Most fixes change only resource amounts that the Redis
+/// configuration does not depend on, and then `object` is not parsed again.
 fn model_after_fixes(
     mut model: Arc<Workload>,
     fixed: &[Violation],
@@ -244,8 +249,8 @@ fn model_after_fixes(
     surroundings.read_draft(object)
 }
 
-/// Writes the mark and the record of a rollout into its object, and returns the mark. `None` if it is too large to be read
-/// again: the next update would take our values away.
+/// Writes the mark, including the rollout's record, into `rollout.object`, and returns the mark. Returns `None` if the
+/// mark is too large to be read back, because the next update would then drop the owned values.
 fn write_mark(
     policies: &Policies,
     rollout: &mut Rollout,
@@ -255,7 +260,7 @@ fn write_mark(
     let received = &review.received().mark.content;
     let listed = rollout.mark_to_store(&|key| may_be_set(model.map(Arc::as_ref), key));
     let mut content = MarkContent { listed, ..received.clone() };
-    // Only later requests read the record, and a simulated object is never stored.
+    // A simulation skips the record, because only later requests read it and a simulated object is never stored.
     if let Some(model) = model
         && !review.is_simulation()
     {
@@ -268,25 +273,26 @@ fn write_mark(
     is_readable.then_some(content.listed)
 }
 
-/// The rollout of a workload of which nothing is stored.
+/// Returns the initial `Rollout` for a request that has no stored object.
 fn begin_rollout(received: MarkedObject, lifecycle: Lifecycle) -> Rollout {
     let mark = received.mark.owned.clone();
     match lifecycle {
         Lifecycle::Creating => ownership::roll_out(received.object, mark),
-        // It exists already, whatever the request says: nothing in it counts as owned.
+        // The workload already exists even if the request is a create, so none of its values counts as previously
+        // owned.
         Lifecycle::MayHoldData => {
-            let none = Mark::default();
-            Rollout { object: received.object.clone(), carried: none.clone(), waiting: none, mark }
+            let empty_mark = Mark::default();
+            Rollout { object: received.object.clone(), carried: empty_mark.clone(), waiting: empty_mark, mark }
         }
     }
 }
 
-/// Removes the owned server values when an update leaves a workload without Redis.
+/// Removes the owned values and the mark if, after an update, the workload no longer runs Redis.
 fn take_back<'p>(policies: &Policies, review: &Review, update: Option<Update>) -> Mutation<'p> {
     let is_enforced =
         review.old.iter().any(|old| policies.mode(old.policy(policies, &review.request.object)) == Mode::Enforce);
     match update {
-        // A policy may have dropped the image from its `images`. That alone must not restart the server.
+        // The image may only have been removed from the policy's `images`, which must not restart the server.
         Some(Update::Unchanged(kept)) => Mutation::storing(kept),
         Some(Update::Rollout(Rollout { mut object, .. })) if is_enforced && !review.is_undecided() => {
             Mark::remove(&mut object);
@@ -296,22 +302,24 @@ fn take_back<'p>(policies: &Policies, review: &Review, update: Option<Update>) -
     }
 }
 
-/// Not what an operator would write again; nor containers whose names a mark could not tell apart: the API server refuses them.
+/// Returns false if an operator manages the workload, because the operator would overwrite the patch. Also returns
+/// false if a container name is empty, duplicated or contains `/`: the mark can't tell such containers apart, and the
+/// API server rejects them anyway.
 fn may_be_patched(workload: &Workload) -> bool {
     let mut seen = BTreeSet::new();
     let mut names = workload.containers.iter().map(|container| &container.name);
     workload.operator.is_none() && names.all(|name| !name.is_empty() && !name.contains('/') && seen.insert(name))
 }
 
-/// The directives that a new workload would get if all its configuration were visible: a ConfigMap may come a moment
-/// later. We may add them at the next rollout.
+/// Returns waiting entries for the directives that a new workload would get if all of its configuration were readable.
+/// Its ConfigMap may be created a moment later, and Plimsoll may then add the directives at the next rollout.
 fn awaited_directives(policy: &Policy, workload: &Workload, inventory: &dyn Inventory) -> Mark {
     let mut awaited = Mark::default();
     if !workload.references.iter().any(|lookup| is_unseen_configuration(lookup, inventory)) {
         return awaited;
     }
     for setting in policy.fixing() {
-        // A server that runs keeps its save points.
+        // `save` is never added later, because a running server keeps its snapshot schedule.
         let Some(name) = setting.info.adds_directive.filter(|name| *name != SAVE) else { continue };
         for server in workload.servers() {
             if server.config.as_ref().is_some_and(|config| config.directive(name).is_unknown()) {
@@ -322,33 +330,35 @@ fn awaited_directives(policy: &Policy, workload: &Workload, inventory: &dyn Inve
     awaited
 }
 
-/// Whether a look-up names a configuration object that was not found.
+/// Returns true if `lookup` names a configuration object, such as a ConfigMap, that was not found.
 fn is_unseen_configuration(lookup: &Lookup, inventory: &dyn Inventory) -> bool {
     let is_configuration = lookup.kind().is_some_and(|kind| kind.role == KindRole::Configuration);
     matches!(lookup, Lookup::Object(_)) && is_configuration && inventory.look(lookup).found().is_none()
 }
 
-/// Whether somebody sets a directive, as far as that can be seen.
+/// Returns true unless the directive that `key` names is known to be unset in its container.
 fn may_be_set(workload: Option<&Workload>, key: &Key) -> bool {
     let server = workload.and_then(|workload| workload.containers.iter().find(|server| server.name == key.container));
     server.and_then(|server| server.config.as_ref()).is_none_or(|config| !config.directive(&key.path).is_unset())
 }
 
-/// The model of a rollout's object, which differs from the one that `workload` was read from only by owned values.
+/// Returns the model of `rollout.object`, reusing `workload` if the object equals `received`. `workload` is the model
+/// of `received`, and the two objects differ only in owned values.
 fn read_again(
     workload: Arc<Workload>,
-    read: &Value,
+    received: &Value,
     rollout: &Rollout,
     surroundings: Surroundings,
 ) -> Option<Arc<Workload>> {
     let mut model =
-        if json::equal(read, &rollout.object) { workload } else { surroundings.read_draft(&rollout.object)? };
+        if json::equal(received, &rollout.object) { workload } else { surroundings.read_draft(&rollout.object)? };
     if !model.containers.iter().any(|container| rollout.had_limit(&container.name)) {
         return Some(model);
     }
     for container in &mut Arc::make_mut(&mut model).containers {
         if rollout.had_limit(&container.name) {
-            container.memory.default_unseen = None; // No LimitRange gave one when we did, so none was looked up.
+            // No LimitRange had a default when Plimsoll wrote this limit, so LimitRanges were not looked up.
+            container.memory.default_unseen = None;
         }
     }
     Some(model)

@@ -1,4 +1,4 @@
-//! The verdict of the mutating webhook on a workload or an operator's resource.
+//! Computes the mutating webhook's verdict for a workload or an operator's resource.
 
 use std::sync::Arc;
 
@@ -18,24 +18,27 @@ use crate::patch;
 use crate::patch::ownership::Update;
 use crate::policy::Policies;
 
-/// Returns the verdict on a workload, which may contain Plimsoll's patch already.
+/// Returns the verdict for a workload. If the API server reinvokes the webhook, the workload already contains
+/// Plimsoll's patch.
 pub(super) fn mutate_workload(policies: &Policies, mut review: Review) -> Verdict {
-    let repeated_patch = answer_reinvocation(policies, &review);
-    if repeated_patch.as_ref().is_some_and(Vec::is_empty) {
+    let reinvocation_patch = answer_reinvocation(policies, &review);
+    if reinvocation_patch.as_ref().is_some_and(Vec::is_empty) {
         return Verdict::default();
     }
     let update = review.update.take();
-    match (repeated_patch, patch_workload(policies, &review, update)) {
-        // The mark does not record how the first request spelled a value, so an object that needs no change stays as it is.
+    match (reinvocation_patch, patch_workload(policies, &review, update)) {
+        // The mark does not record how the first request spelled a value, so an object that needs no change is not
+        // patched.
         (Some(_), Some(mutation)) if mutation.diff(&review.request.object).is_empty() => Verdict::default(),
-        // The first answer had the warnings.
+        // The response to the first invocation already included the warnings.
         (Some(patch), _) => Verdict { patch, ..Verdict::default() },
         (None, Some(mutation)) => format_mutation(policies, &review, mutation),
         (None, None) => Verdict { unsettled: true, ..Verdict::default() },
     }
 }
 
-/// Returns the patch for an update that [contains Plimsoll's patch](super::resubmitted); `None` for any other request.
+/// Returns the patch for an update that [already contains Plimsoll's patch](super::resubmitted); `None` for any other
+/// request.
 fn answer_reinvocation(policies: &Policies, review: &Review) -> Option<Vec<PatchOperation>> {
     let without_claimed = remove_claimed_values(review)?;
     let first_request = Request { object: Arc::new(without_claimed.object), ..review.request.clone() };
@@ -59,7 +62,7 @@ fn answer_reinvocation(policies: &Policies, review: &Review) -> Option<Vec<Patch
     }
 }
 
-/// Decides the changes to a workload or an operator's resource; `None` if the fixes do not settle.
+/// Computes the changes to a workload or an operator's resource; `None` if the fixes do not converge.
 fn patch_workload<'p>(policies: &'p Policies, review: &Review, update: Option<Update>) -> Option<Mutation<'p>> {
     let Some(operator) = review.operator else { return patch_template(policies, review, update) };
     let assessor = review.assessor(policies);
