@@ -1,5 +1,6 @@
-//! Carries owned values into a request, and finds the components that it restarts. An update that restarts none gets nothing
-//! else, except in the fields that the operator applies to running servers.
+//! Preserves the owned values in the received resource, and finds the components that the request restarts. An update
+//! that restarts no component gets no other change, except in live fields, which the operator applies to running
+//! servers.
 
 use std::collections::BTreeSet;
 
@@ -15,20 +16,20 @@ use crate::patch::resource::{Draft, Marked, has_original, holds};
 use crate::patch::{Entry, Mark};
 use crate::rules::maxmemory::size::MAXMEMORY;
 
-/// The timings of a probe that Kubernetes fills in.
+/// The default values that Kubernetes gives to a probe's timing fields.
 const PROBE_DEFAULTS: [(&str, u64); 4] =
     [("timeoutSeconds", 1), ("periodSeconds", 10), ("successThreshold", 1), ("failureThreshold", 3)];
 
-/// A request with the owned values put back.
+/// The received resource with its owned values restored, and the components that the request restarts.
 pub(crate) struct Carried {
     pub(super) draft: Draft,
-    /// The mark of the stored resource; on a create, the one that the request brings.
+    /// The mark of the stored resource or, on a create, of the received resource.
     pub(super) before: Marked,
-    /// The components that are new, or that the user's change restarts.
+    /// The names of the components that are new, or that the user's change restarts.
     pub(crate) rolling: BTreeSet<String>,
-    /// The live fields that are decided afresh even if nothing restarts.
+    /// The fields that the operator applies to running servers, and that the rules recompute even if no Pod restarts.
     reopened: Vec<Field>,
-    /// All components.
+    /// The names of all components of the resource.
     names: Vec<String>,
 }
 
@@ -41,10 +42,10 @@ impl Carried {
         }
         let mut draft = Draft::new(operator, received.clone());
         draft.marked.waiting.clone_from(&before.waiting);
-        let bare = draft.clone().without(&before.owned).object;
-        let names: Vec<String> = read_templates(&bare).into_iter().map(|template| template.name).collect();
+        let without_owned = draft.clone().without(&before.owned).object;
+        let names: Vec<String> = read_templates(&without_owned).into_iter().map(|template| template.name).collect();
         for (field, entry) in &before.owned {
-            let is_read = names.iter().any(|name| operator.reads(&bare, name, field));
+            let is_read = names.iter().any(|name| operator.reads(&without_owned, name, field));
             carry(&mut draft, field, entry, is_read);
         }
         let rolling = match stored {
@@ -52,8 +53,9 @@ impl Carried {
             Some(stored) if is_opted_out(received) && !is_opted_out(stored) => {
                 draft.restore_order(stored);
                 let mut rolling = find_restarted(operator, stored, &draft.object);
-                let readers =
-                    names.iter().filter(|name| before.owned.keys().any(|field| operator.reads(&bare, name, field)));
+                let readers = names
+                    .iter()
+                    .filter(|name| before.owned.keys().any(|field| operator.reads(&without_owned, name, field)));
                 rolling.extend(readers.cloned());
                 rolling
             }
@@ -67,12 +69,13 @@ impl Carried {
         Self { draft, before, rolling, reopened, names }
     }
 
-    /// Returns true if the rules may change any field.
+    /// Returns true if fixes may change at least one field, because a component restarts or a live field must be
+    /// recomputed.
     pub(crate) fn may_be_fixed(&self) -> bool {
         !self.rolling.is_empty() || !self.reopened.is_empty()
     }
 
-    /// Returns true if a change of the field restarts no Pod that would stay.
+    /// Returns true if changing `field` restarts no Pod that would otherwise keep running.
     pub(super) fn may_change(&self, field: &Field) -> bool {
         self.reopened.contains(field)
             || self
@@ -82,8 +85,8 @@ impl Carried {
     }
 }
 
-/// Lists the live fields from which the user removes a value that had replaced Plimsoll's, and those whose maxmemory lags
-/// behind the limit.
+/// Lists the live fields to recompute: fields from which the user removes a value that had replaced an owned value, and
+/// owned maxmemory fields that were derived from a lower memory limit than the current limit.
 fn find_reopened(draft: &Draft, stored: &Value) -> Vec<Field> {
     let mut reopened = Vec::new();
     for field in draft.marked.waiting.keys() {
@@ -102,16 +105,18 @@ fn find_reopened(draft: &Draft, stored: &Value) -> Vec<Field> {
     reopened
 }
 
-/// Keeps an owned value in the draft, or puts it back, unless the user has set another.
+/// Keeps or restores an owned value in `draft`, unless the user has set a different value. `is_read` is true if any
+/// component reads `field`.
 fn carry(draft: &mut Draft, field: &Field, entry: &Entry, is_read: bool) {
-    let is_held = holds(&draft.object, field, entry);
-    // The operator would send both lines at each pass, and the lower one would evict.
+    let is_present = holds(&draft.object, field, entry);
+    // If the directive appears twice, the operator sends both lines at each reconciliation, and the lower value evicts
+    // keys.
     let is_doubled = field.is_live() && entry.was.is_none() && field.values(&draft.object).len() > 1;
-    if is_held && is_read && !is_doubled {
+    if is_present && is_read && !is_doubled {
         draft.marked.owned.insert(field.clone(), entry.clone());
         return;
     }
-    if !is_held && is_read && has_original(&draft.object, field, entry) && draft.put_back(field, entry) {
+    if !is_present && is_read && has_original(&draft.object, field, entry) && draft.put_back(field, entry) {
         return;
     }
     draft.take_out(field, entry);
@@ -120,18 +125,19 @@ fn carry(draft: &mut Draft, field: &Field, entry: &Entry, is_read: bool) {
     }
 }
 
-/// Expands a resource by itself: other objects change no image, resources or probe.
+/// Expands `resource` into its components without any look-up, because other objects do not affect a component's image,
+/// resources or probes.
 fn read_templates(resource: &Value) -> Vec<Component> {
     expand(resource, &Snapshot::new()).map_or_else(Vec::new, |expansion| expansion.components)
 }
 
-/// Returns true if a change of a resource surely restarts the Pods of a component.
+/// Returns true if updating a resource from `old` to `new` is certain to restart the Pods of `component`.
 pub(crate) fn restarts_component(old: &Value, new: &Value, component: &Component) -> bool {
     operator_of(&component.resource)
         .is_some_and(|operator| find_restarted(operator, old, new).contains(&component.name))
 }
 
-/// Names the components of `new` that `stored` lacks, or whose Pod template surely differs.
+/// Returns the names of the components of `new` that `stored` lacks, or whose Pod template is certain to differ.
 fn find_restarted(operator: &dyn Operator, stored: &Value, new: &Value) -> BTreeSet<String> {
     let [stored, new] = [stored, new].map(|resource| {
         let mut resource = resource.clone();
@@ -149,7 +155,7 @@ fn find_restarted(operator: &dyn Operator, stored: &Value, new: &Value) -> BTree
     restarted
 }
 
-/// Collects what is known to go into a Pod template.
+/// Returns the values that are known to go into a component's Pod template, so that two templates can be compared.
 fn fingerprint(operator: &dyn Operator, resource: &Value, template: &Component) -> Value {
     let container = json::at(&template.object, CONTAINER).unwrap_or(&Value::Null);
     let mut probes = ["/livenessProbe", "/readinessProbe", "/startupProbe"].map(|at| json::at(container, at).cloned());

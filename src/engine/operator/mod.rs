@@ -1,13 +1,14 @@
-//! The differences of an operator's resource: fixes go into its fields, which components may share, and which may reach
-//! running servers without a rollout. All knowledge of one operator is behind [`Operator`](crate::operators::Operator).
+//! Patches an operator's custom resource. Unlike in a plain workload, fixes are written to the resource's fields.
+//! Several components may share a field, and the operator may apply a field to running servers without a rollout (a
+//! live field). All operator-specific code is behind [`Operator`](crate::operators::Operator).
 //!
 //! | file | job |
 //! |---|---|
-//! | `fields` | the fields that carry out a fix |
-//! | `live`, `quota` | the bounds on fields that reach running servers, and on memory that components share |
-//! | `wording` | findings and fixes in the terms of the resource |
+//! | `fields` | chooses the fields that implement a fix |
+//! | `live`, `quota` | restrict fixes to live fields, and to memory that components share |
+//! | `wording` | formats findings and fixes in terms of the resource |
 //! | `annotations` | keeps Plimsoll's annotations out of Pod templates |
-//! | `carry`, `rollout`, `keep` | the patch: owned values stay, and components that restart anyway get fixes |
+//! | `carry`, `rollout`, `keep` | build the patch: preserve owned values, and fix components that restart anyway |
 
 mod annotations;
 pub(super) mod carry;

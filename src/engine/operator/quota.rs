@@ -1,5 +1,5 @@
-//! Checks that a namespace has room for a memory fix. A field may set the memory of several components, and those of a new
-//! resource are in no list yet.
+//! Checks that the namespace's quotas leave capacity for a fix that raises memory. One field may set the memory of
+//! several components, and the StatefulSets of a new resource do not exist yet, so the inventory does not list them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use crate::patch;
 use crate::patch::ownership::ParsedMark;
 use crate::patch::ownership::REQUEST;
 
-/// An inventory whose list of StatefulSets also holds the components that do not exist yet.
+/// An inventory whose list of StatefulSets also contains the components that do not exist yet.
 struct WithComponents<'a> {
     below: &'a dyn Inventory,
     list: Option<Lookup>,
@@ -34,57 +34,60 @@ impl Inventory for WithComponents<'_> {
 }
 
 impl Assessor<'_, '_> {
-    /// Notes on each fix that raises memory whether it fits, counting the fixes before it.
-    pub(super) fn check_quotas(&self, found: &mut [Assessment], resource: Resource) {
+    /// Withholds each fix that raises memory beyond the namespace's capacity. The fixes that precede it count as
+    /// applied.
+    pub(super) fn check_quotas(&self, assessments: &mut [Assessment], resource: Resource) {
         let mut objects: Vec<Arc<Value>> =
-            resource.parts.iter().filter_map(Part::component).map(|it| Arc::clone(&it.object)).collect();
+            resource.parts.iter().filter_map(Part::component).map(|component| Arc::clone(&component.object)).collect();
         let mut refusals: BTreeMap<Field, Option<String>> = BTreeMap::new();
-        // A field that one of its readers can't run with is raised for none.
-        for one in found.iter().filter(|one| one.is_unschedulable()) {
-            let why = one.no_room().map(str::to_owned);
-            refusals.extend(one.writes.first().map(|write| (write.field.clone(), why)));
+        // If raising a shared field would make one component unschedulable, the field is not raised for any component.
+        for assessment in assessments.iter().filter(|assessment| assessment.is_unschedulable()) {
+            let reason = assessment.no_room().map(str::to_owned);
+            refusals.extend(assessment.writes.first().map(|write| (write.field.clone(), reason)));
         }
-        for one in found {
-            let refused = one.writes.first().map(|write| &write.field).filter(|field| refusals.contains_key(field));
-            let Some(field) = refused.cloned().or_else(|| self.raised_amount(one)) else { continue };
+        for assessment in assessments {
+            let refused =
+                assessment.writes.first().map(|write| &write.field).filter(|field| refusals.contains_key(field));
+            let Some(field) = refused.cloned().or_else(|| self.raised_amount(assessment)) else { continue };
             let refusal = refusals.entry(field.clone()).or_insert_with(|| {
                 let readers = find_readers(resource.object, resource.parts, &field);
-                let refusal = self.refusal(one, &readers, &objects);
-                if refusal.is_none() && one.is_due(self.policies) {
-                    apply_to_readers(&mut objects, one, &readers);
+                let refusal = self.refusal(assessment, &readers, &objects);
+                if refusal.is_none() && assessment.is_due(self.policies) {
+                    apply_to_readers(&mut objects, assessment, &readers);
                 }
                 refusal
             });
-            if let Some(why) = refusal {
-                one.hold(Hold::NoRoom(why.clone()));
+            if let Some(reason) = refusal {
+                assessment.hold(Hold::NoRoom(reason.clone()));
             }
         }
     }
 
-    /// Returns true if a field is a memory request that one of its readers can't run with.
+    /// Returns true if `field` is a memory request that makes one of the components that read it unschedulable.
     pub(super) fn must_return_field(&self, object: &Value, field: &Field) -> bool {
         if field.name() != REQUEST {
             return false;
         }
-        let parts = expand_parts(object, self.surroundings);
-        let resource = Resource { object, parts: &parts };
-        find_readers(object, &parts, field).iter().any(|(_, part)| {
-            part.container().is_some_and(|container| self.is_unschedulable(resource, part, &container.name))
+        let components = expand_parts(object, self.surroundings);
+        let resource = Resource { object, parts: &components };
+        find_readers(object, &components, field).iter().any(|(_, component)| {
+            component.container().is_some_and(|container| self.is_unschedulable(resource, component, &container.name))
         })
     }
 
-    /// Returns the memory field that a fix raises above what is stored.
-    fn raised_amount(&self, one: &Assessment) -> Option<Field> {
-        let write = one.writes.first().filter(|write| write.field.name().starts_with("resources."))?;
+    /// Returns the resource field that the fix raises above its stored value; `None` if the fix raises no amount.
+    fn raised_amount(&self, assessment: &Assessment) -> Option<Field> {
+        let write = assessment.writes.first().filter(|write| write.field.name().starts_with("resources."))?;
         let stored = self.stored_value().and_then(|stored| bytes(&write.field.get(stored)?));
         (bytes(&write.value) > stored).then(|| write.field.clone())
     }
 
-    /// Asks the namespace about the readers of a field, as if they were one workload.
-    fn refusal(&self, one: &Assessment, readers: &[(usize, &Part)], objects: &[Arc<Value>]) -> Option<String> {
-        let (_, part) = readers.iter().find(|(index, _)| *index == one.part)?;
+    /// Returns the reason why the namespace lacks capacity for the fix; `None` if the fix fits. The components in
+    /// `readers` share the field, so they are checked as one workload.
+    fn refusal(&self, assessment: &Assessment, readers: &[(usize, &Part)], objects: &[Arc<Value>]) -> Option<String> {
+        let (_, component) = readers.iter().find(|(index, _)| *index == assessment.part)?;
         let below = self.surroundings.inventory;
-        let namespace = part.model.object.namespace.clone();
+        let namespace = component.model.object.namespace.clone();
         let list = Kind::find("apps", "StatefulSet").map(|kind| Lookup::All(kind, namespace));
         let existing = list.as_ref().and_then(|list| below.look(list).found()).unwrap_or_default();
         let names: BTreeSet<ObjectRef> = readers.iter().flat_map(|(_, reader)| reader.children()).collect();
@@ -99,8 +102,8 @@ impl Assessor<'_, '_> {
                 inventory.workloads.push(Arc::clone(object));
             }
         }
-        let object = with_pods_of(objects.get(one.part)?, readers.iter().map(|(_, reader)| *reader));
-        let stored = find_part(self.old, part.name()).and_then(Part::component).map(|old| {
+        let object = with_pods_of(objects.get(assessment.part)?, readers.iter().map(|(_, reader)| *reader));
+        let stored = find_part(self.old, component.name()).and_then(Part::component).map(|old| {
             let old_readers = readers.iter().filter_map(|(_, reader)| find_part(self.old, reader.name()));
             let mut stored = with_pods_of(&old.object, old_readers);
             stored["status"] =
@@ -110,25 +113,26 @@ impl Assessor<'_, '_> {
         let no_mark = ParsedMark::default();
         let stored = stored.as_ref().map(|stored| no_mark.on(stored));
         let assessor = Assessor { surroundings: self.surroundings.with(&inventory), stored, ..*self };
-        let mut one = one.clone();
-        assessor.check_room(std::slice::from_mut(&mut one), &object, &part.model);
-        one.no_room().map(str::to_owned)
+        let mut assessment = assessment.clone();
+        assessor.check_room(std::slice::from_mut(&mut assessment), &object, &component.model);
+        assessment.no_room().map(str::to_owned)
     }
 }
 
-/// Returns a component with as many replicas as these have together.
-fn with_pods_of<'p>(object: &Value, parts: impl Iterator<Item = &'p Part>) -> Value {
-    let replicas = parts.map(|part| part.pods().unwrap_or(1)).fold(0, u64::saturating_add);
+/// Returns a copy of the workload `object` whose `spec.replicas` is the total number of Pods of `components`.
+fn with_pods_of<'p>(object: &Value, components: impl Iterator<Item = &'p Part>) -> Value {
+    let replicas = components.map(|component| component.pods().unwrap_or(1)).fold(0, u64::saturating_add);
     let mut object = object.clone();
     object["spec"]["replicas"] = replicas.into();
     object
 }
 
-fn apply_to_readers(objects: &mut [Arc<Value>], one: &Assessment, readers: &[(usize, &Part)]) {
+fn apply_to_readers(objects: &mut [Arc<Value>], assessment: &Assessment, readers: &[(usize, &Part)]) {
     for (index, _) in readers {
         let Some(object) = objects.get_mut(*index) else { continue };
-        let mut finding = one.violation.clone();
+        let mut finding = assessment.violation.clone();
         finding.workload = ObjectRef::of(object);
-        let _ = patch::apply_fix(Arc::make_mut(object), None, &finding); // Then its Pods count as they are.
+        // If the fix fails, the component's Pods are counted with their unchanged memory.
+        let _ = patch::apply_fix(Arc::make_mut(object), None, &finding);
     }
 }

@@ -1,5 +1,5 @@
-//! The last step of an assessment: a finding on a component is moved to the resource, and its fix is worded from the edits,
-//! the fields and the obstacle.
+//! The last step of assessing an operator's resource. A finding about a component is relocated to the resource, and the
+//! description of its fix is built from the edits, the fields and the `FieldBlocker`, if any.
 
 use serde_json::Value;
 
@@ -12,45 +12,48 @@ use crate::operators::{Component, Switch, field_name};
 use crate::rules::{self, ALSO_HERE, Cost, Door, Edit, Finding, Fix, Remark, ResourceFix, Violation};
 
 impl Assessor<'_, '_> {
-    /// Words a finding in the terms of its resource. The edits of its fix stay those of the component.
-    pub(super) fn word_for_resource(&self, one: &mut Assessment, resource: Resource) {
-        let Some(part) = resource.parts.get(one.part) else { return };
-        let Some(expanded) = part.expanded.as_deref() else { return };
-        for remark in &mut one.violation.remarks {
+    /// Rewrites a finding's location and text in terms of the operator's resource. The edits of its fix still refer to
+    /// the component.
+    pub(super) fn word_for_resource(&self, assessment: &mut Assessment, resource: Resource) {
+        let Some(component_model) = resource.parts.get(assessment.part) else { return };
+        let Some(expanded) = component_model.expanded.as_deref() else { return };
+        for remark in &mut assessment.violation.remarks {
             if let Remark::MoreToSchedule { pods, .. } = remark {
-                *pods = part.pods();
+                *pods = component_model.pods();
             }
         }
-        let description = match one.writes.first().cloned() {
-            Some(write) => self.describe_write(one, &write, resource, part),
-            None => self.advise(one, resource, part),
+        let description = match assessment.writes.first().cloned() {
+            Some(write) => self.describe_write(assessment, &write, resource, component_model),
+            None => self.advise(assessment, resource, component_model),
         };
-        if !one.is_delivered() {
-            one.writes.clear();
+        if !assessment.is_delivered() {
+            assessment.writes.clear();
         }
-        if let (Some(fix), Some(description)) = (&mut one.violation.fix, description) {
-            *fix = if one.writes.is_empty() {
+        if let (Some(fix), Some(description)) = (&mut assessment.violation.fix, description) {
+            *fix = if assessment.writes.is_empty() {
                 Fix { needs: fix.needs.take(), ..Fix::display(&description) }
             } else {
                 Fix { description, by_hand: None, ..fix.clone() }
             };
         }
-        // The API server cuts a long warning, and the fix names the field already.
-        let names_field = self.door != Door::Admission || one.writes.is_empty();
-        move_to_resource(&mut one.violation, &expanded.component, names_field);
+        // At admission, the message omits the field if the fix already names it, because the API server truncates long
+        // warnings.
+        let names_field = self.door != Door::Admission || assessment.writes.is_empty();
+        move_to_resource(&mut assessment.violation, &expanded.component, names_field);
     }
 
-    /// Describes a fix that sets a field, and keeps the remarks that hold there.
+    /// Returns the description of a fix that sets a resource field, and updates the finding's remarks to match that
+    /// field.
     fn describe_write(
         &self,
         assessment: &mut Assessment,
         write: &Write,
         resource: Resource,
-        part: &Part,
+        component_model: &Part,
     ) -> Option<String> {
         let fix = assessment.violation.fix.as_ref()?;
-        let Expanded { operator, component, .. } = part.expanded.as_deref()?;
-        if !assessment.is_delivered() && fix.by_hand.is_some() && reads_own_file_last(part, component) {
+        let Expanded { operator, component, .. } = component_model.expanded.as_deref()?;
+        if !assessment.is_delivered() && fix.by_hand.is_some() && reads_own_file_last(component_model, component) {
             assessment.violation.leave_to_user();
             return None;
         }
@@ -58,15 +61,16 @@ impl Assessor<'_, '_> {
         let path = field.path();
         let description = match (&write.value, assessment.added_directive()) {
             (Value::String(value), Some(name)) => {
-                // The field may take another value than the component would.
-                let reasons = explain_sum(assessment, write, part).unwrap_or_default();
+                // The value for the field may differ from the value proposed for the component, so the explanation is
+                // rebuilt.
+                let reasons = explain_sum(assessment, write, component_model).unwrap_or_default();
                 assessment.violation.drop_explanations();
                 assessment.violation.remarks.splice(..0, reasons);
                 let option = if field.is_live() { "" } else { "--" };
                 format!("add `{option}{name} {value}` to {path}")
             }
             _ if field.via().is_some() => format!("in {path}, {}", fix.description),
-            _ => self.describe(assessment, &format!(" in {path}"), resource, part)?,
+            _ => self.describe(assessment, &format!(" in {path}"), resource, component_model)?,
         };
         if let Some(gap) = operator.gap_at_start(resource.object, field) {
             let origin = &assessment.violation.at.object;
@@ -83,10 +87,11 @@ impl Assessor<'_, '_> {
         Some(description)
     }
 
-    /// Describes a fix that a person has to make, and keeps the remarks that hold for it.
-    fn advise(&self, assessment: &mut Assessment, resource: Resource, part: &Part) -> Option<String> {
-        let obstacle = assessment.obstacle().cloned();
-        let in_fields = match (&obstacle, assessment.edits()) {
+    /// Returns the description of a fix that the user must apply manually, and removes the remarks that do not apply to
+    /// it.
+    fn advise(&self, assessment: &mut Assessment, resource: Resource, component_model: &Part) -> Option<String> {
+        let blocker = assessment.obstacle().cloned();
+        let in_fields = match (&blocker, assessment.edits()) {
             (Some(Obstacle::RefusedLine(line)), _) => {
                 assessment.violation.remarks.retain(|remark| !remark.is_about_fix());
                 return Some(format!("first correct {}: it is refused, and no later line is sent", field_name(line)));
@@ -98,54 +103,67 @@ impl Assessor<'_, '_> {
             }
             (Some(Obstacle::Other(_)), _) => None,
             (None, []) if assessment.violation.remedies.iter().any(|remedy| remedy.suggestion().is_some()) => None,
-            (None, _) => list_steps(assessment, part.component()?),
+            (None, _) => list_steps(assessment, component_model.component()?),
         };
         if in_fields.is_some() {
             assessment.violation.drop_explanations();
         }
-        if let Some(Obstacle::Other(why)) = obstacle {
-            assessment.violation.remarks.push(Remark::Caveat(why));
+        if let Some(Obstacle::Other(reason)) = blocker {
+            assessment.violation.remarks.push(Remark::Caveat(reason));
         }
-        in_fields.or_else(|| self.describe(assessment, "", resource, part))
+        in_fields.or_else(|| self.describe(assessment, "", resource, component_model))
     }
 
-    /// Returns the rule's own description, with `place` naming the field that is set.
-    fn describe(&self, one: &Assessment, place: &str, resource: Resource, part: &Part) -> Option<String> {
-        let fix = one.violation.fix.as_ref()?;
+    /// Returns the rule's own description of the fix. `field_suffix` is empty, or names the field that the fix sets.
+    fn describe(
+        &self,
+        assessment: &Assessment,
+        field_suffix: &str,
+        resource: Resource,
+        component_model: &Part,
+    ) -> Option<String> {
+        let fix = assessment.violation.fix.as_ref()?;
 
         let terms = ResourceFix {
-            context: &self.context(resource.object, part),
-            workload: &part.model,
-            finding: &one.violation,
+            context: &self.context(resource.object, component_model),
+            workload: &component_model.model,
+            finding: &assessment.violation,
 
-            is_early: self.is_early(one, resource),
+            is_early: self.is_early(assessment, resource),
         };
-        let setting = one.policy.active_at(self.door).find(|setting| one.violation.rule == *setting.info.id);
-        let own = setting.and_then(|setting| setting.check.describe_in_resource(&terms));
-        Some(match (own, one.violation.remedies.as_slice()) {
-            (Some(own), _) => own,
-            (None, []) => format!("{}{place}", fix.description),
-            (None, [first, others @ ..]) if !place.is_empty() && !others.is_empty() => {
-                let first = rules::word_remedies(std::slice::from_ref(first), part.component());
-                format!("{first}{place}, or {}", rules::word_remedies(others, part.component()))
+        let setting =
+            assessment.policy.active_at(self.door).find(|setting| assessment.violation.rule == *setting.info.id);
+        let rule_description = setting.and_then(|setting| setting.check.describe_in_resource(&terms));
+        Some(match (rule_description, assessment.violation.remedies.as_slice()) {
+            (Some(rule_description), _) => rule_description,
+            (None, []) => format!("{}{field_suffix}", fix.description),
+            (None, [first, others @ ..]) if !field_suffix.is_empty() && !others.is_empty() => {
+                let first = rules::word_remedies(std::slice::from_ref(first), component_model.component());
+                format!("{first}{field_suffix}, or {}", rules::word_remedies(others, component_model.component()))
             }
-            (None, remedies) => rules::word_remedies(remedies, part.component()) + place,
+            (None, remedies) => rules::word_remedies(remedies, component_model.component()) + field_suffix,
         })
     }
 }
 
-/// Returns true if the last configuration file of a server is in a ConfigMap of the user's.
-fn reads_own_file_last(part: &Part, component: &Component) -> bool {
-    let last = part.server().and_then(|server| server.config.as_ref()?.files.last());
+/// Returns true if the last configuration file that the server reads is in a ConfigMap that the operator does not
+/// generate.
+fn reads_own_file_last(component_model: &Part, component: &Component) -> bool {
+    let last = component_model.server().and_then(|server| server.config.as_ref()?.files.last());
     last.is_some_and(|file| file.object.kind == "ConfigMap" && !component.makes(&file.object))
 }
 
-fn explain_sum(one: &Assessment, write: &Write, part: &Part) -> Option<Vec<Remark>> {
+fn explain_sum(assessment: &Assessment, write: &Write, component_model: &Part) -> Option<Vec<Remark>> {
     let limit = &write.derived.as_ref()?.limit;
-    Some(one.policy.derivation.explain(&part.model, part.server()?, write.maxmemory()?, limit))
+    Some(assessment.policy.derivation.explain(
+        &component_model.model,
+        component_model.server()?,
+        write.maxmemory()?,
+        limit,
+    ))
 }
 
-/// Names the fields to set; `None` if the resource lacks one for an edit.
+/// Returns instructions that name the resource fields to set; `None` if the fix has no edits or an edit has no field.
 fn list_steps(assessment: &Assessment, component: &Component) -> Option<String> {
     if let Some(Switch { field, value, .. }) = find_switch(&assessment.violation, component) {
         return Some(format!("set {} to {value}", field_name(field)));
@@ -183,23 +201,24 @@ fn locate(finding: &Finding, component: &Component) -> Place {
     }
 }
 
-/// The field that turns on what the finding misses, if the operator can provide that.
+/// Returns the resource field that enables the feature which `finding` reports as missing; `None` if the operator has
+/// no such field.
 pub(crate) fn find_switch<'c>(finding: &Finding, component: &'c Component) -> Option<&'c Switch> {
     let feature = rules::entry(&finding.rule)?.traits.feature?;
     component.switches.iter().find(|switch| switch.feature == feature)
 }
 
-/// Moves a finding's identity and places to the resource. Its message then begins with the component and the field, in place
-/// of a container that the user never named.
+/// Points a finding's identity and places at the operator's resource. The message then begins with the component and
+/// the field, instead of a container name that the user never wrote.
 fn move_to_resource(finding: &mut Violation, component: &Component, names_field: bool) {
     if finding.workload == component.resource {
-        return; // A rule of the group `operators` speaks of the resource already.
+        return; // Findings of the rule group `operators` already refer to the resource.
     }
     finding.at = locate(finding, component);
     for related in &mut finding.related {
         related.place = component.locate(&related.place);
     }
-    // One field may decide several places of a component.
+    // Several places in a component may map to the same resource field, so duplicates of the main place are dropped.
     let Finding { related, at, .. } = &mut **finding;
     related.retain(|related| related.label != ALSO_HERE || related.place != *at);
     let mut name = match component.twins.len() {
