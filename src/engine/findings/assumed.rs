@@ -1,4 +1,4 @@
-//! Findings that rest on assumptions: they say so, and are never denied.
+//! Detects the findings that depend on assumptions. Such a finding states its assumptions, and never causes a denial.
 
 use crate::engine::assess::assessment::Assessment;
 use crate::policy::Policy;
@@ -6,8 +6,9 @@ use crate::rules::ruleset::{follows_links, reads_beside_secrets};
 use crate::rules::{OwnedValues, Remark, Ruleset, Violation};
 use crate::workload::{Workload, describe_assumptions};
 
-/// Runs `check` on a workload. Under an older ruleset, a finding that only a file beside a projected Secret shows is dated,
-/// unless its fix keeps an `owned` directive.
+/// Runs `check` on a workload. Older rulesets did not read a file that shares a projected volume with a Secret. Under
+/// such a ruleset, a finding that depends on that file gets the newer ruleset as its `since`, unless its fix keeps an
+/// `owned` directive.
 pub(super) fn run_check<'p>(
     policy: &'p Policy,
     workload: &Workload,
@@ -17,19 +18,24 @@ pub(super) fn run_check<'p>(
     let mut findings = mark_assumed(policy, workload, &check);
     let hidden = if reads_beside_secrets(policy.ruleset) { None } else { workload.hidden_by_secrets() };
     let Some(hidden) = hidden else { return findings };
-    let earlier = mark_assumed(policy, &hidden, &check);
-    for one in findings.iter_mut().filter(|one| one.violation.needs.is_none()) {
-        let is_owned = one.added_directive().is_some_and(|name| owned.contains(&one.violation.subject, name));
-        match earlier.iter().find(|other| other.violation.needs.is_none() && other.violation.is_same(&one.violation)) {
-            Some(other) => one.clone_from(other),
+    let under_old_ruleset = mark_assumed(policy, &hidden, &check);
+    for assessment in findings.iter_mut().filter(|assessment| assessment.violation.needs.is_none()) {
+        let is_owned =
+            assessment.added_directive().is_some_and(|name| owned.contains(&assessment.violation.subject, name));
+        match under_old_ruleset
+            .iter()
+            .find(|other| other.violation.needs.is_none() && other.violation.is_same(&assessment.violation))
+        {
+            Some(other) => assessment.clone_from(other),
             None if is_owned => {}
-            None => one.violation.since = Some(Ruleset::first_with(reads_beside_secrets)),
+            None => assessment.violation.since = Some(Ruleset::first_with(reads_beside_secrets)),
         }
     }
     findings
 }
 
-/// Runs `check` on a workload. A finding that the proven facts don't give is marked with the assumptions.
+/// Runs `check` on a workload with and without its assumed facts. A finding that the proven facts alone do not produce
+/// gets a remark that lists the assumptions.
 fn mark_assumed<'p>(
     policy: &'p Policy,
     workload: &Workload,
@@ -39,7 +45,7 @@ fn mark_assumed<'p>(
     let Some(proven) = workload.without_assumptions() else { return findings };
     let proven = check(&proven);
     if workload.rests_on_link() && !follows_links(policy.ruleset) {
-        // Older rulesets keep the fixes that they gave without the link.
+        // Older rulesets do not read a configuration behind a symbolic link, so they keep the fixes found without it.
         for assessment in &mut findings {
             match proven.iter().find(|other| other.needs.is_none() && other.is_same(&assessment.violation)) {
                 Some(other) => *assessment = Assessment::new(policy, other.clone()),
@@ -48,8 +54,10 @@ fn mark_assumed<'p>(
         }
     }
     let assuming = describe_assumptions(workload.assumed_facts().flat_map(|assumed| &assumed.assumptions));
-    for Assessment { violation, assumed, .. } in findings.iter_mut().filter(|one| one.violation.needs.is_none()) {
-        // A policy may deny by severity, so that has to be proven too.
+    for Assessment { violation, assumed, .. } in
+        findings.iter_mut().filter(|assessment| assessment.violation.needs.is_none())
+    {
+        // A policy may deny by severity, so the proven facts must give at least the same severity.
         if !proven
             .iter()
             .any(|other| other.needs.is_none() && other.is_same(violation) && other.severity >= violation.severity)

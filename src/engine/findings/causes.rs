@@ -1,15 +1,16 @@
-//! Groups the unknown facts of a workload by their cause, so that one cause makes one finding.
+//! Groups the unknown facts of a workload by their cause, so that each cause produces only one finding.
 
 use crate::workload::{FactName, Needs, UnknownFact, Workload};
 
-/// Returns each cause with the facts that it hides. The fact that stands for a cause gives the finding its identity:
-/// maxmemory if it is among them, else the first.
+/// Returns, for each missing input, a representative unknown fact and the names of the facts that the input leaves
+/// unknown. The representative gives the finding its identity. It is maxmemory if that is in the group, and otherwise
+/// the first fact.
 pub(super) fn group_by_cause(workload: &Workload) -> Vec<(&UnknownFact, Vec<FactName>)> {
     let mut groups: Vec<(&UnknownFact, Vec<FactName>)> = Vec::new();
     for unknown in &workload.unknown {
         let cause = cause_of(workload, unknown);
         match groups.iter_mut().find(|(first, _)| first.needs == *cause) {
-            // The message need not name what follows from the others.
+            // An unknown topology follows from the group's other unknown facts, so the message omits it.
             Some(_) if unknown.fact == FactName::Topology => {}
             Some((first, facts)) => {
                 facts.push(unknown.fact);
@@ -23,7 +24,8 @@ pub(super) fn group_by_cause(workload: &Workload) -> Vec<(&UnknownFact, Vec<Fact
     groups
 }
 
-/// An unknown topology follows from a configuration or a role that could not be seen.
+/// Returns the missing input that makes `unknown` unknown. An unknown topology is attributed to an unreadable
+/// configuration or an unknown role, if the workload has either.
 fn cause_of<'a>(workload: &'a Workload, unknown: &'a UnknownFact) -> &'a Needs {
     if unknown.fact != FactName::Topology {
         return &unknown.needs;

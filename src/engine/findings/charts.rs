@@ -1,4 +1,4 @@
-//! Rewrites findings on a release of a known chart, whose user edits values and not manifests.
+//! Rewrites the findings for a release of a known Helm chart, because its user edits Helm values and not manifests.
 
 use serde_json::Value;
 
@@ -9,7 +9,7 @@ use crate::rules::maxmemory::size;
 use crate::rules::{self, Advice, Applicability, ChartFix, Context, Harm, Remark, Severity, Violation};
 use crate::workload::{ChartRelease, FactName, ParentChart, Workload};
 
-/// A workload with the chart that made it.
+/// Formats the advice for a workload's findings in terms of the Helm chart that rendered the workload.
 pub(crate) struct ChartWording<'a> {
     context: Context<'a>,
     object: &'a Value,
@@ -25,25 +25,28 @@ impl<'a> ChartWording<'a> {
         resource: Resource<'a>,
         parent: Option<&'a ParentChart>,
     ) -> Option<Self> {
-        // An operator copies the labels of its own chart to the workloads that it makes.
-        let part = resource.parts.first().filter(|part| part.expanded.is_none() && part.model.operator.is_none())?;
-        let release = ChartRelease::of(resource.object, &part.model.servers().next()?.name)?;
-        let context = assessor.context(resource.object, part);
-        Some(Self { context, object: resource.object, workload: &part.model, release, parent })
+        // An operator's workloads are skipped, because an operator copies the labels of its own chart to them.
+        let component = resource
+            .parts
+            .first()
+            .filter(|component| component.expanded.is_none() && component.model.operator.is_none())?;
+        let release = ChartRelease::of(resource.object, &component.model.servers().next()?.name)?;
+        let context = assessor.context(resource.object, component);
+        Some(Self { context, object: resource.object, workload: &component.model, release, parent })
     }
 
-    /// Rewrites all findings on a resource, if it is of a known chart.
-    pub(crate) fn rewrite_all(assessor: &Assessor<'_, 'a>, resource: Resource<'a>, found: &mut [Assessment]) {
-        if !found.is_empty()
+    /// Rewrites the advice of all `assessments` as Helm values, if the resource comes from a known chart.
+    pub(crate) fn rewrite_all(assessor: &Assessor<'_, 'a>, resource: Resource<'a>, assessments: &mut [Assessment]) {
+        if !assessments.is_empty()
             && let Some(chart) = Self::of(assessor, resource, None)
         {
-            for one in found {
-                chart.rewrite(&mut one.violation);
+            for assessment in assessments {
+                chart.rewrite(&mut assessment.violation);
             }
         }
     }
 
-    /// Names the values to set in a finding that Plimsoll does not fix.
+    /// Rewrites the advice of a finding that Plimsoll does not fix, so that it names the Helm values to set.
     pub(crate) fn rewrite(&self, finding: &mut Violation) {
         if finding.fact == Some(FactName::MaxmemoryBytes)
             && let Some(hint) = self.hidden_maxmemory()
@@ -65,7 +68,8 @@ impl<'a> ChartWording<'a> {
         }
     }
 
-    /// Names the values that do the same as a fix that admission applies, with that fix's reasons.
+    /// Rewrites the advice of a finding that admission fixes, so that it names the equivalent Helm values. A safe fix
+    /// keeps its explanations.
     pub(crate) fn rewrite_applied(&self, finding: &mut Violation) {
         self.name_preset(finding);
         let Some(Advice::Set { words: values, .. }) = self.advice(finding) else { return };
@@ -75,7 +79,8 @@ impl<'a> ChartWording<'a> {
         finding.advise_values(values);
     }
 
-    /// Says first that a server's size is the chart's default, since the advice would fit it to that size.
+    /// Adds a remark to a high-severity memory finding if the container's resources come from a preset of the chart,
+    /// because the advice would otherwise fit the server to that default size without saying so.
     fn name_preset(&self, finding: &mut Violation) {
         let is_about_memory = rules::entry(&finding.rule)
             .is_some_and(|entry| entry.info.group == "memory" && entry.traits.harm != Some(Harm::FailedStart));
@@ -96,7 +101,8 @@ impl<'a> ChartWording<'a> {
         ChartFix::new(&self.context, self.object, self.workload, self.release, self.parent, finding)
     }
 
-    /// Says how to set maxmemory in a chart whose configuration can never be read.
+    /// Returns a hint on how to set maxmemory in Helm values, if Plimsoll can never read the chart's Redis
+    /// configuration.
     fn hidden_maxmemory(&self) -> Option<String> {
         let release = Some(self.release).filter(|release| release.chart.hides_config)?;
         let server = self.workload.servers().next()?;
@@ -106,16 +112,17 @@ impl<'a> ChartWording<'a> {
         Some(format!("if it has no maxmemory, set {assignment} (Helm values of {})", self.installed_chart()))
     }
 
-    /// Names the values of a release that its chart ignores, in a finding that they were meant to prevent.
+    /// Adds a remark to `finding` if the user set a Helm value that was meant to prevent it, but that the chart
+    /// ignores.
     pub(crate) fn name_ignored_values(&self, finding: &mut Violation, values: &Value, unread_keys: &[&str]) {
         let Some(entry) = rules::entry(&finding.rule) else { return };
         if finding.container.as_ref() != self.workload.servers().next().map(|server| &server.name) {
             return;
         }
         let prefix = self.prefix();
-        let own = prefix.split_terminator('.').fold(values, |values, key| &values[key]);
+        let chart_values = prefix.split_terminator('.').fold(values, |values, key| &values[key]);
         if let Some(directive) = entry.info.adds_directive
-            && let Some(ignored) = self.release.find_ignored_directive(own, directive)
+            && let Some(ignored) = self.release.find_ignored_directive(chart_values, directive)
         {
             finding.remarks.push(Remark::IgnoredValue(format!("{prefix}{ignored}")));
         }
@@ -126,7 +133,8 @@ impl<'a> ChartWording<'a> {
         if finding.severity == Severity::High {
             finding.remarks.push(Remark::IgnoredValue(ignored.key.clone()));
         }
-        // Amounts that fit the chart's default would shrink the server.
+        // The usual advice fits the chart's default size and would shrink the server, so advise moving the ignored
+        // value first.
         let chart = self.installed_chart();
         finding.remedies.clear();
         finding.remarks.retain(|remark| !remark.is_about_fix());

@@ -1,4 +1,5 @@
-//! The annotation that opts one workload in, whatever its policy says about existing ones.
+//! Applies the adopt annotation, which opts a single workload in to fixes regardless of the policy's `existing`
+//! setting.
 
 use serde_json::Value;
 
@@ -6,7 +7,8 @@ use crate::kubernetes::field;
 use crate::policy::Policy;
 use crate::rules::{ADOPT, Derivation, Existing};
 
-/// How maxmemory is derived for a workload.
+/// Returns the policy's settings for deriving maxmemory, with `existing` set to `AtRollout` if `object` has the adopt
+/// annotation.
 pub(crate) fn derivation_for(policy: &Policy, object: &Value) -> Derivation {
     let is_adopted = field(object, "/metadata/annotations", ADOPT) == Some("true");
     let existing = if is_adopted { Existing::AtRollout } else { policy.derivation.existing };

@@ -1,4 +1,4 @@
-//! All rules of a policy over one workload.
+//! Runs the rules of a policy on one workload.
 
 use serde_json::Value;
 
@@ -16,29 +16,31 @@ use crate::rules::{
 };
 use crate::workload::{Container, FactName, Needs, Workload};
 
-/// The rules to run.
+/// The subset of a policy's rules to run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Scope<'a> {
-    /// All, with the facts that could not be seen.
+    /// All rules. Unknown facts are reported as findings too.
     All,
-    /// The built-in ones, the only ones whose findings have fixes.
+    /// The built-in rules. Custom rules are skipped, because their findings have no fixes.
     Builtin,
-    /// Those whose fixes can be applied.
+    /// The rules that have a stage, which means that their fixes can be applied automatically.
     Staged,
-    /// Those that decide the patch of a Pod template and its warnings.
+    /// The rules that determine the patch of a Pod template and its warnings.
     Patching,
-    /// Those that decide whether a request is patched or denied, and those with these ids. The answer is not worded.
+    /// The rules that determine whether a request is patched or denied, plus the rules with the given ids. Simulations
+    /// use this scope, so no response messages are formatted.
     Outcome(&'a [&'a str]),
-    /// Those whose findings may be denied.
+    /// The rules whose findings can cause a denial.
     Denying,
-    /// Those on a failed start that admission leaves out, since another webhook may still complete the Pod.
+    /// The rules that predict a failed start and that admission skips, because another webhook may still complete the
+    /// Pod.
     FailedStart,
-    /// Those that compare two states of the files.
+    /// The rules that compare the manifests before and after a change.
     Changes,
 }
 
 impl Scope<'_> {
-    /// Returns true if the findings get an action, so that custom rules count too.
+    /// Returns true if the findings in this scope get an action, in which case the custom rules must run too.
     pub(crate) fn is_judged(self) -> bool {
         matches!(self, Self::All | Self::Outcome(_) | Self::Denying)
     }
@@ -73,12 +75,12 @@ impl Scope<'_> {
     }
 }
 
-/// Lists what is wrong with a workload, most urgent first.
+/// Runs the rules in `scope` on the scene's workload, and returns the findings, most urgent first.
 pub(crate) fn evaluate<'p>(policy: &'p Policy, scene: &Scene, scope: Scope) -> Vec<Assessment<'p>> {
-    let followed = scene.model_with_followers();
-    let (workload, door) = (followed.as_ref().unwrap_or(scene.workload()), scene.context().door);
+    let model_with_followers = scene.model_with_followers();
+    let (workload, door) = (model_with_followers.as_ref().unwrap_or(scene.workload()), scene.context().door);
     let owned = &scene.context().owned;
-    let mut found = run_check(policy, workload, owned, |workload| {
+    let mut assessments = run_check(policy, workload, owned, |workload| {
         let scene = scene.with_model(workload).with_writes(policy.writes).under_ruleset(policy.ruleset);
         let scene = scene.with_default_memory(policy.default_memory.map(MemorySize::bytes));
         let mut findings = Vec::new();
@@ -93,29 +95,31 @@ pub(crate) fn evaluate<'p>(policy: &'p Policy, scene: &Scene, scope: Scope) -> V
         }
         findings
     });
-    for one in &mut found {
-        one.has_followers = followed.is_some();
-        distrust_read_request(one, workload);
-        // Admission has no answers of servers, so its simulation must not use them.
+    for assessment in &mut assessments {
+        assessment.has_followers = model_with_followers.is_some();
+        distrust_read_request(assessment, workload);
+        // Only the cluster audit uses data from running servers. Admission has no such data, so a simulation of
+        // admission must not use it.
         if door == Door::Cluster {
-            crate::rules::distrust_maxmemory_below_data(&mut one.violation, workload);
+            crate::rules::distrust_maxmemory_below_data(&mut assessment.violation, workload);
         }
     }
     if scope.is_judged() && policy.custom.iter().any(|rule| rule.action() != Action::Off) {
-        found.extend(run_check(policy, workload, owned, |workload| custom_findings(policy, workload, scene)));
+        assessments.extend(run_check(policy, workload, owned, |workload| custom_findings(policy, workload, scene)));
     }
     if scope.reports_unknown_facts() {
-        let unknown = unknown_facts(policy, scene, scope, &found);
-        found.extend(unknown.into_iter().map(|finding| Assessment::new(policy, finding)));
+        let unknown = unknown_facts(policy, scene, scope, &assessments);
+        assessments.extend(unknown.into_iter().map(|finding| Assessment::new(policy, finding)));
     }
-    found.sort_by(|Assessment { violation: one, .. }, Assessment { violation: other, .. }| {
-        let by_urgency = Urgency::of(&one.rule, one.severity).cmp(&Urgency::of(&other.rule, other.severity));
-        by_urgency.then_with(|| (&one.rule, &one.subject).cmp(&(&other.rule, &other.subject)))
+    assessments.sort_by(|Assessment { violation: first, .. }, Assessment { violation: second, .. }| {
+        let by_urgency = Urgency::of(&first.rule, first.severity).cmp(&Urgency::of(&second.rule, second.severity));
+        by_urgency.then_with(|| (&first.rule, &first.subject).cmp(&(&second.rule, &second.subject)))
     });
-    found
+    assessments
 }
 
-/// Runs the custom rules. An inferred purpose neither causes a denial nor lifts one, so they also run without it.
+/// Runs the custom rules. An inferred purpose must neither cause nor prevent a denial, so the rules also run without
+/// that purpose.
 fn custom_findings(policy: &Policy, workload: &Workload, scene: &Scene) -> Vec<Violation> {
     let with_purpose = run_custom_rules(policy, workload, scene, scene.purpose());
     let Some(inferred) = scene.purpose().filter(|purpose| !purpose.is_declared()) else { return with_purpose };
@@ -145,21 +149,22 @@ fn run_custom_rules(
     findings.into_iter().map(Violation::from).collect()
 }
 
-/// A request that a container reads may be what its maxmemory is made of: then it is for people to change.
-fn distrust_read_request(one: &mut Assessment, workload: &Workload) {
+/// Withholds a fix that changes a memory request which the container reads through a `resourceFieldRef`. The container
+/// may compute its maxmemory from that request, so the user must decide.
+fn distrust_read_request(assessment: &mut Assessment, workload: &Workload) {
     let changes_read_request = |container: &Container| {
         let request = container.at.join("resources/requests/memory");
         container.memory.is_request_read
-            && one.edits().iter().any(|edit| matches!(edit, Edit::Set { at, .. } if *at == request))
+            && assessment.edits().iter().any(|edit| matches!(edit, Edit::Set { at, .. } if *at == request))
     };
-    if one.is_safe() && workload.redis_containers().any(changes_read_request) {
-        one.hold(Hold::RequestRead);
+    if assessment.is_safe() && workload.redis_containers().any(changes_read_request) {
+        assessment.hold(Hold::RequestRead);
         let caveat = "a resourceFieldRef passes the request to the container, so check its use first";
-        one.violation.remarks.push(Remark::Caveat(caveat.to_owned()));
+        assessment.violation.remarks.push(Remark::Caveat(caveat.to_owned()));
     }
 }
 
-/// What our rules find on an object that is created while no workload names it.
+/// Returns the findings of the built-in rules for a new object, such as a Service, that no workload refers to yet.
 pub(crate) fn unnamed_findings<'p>(policies: &'p Policies, namespace: &str, object: &Value) -> Vec<Assessment<'p>> {
     let policy = policies.of(&Target::namespace(namespace));
     let kind = text(object, "/kind");
@@ -170,15 +175,17 @@ pub(crate) fn unnamed_findings<'p>(policies: &'p Policies, namespace: &str, obje
     findings.into_iter().map(|finding| Assessment::new(policy, finding)).collect()
 }
 
-/// Returns one finding for each cause of unknown facts. `found` is what the rules say.
-fn unknown_facts(policy: &Policy, scene: &Scene, scope: Scope, found: &[Assessment]) -> Vec<Violation> {
+/// Returns one finding for each cause of unknown facts, and for each configuration line that `redis-server` might
+/// reject. `assessments` contains the findings of the rules.
+fn unknown_facts(policy: &Policy, scene: &Scene, scope: Scope, assessments: &[Assessment]) -> Vec<Violation> {
     let workload = scene.workload();
     let mut findings = Vec::new();
     for (unknown, facts) in group_by_cause(workload) {
         let mut message = describe_unseen(&facts, &unknown.needs);
-        let silent = if scope == Scope::All { list_silent_rules(policy, scene, &facts, found) } else { Vec::new() };
-        if !silent.is_empty() {
-            message = format!("{message}; not checked, among others: {}", silent.join(", "));
+        let unchecked_rules =
+            if scope == Scope::All { list_silent_rules(policy, scene, &facts, assessments) } else { Vec::new() };
+        if !unchecked_rules.is_empty() {
+            message = format!("{message}; not checked, among others: {}", unchecked_rules.join(", "));
         }
         let mut finding =
             unknown_fact(workload, unknown.fact.field(), workload.place(unknown.at.clone()), message.into());
@@ -191,8 +198,9 @@ fn unknown_facts(policy: &Policy, scene: &Scene, scope: Scope, found: &[Assessme
         for problem in problems.filter(|problem| !problem.certain) {
             let directive = problem.directive.as_deref().unwrap_or("configuration");
             let subject = format!("{}/{directive}", redis.name);
-            // An older ruleset keeps the unknown fact, since the rule's finding does not count there.
-            let is_reported = found.iter().any(|one| one.violation.subject == subject);
+            // Under an older ruleset the rule's finding for this line does not count, so the unknown fact is still
+            // reported.
+            let is_reported = assessments.iter().any(|assessment| assessment.violation.subject == subject);
             if is_reported && ruleset::refuses_bad_config_maps(policy.ruleset) {
                 continue;
             }
@@ -206,21 +214,26 @@ fn unknown_facts(policy: &Policy, scene: &Scene, scope: Scope, found: &[Assessme
     findings
 }
 
-/// Lists the active rules that say nothing because the cause of these facts hides their input.
-fn list_silent_rules(policy: &Policy, scene: &Scene, facts: &[FactName], found: &[Assessment]) -> Vec<&'static str> {
-    let mut silent = Vec::new();
+/// Lists the ids of the active rules that have no finding because their input is unknown for the same cause as `facts`.
+fn list_silent_rules(
+    policy: &Policy,
+    scene: &Scene,
+    facts: &[FactName],
+    assessments: &[Assessment],
+) -> Vec<&'static str> {
+    let mut unchecked_rules = Vec::new();
     if scene.workload().is_dragonfly() {
-        return silent;
+        return unchecked_rules;
     }
     for setting in policy.active_at(scene.context().door) {
         let id = setting.info.id;
         let input = crate::rules::entry(id).and_then(|entry| entry.traits.input);
         let is_hidden = input.is_some_and(|input| input.is_hidden_with(facts, scene));
-        if is_hidden && found.iter().all(|one| one.violation.rule != id) {
-            silent.push(id);
+        if is_hidden && assessments.iter().all(|assessment| assessment.violation.rule != id) {
+            unchecked_rules.push(id);
         }
     }
-    silent
+    unchecked_rules
 }
 
 fn unknown_fact(workload: &Workload, subject: &str, at: Place, message: Message) -> Violation {

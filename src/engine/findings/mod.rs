@@ -1,4 +1,4 @@
-//! What a policy finds wrong with a workload.
+//! Runs a policy's rules on a workload and produces the findings.
 
 mod assumed;
 mod causes;
