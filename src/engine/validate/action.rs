@@ -1,4 +1,4 @@
-//! What comes of a finding: the action of the policy, capped by the door, then by the ratchet.
+//! Decides the action for a finding: the policy's action, limited by the kind of request and then by the ratchet.
 
 use super::bad_config_map::{is_edit_that_stops_start, is_in_config_map, may_be_refused};
 use super::caps::strongest_action;
@@ -12,56 +12,71 @@ use crate::engine::request::review::Review;
 use crate::engine::verdict::Operation;
 use crate::policy::{Action, OnRecovery, Replaces};
 
-/// The policy's action, capped by the door and by the ratchet. Off for what is not this request's doing.
-pub(super) fn action_at_admission(review: &Review, one: &Assessment, before: &Before) -> Action {
+/// Returns the policy's action, limited by the kind of request and by the ratchet. A ConfigMap, Service or claim gets
+/// `Off` for a finding that its workloads already had before the request.
+pub(super) fn action_at_admission(review: &Review, assessment: &Assessment, prior_findings: &Before) -> Action {
     let is_new_workload = review.request.operation == Operation::Create && review.kind == RequestKind::Workload;
-    let is_old = before.holds(&one.violation) || (one.holds.contains(&Hold::RanAsItIs) && !review.past.is_forgeable);
-    if is_old && review.kind.is_judged_by_workloads() {
+    let existed_before = prior_findings.holds(&assessment.violation)
+        || (assessment.holds.contains(&Hold::RanAsItIs) && !review.past.is_forgeable);
+    if existed_before && review.kind.is_judged_by_workloads() {
         return Action::Off;
     }
-    if one.violation.needs.is_some() && (is_new_workload || is_in_config_map(review, one)) {
+    if assessment.violation.needs.is_some() && (is_new_workload || is_in_config_map(review, assessment)) {
         return Action::Warn;
     }
-    let action = action_when_new(review, one);
-    let is_spared = one.policy.on_recovery == OnRecovery::Warn && review.past.recovery.is_some();
-    let may_have_run =
-        is_old || is_spared || review.past.is_unseen || BroughtBack::of_request(review.request).is_some();
+    let action = action_when_new(review, assessment);
+    let is_exempt_as_recovery = assessment.policy.on_recovery == OnRecovery::Warn && review.past.recovery.is_some();
+    let may_have_run = existed_before
+        || is_exempt_as_recovery
+        || review.past.is_unseen
+        || BroughtBack::of_request(review.request).is_some();
     if may_have_run { action.min(Action::Warn) } else { action }
 }
 
-/// The policy's action, capped by the door: what a finding gets if nothing of its workload ran yet.
-pub(super) fn action_when_new(review: &Review, one: &Assessment) -> Action {
-    let mut action = action_without_fix(one);
-    if action == Action::Warn && is_edit_that_stops_start(review, one) {
+/// Returns the action that a finding would get if its workload had never run: the policy's action, limited only by the
+/// kind of request.
+pub(super) fn action_when_new(review: &Review, assessment: &Assessment) -> Action {
+    let mut action = action_without_fix(assessment);
+    if action == Action::Warn && is_edit_that_stops_start(review, assessment) {
         return Action::Deny;
     }
-    if !may_be_refused(review, one) {
-        action = action.min(strongest_action(review.kind, review.request, &one.violation));
+    if !may_be_refused(review, assessment) {
+        action = action.min(strongest_action(review.kind, review.request, &assessment.violation));
     }
-    // A Service is never denied, so the answer is the same whichever of the two objects comes second.
-    let is_of_service = review.new.get(one.part).is_some_and(|part| is_in_unnamed_service(&one.violation, &part.model));
+    // A Service is never denied, so a finding in a Service doesn't deny the workload either. The answer then doesn't
+    // depend on which of the two is applied second.
+    let is_of_service = review
+        .new
+        .get(assessment.part)
+        .is_some_and(|component| is_in_unnamed_service(&assessment.violation, &component.model));
     if is_of_service { action.min(Action::Warn) } else { action }
 }
 
-/// The policy's action for a remaining finding: a fixable one follows `otherwise`.
-pub(super) fn action_without_fix(one: &Assessment) -> Action {
-    if one.violation.needs.is_some() {
+/// Returns the policy's action for a finding that was not fixed. If that action is `mutate`, the policy's fallback
+/// `otherwise` applies.
+pub(super) fn action_without_fix(assessment: &Assessment) -> Action {
+    if assessment.violation.needs.is_some() {
         return Action::Audit;
     }
-    let action = action_of_policy(one);
-    if one.assumed.is_some() || one.holds.contains(&Hold::OldData) { action.min(Action::Warn) } else { action }
+    let action = action_of_policy(assessment);
+    if assessment.assumed.is_some() || assessment.holds.contains(&Hold::OldData) {
+        action.min(Action::Warn)
+    } else {
+        action
+    }
 }
 
-fn action_of_policy(one: &Assessment) -> Action {
-    let Assessment { policy, violation, .. } = one;
+fn action_of_policy(assessment: &Assessment) -> Action {
+    let Assessment { policy, violation, .. } = assessment;
     let (action, otherwise) = policy.action_on(violation);
     if action != Action::Mutate {
         return action;
     }
-    if one.no_room().is_some() {
-        return otherwise.min(Action::Warn); // The user can't write either what the namespace does not hold.
+    if assessment.no_room().is_some() {
+        // The namespace has no capacity for the fix, so the user can't apply it by hand either.
+        return otherwise.min(Action::Warn);
     }
-    let replaces = violation.fix.as_ref().is_some_and(|fix| fix.replaces) && one.is_safe();
+    let replaces = violation.fix.as_ref().is_some_and(|fix| fix.replaces) && assessment.is_safe();
     if replaces && policy.replaces == Replaces::Deny { Action::Deny } else { otherwise }
 }
 
@@ -73,7 +88,7 @@ mod tests {
     use crate::rules::{Identity, Ruleset, Severity, Violation};
 
     #[test]
-    fn a_case_of_a_later_ruleset_warns_until_that_is_named() {
+    fn finding_of_later_ruleset_only_warns_until_policy_selects_that_ruleset() {
         let workload = ObjectRef::new("apps/v1", "StatefulSet", "shop", "cart");
         let at = Place::new(workload.clone(), Pointer::root());
         let identity = Identity { rule: "config-not-accepted".into(), workload, subject: "redis".to_owned() };

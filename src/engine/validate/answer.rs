@@ -1,4 +1,4 @@
-//! From judged findings to what the API server gets: a denial, warnings and audit annotations.
+//! Builds the response to the API server from the judged findings: a denial, warnings and audit annotations.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,10 +17,10 @@ use crate::policy::{Action, Policies, Target};
 use crate::rules::ruleset::denies_alone;
 use crate::rules::{self, Finding, SameCause, UNKNOWN_FACT, Violation};
 
-/// Findings that one denial lists.
+/// The maximum number of findings that a denial lists.
 const MAX_DENIAL_LINES: usize = 50;
 
-/// The verdict on a request. `violations` holds the denied findings.
+/// Builds the verdict on a request. `violations` must contain the violation of each denied finding.
 pub(super) fn build_verdict(
     judged: Vec<Judged>,
     violations: &[Violation],
@@ -30,20 +30,20 @@ pub(super) fn build_verdict(
 ) -> Verdict {
     let review = denial.review;
     let is_brief = review.answers_briefly(policies);
-    let is_alone = denies_alone(review.answering_policy(policies).ruleset);
+    let is_self_contained = denies_alone(review.answering_policy(policies).ruleset);
     let denied = select_findings(&judged, Action::Deny, review);
-    let mut lines = list_denials(&denied, is_brief, &|finding, others| {
-        if is_alone {
-            denial.list_lines(finding, find_violation(violations, finding), others).join("\n")
+    let mut lines = list_denials(&denied, is_brief, &|finding, suffix| {
+        if is_self_contained {
+            denial.list_lines(finding, find_violation(violations, finding), suffix).join("\n")
         } else {
-            message::denial_line(finding, &review.request.target) + others
+            message::denial_line(finding, &review.request.target) + suffix
         }
     });
-    if is_alone && !lines.is_empty() {
+    if is_self_contained && !lines.is_empty() {
         lines.insert(0, denial.write_opening());
         warnings.clear();
-    } else if is_alone && new_values(review.request).entries.is_empty() {
-        message::sign(&mut warnings); // Otherwise the mutation has begun the answer.
+    } else if is_self_contained && new_values(review.request).entries.is_empty() {
+        message::sign(&mut warnings); // Otherwise the mutation's first warning names Plimsoll.
     }
     if !lines.is_empty() {
         lines.extend(explain_refusal(review, &denied));
@@ -64,7 +64,7 @@ pub(super) fn build_verdict(
     }
 }
 
-/// Words the warnings of the findings. `violations` holds those that have remarks.
+/// Formats a warning for each finding whose action is `Warn`. `violations` contains the findings that have remarks.
 pub(super) fn warn_of_findings(
     review: &Review,
     quotes: &Quotes,
@@ -101,14 +101,14 @@ pub(super) fn follows_from(finding: &Finding, cause: &Finding) -> bool {
     is_linked && cause.workload == finding.workload
 }
 
-/// Returns the last line of a denial: the exception that would lift it.
+/// Returns the last line of a denial: the command that creates an exception for the denied rules.
 fn offer_exception(judged: &[Judged], review: &Review, policies: &Policies) -> Option<String> {
     let denied = select_findings(judged, Action::Deny, review);
     let workload = &denied.first()?.workload;
     let options: BTreeSet<String> = denied.iter().map(|finding| format!("--rule {}", finding.rule)).collect();
     let policy = review.policy(policies).unwrap_or_else(|| policies.of(&Target::namespace(&workload.namespace)));
     let (request, ending) = match policy.exceptions.namespaces.first() {
-        Some(home) => ("run", format!(" --in {home} | kubectl apply -f -")),
+        Some(exception_namespace) => ("run", format!(" --in {exception_namespace} | kubectl apply -f -")),
         None => ("allow and apply this exception", String::new()),
     };
     Some(printable(&format!(
@@ -121,13 +121,13 @@ fn offer_exception(judged: &[Judged], review: &Review, policies: &Policies) -> O
     )))
 }
 
-/// The findings with this action that no exception covers.
+/// Returns the findings that have `action` and that no exception covers.
 pub(super) fn select_findings<'j>(judged: &'j [Judged], action: Action, review: &Review) -> Vec<&'j Finding> {
     let mut selected: Vec<&Finding> = Vec::new();
     for Judged { finding, .. } in
         judged.iter().filter(|judged| judged.action == action && judged.suppressed_by.is_none())
     {
-        // Components that share a field would repeat each other.
+        // Components that share a field would report the same finding twice.
         if review.new.len() < 2 || !selected.iter().any(|other| is_repeated(finding, other)) {
             selected.push(finding);
         }
@@ -135,51 +135,57 @@ pub(super) fn select_findings<'j>(judged: &'j [Judged], action: Action, review: 
     selected
 }
 
-fn is_repeated(one: &Finding, other: &Finding) -> bool {
-    let [advice, other_advice] = [one, other].map(|finding| finding.fix.as_ref().map(|fix| &fix.description));
-    (&one.rule, &one.at, one.gap.to_bits(), one.fact, advice)
-        == (&other.rule, &other.at, other.gap.to_bits(), other.fact, other_advice)
+fn is_repeated(first: &Finding, second: &Finding) -> bool {
+    let [first_advice, second_advice] = [first, second].map(|finding| finding.fix.as_ref().map(|fix| &fix.description));
+    (&first.rule, &first.at, first.gap.to_bits(), first.fact, first_advice)
+        == (&second.rule, &second.at, second.gap.to_bits(), second.fact, second_advice)
 }
 
-/// Words each cause once. `word` gets a finding, and the words on the other workloads that have it too.
-fn list_denials(denied: &[&Finding], is_brief: bool, word: &dyn Fn(&Finding, &str) -> String) -> Vec<String> {
+/// Formats the denied findings, merging duplicates. `format_finding` gets a finding and a suffix that counts the other
+/// workloads with that finding.
+fn list_denials(denied: &[&Finding], is_brief: bool, format_finding: &dyn Fn(&Finding, &str) -> String) -> Vec<String> {
     let mut lines = Vec::new();
-    let mut rest = denied.to_vec();
-    // The exception's line names their rules.
-    rest.retain(|finding| !is_brief || !denied.iter().any(|cause| follows_from(finding, cause)));
-    while let Some(&first) = rest.first()
+    let mut remaining = denied.to_vec();
+    // A brief denial omits findings that another denied finding causes. The suggested exception still lists their
+    // rules.
+    remaining.retain(|finding| !is_brief || !denied.iter().any(|cause| follows_from(finding, cause)));
+    while let Some(&first) = remaining.first()
         && lines.len() < MAX_DENIAL_LINES
     {
-        rest.remove(0);
-        let before = rest.len();
-        rest.retain(|other| {
+        remaining.remove(0);
+        let count_before = remaining.len();
+        remaining.retain(|other| {
             !(is_same_in_another_workload(first, other) || (is_brief && is_same_in_another_component(first, other)))
         });
-        let others = match before - rest.len() {
+        let suffix = match count_before - remaining.len() {
             0 => String::new(),
             1 => "; the same for 1 more workload".to_owned(),
             count => format!("; the same for {count} more workloads"),
         };
-        lines.push(word(first, &others));
+        lines.push(format_finding(first, &suffix));
     }
-    if !rest.is_empty() {
-        lines.push(format!("and {} more", rest.len()));
+    if !remaining.is_empty() {
+        lines.push(format!("and {} more", remaining.len()));
     }
     lines
 }
 
-/// Workloads that share a ConfigMap each have a finding for its wrong line.
-fn is_same_in_another_workload(one: &Finding, other: &Finding) -> bool {
-    one.workload != other.workload && one.message == other.message && is_repeated(one, other)
+/// Returns true if two workloads have the same finding, as happens when they share a ConfigMap with a wrong line.
+fn is_same_in_another_workload(first: &Finding, second: &Finding) -> bool {
+    first.workload != second.workload && first.message == second.message && is_repeated(first, second)
 }
 
-/// The workloads of an operator's resource may all be mended by one field.
-fn is_same_in_another_component(first: &Finding, other: &Finding) -> bool {
-    let (Some(fix), Some(other_fix)) = (&first.fix, &other.fix) else { return false };
-    operator_of(&first.workload).is_some() && first.rule == other.rule && fix.description == other_fix.description
+/// Returns true if two findings on an operator's resource have the same rule and fix. A single field may fix all
+/// components.
+fn is_same_in_another_component(first: &Finding, second: &Finding) -> bool {
+    let (Some(first_fix), Some(second_fix)) = (&first.fix, &second.fix) else { return false };
+    operator_of(&first.workload).is_some()
+        && first.rule == second.rule
+        && first_fix.description == second_fix.description
 }
 
-/// `findings` lists each rule with its action, `excepted` with its exception.
+/// Builds the audit annotations: `findings` lists each rule with its action, and `excepted` lists each rule with its
+/// exception.
 fn annotate_findings(judged: &[Judged]) -> BTreeMap<String, String> {
     let mut lists: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
     for judged in judged {

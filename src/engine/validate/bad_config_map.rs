@@ -1,4 +1,5 @@
-//! A ConfigMap that is refused for what a Pod would load at its next restart, and the lines that end such a denial.
+//! Decides when a ConfigMap may be denied because of the configuration that a Pod would load at its next restart, and
+//! formats the last lines of such a denial.
 
 use serde_json::Value;
 
@@ -14,31 +15,37 @@ const CHECKSUM_WORDS: [&str; 4] = ["checksum", "hash", "sha", "digest"];
 
 const FIT_THE_LIMIT: &str = "Set one that fits the limit, or raise the limit first and then edit this ConfigMap";
 
-/// Returns true if the ConfigMap under review may be denied for a finding, although the rule's own cap is a warning.
-pub(super) fn may_be_refused(review: &Review, one: &Assessment) -> bool {
+/// Returns true if the ConfigMap under review may be denied for a finding, even if the rule normally allows only a
+/// warning.
+pub(super) fn may_be_refused(review: &Review, assessment: &Assessment) -> bool {
     if review.kind != RequestKind::ConfigMap || is_by_operator(review.request) {
         return false;
     }
-    let when_loaded = if is_in_config_map(review, one) { one.violation.when_loaded } else { None };
+    let when_loaded = if is_in_config_map(review, assessment) { assessment.violation.when_loaded } else { None };
     if when_loaded == Some(WhenLoaded::Exits) {
         return true;
     }
-    // A release may raise the limit with its next object, and an operator may set maxmemory itself.
-    let is_plain = find_reader(review, &one.violation).is_some_and(|reader| reader.workload.operator.is_none());
-    if !review.is_lone_edit || !is_plain {
+    // A release may raise the memory limit in a later object, and an operator may set maxmemory itself.
+    let has_no_operator =
+        find_reader(review, &assessment.violation).is_some_and(|reader| reader.workload.operator.is_none());
+    if !review.is_lone_edit || !has_no_operator {
         return false;
     }
     when_loaded == Some(WhenLoaded::OutgrowsLimit)
-        || (ruleset::refuses_harmful_edits(one.policy.ruleset)
-            && (is_on_maxmemory(&one.violation) || stops_start(&one.violation)))
+        || (ruleset::refuses_harmful_edits(assessment.policy.ruleset)
+            && (is_on_maxmemory(&assessment.violation) || stops_start(&assessment.violation)))
 }
 
-/// Returns true if an edit of the ConfigMap is proved to keep a server from starting. Profiles only warn of a missing file in a
-/// workload, since another webhook may add it. A stored workload has all that it will get.
-pub(super) fn is_edit_that_stops_start(review: &Review, one: &Assessment) -> bool {
+/// Returns true if an edit of the ConfigMap is proved to keep a server from starting. For a workload, profiles only
+/// warn of a missing file, because another webhook may still add the file. No webhook adds files to a workload that is
+/// already stored.
+pub(super) fn is_edit_that_stops_start(review: &Review, assessment: &Assessment) -> bool {
     let is_checked_at_admission =
-        rules::entry(&one.violation.rule).is_none_or(|entry| entry.info.doors.include(Door::Admission));
-    !is_checked_at_admission && one.assumed.is_none() && stops_start(&one.violation) && may_be_refused(review, one)
+        rules::entry(&assessment.violation.rule).is_none_or(|entry| entry.info.doors.include(Door::Admission));
+    !is_checked_at_admission
+        && assessment.assumed.is_none()
+        && stops_start(&assessment.violation)
+        && may_be_refused(review, assessment)
 }
 
 fn is_on_maxmemory(finding: &Finding) -> bool {
@@ -50,11 +57,11 @@ fn stops_start(finding: &Finding) -> bool {
     harm == Some(Harm::FailedStart) && finding.severity == Severity::High
 }
 
-/// Returns true for a finding on a line of the ConfigMap under review, under a ruleset that refuses bad ones.
-pub(super) fn is_in_config_map(review: &Review, one: &Assessment) -> bool {
-    let object = &one.violation.at.object;
+/// Returns true if the finding is in the ConfigMap under review, and the ruleset denies bad ConfigMaps.
+pub(super) fn is_in_config_map(review: &Review, assessment: &Assessment) -> bool {
+    let object = &assessment.violation.at.object;
     review.kind == RequestKind::ConfigMap
-        && ruleset::refuses_bad_config_maps(one.policy.ruleset)
+        && ruleset::refuses_bad_config_maps(assessment.policy.ruleset)
         && object.kind == "ConfigMap"
         && object.name == review.request.target.name
 }
@@ -63,7 +70,8 @@ fn find_reader<'r>(review: &'r Review, finding: &Finding) -> Option<&'r RelatedW
     review.related.iter().find(|related| related.workload.object == finding.workload)
 }
 
-/// Returns the lines that say how to get a denied ConfigMap in, and what the denial does not stop.
+/// Returns the last lines of a ConfigMap's denial: how to get the ConfigMap admitted, and which restarts the denial
+/// doesn't prevent.
 pub(super) fn explain_refusal(review: &Review, denied: &[&Finding]) -> Vec<String> {
     let mut lines = Vec::new();
     if review.kind != RequestKind::ConfigMap {
@@ -119,7 +127,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_checksum_is_known_by_the_words_of_its_name() {
+    fn recognises_checksum_annotation_by_words_in_its_name() {
         for (key, is_checksum) in [
             ("checksum/config", true),
             ("example.com/configHash", true),

@@ -1,4 +1,4 @@
-//! The short answer of a validation: the worst findings in full, and the others by their rule.
+//! The brief style of validation warnings: the worst findings in full, and only the rule ids of the others.
 
 use std::cmp::Reverse;
 
@@ -15,12 +15,13 @@ use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::ruleset::denies_alone;
 use crate::rules::{self, Finding, Harm, SameCause, Severity, UNKNOWN_FACT, Violation};
 
-/// The usual length of an answer: the warnings of both hooks together.
+/// The usual maximum number of warnings for a request, from both webhooks together.
 const WARNINGS: usize = 5;
-/// The warnings of a mutation: its changes and their costs.
+/// The number of warnings reserved for a mutation: one for its changes and one for their costs.
 const OF_MUTATION: usize = 2;
 
-/// Words the warnings of the findings. `violations` holds those that have remarks.
+/// Formats full warnings for the worst findings, and lists the rules of the others. `violations` contains the findings
+/// that have remarks.
 pub(super) fn warn_of_worst(
     policies: &Policies,
     review: &Review,
@@ -30,11 +31,11 @@ pub(super) fn warn_of_worst(
 ) -> Vec<String> {
     let target = &review.request.target;
     let denied = select_findings(judged, Action::Deny, review);
-    // Most readers don't have the command.
-    let is_whole = denies_alone(review.answering_policy(policies).ruleset);
+    // Most users don't have the `plimsoll` command, so newer rulesets put the whole advice into the warning.
+    let shows_full_advice = denies_alone(review.answering_policy(policies).ruleset);
     let mut warned = select_findings(judged, Action::Warn, review);
     warned.sort_by_key(|finding| {
-        let is_urgent = is_whole && may_stop_start(finding);
+        let is_urgent = shows_full_advice && may_stop_start(finding);
         Reverse((is_only_told_here(finding), is_urgent, finding.severity, is_harmful(finding)))
     });
     let reported = [denied.as_slice(), &warned].concat();
@@ -50,24 +51,25 @@ pub(super) fn warn_of_worst(
             ReportedFinding::Unseen(text) => unseen.push(format!("{UNKNOWN_FACT}: {text}")),
             ReportedFinding::Finding(finding) => {
                 let is_repeated = is_explained(finding, &reported, gets_maxmemory)
-                    || (!is_only_told_here(finding) && causes.iter().any(|earlier| earlier.rule == finding.rule));
+                    || (!is_only_told_here(finding) && causes.iter().any(|cause| cause.rule == finding.rule));
                 if is_repeated { others.push(finding) } else { causes.push(finding) }
             }
         }
     }
 
-    let mut room = if written.is_empty() { WARNINGS } else { WARNINGS - OF_MUTATION }.saturating_sub(unseen.len());
-    if causes.len() > room || !others.is_empty() {
-        room = room.saturating_sub(1); // The list of the others.
+    let mut max_warnings =
+        if written.is_empty() { WARNINGS } else { WARNINGS - OF_MUTATION }.saturating_sub(unseen.len());
+    if causes.len() > max_warnings || !others.is_empty() {
+        max_warnings = max_warnings.saturating_sub(1); // The list of the other rules takes one warning.
     }
     let mut warnings = Vec::new();
     for finding in causes {
-        let is_needed = is_only_told_here(finding);
-        if !is_needed && warnings.len() >= room.max(1) {
+        let must_show = is_only_told_here(finding);
+        if !must_show && warnings.len() >= max_warnings.max(1) {
             others.push(finding);
             continue;
         }
-        let command = if is_needed || is_whole { None } else { Some(command.as_str()) };
+        let command = if must_show || shows_full_advice { None } else { Some(command.as_str()) };
         warnings.extend(match find_violation(violations, finding) {
             Some(violation) => warn_briefly(violation, target, command, &|finding| quotes.hide(finding)),
             None => warn_briefly(&finding.clone().into(), target, command, &|_| {}),
@@ -79,33 +81,37 @@ pub(super) fn warn_of_worst(
     warnings
 }
 
-/// Returns true if no command shows it later: it is about this update, or says why this request got no fix.
+/// Returns true if no `plimsoll` command can show the finding later: the finding is about this update, or explains why
+/// this request got no fix.
 fn is_only_told_here(finding: &Finding) -> bool {
-    let is_held = finding.fix.as_ref().is_some_and(|fix| fix.withheld.is_some() || fix.no_room.is_some());
-    // A custom rule is in a policy that its reader may not have.
-    is_held || rules::entry(&finding.rule).is_none_or(|entry| !entry.info.doors.cluster)
+    let is_withheld = finding.fix.as_ref().is_some_and(|fix| fix.withheld.is_some() || fix.no_room.is_some());
+    // A custom rule is defined in a policy that the user may not have.
+    is_withheld || rules::entry(&finding.rule).is_none_or(|entry| !entry.info.doors.cluster)
 }
 
-/// Returns true if the server may not start. Without proof such a finding is not high, but its reader must see it.
+/// Returns true if the finding may keep the server from starting. Without proof its severity is below high, but the
+/// user must still see the finding.
 fn may_stop_start(finding: &Finding) -> bool {
     let harm = rules::entry(&finding.rule).and_then(|entry| entry.traits.harm);
     finding.severity >= Severity::Medium && harm == Some(Harm::FailedStart)
 }
 
-/// Returns true if it can stop a server or lose its data, and does not only slow it down.
+/// Returns true if the finding can stop a server or lose its data, rather than only slow the server down.
 fn is_harmful(finding: &Finding) -> bool {
     rules::entry(&finding.rule).is_some_and(|entry| entry.traits.harm.is_some() || entry.info.group == "storage")
 }
 
-/// Returns true if another finding is its cause, or if the cost of a new maxmemory has said the same.
+/// Returns true if another reported finding is the cause of `finding`, or if the warning on the cost of a new maxmemory
+/// already covers `finding`.
 fn is_explained(finding: &Finding, reported: &[&Finding], gets_maxmemory: bool) -> bool {
     match rules::entry(&finding.rule).and_then(|entry| entry.traits.same_cause) {
-        Some(SameCause::After(rule)) => gets_maxmemory || reported.iter().any(|earlier| earlier.rule == *rule),
+        Some(SameCause::After(rule)) => gets_maxmemory || reported.iter().any(|cause| cause.rule == *rule),
         _ => reported.iter().any(|cause| follows_from(finding, cause)),
     }
 }
 
-/// Returns the command that shows the findings. The audit sees only what is stored.
+/// Returns the command that shows the findings: `audit` if the object gets stored, and otherwise `check`, because the
+/// audit reads only stored objects.
 fn name_command(policies: &Policies, review: &Review, is_stored: bool) -> String {
     let mut command = if is_stored {
         format!("plimsoll audit -n {}", shell_word(&review.request.target.namespace))

@@ -1,4 +1,5 @@
-//! The door table: how far any policy may go for each kind of request. It caps the policy's action; then the ratchet applies.
+//! The strongest action that any policy may take for each kind of request. This cap limits the policy's action before
+//! the ratchet applies.
 
 use serde_json::Value;
 
@@ -10,20 +11,22 @@ use crate::rules::{self, Finding, Strongest};
 
 const OPENSHIFT_CONTROLLERS: &str = "system:serviceaccount:openshift-infra:";
 
-/// The strongest action at this door for a finding.
+/// Returns the strongest action that a finding may get in this kind of request.
 pub(crate) fn strongest_action(kind: RequestKind, request: &Request, finding: &Finding) -> Action {
     if finding.needs.is_some() {
         return Action::Audit;
     }
     let info = rules::entry(&finding.rule).map(|entry| entry.info);
     match kind {
-        // OpenShift's image trigger fills in the image: denied, a `DeploymentConfig` never starts, and nobody is told.
+        // OpenShift's image trigger fills in the image. If that update is denied, the `DeploymentConfig` never starts,
+        // and no user sees the denial.
         RequestKind::Workload if request.user.starts_with(OPENSHIFT_CONTROLLERS) => Action::Warn,
         RequestKind::Workload => info.map_or(Strongest::Deny, |info| info.doors.admission).into(),
         RequestKind::Resize => info.map_or(Strongest::Audit, |info| info.at_resize.strongest(finding.severity)).into(),
-        RequestKind::Scale if is_zero(&request.object) => Action::Audit, // Switching off always passes.
+        RequestKind::Scale if is_zero(&request.object) => Action::Audit, // Scaling to zero always passes.
         RequestKind::Scale => {
-            // A custom rule's finding may come from the number of replicas: where it does not, the ratchet knows it.
+            // A custom rule may depend on the number of replicas, so it may deny. If the scaling didn't cause the
+            // finding, the ratchet lifts the denial.
             let strongest = info.map_or(Strongest::Deny, |info| info.at_scale);
             // A denied autoscaler retries for ever.
             let cap = if is_controller(&request.user) { Action::Warn } else { Action::Deny };
@@ -32,7 +35,7 @@ pub(crate) fn strongest_action(kind: RequestKind, request: &Request, finding: &F
         RequestKind::ConfigMap if finding.at.object.kind == "ConfigMap" && !is_by_operator(request) => {
             info.map_or(Strongest::Warn, |info| info.at_config_map).into()
         }
-        // A denied child would turn the drain of a node into an outage.
+        // Denying a controller's child, such as a Pod, would turn the drain of a node into an outage.
         RequestKind::ConfigMap | RequestKind::Service | RequestKind::Claim | RequestKind::Child => Action::Warn,
         RequestKind::Other => Action::Off,
     }

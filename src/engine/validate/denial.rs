@@ -1,4 +1,5 @@
-//! One finding of a denial that a developer can act on alone: what is wrong, each way out, and the lines to write.
+//! Formats a denied finding so that a developer needs nothing but the denial: the problem, each possible fix, and the
+//! YAML lines to write.
 
 use crate::engine::message::quotes::Quotes;
 use crate::engine::message::snippet::Snippet;
@@ -13,10 +14,10 @@ use crate::rules::{
 };
 use crate::workload::{ChartRelease, Workload};
 
-/// The limit in the lines for a server whose size only its owner knows.
+/// The example memory limit in a snippet, for a server whose real size only the user can choose.
 const EXAMPLE_LIMIT: &str = "1Gi";
 
-/// The request that is denied.
+/// The formatter of the denial of one request.
 pub(super) struct Denial<'a> {
     pub(super) review: &'a Review<'a>,
     pub(super) quotes: &'a Quotes<'a>,
@@ -32,10 +33,10 @@ impl Denial<'_> {
         }
     }
 
-    /// Returns the lines on one finding. `others` ends the first of them.
-    pub(super) fn list_lines(&self, finding: &Finding, violation: Option<&Violation>, others: &str) -> Vec<String> {
+    /// Returns the lines for one finding. `suffix` is appended to the first line.
+    pub(super) fn list_lines(&self, finding: &Finding, violation: Option<&Violation>, suffix: &str) -> Vec<String> {
         let fault = describe_fault(finding, &self.review.request.target);
-        let mut lines = vec![format!("{}: {fault}{others}", finding.rule)];
+        let mut lines = vec![format!("{}: {fault}{suffix}", finding.rule)];
         match violation {
             Some(violation) => self.add_ways_out(&mut lines, violation),
             None => lines.extend(describe_advice(finding).map(|advice| format!("  Fix: {advice}"))),
@@ -44,12 +45,12 @@ impl Denial<'_> {
     }
 
     fn add_ways_out(&self, lines: &mut Vec<String>, violation: &Violation) {
-        for (index, way) in self.split_into_ways(violation).iter().enumerate() {
-            let mut worded = way.clone().into_finding();
-            self.quotes.hide(&mut worded);
-            let Some(advice) = describe_advice(&worded) else { continue };
+        for (index, alternative) in self.split_into_ways(violation).iter().enumerate() {
+            let mut finding = alternative.clone().into_finding();
+            self.quotes.hide(&mut finding);
+            let Some(advice) = describe_advice(&finding) else { continue };
             lines.push(format!("  {}: {advice}", if index == 0 { "Fix" } else { "Or" }));
-            for snippet in self.list_snippets(way) {
+            for snippet in self.list_snippets(alternative) {
                 lines.extend(snippet.list_lines().iter().map(|line| format!("    {line}")));
             }
         }
@@ -62,28 +63,29 @@ impl Denial<'_> {
         lines.extend(violation.untold_risk().map(|risk| format!("  Note: {risk}")));
     }
 
-    /// Returns the finding once for each of its remedies, without the remarks that only explain a value.
+    /// Returns a copy of `violation` for each of its remedies, without the remarks that only explain a value.
     fn split_into_ways(&self, violation: &Violation) -> Vec<Violation> {
-        let mut whole = violation.clone();
-        whole.remarks.retain(|remark| !matches!(remark, Remark::WriteRate(_) | Remark::Reason(_)));
-        if whole.remedies.is_empty() || self.find_editable().is_none() {
-            return vec![whole];
+        let mut original = violation.clone();
+        original.remarks.retain(|remark| !matches!(remark, Remark::WriteRate(_) | Remark::Reason(_)));
+        if original.remedies.is_empty() || self.find_editable().is_none() {
+            return vec![original];
         }
-        let mut ways = Vec::new();
-        for mut remedy in whole.remedies.clone() {
-            // The findings that wait for the limit are not shown.
+        let mut alternatives = Vec::new();
+        for mut remedy in original.remedies.clone() {
+            // The denial doesn't show the findings that depend on the limit, so the advice must not refer to them.
             if let Remedy::Decision(Decision::ChooseLimit { is_first, .. }) = &mut remedy {
                 *is_first = false;
             }
-            let mut way = whole.clone();
-            way.set_fix(Proposal::by_hand(vec![remedy]));
-            way.remarks.clone_from(&whole.remarks);
-            ways.push(way);
+            let mut alternative = original.clone();
+            alternative.set_fix(Proposal::by_hand(vec![remedy]));
+            alternative.remarks.clone_from(&original.remarks);
+            alternatives.push(alternative);
         }
-        ways
+        alternatives
     }
 
-    /// Returns the workload, if the user writes its fields. A known chart and an operator's resource have their own words.
+    /// Returns the workload if the user writes its fields directly. A known Helm chart and an operator's resource get
+    /// advice in terms of their own settings.
     fn find_editable(&self) -> Option<&Workload> {
         let review = self.review;
         let workload = &*review.new.first()?.model;
@@ -119,7 +121,8 @@ impl Denial<'_> {
         Snippet::of_edits(workload, &edits)
     }
 
-    /// Returns true for a first limit that would not bring a maxmemory, because the new server's volume may hold data.
+    /// Returns true if adding a first memory limit would not make Plimsoll add a maxmemory, because the new server's
+    /// volume may contain data.
     fn needs_adoption(&self, violation: &Violation, workload: &Workload) -> bool {
         let server = workload.servers().find(|server| server.name == violation.subject);
         self.review.request.operation == Operation::Create
@@ -129,7 +132,8 @@ impl Denial<'_> {
     }
 }
 
-/// Returns false for a step whose edit may repeat a command line or a ConfigMap, and with it a password.
+/// Returns false if the edit of `step` may repeat text from a command line or a ConfigMap, which can contain a
+/// password.
 fn has_only_our_text(step: &Step) -> bool {
     match step {
         Step::Field { object, at, .. } => object.is_none() && at.as_str().contains("/resources/"),

@@ -1,5 +1,6 @@
-//! A dry run stores nothing, so each object of an apply is judged with the others as they were. A denial that depends on
-//! another object becomes a warning: the real apply may change that object first.
+//! Softens denials in a dry run. A dry run stores nothing, so each object of an apply is judged against the old
+//! versions of the other objects. A denial that depends on another object becomes a warning, because the real apply may
+//! change that object first.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -18,7 +19,7 @@ use crate::kubernetes::{Kind, Layered, Lookup, Seen, Snapshot};
 use crate::policy::{Action, Policies, Target};
 use crate::rules::{Finding, WhenLoaded};
 
-/// Turns the denials that depend on other objects into warnings, and returns the warning that says so.
+/// Turns the denials that depend on other objects into warnings, and returns a warning that explains this.
 pub(super) fn defer_denials(policies: &Policies, review: &Review, judged: &mut [Judged]) -> Option<String> {
     if !review.is_dry_run || !judged.iter().any(Judged::is_denied) {
         return None;
@@ -26,20 +27,20 @@ pub(super) fn defer_denials(policies: &Policies, review: &Review, judged: &mut [
     let hidden = hide_objects(review);
     let assessor = Assessor {
         surroundings: review.surroundings.with(&hidden),
-        // The workloads around a ConfigMap have their own marks.
+        // Each workload that reads a ConfigMap has its own mark, so the owned values are read from there.
         owned: Owned::AsMarked,
         keeps_requests: false,
         room: Room::Unchecked,
         ..review.assessor(policies)
     };
-    let certain = match review.kind {
+    let certain_denials = match review.kind {
         RequestKind::Workload => denials_of_workload_alone(&assessor, review),
         RequestKind::ConfigMap => denials_in_any_version(&assessor, review),
-        _ => return None, // A scale or a resize is no part of an apply.
+        _ => return None, // An apply contains no scale or resize request.
     };
     let mut rules = BTreeSet::new();
     for judged in judged.iter_mut().filter(|judged| judged.is_denied()) {
-        if !certain.iter().any(|finding| finding.is_same(&judged.finding)) {
+        if !certain_denials.iter().any(|finding| finding.is_same(&judged.finding)) {
             judged.action = Action::Warn;
             rules.insert(judged.finding.rule.to_string());
         }
@@ -53,19 +54,20 @@ pub(super) fn defer_denials(policies: &Policies, review: &Review, judged: &mut [
     })
 }
 
-/// Judges the workload under review with all other objects unknown.
+/// Returns the denied findings that the workload under review has when all other objects are unknown.
 fn denials_of_workload_alone(assessor: &Assessor, review: &Review) -> Vec<Finding> {
     let object = &review.request.object;
-    let mut parts = expand_parts(object, assessor.surroundings);
-    if let Some(alone) = assessor.policies.read_workload(object, assessor.surroundings.inventory) {
-        let mut alone = Arc::new(alone);
-        OtherWorkloads::default().add_sentinels_to(&mut alone);
-        parts.push(Part::plain(alone));
+    let mut components = expand_parts(object, assessor.surroundings);
+    if let Some(workload) = assessor.policies.read_workload(object, assessor.surroundings.inventory) {
+        let mut workload = Arc::new(workload);
+        OtherWorkloads::default().add_sentinels_to(&mut workload);
+        components.push(Part::plain(workload));
     }
-    list_denials(assessor.assess(Resource { object, parts: &parts }))
+    list_denials(assessor.assess(Resource { object, parts: &components }))
 }
 
-/// Judges the readers of the ConfigMap under review without the tags of their images: the same apply may upgrade them.
+/// Returns the denied findings of the workloads that read the ConfigMap under review. Their image tags are ignored,
+/// because the same apply may upgrade the images.
 fn denials_in_any_version(assessor: &Assessor, review: &Review) -> Vec<Finding> {
     let policies = assessor.policies;
     let after = Layered::with(review.surroundings.inventory, Arc::clone(&review.request.object));
@@ -80,10 +82,10 @@ fn denials_in_any_version(assessor: &Assessor, review: &Review) -> Vec<Finding> 
         if let Some(workload) = policies.read_workload(&Arc::new(untagged), &after) {
             let policy = Some(policies.of(&Target::workload(&related.workload, &related.object)));
             let resource = Resource { object: &related.object, parts: &[Part::plain(Arc::new(workload))] };
-            let mut found = Assessor { policy, ..*assessor }.assess(resource);
-            // The same apply may raise the limit too.
-            found.retain(|one| one.violation.when_loaded != Some(WhenLoaded::OutgrowsLimit));
-            denials.extend(list_denials(found));
+            let mut assessments = Assessor { policy, ..*assessor }.assess(resource);
+            // The same apply may also raise the memory limit.
+            assessments.retain(|assessment| assessment.violation.when_loaded != Some(WhenLoaded::OutgrowsLimit));
+            denials.extend(list_denials(assessments));
         }
     }
     denials
@@ -94,12 +96,16 @@ fn without_tag(image: &str) -> &str {
     image.rsplit_once(':').filter(|(_, tag)| !tag.contains('/')).map_or(image, |(name, _)| name)
 }
 
-fn list_denials(found: Vec<Assessment>) -> Vec<Finding> {
-    found.into_iter().filter(|one| action_without_fix(one) == Action::Deny).map(Assessment::into_finding).collect()
+fn list_denials(assessments: Vec<Assessment>) -> Vec<Finding> {
+    assessments
+        .into_iter()
+        .filter(|assessment| action_without_fix(assessment) == Action::Deny)
+        .map(Assessment::into_finding)
+        .collect()
 }
 
-/// Returns an inventory in which every object is unknown. A namespace without LimitRanges stays so: else no dry run could
-/// deny a missing limit.
+/// Returns an inventory in which every object is unknown. Only the absence of LimitRanges stays known, because
+/// otherwise no dry run could deny a missing limit.
 fn hide_objects(review: &Review) -> Snapshot {
     let inventory = review.surroundings.inventory;
     let mut hidden = Snapshot::new();

@@ -1,4 +1,4 @@
-//! The cost of an update that lowers a maxmemory, whoever wrote it.
+//! Warns of an update that lowers a maxmemory, whether Plimsoll or the user wrote the value.
 
 use super::ratchet::part_at_last_rollout;
 use crate::engine::message::warning::{name_object, pack_list};
@@ -13,7 +13,7 @@ use crate::policy::{Action, Policies};
 use crate::rules::maxmemory::size;
 use crate::workload::{Container, Fact};
 
-/// Warns of each server whose maxmemory falls.
+/// Warns of each server whose maxmemory the update lowers.
 pub(super) fn warn_of_lower_maxmemory(policies: &Policies, review: &Review) -> Vec<String> {
     let request = review.request;
     let mut warnings = Vec::new();
@@ -24,20 +24,20 @@ pub(super) fn warn_of_lower_maxmemory(policies: &Policies, review: &Review) -> V
     if review.kind != RequestKind::Workload || !may_fall || policies.mode(policy).cap() < Action::Warn {
         return warnings;
     }
-    // The same apply may have changed a ConfigMap a moment ago.
+    // The same apply may have just changed a ConfigMap, so the old maxmemory comes from the last rollout.
     let at_rollout = part_at_last_rollout(review);
-    for part in &review.new {
-        let Some(old) = at_rollout.as_ref().or(find_part(&review.old, part.name())) else { continue };
-        for server in part.model.servers() {
-            if let Some(before) = read_maxmemory(stored.mark, old, server)
-                && let Some(now) = read_maxmemory(review.received().mark, part, server)
-                && now < before
+    for component in &review.new {
+        let Some(old) = at_rollout.as_ref().or(find_part(&review.old, component.name())) else { continue };
+        for server in component.model.servers() {
+            if let Some(old_maxmemory) = read_maxmemory(stored.mark, old, server)
+                && let Some(new_maxmemory) = read_maxmemory(review.received().mark, component, server)
+                && new_maxmemory < old_maxmemory
             {
-                let now = size::directive(now);
+                let new_maxmemory = size::directive(new_maxmemory);
                 let clauses = vec![
                     format!(
-                        "maxmemory falls from {} to {now}, and a server that holds more {}",
-                        size::directive(before),
+                        "maxmemory falls from {} to {new_maxmemory}, and a server that holds more {}",
+                        size::directive(old_maxmemory),
                         describe_excess(server)
                     ),
                     format!(
@@ -53,15 +53,15 @@ pub(super) fn warn_of_lower_maxmemory(policies: &Policies, review: &Review) -> V
     warnings
 }
 
-/// Returns a server's maxmemory in bytes. The mark has it where the configuration can't be read.
-fn read_maxmemory(mark: &ParsedMark, part: &Part, server: &Container) -> Option<u64> {
-    match bound_of(Some(&part.model), &server.name) {
+/// Returns a server's maxmemory in bytes, from the mark if the configuration can't be read.
+fn read_maxmemory(mark: &ParsedMark, component: &Part, server: &Container) -> Option<u64> {
+    match bound_of(Some(&component.model), &server.name) {
         Some((bytes, _)) => Some(bytes),
         None => Some(mark.owned.owned_values().maxmemory(&server.name)?.bytes),
     }
 }
 
-/// Says what a server does with data above its maxmemory.
+/// Describes what a server does when its data exceeds its maxmemory.
 fn describe_excess(server: &Container) -> &'static str {
     const REFUSES: &str = "refuses every write";
     match server.config.as_ref().map(|config| &config.maxmemory_policy) {

@@ -1,8 +1,10 @@
-//! A workload that is created past the mutating webhook, which the API server skips where it gets no answer. Each Pod template
-//! that is mutated gets a record, so one without was not. For an operator's resource the mutation is computed again.
+//! Detects a workload that was created without the mutating webhook, which the API server skips if the call fails.
+//! Every mutated Pod template gets a record, so a workload without a record was not mutated. For an operator's
+//! resource, the mutation is computed again.
 //!
-//! Later it looks like one that ran before Plimsoll was installed, which may hold more data than a maxmemory allows. So
-//! its next rollout follows the policy's `existing`, and its creator learns how to have it fixed then.
+//! Once stored, such a workload looks as if it ran before Plimsoll was installed, and so may contain more data than a
+//! maxmemory allows. Its next rollout therefore follows the policy's `existing` setting, and the warning explains how
+//! to get the fix at that rollout.
 
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::hold::Hold;
@@ -17,36 +19,38 @@ use crate::rules::{self, Existing, FixSafety, Withheld};
 
 const NO_ANSWER: &str = "the mutating webhook gave no answer";
 
-/// Says of the fixes of a new object why they were not applied, where they would have been. One that takes over Pods is left
-/// as these are, with or without a mark.
-pub(super) fn explain_unmutated(policies: &Policies, review: &Review, found: &mut [Assessment]) {
+/// Adds a withhold reason to each fix that the mutating webhook should have applied to a new object, but didn't. A
+/// workload that takes over running Pods is skipped: it stays like those Pods, with or without a mark.
+pub(super) fn explain_unmutated(policies: &Policies, review: &Review, assessments: &mut [Assessment]) {
     let request = review.request;
     let is_new =
         review.kind == RequestKind::Workload && request.operation == Operation::Create && review.past.object.is_none();
-    if !is_new || !found.iter().any(|one| one.is_due(policies)) {
+    if !is_new || !assessments.iter().any(|assessment| assessment.is_due(policies)) {
         return;
     }
     if let Some(operator) = review.operator {
-        let Some(plan) = FieldChanges::new(&review.assessor(policies), operator, review.received()) else { return };
-        let lost = Marked::from_parsed(review.received()).waiting;
-        for one in
-            found.iter_mut().filter(|one| plan.applied.iter().any(|fixed| fixed.violation.is_same(&one.violation)))
+        let Some(changes) = FieldChanges::new(&review.assessor(policies), operator, review.received()) else { return };
+        let missing_fields = Marked::from_parsed(review.received()).waiting;
+        for assessment in assessments
+            .iter_mut()
+            .filter(|assessment| changes.applied.iter().any(|fixed| fixed.violation.is_same(&assessment.violation)))
         {
-            let is_pruned = lost.keys().any(|field| one.writes_to(field));
-            one.withhold(if is_pruned { "the operator's CRD has no such field" } else { NO_ANSWER }, false);
+            let is_pruned = missing_fields.keys().any(|field| assessment.writes_to(field));
+            assessment.withhold(if is_pruned { "the operator's CRD has no such field" } else { NO_ANSWER }, false);
         }
         return;
     }
-    // A Pod is never marked.
+    // A Pod never gets a mark, so a missing record proves nothing.
     if request.target.kind == "Pod" || Record::from_mark(&review.received().mark.content).is_some() {
         return;
     }
-    for one in found.iter_mut().filter(|one| one.is_due(policies)) {
-        let is_kept = rules::entry(&one.violation.rule).is_some_and(|entry| entry.info.fix == FixSafety::SafeOnCreate)
-            && one.policy.derivation.existing != Existing::AtRollout;
-        one.hold(Hold::NotMutated(match why_never_patched(&request.target) {
+    for assessment in assessments.iter_mut().filter(|assessment| assessment.is_due(policies)) {
+        let needs_adoption = rules::entry(&assessment.violation.rule)
+            .is_some_and(|entry| entry.info.fix == FixSafety::SafeOnCreate)
+            && assessment.policy.derivation.existing != Existing::AtRollout;
+        assessment.hold(Hold::NotMutated(match why_never_patched(&request.target) {
             Some(why) => Withheld { why, is_adoptable: false },
-            None => Withheld { why: NO_ANSWER.to_owned(), is_adoptable: is_kept },
+            None => Withheld { why: NO_ANSWER.to_owned(), is_adoptable: needs_adoption },
         }));
     }
 }

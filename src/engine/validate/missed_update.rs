@@ -1,8 +1,9 @@
-//! An update that the mutating webhook did not answer, so that the API server skipped it. Stored as it is, it would drop the
-//! values that Plimsoll wrote and restart Redis without them.
+//! Detects an update for which the API server skipped the mutating webhook, because the call failed. If stored
+//! unchanged, the update would drop the owned values and restart Redis without them.
 //!
-//! An update with a [receipt](ownership::receipt) was answered, and always passes. For any other the mutation is computed
-//! here, and only what that would keep counts as dropped: an exception or the user's own setting may end a value.
+//! An update with a [receipt](ownership::receipt) was mutated, and always passes. For any other update the mutation is
+//! computed here. Only the values that this mutation would keep count as dropped, because an exception or the user's
+//! own setting may rightly remove a value.
 
 use serde_json::Value;
 
@@ -23,13 +24,13 @@ use crate::patch::{self, plan};
 use crate::policy::{Mode, Policies};
 use crate::rules::maxmemory::size::MAXMEMORY;
 
-/// The answer to an update that would drop owned values, with its text.
+/// The response to an update that would drop owned values, with the message for the user.
 pub(super) enum MissedUpdate {
     Refused(String),
     Warned(String),
 }
 
-/// Refuses an update that would drop owned values; under `warn` it only warns.
+/// Denies an update that missed the mutating webhook and would drop owned values. The mode `warn` gives only a warning.
 pub(super) fn check_missed_update(policies: &Policies, review: &Review) -> Option<MissedUpdate> {
     let request = review.request;
     if review.past.object.as_deref().is_some_and(|stored| has_receipt(stored, review.received().mark)) {
@@ -63,7 +64,7 @@ pub(super) fn check_missed_update(policies: &Policies, review: &Review) -> Optio
     }
 }
 
-/// The names of the owned values that a mutation would keep, and that the workload under review lacks.
+/// Returns the names of the owned values that a mutation would keep, but that the workload under review lacks.
 fn dropped_values(policies: &Policies, review: &Review) -> Vec<String> {
     let new = review.received();
     let Some(stored) = review.stored().filter(|stored| may_have_missed(*stored, new)) else { return Vec::new() };
@@ -73,13 +74,13 @@ fn dropped_values(policies: &Policies, review: &Review) -> Vec<String> {
     let old = at_rollout.as_ref().or(review.old.first()).map(|old| &*old.model);
     let mut dropped = Vec::new();
     for (key, entry) in content.listed.entries {
-        let had_bound = key.path == MAXMEMORY && bound_of(old, &key.container).is_some();
-        let was_there = stored.listed().entries.contains_key(&key) || had_bound;
+        let had_maxmemory = key.path == MAXMEMORY && bound_of(old, &key.container).is_some();
+        let was_there = stored.listed().entries.contains_key(&key) || had_maxmemory;
         let marked = new.listed().entries.get(&key);
         let is_dropped = if !owned.entries.contains_key(&key) {
-            was_there && marked.is_none() && !key.is_amount() // A directive that waits is only in the mark.
+            was_there && marked.is_none() && !key.is_amount() // An awaited directive exists only in the mark.
         } else if ownership::holds(new.object, &owned, &key) {
-            // An undo brings values that the mark does not name: the next sync would take them away.
+            // `kubectl rollout undo` restores values that the mark doesn't list, and the next sync would remove them.
             new.has_mark() && marked.is_none_or(|marked| marked.set != entry.set)
         } else {
             was_there
@@ -91,15 +92,16 @@ fn dropped_values(policies: &Policies, review: &Review) -> Vec<String> {
     dropped
 }
 
-/// The same for the fields of an operator's resource.
+/// Returns the names of the owned fields that a mutation would keep, but that the operator's resource under review
+/// lacks.
 fn dropped_fields(policies: &Policies, review: &Review, operator: &dyn Operator) -> Vec<String> {
     let (new, Some(stored)) = (review.received(), review.stored()) else { return Vec::new() };
-    let (mut lacking, brought) = (Marked::from_parsed(stored).owned, Marked::from_parsed(new).owned);
+    let (mut lacking, received_fields) = (Marked::from_parsed(stored).owned, Marked::from_parsed(new).owned);
     let mut dropped = Vec::new();
     if !lacking.is_empty() && exposes_mark(operator, new.object) && !exposes_mark(operator, stored.object) {
         dropped.extend(operator.ignored_annotations().and_then(|at| at.rsplit('/').next()).map(str::to_owned));
     }
-    lacking.retain(|field, entry| !holds(new.object, field, entry) && !brought.contains_key(field));
+    lacking.retain(|field, entry| !holds(new.object, field, entry) && !received_fields.contains_key(field));
     if !lacking.is_empty()
         && let Some(mutated) = mutate_again(policies, review)
     {
@@ -109,7 +111,7 @@ fn dropped_fields(policies: &Policies, review: &Review, operator: &dyn Operator)
     dropped
 }
 
-/// The object under review as the mutating webhook would leave it; `None` if that changes nothing.
+/// Returns the object under review as the mutating webhook would patch it; `None` if the patch is empty.
 fn mutate_again(policies: &Policies, review: &Review) -> Option<Value> {
     let options = ReviewOptions {
         scope: Scope::All,
@@ -123,20 +125,22 @@ fn mutate_again(policies: &Policies, review: &Review) -> Option<Value> {
     apply_patch(&review.request.object, &mutation.decide(policies))
 }
 
-/// Whether an update of a marked workload changes its Pod template or its mark, without proof that it was mutated.
+/// Returns true if an update changes the Pod template or the mark of a marked workload, without proof that the update
+/// was mutated.
 fn may_have_missed(stored: MarkedObject, new: MarkedObject) -> bool {
-    let [before, now] = [stored, new].map(|marked| mark_text(marked.object));
-    match before {
+    let [stored_mark, new_mark] = [stored, new].map(|marked| mark_text(marked.object));
+    match stored_mark {
         None => false,
-        // Its user may have written the values of the plan into the template, which only a mutation can tell.
+        // The user may have copied the plan's values into the Pod template, and only a mutation can detect that.
         _ if plan::is_unfolded(stored.object) && ownership::same_template(stored.object, new.object) => false,
-        _ if before == now => !ownership::same_template(stored.object, new.object),
+        _ if stored_mark == new_mark => !ownership::same_template(stored.object, new.object),
         _ => !is_mutated_by_earlier_release(stored, new),
     }
 }
 
-/// Returns true for the answer of a replica that writes other receipts or none, as there are during an upgrade. A mark that
-/// was copied from another object may look the same, but its values are missing.
+/// Returns true if the update was mutated by an older Plimsoll replica, which writes a different receipt or none. This
+/// happens during an upgrade. A mark that was copied from another object may look the same, but then the object lacks
+/// the marked values.
 fn is_mutated_by_earlier_release(stored: MarkedObject, new: MarkedObject) -> bool {
     let is_marked = has_unbound_receipt(stored.object, new.mark)
         || Record::from_mark(&new.mark.content).is_some_and(|record| record.is_of_rollout(stored, new));
@@ -144,7 +148,7 @@ fn is_mutated_by_earlier_release(stored: MarkedObject, new: MarkedObject) -> boo
     is_marked && mark.entries.iter().all(|(key, entry)| entry.set.is_null() || ownership::holds(new.object, mark, key))
 }
 
-/// The names of the owned lines that a mutation would keep, and that the ConfigMap under review lacks.
+/// Returns the names of the owned directives that a mutation would keep, but that the ConfigMap under review lacks.
 fn dropped_lines(policies: &Policies, review: &Review) -> Vec<String> {
     let request = review.request;
     if request.old.as_deref().is_none_or(|stored| patch::marked_lines(stored).is_empty()) {
@@ -157,7 +161,7 @@ fn dropped_lines(policies: &Policies, review: &Review) -> Vec<String> {
     dropped
 }
 
-/// The object after a mutation; `None` if that changes nothing.
+/// Returns `object` with the patch of `mutation` applied; `None` if the patch is empty or fails.
 fn apply_patch(object: &Value, mutation: &Verdict) -> Option<Value> {
     if mutation.patch.is_empty() {
         return None;

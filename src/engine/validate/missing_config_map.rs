@@ -1,6 +1,7 @@
-//! A new workload that comes before its ConfigMap. Admitted, it would start without a maxmemory as soon as the ConfigMap
-//! exists, and no later request could patch it. An argument written now might override the user's own maxmemory. So it is
-//! refused, which costs nothing: its Pods can't start without the ConfigMap anyway.
+//! Denies a new workload that is applied before its ConfigMap. If admitted, the workload would start without a
+//! maxmemory as soon as the ConfigMap exists, and no later request could patch it. An argument added at this point
+//! might override the user's own maxmemory. The denial costs nothing, because the Pods can't start without the
+//! ConfigMap anyway.
 
 use serde_json::Value;
 
@@ -18,34 +19,35 @@ use crate::workload::FactName;
 /// The fields by which a Pod names a ConfigMap.
 const REFERENCES: [&str; 3] = ["configMap", "configMapRef", "configMapKeyRef"];
 
-/// Lists a finding for each component whose maxmemory waits for a ConfigMap, if its policy demands a maxmemory.
+/// Lists a finding for each component whose maxmemory depends on a missing ConfigMap, if the policy requires a
+/// maxmemory.
 pub(super) fn find_missing_config_maps<'p>(policies: &'p Policies, review: &Review) -> Vec<Assessment<'p>> {
-    let mut found = Vec::new();
+    let mut assessments = Vec::new();
     let is_new = review.request.operation == Operation::Create && review.past.recovery.is_none();
     if !is_new || review.kind != RequestKind::Workload {
-        return found;
+        return assessments;
     }
-    for (index, part) in review.new.iter().enumerate() {
-        let policy = part.policy(policies, &review.request.object);
-        if !ruleset::bounds_every_new_server(policy.ruleset) || !has_unknown_maxmemory(part) {
+    for (index, component) in review.new.iter().enumerate() {
+        let policy = component.policy(policies, &review.request.object);
+        if !ruleset::bounds_every_new_server(policy.ruleset) || !has_unknown_maxmemory(component) {
             continue;
         }
-        let Some(violation) = describe_missing(review, part) else { continue };
+        let Some(violation) = describe_missing(review, component) else { continue };
         if policy.may_deny(&violation) {
-            found.push(Assessment { part: index, ..Assessment::new(policy, violation) });
+            assessments.push(Assessment { part: index, ..Assessment::new(policy, violation) });
         }
     }
-    found
+    assessments
 }
 
-fn has_unknown_maxmemory(part: &Part) -> bool {
-    part.model.unknown.iter().any(|unknown| matches!(unknown.fact, FactName::MaxmemoryBytes | FactName::Role))
+fn has_unknown_maxmemory(component: &Part) -> bool {
+    component.model.unknown.iter().any(|unknown| matches!(unknown.fact, FactName::MaxmemoryBytes | FactName::Role))
 }
 
-fn describe_missing(review: &Review, part: &Part) -> Option<Violation> {
-    let object = part.object(&review.request.object);
+fn describe_missing(review: &Review, component: &Part) -> Option<Violation> {
+    let object = component.object(&review.request.object);
     let mut names = Vec::new();
-    for lookup in &part.model.references {
+    for lookup in &component.model.references {
         if let Lookup::Object(reference) = lookup
             && reference.kind == "ConfigMap"
             && review.surroundings.look(lookup) == Seen::Absent
@@ -66,7 +68,7 @@ fn describe_missing(review: &Review, part: &Part) -> Option<Violation> {
     Some(Violation::new(identity, rule.severity, place, message.into()).fix(Fix::display(&advice)))
 }
 
-/// Returns true if a part of a workload names a ConfigMap without `optional: true`.
+/// Returns true if `value`, a subtree of a workload, refers to `config_map` without `optional: true`.
 fn requires(value: &Value, config_map: &ObjectRef) -> bool {
     match value {
         Value::Array(items) => items.iter().any(|item| requires(item, config_map)),

@@ -1,4 +1,5 @@
-//! Denials and warnings: the policy's action, capped by mode and door, then the ratchet.
+//! The validating webhook's denials and warnings. A finding gets the policy's action, limited by the mode, the kind of
+//! request and the ratchet.
 
 mod action;
 mod answer;
@@ -68,32 +69,32 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Answer {
         defer_denials(policies, review, &mut judged);
         return Verdict { judged, ..Verdict::default() }.into();
     }
-    let waiver = explain_waived_denial(policies, review, &findings);
+    let waiver_warning = explain_waived_denial(policies, review, &findings);
     let quotes = Quotes::of(review);
     let mut violations = Vec::new();
     let mut judged = judge_findings(policies, review, findings, &mut violations);
     for judged in &mut judged {
         quotes.hide(&mut judged.finding);
     }
-    let deferred = defer_denials(policies, review, &mut judged);
-    let existing = review.past.leftover.clone().filter(|_| waiver.is_some() || judged.iter().any(is_withheld));
+    let dry_run_warning = defer_denials(policies, review, &mut judged);
+    let existing = review.past.leftover.clone().filter(|_| waiver_warning.is_some() || judged.iter().any(is_withheld));
 
-    let mut first = match check_missed_update(policies, review) {
-        // The findings are left out: the retry has others.
+    let mut leading_warnings = match check_missed_update(policies, review) {
+        // The denial omits the findings, because the retry will be mutated and so have different findings.
         Some(MissedUpdate::Refused(denial)) => return Verdict { denial: Some(denial), ..Verdict::default() }.into(),
         Some(MissedUpdate::Warned(warning)) => vec![warning],
         None => Vec::new(),
     };
-    first.extend(warn_of_unread(policies, review));
-    first.extend(warn_of_lower_maxmemory(policies, review));
-    let mut last = warn_of_side_effects(policies, review, &judged);
-    last.extend(waiver.into_iter().chain(deferred));
+    leading_warnings.extend(warn_of_unread(policies, review));
+    leading_warnings.extend(warn_of_lower_maxmemory(policies, review));
+    let mut trailing_warnings = warn_of_side_effects(policies, review, &judged);
+    trailing_warnings.extend(waiver_warning.into_iter().chain(dry_run_warning));
     let is_brief = review.answers_briefly(policies);
     let mut all_warnings = None;
-    let of_findings = if is_brief && review.kind == RequestKind::Workload {
+    let finding_warnings = if is_brief && review.kind == RequestKind::Workload {
         if Notices::are_wanted(review.request) {
-            let of_all = warn_of_findings(review, &quotes, &judged, &violations);
-            all_warnings = Some([first.as_slice(), &of_all, &last].concat());
+            let full_warnings = warn_of_findings(review, &quotes, &judged, &violations);
+            all_warnings = Some([leading_warnings.as_slice(), &full_warnings, &trailing_warnings].concat());
         }
         warn_of_worst(policies, review, &quotes, &judged, &violations)
     } else {
@@ -101,7 +102,13 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Answer {
     };
 
     let denial = Denial { review, quotes: &quotes };
-    let mut verdict = build_verdict(judged, &violations, [first, of_findings, last].concat(), &denial, policies);
+    let mut verdict = build_verdict(
+        judged,
+        &violations,
+        [leading_warnings, finding_warnings, trailing_warnings].concat(),
+        &denial,
+        policies,
+    );
     verdict.audit_annotations.extend(existing.map(|leftover| ("existing".to_owned(), leftover)));
     if review.has_unread {
         verdict.audit_annotations.insert("unchecked".to_owned(), "workloads".to_owned());
@@ -109,8 +116,8 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Answer {
     Answer { verdict, all_warnings }
 }
 
-/// The findings that are not off, each with its action. `violations` gets those that are denied, or whose warnings can be
-/// shortened.
+/// Gives each finding its action, and drops those whose action is `Off`. Adds to `violations` each denied finding, and
+/// each finding whose warning can be shortened by dropping remarks.
 fn judge_findings(
     policies: &Policies,
     review: &Review,
@@ -118,17 +125,18 @@ fn judge_findings(
     violations: &mut Vec<Violation>,
 ) -> Vec<Judged> {
     let mut judged = Vec::new();
-    for mut one in findings.now {
-        let mode = policies.mode(one.policy);
-        let action = action_at_admission(review, &one, &findings.before).min(mode.cap());
+    for mut assessment in findings.now {
+        let mode = policies.mode(assessment.policy);
+        let action = action_at_admission(review, &assessment, &findings.before).min(mode.cap());
         if action == Action::Off {
             continue;
         }
-        if mode != Mode::Enforce || !one.is_asked_for() {
-            one.holds.retain(|hold| hold.to_withheld().is_none()); // The policy does not ask for the fix.
+        if mode != Mode::Enforce || !assessment.is_asked_for() {
+            // The policy doesn't ask for the fix, so the message needs no reason for withholding it.
+            assessment.holds.retain(|reason| reason.to_withheld().is_none());
         }
-        let suppressed_by = one.exception(policies);
-        let violation = one.into_violation();
+        let suppressed_by = assessment.exception(policies);
+        let violation = assessment.into_violation();
         if !review.is_simulation()
             && action >= Action::Warn
             && (action == Action::Deny || !violation.remarks.is_empty())
@@ -140,19 +148,20 @@ fn judge_findings(
     judged
 }
 
-/// The warning for a create that would be denied if no Pods or claims were left of the workload.
+/// Returns a warning if a create escapes a denial only because Pods or claims of an earlier workload still exist.
 fn explain_waived_denial(policies: &Policies, review: &Review, findings: &Findings) -> Option<String> {
     let leftover = review.past.leftover.as_ref().or(review.past.recovery.as_ref())?;
-    let is_waived = findings.now.iter().any(|one| {
-        policies.mode(one.policy).cap() == Action::Deny
-            && action_when_new(review, one) == Action::Deny
-            && action_at_admission(review, one, &findings.before) < Action::Deny
+    let is_waived = findings.now.iter().any(|assessment| {
+        policies.mode(assessment.policy).cap() == Action::Deny
+            && action_when_new(review, assessment) == Action::Deny
+            && action_at_admission(review, assessment, &findings.before) < Action::Deny
     });
     let kind = &review.request.target.kind;
     is_waived.then(|| format!("{leftover}: findings that would deny a new {kind} are only warnings"))
 }
 
-/// Warnings that belong to no finding: what a ConfigMap does to later rollouts, or a workload to its quota and its servers.
+/// Returns the warnings that belong to no finding: the effect of a ConfigMap on later rollouts, or of a workload on its
+/// quota and its servers.
 fn warn_of_side_effects(policies: &Policies, review: &Review, judged: &[Judged]) -> Vec<String> {
     if review.kind == RequestKind::ConfigMap {
         if judged.iter().any(Judged::is_denied) {
@@ -168,9 +177,9 @@ fn warn_of_side_effects(policies: &Policies, review: &Review, judged: &[Judged])
     warnings
 }
 
-/// Says that not all workloads around an object were judged.
+/// Returns a warning if some workloads that may use the object under review could not be checked.
 fn warn_of_unread(policies: &Policies, review: &Review) -> Option<String> {
-    // A claim or Service of which no workload is known is likely a stranger's.
+    // A claim or Service without a known Redis workload probably belongs to another application.
     let concerns_redis = review.kind == RequestKind::ConfigMap || !review.related.is_empty();
     let namespace = &review.request.target.namespace;
     if !review.has_unread
@@ -183,7 +192,7 @@ fn warn_of_unread(policies: &Policies, review: &Review) -> Option<String> {
     Some(format!("it was not checked with all workloads that may use it; run `plimsoll audit -n {namespace}`"))
 }
 
-/// Whether a fix is left out for the sake of data that may be running.
+/// Returns true if the finding's fix is withheld to protect the data of a server that may be running.
 fn is_withheld(judged: &Judged) -> bool {
     judged.finding.fix.as_ref().is_some_and(|fix| fix.withheld.is_some())
 }
@@ -192,44 +201,49 @@ fn workload_findings<'p>(policies: &'p Policies, review: &Review) -> Findings<'p
     let Some(policy) = review.policy(policies) else { return Findings::default() };
     let request = review.request;
     let stored = if review.operator.is_none() { review.stored() } else { None };
-    // The same apply may have changed a ConfigMap a moment ago; its dry run has not.
+    // The same apply may have just changed a ConfigMap, so a rollout is compared with the settings of the last rollout.
+    // A dry run has changed no ConfigMap.
     let rolls_out =
         stored.is_some_and(|stored| !review.is_dry_run && !ownership::same_template(stored.object, &request.object));
     let at_rollout = if rolls_out { part_at_last_rollout(review) } else { None };
     let mut assessor = review.assessor(policies);
     assessor.old = at_rollout.as_ref().map_or(assessor.old, std::slice::from_ref);
-    // Under `replaces: deny` no request of a Pod template is raised anyway, and the ratchet alone decides.
+    // Under `replaces: deny`, no memory request in a Pod template is raised anyway, so only the ratchet decides.
     assessor.keeps_requests &= policy.replaces != Replaces::Deny || review.operator.is_some();
     let revision = stored.and_then(|stored| Record::revision_returned_to(stored, &request.object));
     assessor.revision = revision.as_ref();
-    let mut now = assessor.assess(review.resource());
-    // What no active rule needs was not looked up, so nobody has to hear that it could not be seen.
-    now.retain(|one| {
-        let unseen = one.violation.needs.as_ref();
-        unseen.is_none_or(|it| {
-            LookupNeeds::of_hook(Hook::Validate, policies, one.policy, request, review.received()).include_unseen(it)
+    let mut assessments = assessor.assess(review.resource());
+    // An object that no active rule needs was not looked up, so the user is not warned that it is unknown.
+    assessments.retain(|assessment| {
+        let unseen = assessment.violation.needs.as_ref();
+        unseen.is_none_or(|needs| {
+            LookupNeeds::of_hook(Hook::Validate, policies, assessment.policy, request, review.received())
+                .include_unseen(needs)
         })
     });
-    ChartWording::rewrite_all(&assessor, review.resource(), &mut now);
-    let waiting = find_missing_config_maps(policies, review);
-    if !waiting.is_empty() {
-        // The advice on a limit depends on the ConfigMap too, and the next apply may need none.
-        now.retain(|one| one.violation.fix.as_ref().is_none_or(|fix| fix.needs.is_none()));
-        now.splice(..0, waiting);
+    ChartWording::rewrite_all(&assessor, review.resource(), &mut assessments);
+    let missing_config_maps = find_missing_config_maps(policies, review);
+    if !missing_config_maps.is_empty() {
+        // The advice on a memory limit also depends on the missing ConfigMap, and the next apply may not need that
+        // advice.
+        assessments.retain(|assessment| assessment.violation.fix.as_ref().is_none_or(|fix| fix.needs.is_none()));
+        assessments.splice(..0, missing_config_maps);
     }
-    mark_withheld(policies, review, &mut now);
-    let before = find_before(policies, review, &now);
-    explain_unmutated(policies, review, &mut now);
-    advise_on_requests(review, &before, &mut now);
-    Findings { now, before }
+    mark_withheld(policies, review, &mut assessments);
+    let prior_findings = find_before(policies, review, &assessments);
+    explain_unmutated(policies, review, &mut assessments);
+    advise_on_requests(review, &prior_findings, &mut assessments);
+    Findings { now: assessments, before: prior_findings }
 }
 
-/// The findings on the stored object, which an update may keep. They are found with today's ConfigMaps. At a rollout
-/// they are also found with the settings of its last rollout, and of a revision that it returns to.
-fn find_before(policies: &Policies, review: &Review, now: &[Assessment]) -> Before {
+/// Returns the findings on the stored object, which the ratchet lets an update keep. The rules run with the current
+/// ConfigMaps. At a rollout they also run with the settings of the last rollout, and of any revision that the update
+/// rolls back to.
+fn find_before(policies: &Policies, review: &Review, assessments: &[Assessment]) -> Before {
     let Some(stored) = review.stored() else { return Before::default() };
-    // The ratchet only lowers denials.
-    let denied: Vec<&Assessment> = now.iter().filter(|one| action_without_fix(one) == Action::Deny).collect();
+    // The ratchet only downgrades denials, so prior findings are needed only if a finding is denied.
+    let denied: Vec<&Assessment> =
+        assessments.iter().filter(|assessment| action_without_fix(assessment) == Action::Deny).collect();
     if denied.is_empty() || review.past.is_forgeable {
         return Before::default();
     }
@@ -248,43 +262,47 @@ fn find_before(policies: &Policies, review: &Review, now: &[Assessment]) -> Befo
             Arc::make_mut(&mut old.model).fill_unknown(&new.model);
         }
     }
-    let mut before = Before { found: find(&assessor, stored.object, &old), ..Before::default() };
-    // A component that is added, such as embedded Sentinels, may have what the same field gave others.
-    for Assessment { part, violation, .. } in now {
-        let is_added = review.new.get(*part).is_some_and(|part| find_part(&old, part.name()).is_none());
+    let mut prior_findings = Before { found: find(&assessor, stored.object, &old), ..Before::default() };
+    // A new component, such as embedded Sentinels, may keep a finding that the same field already caused in another
+    // component.
+    for Assessment { part: component_index, violation, .. } in assessments {
+        let is_added =
+            review.new.get(*component_index).is_some_and(|component| find_part(&old, component.name()).is_none());
         if is_added
-            && before
+            && prior_findings
                 .found
                 .iter()
                 .any(|old| old.rule == violation.rule && old.at == violation.at && violation.gap <= old.gap)
         {
-            before.returned.push(Finding::clone(violation));
+            prior_findings.returned.push(Finding::clone(violation));
         }
     }
     if review.kind != RequestKind::Workload {
-        return before;
+        return prior_findings;
     }
-    let (Some(rollout), Some(old)) = (RolloutHistory::of(review), old.first()) else { return before };
-    before.at_rollout = rollout.part_at_rollout(&old.model).map(|part| find(&assessor, stored.object, &[part]));
-    // Today's ConfigMaps make the stored object look as bad as the update.
+    let (Some(rollout), Some(old)) = (RolloutHistory::of(review), old.first()) else { return prior_findings };
+    prior_findings.at_rollout =
+        rollout.part_at_rollout(&old.model).map(|component| find(&assessor, stored.object, &[component]));
+    // A harmful change to a ConfigMap also shows in the stored object, so its findings must not count as prior
+    // findings.
     let change = ConfigMapChange::since_last_rollout(policies, review);
     if let Some(change) = &change {
-        before.found.retain(|finding| !change.has_brought(finding));
+        prior_findings.found.retain(|finding| !change.has_brought(finding));
     }
-    if denied.iter().any(|one| !before.holds(&one.violation)) {
+    if denied.iter().any(|assessment| !prior_findings.holds(&assessment.violation)) {
         let change = change.filter(|_| rollout.is_restart());
-        for (object, part) in rollout.returned_parts() {
-            let mut found = find(&assessor, &object, &[part]);
-            found.retain(|finding| change.as_ref().is_none_or(|change| !change.has_brought(finding)));
-            before.returned.extend(found);
+        for (object, component) in rollout.returned_parts() {
+            let mut findings = find(&assessor, &object, &[component]);
+            findings.retain(|finding| change.as_ref().is_none_or(|change| !change.has_brought(finding)));
+            prior_findings.returned.extend(findings);
         }
     }
-    before
+    prior_findings
 }
 
-fn find(assessor: &Assessor, object: &Value, parts: &[Part]) -> Vec<Finding> {
-    let mut found = assessor.assess(Resource { object, parts });
-    // A case that is always admitted must not excuse one that is denied.
-    found.retain(|one| !one.violation.is_never_denied);
-    found.into_iter().map(Assessment::into_finding).collect()
+fn find(assessor: &Assessor, object: &Value, components: &[Part]) -> Vec<Finding> {
+    let mut assessments = assessor.assess(Resource { object, parts: components });
+    // A prior finding that is never denied must not excuse a new finding that is denied.
+    assessments.retain(|assessment| !assessment.violation.is_never_denied);
+    assessments.into_iter().map(Assessment::into_finding).collect()
 }

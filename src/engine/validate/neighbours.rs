@@ -1,4 +1,4 @@
-//! A ConfigMap, a Service or a claim, judged by the workloads around it: with it as it will be, and as it was.
+//! Judges a ConfigMap, Service or claim by the findings of the workloads that use it, before and after the request.
 
 use std::sync::Arc;
 
@@ -24,12 +24,12 @@ use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{Door, Fix, Lifecycle};
 use crate::workload::Workload;
 
-/// The findings on the workloads around a ConfigMap, Service or claim, with it as it will be and as it was.
+/// Returns the findings on the workloads that use a ConfigMap, Service or claim, before and after the request.
 pub(super) fn neighbour_findings<'a>(policies: &'a Policies, review: &Review) -> Findings<'a> {
     let mut before = before_request(review);
     let mut after = Layered::with(review.surroundings.inventory, Arc::clone(&review.request.object));
     if review.kind == RequestKind::Service {
-        // The other Services are not this request's doing.
+        // This request is not responsible for findings that other Services cause.
         let services = Lookup::All(&Kind::SERVICE, review.request.target.namespace.clone());
         (before, after) = (before.alone_in(services.clone()), after.alone_in(services));
     }
@@ -37,81 +37,89 @@ pub(super) fn neighbour_findings<'a>(policies: &'a Policies, review: &Review) ->
     let mut findings = Findings::default();
     if review.related.is_empty() && review.past.object.is_none() {
         findings.now = unnamed_findings(policies, &review.request.target.namespace, &review.request.object);
-        findings.now.retain(|one| !one.is_safe());
+        findings.now.retain(|assessment| !assessment.is_safe());
     }
     for RelatedWorkload { workload, object } in &review.related {
-        let parts = [Part::plain(Arc::clone(workload))];
+        let components = [Part::plain(Arc::clone(workload))];
         let assessor = Assessor {
             policy: Some(policies.of(&Target::workload(workload, object))),
             lifecycle: Lifecycle::MayHoldData,
-            old: &parts,
+            old: &components,
             service_is_new: review.request.operation == Operation::Create,
             ..Assessor::new(policies, review.surroundings.with(&after))
         };
-        let resource = Resource { object, parts: &parts };
-        let mut seen = assessor.assess(resource);
-        // A line that redis-server may refuse is news to the ConfigMap's author; other unknown facts are not.
-        seen.retain(|one| {
-            one.violation.needs.is_none() || (one.violation.fact.is_none() && is_in_config_map(review, one))
+        let resource = Resource { object, parts: &components };
+        let mut assessments = assessor.assess(resource);
+        // The ConfigMap's author should learn of a line that redis-server may reject. Other unknown facts are dropped.
+        assessments.retain(|assessment| {
+            assessment.violation.needs.is_none()
+                || (assessment.violation.fact.is_none() && is_in_config_map(review, assessment))
         });
         if review.kind == RequestKind::ConfigMap
-            && let Some(bare) = without_owned(object)
+            && let Some(without_owned_values) = without_owned(object)
         {
-            let mut hidden = find_hidden(&assessor, &bare);
-            hidden.retain(|one| !seen.iter().any(|other| other.violation.is_same(&one.violation)));
-            seen.extend(hidden);
-            let found = find_hidden(&Assessor { surroundings: before, ..assessor }, &bare);
-            findings.before.found.extend(found.into_iter().map(Assessment::into_finding));
+            let mut hidden = find_hidden(&assessor, &without_owned_values);
+            hidden.retain(|assessment| !assessments.iter().any(|other| other.violation.is_same(&assessment.violation)));
+            assessments.extend(hidden);
+            let prior_assessments = find_hidden(&Assessor { surroundings: before, ..assessor }, &without_owned_values);
+            findings.before.found.extend(prior_assessments.into_iter().map(Assessment::into_finding));
         }
-        ChartWording::rewrite_all(&assessor, resource, &mut seen);
-        reword_added_maxmemory(review, &mut seen);
-        findings.now.extend(seen);
-        let earlier = Vec::from_iter(before.read_workload(object).map(Part::plain));
-        let found = Assessor { surroundings: before, ..assessor }.assess(Resource { object, parts: &earlier });
-        findings.before.found.extend(found.into_iter().map(Assessment::into_finding));
+        ChartWording::rewrite_all(&assessor, resource, &mut assessments);
+        reword_added_maxmemory(review, &mut assessments);
+        findings.now.extend(assessments);
+        let prior_components = Vec::from_iter(before.read_workload(object).map(Part::plain));
+        let prior_assessments =
+            Assessor { surroundings: before, ..assessor }.assess(Resource { object, parts: &prior_components });
+        findings.before.found.extend(prior_assessments.into_iter().map(Assessment::into_finding));
         if review.kind == RequestKind::ConfigMap && workload.operator.is_none() {
-            // An edit may take away a file or a key that the Pods need.
+            // An edit of the ConfigMap may remove a file or a key that the Pods need to start.
             let assessor = Assessor { door: Door::Files, scope: Scope::FailedStart, ..assessor };
             findings.now.extend(assessor.assess(resource));
-            let found = Assessor { surroundings: before, ..assessor }.assess(Resource { object, parts: &earlier });
-            findings.before.found.extend(found.into_iter().map(Assessment::into_finding));
+            let prior_assessments =
+                Assessor { surroundings: before, ..assessor }.assess(Resource { object, parts: &prior_components });
+            findings.before.found.extend(prior_assessments.into_iter().map(Assessment::into_finding));
         }
     }
     for name in exposed_resources(review.request, &review.related) {
         let Some(object) = review.surroundings.inventory.object(&name).found() else { continue };
-        let parts = expand_parts(object, review.surroundings);
-        let resource = Resource { object, parts: &parts };
+        let components = expand_parts(object, review.surroundings);
+        let resource = Resource { object, parts: &components };
         let assessor =
             Assessor { lifecycle: Lifecycle::MayHoldData, ..Assessor::new(policies, review.surroundings.with(&after)) };
-        findings.now.extend(assessor.assess(resource).into_iter().filter(|one| one.violation.needs.is_none()));
-        let found = Assessor { surroundings: before, ..assessor }.assess(resource);
-        findings.before.found.extend(found.into_iter().map(Assessment::into_finding));
+        findings
+            .now
+            .extend(assessor.assess(resource).into_iter().filter(|assessment| assessment.violation.needs.is_none()));
+        let prior_assessments = Assessor { surroundings: before, ..assessor }.assess(resource);
+        findings.before.found.extend(prior_assessments.into_iter().map(Assessment::into_finding));
     }
     findings
 }
 
 /// Replaces each fix that would add maxmemory as an argument, which a request for a ConfigMap can't do.
 fn reword_added_maxmemory(review: &Review, findings: &mut [Assessment]) {
-    for one in findings.iter_mut().filter(|one| one.added_directive() == Some(MAXMEMORY)) {
-        if is_in_config_map(review, one) && one.violation.when_loaded.is_some() {
-            one.replace_fix(Fix::display("correct the line").into());
+    for assessment in findings.iter_mut().filter(|assessment| assessment.added_directive() == Some(MAXMEMORY)) {
+        if is_in_config_map(review, assessment) && assessment.violation.when_loaded.is_some() {
+            assessment.replace_fix(Fix::display("correct the line").into());
         } else if review.kind == RequestKind::ConfigMap && review.is_lone_edit {
-            one.replace_fix(Fix::display("keep the maxmemory line").into());
+            assessment.replace_fix(Fix::display("keep the maxmemory line").into());
         }
     }
 }
 
-/// Warns about directives that a ConfigMap now sets, but that owned ones override.
+/// Warns of each directive that this request changes in a ConfigMap, but that an owned directive overrides.
 pub(super) fn hidden_directives(policies: &Policies, review: &Review) -> Vec<String> {
     let before = before_request(review);
     let after = Layered::with(review.surroundings.inventory, Arc::clone(&review.request.object));
     let (before, after) = (review.surroundings.with(&before), review.surroundings.with(&after));
     let mut warnings = Vec::new();
     for RelatedWorkload { workload, object } in &review.related {
-        let Some(bare) = without_owned(object) else { continue };
-        let (old, new) = (before.read_workload(&bare), after.read_workload(&bare));
+        let Some(without_owned_values) = without_owned(object) else { continue };
+        let (old, new) = (before.read_workload(&without_owned_values), after.read_workload(&without_owned_values));
         let policy = Some(policies.of(&Target::workload(workload, object)));
-        let unfit = find_hidden(&Assessor { policy, scope: Scope::Staged, ..Assessor::new(policies, after) }, &bare);
+        let unfit = find_hidden(
+            &Assessor { policy, scope: Scope::Staged, ..Assessor::new(policies, after) },
+            &without_owned_values,
+        );
         let ObjectRef { kind, name, .. } = &workload.object;
         for (key, entry) in ownership::still_owned(object).entries {
             let value = read_value(new.as_deref(), &key);
@@ -121,9 +129,11 @@ pub(super) fn hidden_directives(policies: &Policies, review: &Review) -> Vec<Str
             {
                 continue;
             }
-            let is_denied = unfit.iter().any(|one| one.violation.subject == key.container && is_denied(policies, one));
-            let is_unbounded = bound_of(new.as_deref(), &key.container).is_none();
-            warnings.push(if key.path == MAXMEMORY && (is_denied || is_unbounded) {
+            let is_denied = unfit
+                .iter()
+                .any(|assessment| assessment.violation.subject == key.container && is_denied(policies, assessment));
+            let lacks_maxmemory = bound_of(new.as_deref(), &key.container).is_none();
+            warnings.push(if key.path == MAXMEMORY && (is_denied || lacks_maxmemory) {
                 format!(
                     "{kind}/{name} keeps Plimsoll's maxmemory {} until this ConfigMap has one that fits its limit",
                     plain(&entry.set)
@@ -136,20 +146,21 @@ pub(super) fn hidden_directives(policies: &Policies, review: &Review) -> Vec<Str
     warnings
 }
 
-/// Returns a workload as its next rollout begins; `None` if it has no owned directive.
+/// Returns a workload without its owned values, as at the start of its next rollout; `None` if it has no owned
+/// directive.
 fn without_owned(object: &Value) -> Option<Arc<Value>> {
-    let carried = ownership::still_owned(object);
-    let has_directives = carried.entries.values().any(|entry| entry.via.is_some());
-    has_directives.then(|| Arc::new(ownership::roll_out(object, carried).object))
+    let owned = ownership::still_owned(object);
+    let has_directives = owned.entries.values().any(|entry| entry.via.is_some());
+    has_directives.then(|| Arc::new(ownership::roll_out(object, owned).object))
 }
 
-/// Lists the findings on a maxmemory that an owned one may hide.
-fn find_hidden<'p>(assessor: &Assessor<'p, '_>, bare: &Arc<Value>) -> Vec<Assessment<'p>> {
-    let Some(model) = assessor.surroundings.read_workload(bare) else { return Vec::new() };
-    find_unfit_maxmemory(assessor, bare, &model)
+/// Lists the findings on the user's maxmemory, which an owned maxmemory may override and so hide.
+fn find_hidden<'p>(assessor: &Assessor<'p, '_>, without_owned_values: &Arc<Value>) -> Vec<Assessment<'p>> {
+    let Some(model) = assessor.surroundings.read_workload(without_owned_values) else { return Vec::new() };
+    find_unfit_maxmemory(assessor, without_owned_values, &model)
 }
 
-/// What there was before a request.
+/// Returns the inventory as it was before the request.
 fn before_request<'a>(review: &Review<'a>) -> Layered<'a> {
     match &review.request.old {
         Some(old) => Layered::with(review.surroundings.inventory, Arc::clone(old)),
@@ -157,7 +168,7 @@ fn before_request<'a>(review: &Review<'a>) -> Layered<'a> {
     }
 }
 
-/// The value of a directive in a server, as far as it can be seen.
+/// Returns the value of a directive in a server; `None` if the value is unset or unknown.
 fn read_value(workload: Option<&Workload>, key: &Key) -> Option<String> {
     let server = workload?.servers().find(|server| server.name == key.container)?;
     let setting = server.config.as_ref()?.directive(&key.path);

@@ -1,4 +1,5 @@
-//! What the next rollout of a workload meets once a ConfigMap is stored that it reads: the ConfigMap alone is only warned of.
+//! Predicts whether the next rollout of a workload will be denied or patched once the ConfigMap under review is stored.
+//! The ConfigMap itself only gets a warning.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -15,41 +16,42 @@ use crate::policy::{Action, Policies, Target};
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{self, SettingGroup, ruleset, settings_of};
 
-/// What `kubectl rollout restart` changes.
+/// The annotation that `kubectl rollout restart` sets.
 const RESTARTED: &str = "kubectl.kubernetes.io/restartedAt";
 
-/// A ConfigMap may be read by a thousand workloads: more than this are not asked about.
+/// The maximum number of workloads whose rollout is simulated. A thousand workloads may read one ConfigMap.
 const MAX_WORKLOADS: usize = 8;
-/// The memory of one of them, in bytes. It is copied a dozen times, and the review drew memory for its own object only.
+/// The maximum size of a simulated workload in memory, in bytes. The simulation copies the workload a dozen times, and
+/// the review reserved memory only for its own object.
 const MAX_BYTES: usize = 256 << 10;
 
-/// A warning for each workload with findings that its next rollout does not pass by.
+/// Returns warnings for each workload whose next rollout will be denied or patched because of a reported finding.
 pub(crate) fn warn_of_next_rollouts(policies: &Policies, review: &Review, judged: &[Judged]) -> Vec<String> {
     let after = Layered::with(review.surroundings.inventory, Arc::clone(&review.request.object));
     let mut warnings = Vec::new();
-    let mut asked = 0;
+    let mut simulated_count = 0;
     for RelatedWorkload { workload, object } in &review.related {
         let reported = judged.iter().filter(|judged| judged.finding.workload == workload.object && is_reported(judged));
         let rules: BTreeSet<&str> = reported.map(|judged| judged.finding.rule.as_str()).collect();
         if rules.is_empty() || json::left_after(object, MAX_BYTES).is_none() {
             continue;
         }
-        asked += 1;
-        if asked > MAX_WORKLOADS {
+        simulated_count += 1;
+        if simulated_count > MAX_WORKLOADS {
             break;
         }
         let Some(restarted) = restart_pods(object) else { continue };
         let outcome = ask(policies, &Arc::new(restarted), Some(object), &after);
         let ObjectRef { kind, name, .. } = &workload.object;
-        // A release applies its ConfigMaps first, so a higher limit may be on its way.
+        // A release applies its ConfigMaps first, so a later object may still raise the memory limit.
         let ruleset = policies.of(&Target::workload(workload, object)).ruleset;
         let may_fit = ruleset::refuses_bad_config_maps(ruleset)
             && rules.iter().all(|rule| is_too_high(rule) || !outcome.denied.contains(*rule));
         let denied = if may_fit { "will be denied unless it raises the limit" } else { "will be denied" };
-        for (met, happens) in [(&outcome.denied, denied), (&outcome.patched, "fixes it")] {
-            let met: Vec<&str> = rules.iter().copied().filter(|rule| met.contains(*rule)).collect();
-            if !met.is_empty() {
-                warnings.push(format!("{}: the next rollout of {kind}/{name} {happens}", met.join(", ")));
+        for (outcome_rules, consequence) in [(&outcome.denied, denied), (&outcome.patched, "fixes it")] {
+            let matching: Vec<&str> = rules.iter().copied().filter(|rule| outcome_rules.contains(*rule)).collect();
+            if !matching.is_empty() {
+                warnings.push(format!("{}: the next rollout of {kind}/{name} {consequence}", matching.join(", ")));
             }
         }
         if rules.iter().any(|rule| outcome.denied.contains(*rule) || is_unbounded(rule)) {
@@ -60,12 +62,10 @@ pub(crate) fn warn_of_next_rollouts(policies: &Policies, review: &Review, judged
     warnings
 }
 
-/// Returns true for the rule on a maxmemory that is too high.
 fn is_too_high(rule: &str) -> bool {
     settings_of(rule) == Some(SettingGroup::MaxmemoryValue)
 }
 
-/// Returns true for the rule on a missing maxmemory.
 fn is_unbounded(rule: &str) -> bool {
     rules::entry(rule).is_some_and(|entry| entry.info.adds_directive == Some(MAXMEMORY))
 }
@@ -74,7 +74,7 @@ fn is_reported(judged: &Judged) -> bool {
     judged.action == Action::Warn && judged.suppressed_by.is_none()
 }
 
-/// The object with its Pods restarted by somebody; nothing where they can't be.
+/// Returns a copy of `object` with a change that restarts its Pods; `None` if the object has no Pod template to change.
 pub(crate) fn restart_pods(object: &Value) -> Option<Value> {
     let mut object = object.clone();
     if let Some(operator) = operator_of(&ObjectRef::of(&object)) {

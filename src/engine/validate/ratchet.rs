@@ -1,8 +1,8 @@
-//! The ratchet: on an update only what gets worse may be denied.
+//! The ratchet: an update may be denied only for a finding that is new or has become worse.
 //!
-//! Earlier findings are computed twice with the current policy: from the objects as they are, and from the state at the
-//! last rollout, if the mark records it. The better result counts, so a ConfigMap changed a second ago creates no
-//! earlier finding. On a rollback, the findings of the target revision are not new either.
+//! Prior findings are computed twice with the current policy: from the objects as they are stored, and from the state
+//! at the last rollout, if the mark records that state. A finding must be in both results, so a ConfigMap that has just
+//! changed creates no prior finding. On a rollback, the findings of the target revision don't count as new either.
 
 use std::sync::Arc;
 
@@ -18,37 +18,40 @@ use crate::rules::Finding;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::workload::{ExternalSetting, Workload};
 
-/// What is found now, and what was found before the request.
+/// The findings after a request and before it.
 #[derive(Default)]
 pub(crate) struct Findings<'a> {
     pub(crate) now: Vec<Assessment<'a>>,
     pub(crate) before: Before,
 }
 
-/// What was wrong before a request.
+/// The findings that existed before a request.
 #[derive(Debug, Default)]
 pub(crate) struct Before {
-    /// With the objects as they are.
+    /// The findings with the other objects as they are stored.
     pub(crate) found: Vec<Finding>,
-    /// With what held at the last rollout; nothing where that is not known, or nothing rolls out.
+    /// The findings with the settings of the last rollout; `None` if those settings are unknown, or the request is not
+    /// a rollout.
     pub(crate) at_rollout: Option<Vec<Finding>>,
-    /// In the revisions to which the request goes back; and in added components, by a field that others had it from.
+    /// The findings of the revisions that the request rolls back to. Also the findings of new components, if the same
+    /// field already caused them in another component.
     pub(crate) returned: Vec<Finding>,
 }
 
 impl Before {
-    /// Whether a finding is no worse than what was there.
+    /// Returns true if `finding` existed before the request and has not become worse.
     pub(crate) fn holds(&self, finding: &Finding) -> bool {
-        let held_at_rollout = self.at_rollout.as_ref().is_none_or(|before| is_no_worse(before, finding));
+        let held_at_rollout =
+            self.at_rollout.as_ref().is_none_or(|prior_findings| is_no_worse(prior_findings, finding));
         (is_no_worse(&self.found, finding) && held_at_rollout) || is_no_worse(&self.returned, finding)
     }
 }
 
-fn is_no_worse(before: &[Finding], finding: &Finding) -> bool {
-    before.iter().any(|before| before.is_same(finding) && finding.gap <= before.gap)
+fn is_no_worse(prior_findings: &[Finding], finding: &Finding) -> bool {
+    prior_findings.iter().any(|prior| prior.is_same(finding) && finding.gap <= prior.gap)
 }
 
-/// What the record in the stored object's mark says about an update that rolls out.
+/// The record in the stored object's mark, for an update that is a rollout.
 pub(crate) struct RolloutHistory<'a> {
     review: &'a Review<'a>,
     stored: MarkedObject<'a>,
@@ -56,32 +59,34 @@ pub(crate) struct RolloutHistory<'a> {
 }
 
 impl<'a> RolloutHistory<'a> {
-    /// Nothing where the Pod template stays, or nobody has written down what held.
+    /// Returns `None` if the Pod template is unchanged, or if the mark has no record.
     pub(crate) fn of(review: &'a Review) -> Option<Self> {
-        // A record that came with an object which ran no Redis is somebody else's.
+        // A record on a stored object that ran no Redis belongs to another workload, so it is ignored.
         let (stored, _) = review.old_template()?;
         let record = Record::from_mark(&stored.mark.content)?;
         let rolls_out = !ownership::same_template(stored.object, &review.request.object);
         rolls_out.then_some(Self { review, stored, record })
     }
 
-    /// Returns true if the update changes only labels or annotations of the Pods, and goes back to no revision.
+    /// Returns true if the update changes only labels or annotations of the Pods, and is not a rollback.
     pub(crate) fn is_restart(&self) -> bool {
         Record::is_restart(self.stored, self.review.received())
     }
 
-    /// The stored workload with what held when it rolled out.
+    /// Returns the stored workload with the external settings of its last rollout; `None` if no setting is known.
     pub(crate) fn part_at_rollout(&self, old: &Workload) -> Option<Part> {
         let mut settings = self.record.settings_of_stored(self.stored);
         self.add_owned_lines(old, &mut settings);
         if settings.is_empty() { None } else { Some(assume_settings(old.clone(), &settings)) }
     }
 
-    /// Adds the maxmemory that Plimsoll wrote into a ConfigMap. A workload that came before its ConfigMap has no record of it.
+    /// Adds to `settings` the maxmemory that Plimsoll wrote into a ConfigMap. The record of a workload that was created
+    /// before its ConfigMap lacks that value.
     fn add_owned_lines(&self, workload: &Workload, settings: &mut Vec<ExternalSetting>) {
         for server in workload.servers() {
             let Some(maxmemory) = server.config.as_ref().and_then(|config| config.maxmemory.value()) else { continue };
-            let is_recorded = settings.iter().any(|it| it.container == server.name && it.name == MAXMEMORY);
+            let is_recorded =
+                settings.iter().any(|setting| setting.container == server.name && setting.name == MAXMEMORY);
             if is_recorded || maxmemory.origin.object.kind != "ConfigMap" {
                 continue;
             }
@@ -98,8 +103,8 @@ impl<'a> RolloutHistory<'a> {
         }
     }
 
-    /// The stored object with each revision of it to which the update goes back. Only the Pods are gone back to: how many
-    /// there are is this request's doing.
+    /// Returns an object and its model for each revision that the update rolls back to. Each object is the stored one
+    /// with the revision's Pod template, because a rollback doesn't excuse a change in the number of replicas.
     pub(crate) fn returned_parts(&self) -> Vec<(Arc<Value>, Part)> {
         let new = &self.review.request.object;
         let mut models = Vec::new();
@@ -120,23 +125,23 @@ impl<'a> RolloutHistory<'a> {
     }
 }
 
-/// A stored workload with what held when it rolled out last; nothing where that is not known.
+/// Returns the stored workload with the external settings of its last rollout; `None` if the mark doesn't record them.
 pub(crate) fn part_at_last_rollout(review: &Review) -> Option<Part> {
     let (stored, old) = review.old_template()?;
     let record = Record::from_mark(&stored.mark.content)?;
     Some(assume_settings(old.clone(), record.external_settings_at_last_rollout(stored)?))
 }
 
-/// Returns true for a maxmemory that the Pod template itself decides.
+/// Returns true if `setting` is a maxmemory, and the Pod template itself sets the effective value.
 fn is_in_template(workload: &Workload, setting: &ExternalSetting) -> bool {
     let server = workload.servers().find(|server| server.name == setting.container);
     let maxmemory = server.and_then(|server| server.config.as_ref()?.maxmemory.value());
     setting.name == MAXMEMORY && maxmemory.is_some_and(|maxmemory| maxmemory.origin.object == workload.object)
 }
 
-fn assume_settings(mut workload: Workload, facts: &[ExternalSetting]) -> Part {
-    for fact in facts {
-        workload.assume(fact);
+fn assume_settings(mut workload: Workload, settings: &[ExternalSetting]) -> Part {
+    for setting in settings {
+        workload.assume(setting);
     }
     Part::plain(Arc::new(workload))
 }

@@ -1,7 +1,8 @@
-//! The denied findings that a rollout had, for a workload that reads ConfigMaps.
+//! Records the denied findings at each rollout of a workload that reads ConfigMaps.
 //!
-//! The ratchet judges the stored workload with today's ConfigMaps, so a harmful change to one would look like an old problem.
-//! A finding is blamed on a ConfigMap only if one has changed since the rollout, and nothing else that the finding depends on.
+//! The ratchet judges the stored workload with the current ConfigMaps, so a harmful change to a ConfigMap would look
+//! like an old problem. A finding is attributed to a ConfigMap only if a ConfigMap has changed since the rollout, and
+//! the finding's other inputs have not.
 
 use std::sync::Arc;
 
@@ -18,10 +19,12 @@ use crate::purpose::PURPOSE;
 use crate::rules::{self, Finding, Lifecycle, exposes, ruleset};
 use crate::workload::{FactName, Workload};
 
-/// The hex digits that are kept of the ConfigMaps' digest. They are too few to confirm a guess at a password in there.
+/// The number of hex digits that are kept of the ConfigMaps' digest. So few digits can't confirm a guess at a password
+/// in a ConfigMap.
 const CONFIG_MAP_DIGITS: usize = 4;
 
-/// Lists the denied findings of a workload as it rolls out; `None` if it reads no ConfigMap, or one can't be seen.
+/// Lists the denied findings of a workload at a rollout; `None` if the workload reads no ConfigMap, or a ConfigMap
+/// can't be read.
 pub(crate) fn record_findings(
     policies: &Policies,
     review: &Review,
@@ -60,7 +63,8 @@ pub(super) struct ConfigMapChange {
 }
 
 impl ConfigMapChange {
-    /// Returns `None` if they are unchanged, or if the recorded findings can't be compared with today's.
+    /// Returns `None` if the ConfigMaps are unchanged, or if the recorded findings can't be compared with the current
+    /// findings.
     pub(super) fn since_last_rollout(policies: &Policies, review: &Review) -> Option<Self> {
         let (stored, model) = review.old_template()?;
         let recorded = Record::from_mark(&stored.mark.content)?.into_findings_of(stored)?;
@@ -68,13 +72,14 @@ impl ConfigMapChange {
         if settings != recorded.settings || digest_config_maps(review, model)? == recorded.config_maps {
             return None;
         }
-        // Services are listed only for a server without a password, so the rollout may have seen just the governing one.
+        // Services are listed only for a server without a password, so the recorded digest may cover only the governing
+        // Service.
         let keeps_services = recorded.services == digest_governing_service(review, model)
             || Some(recorded.services) == digest_exposed_services(review, stored.object, model);
         Some(Self { denied: recorded.denied, keeps_services })
     }
 
-    /// Returns true if a finding on the stored workload came with this change.
+    /// Returns true if this ConfigMap change caused a finding on the stored workload.
     pub(super) fn has_brought(&self, finding: &Finding) -> bool {
         // A custom rule may read the governing Service.
         let reads_services = rules::entry(&finding.rule).is_none_or(|entry| !entry.info.needs.is_empty());
@@ -82,7 +87,8 @@ impl ConfigMapChange {
     }
 }
 
-/// Names a finding by a digest of its subject, which may be a word from a ConfigMap.
+/// Returns a finding's id in the record: its rule and a digest of its subject. The subject is hashed because it may be
+/// text from a ConfigMap.
 fn name_finding(finding: &Finding) -> String {
     format!("{}/{:.4}", finding.rule, digest(&json!(finding.subject)))
 }
@@ -91,8 +97,11 @@ fn digest_config_maps(review: &Review, model: &Workload) -> Option<String> {
     let mut contents = Vec::new();
     for lookup in model.references.iter().filter(|lookup| lookup.kind().is_some_and(|kind| kind.name == "ConfigMap")) {
         match review.surroundings.look(lookup) {
-            Seen::Found(found) => contents.extend(found.iter().map(|config_map| digest(&config_map["data"]))),
-            // Without its configuration, a server's findings are unknown. An optional ConfigMap leaves them known.
+            Seen::Found(config_maps) => {
+                contents.extend(config_maps.iter().map(|config_map| digest(&config_map["data"])));
+            }
+            // Without its configuration, a server's findings are unknown. If the absent ConfigMap is optional, the
+            // findings are still known.
             Seen::Absent if !model.unknown.iter().any(|unknown| unknown.fact == FactName::MaxmemoryBytes) => {
                 contents.push(String::new());
             }
@@ -102,7 +111,8 @@ fn digest_config_maps(review: &Review, model: &Workload) -> Option<String> {
     if contents.is_empty() { None } else { Some(format!("{:.CONFIG_MAP_DIGITS$}", digest(&json!(contents)))) }
 }
 
-/// Digests the policy, the replicas of `scaled` and the purpose of `annotated`. Each of them changes findings without a rollout.
+/// Digests the policy, the replicas of `scaled` and the purpose of `annotated`. Each of these inputs can change the
+/// findings without a rollout.
 fn digest_settings(policy: &Policy, scaled: &Value, annotated: &Value) -> String {
     let purposes =
         ["/metadata/annotations", "/spec/template/metadata/annotations"].map(|at| field(annotated, at, PURPOSE));
@@ -118,7 +128,7 @@ fn digest_governing_service(review: &Review, model: &Workload) -> String {
     format!("{:.8}", digest(&json!(services)))
 }
 
-/// Digests the governing Service with those that expose the workload; `None` if the Services were not listed.
+/// Digests the governing Service and the Services that expose the workload; `None` if the Services were not listed.
 fn digest_exposed_services(review: &Review, object: &Value, model: &Workload) -> Option<String> {
     let listed = match review.surroundings.look(&Lookup::All(&Kind::SERVICE, model.object.namespace.clone())) {
         Seen::Found(services) => services,

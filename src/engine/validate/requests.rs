@@ -1,4 +1,4 @@
-//! Advice on a low memory request, where raising it in the manifest is not the way out.
+//! Advice on a low memory request, for the cases in which raising the request in the manifest would not help.
 
 use super::action::action_at_admission;
 use super::ratchet::Before;
@@ -14,22 +14,33 @@ use crate::policy::Action;
 use crate::rules::{SettingGroup, settings_of};
 use crate::workload::Amount;
 
-/// Replaces the advice of such findings. Their actions stay as they are.
-pub(super) fn advise_on_requests(review: &Review, before: &Before, found: &mut [Assessment]) {
-    for one in found.iter_mut().filter(|one| settings_of(&one.violation.rule) == Some(SettingGroup::Request)) {
-        let Some(part) = review.new.get(one.part).filter(|_| !one.edits().is_empty() && one.no_room().is_none()) else {
+/// Replaces the advice on a low memory request if another webhook lowered the request, or if the user lowered it and is
+/// denied. The actions don't change.
+pub(super) fn advise_on_requests(review: &Review, prior_findings: &Before, assessments: &mut [Assessment]) {
+    for assessment in assessments
+        .iter_mut()
+        .filter(|assessment| settings_of(&assessment.violation.rule) == Some(SettingGroup::Request))
+    {
+        let Some(component) = review
+            .new
+            .get(assessment.part)
+            .filter(|_| !assessment.edits().is_empty() && assessment.no_room().is_none())
+        else {
             continue;
         };
-        let container = part.model.redis_containers().find(|container| container.name == one.violation.subject);
+        let container =
+            component.model.redis_containers().find(|container| container.name == assessment.violation.subject);
         let Some(request) = container.and_then(|container| container.memory.request.as_ref()) else { continue };
-        if let Some(raised) = find_overwritten(review, one, request) {
-            one.violation.advise_instead(format!(
+        if let Some(raised) = find_overwritten(review, assessment, request) {
+            assessment.violation.advise_instead(format!(
                 "another mutating webhook changed it after Plimsoll had set {raised}: have that webhook skip this workload, \
                  or set the limit to {} too",
                 request.text
             ));
-        } else if is_lowered(review, one, request) && action_at_admission(review, one, before) == Action::Deny {
-            one.violation.advise_instead(format!(
+        } else if is_lowered(review, assessment, request)
+            && action_at_admission(review, assessment, prior_findings) == Action::Deny
+        {
+            assessment.violation.advise_instead(format!(
                 "raise the request to the limit; or, to get a Pending Pod onto a node, lower the limit to {} too if the data \
                  fits, and delete that Pod",
                 request.text
@@ -38,26 +49,28 @@ pub(super) fn advise_on_requests(review: &Review, before: &Before, found: &mut [
     }
 }
 
-/// Returns true if an update asks for less memory than before, and still for some.
-fn is_lowered(review: &Review, one: &Assessment, request: &Amount) -> bool {
-    let old = review.new.get(one.part).and_then(|part| find_part(&review.old, part.name()));
-    let container = old.and_then(|old| old.model.redis_containers().find(|it| it.name == one.violation.subject));
+/// Returns true if an update lowers the memory request to a value above zero.
+fn is_lowered(review: &Review, assessment: &Assessment, request: &Amount) -> bool {
+    let old = review.new.get(assessment.part).and_then(|component| find_part(&review.old, component.name()));
+    let container = old
+        .and_then(|old| old.model.redis_containers().find(|container| container.name == assessment.violation.subject));
     let Some(memory) = container.map(|container| &container.memory) else { return false };
-    let asked = memory.request.as_ref().or(memory.limit.as_ref());
-    request.bytes > 0 && asked.is_some_and(|asked| asked.bytes > request.bytes)
+    let old_request = memory.request.as_ref().or(memory.limit.as_ref());
+    request.bytes > 0 && old_request.is_some_and(|old_request| old_request.bytes > request.bytes)
 }
 
-/// Returns the request that the mutation of this very request wrote, if the object has a lower one by now.
-fn find_overwritten(review: &Review, one: &Assessment, request: &Amount) -> Option<String> {
+/// Returns the memory request that Plimsoll wrote while mutating this admission request, if the object has a lower
+/// value at validation.
+fn find_overwritten(review: &Review, assessment: &Assessment, request: &Amount) -> Option<String> {
     let received = review.received();
-    // Any other mark may be older than the user's own change.
+    // A mark that this request's mutation didn't write may be older than the user's own change.
     let is_mutated = match review.request.old.as_deref() {
         Some(stored) => has_receipt(stored, received.mark),
         None => review.operator.is_some() || Record::from_mark(&received.mark.content).is_some(),
     };
-    let key = match one.writes.first() {
+    let key = match assessment.writes.first() {
         Some(write) => resource::key_of(&write.field),
-        None => Key::directive(&one.violation.subject, REQUEST),
+        None => Key::directive(&assessment.violation.subject, REQUEST),
     };
     let set = &received.listed().entries.get(&key)?.set;
     (is_mutated && bytes(set)? > request.bytes).then(|| plain(set))

@@ -1,5 +1,5 @@
-//! The note on a denied update whose ConfigMap is stored already. Helm and kubectl apply ConfigMaps first, and running Pods
-//! read them at their next start, whatever becomes of the update.
+//! Formats the note on a denied update whose ConfigMap is already stored. Helm and kubectl apply ConfigMaps first, and
+//! running Pods load them at their next start, even if the workload's update is denied.
 
 use std::collections::BTreeSet;
 
@@ -13,42 +13,44 @@ use crate::policy::{Action, Policies};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::workload::{ExternalSetting, Workload};
 
-/// ConfigMaps that the note names.
+/// The maximum number of ConfigMaps that the note names.
 const MAX_NAMES: usize = 3;
 
-/// Returns the last line of a denial, where the running Pods may load a ConfigMap that has changed since their rollout.
+/// Returns the last line of a denial if the running Pods may load a ConfigMap that has changed since their rollout.
 pub(super) fn explain_stored_config(policies: &Policies, review: &Review, judged: &[Judged]) -> Option<String> {
     let (stored, old) = (review.stored()?, &*review.old.first()?.model);
     if review.kind != RequestKind::Workload {
         return None;
     }
-    let read = stored_config_maps(review, old);
+    let config_maps = stored_config_maps(review, old);
     let denied = judged.iter().filter(|judged| judged.action == Action::Deny && judged.suppressed_by.is_none());
     let places: Vec<&ObjectRef> = denied.map(|judged| &judged.finding.at.object).collect();
-    let blamed: BTreeSet<&ObjectRef> = read.iter().copied().filter(|name| places.contains(name)).collect();
+    let blamed: BTreeSet<&ObjectRef> = config_maps.iter().copied().filter(|name| places.contains(name)).collect();
     let record = Record::from_mark(&stored.mark.content);
     let at_rollout = record.as_ref().and_then(|record| record.external_settings_at_last_rollout(stored));
     let changed = at_rollout.map(|settings| changed_directives(settings, old));
-    // Without a record nobody knows whether it has changed: it is named where a denial points into it.
+    // Without a record, a change to a ConfigMap can't be detected. The note then names a ConfigMap only if a denied
+    // finding is in it.
     let is_unchanged = changed.as_ref().map_or(blamed.is_empty(), Vec::is_empty);
     if is_unchanged && ConfigMapChange::since_last_rollout(policies, review).is_none() {
         return None;
     }
-    let names = if blamed.is_empty() { configuration_files(old, read) } else { blamed };
+    let names = if blamed.is_empty() { configuration_files(old, config_maps) } else { blamed };
     let names: Vec<&str> = names.iter().take(MAX_NAMES).map(|name| name.name.as_str()).collect();
     if names.is_empty() {
         return None;
     }
-    let before = changed.into_iter().flatten().find_map(describe_maxmemory).unwrap_or_default();
+    let previous_maxmemory = changed.into_iter().flatten().find_map(describe_maxmemory).unwrap_or_default();
     Some(printable(&format!(
         "ConfigMap {} is already stored, and the next restart of any Pod will load it despite this denial. To go back, apply \
-         its previous content{before} or run `helm -n {} rollback`, then delete the Pods that have restarted since",
+         its previous content{previous_maxmemory} or run `helm -n {} rollback`, then delete the Pods that have restarted since",
         names.join(", "),
         shell_word(&old.object.namespace)
     )))
 }
 
-/// Returns the line for a denial that points into a stored ConfigMap, whether or not running Pods would load that line.
+/// Returns the line for a denied finding in a stored ConfigMap, which warns that the release may be half applied. The
+/// line doesn't depend on whether running Pods would load the faulty setting.
 pub(super) fn explain_half_applied(review: &Review, judged: &[Judged]) -> Option<String> {
     if review.kind != RequestKind::Workload || review.request.old.is_none() {
         return None;
@@ -77,20 +79,23 @@ fn stored_config_maps<'a>(review: &Review, workload: &'a Workload) -> BTreeSet<&
     names
 }
 
-/// Narrows ConfigMaps to those that hold a server's configuration files, if any does.
+/// Returns the ConfigMaps in `names` that contain a server's configuration files, or all of `names` if none does.
 fn configuration_files<'a>(workload: &Workload, mut names: BTreeSet<&'a ObjectRef>) -> BTreeSet<&'a ObjectRef> {
     let configs = workload.servers().filter_map(|server| server.config.as_ref());
-    let holders: Vec<&ObjectRef> = configs.flat_map(|config| &config.files).map(|file| &file.object).collect();
-    if names.iter().any(|name| holders.contains(name)) {
-        names.retain(|name| holders.contains(name));
+    let sources: Vec<&ObjectRef> = configs.flat_map(|config| &config.files).map(|file| &file.object).collect();
+    if names.iter().any(|name| sources.contains(name)) {
+        names.retain(|name| sources.contains(name));
     }
     names
 }
 
-/// Lists the directives of the last rollout that the stored ConfigMaps no longer give.
+/// Lists the `maxmemory*` directives of the last rollout whose values differ in the stored ConfigMaps.
 fn changed_directives<'a>(at_rollout: &'a [ExternalSetting], old: &Workload) -> Vec<&'a ExternalSetting> {
-    let now = old.outside_facts();
-    at_rollout.iter().filter(|setting| setting.name.starts_with(MAXMEMORY) && !now.contains(setting)).collect()
+    let current_settings = old.outside_facts();
+    at_rollout
+        .iter()
+        .filter(|setting| setting.name.starts_with(MAXMEMORY) && !current_settings.contains(setting))
+        .collect()
 }
 
 fn describe_maxmemory(setting: &ExternalSetting) -> Option<String> {

@@ -1,6 +1,6 @@
-//! A workload that is created over old data gets fewer fixes than a new one. Denying it for their lack would leave no Redis
-//! at all after `kubectl replace --force`. A volume that only may hold data excuses nothing, or a new server on a `hostPath`
-//! would run unbounded.
+//! Avoids denying a workload that is created over existing data, and so gets fewer fixes than a new workload. A denial
+//! for those missing fixes would leave no Redis at all after `kubectl replace --force`. A volume that only might
+//! contain data is no excuse, or else a new server on a `hostPath` would run without a maxmemory.
 
 use super::action::action_without_fix;
 use crate::engine::assess::assessment::Assessment;
@@ -14,12 +14,16 @@ use crate::engine::verdict::{Hook, Operation};
 use crate::policy::{Action, Policies};
 use crate::rules::{Lifecycle, ruleset};
 
-/// Marks the findings that would have been fixed if nothing of the workload were left.
-pub(super) fn mark_withheld(policies: &Policies, review: &Review, found: &mut [Assessment]) {
+/// Adds `WithholdReason::ExistingData` to each finding that would have been fixed if the workload were entirely new.
+pub(super) fn mark_withheld(policies: &Policies, review: &Review, assessments: &mut [Assessment]) {
     let is_over_old_data = review.kind == RequestKind::Workload
         && review.request.operation == Operation::Create
         && review.past.lifecycle == Lifecycle::MayHoldData;
-    if !is_over_old_data || !found.iter().any(|one| one.is_asked_for() && action_without_fix(one) == Action::Deny) {
+    if !is_over_old_data
+        || !assessments
+            .iter()
+            .any(|assessment| assessment.is_asked_for() && action_without_fix(assessment) == Action::Deny)
+    {
         return;
     }
     if review.past.recovery.is_none() && ruleset::bounds_every_new_server(review.answering_policy(policies).ruleset) {
@@ -35,10 +39,10 @@ pub(super) fn mark_withheld(policies: &Policies, review: &Review, found: &mut [A
     let cached = CachedReads { marks: Some(review.marks.clone()), ..CachedReads::default() };
     let mutation = Review::read(Hook::Mutate, review.request, review.surroundings, options, cached);
     let as_new = mutate(policies, mutation);
-    for one in found {
+    for assessment in assessments {
         let mut fixed = as_new.judged.iter().filter(|judged| judged.action == Action::Mutate);
-        if fixed.any(|judged| judged.finding.rule == one.violation.rule) {
-            one.hold(Hold::OldData);
+        if fixed.any(|judged| judged.finding.rule == assessment.violation.rule) {
+            assessment.hold(Hold::OldData);
         }
     }
 }
