@@ -1,4 +1,4 @@
-//! The short answer of a mutation: one warning for what was changed, and one for what that costs.
+//! The brief style of mutation warnings: one warning lists the changes, and another lists their costs.
 
 use serde_json::Value;
 
@@ -11,12 +11,12 @@ use crate::rules::{Buffer, Edit, Remark, Violation};
 #[derive(PartialEq)]
 struct Change<'a> {
     setting: String,
-    /// Empty for a value that is not shown, since it may hold a command line.
+    /// The new value; empty if it is not shown because it may contain a command line.
     value: String,
     container: Option<&'a str>,
 }
 
-/// Sums up the applied fixes. `gitops` is the tool that tracks the object.
+/// Summarises the applied fixes and their costs as warnings. `gitops` is the GitOps tool that tracks the object.
 pub(crate) fn sum_up_fixes(
     opening: &str,
     fixed: &[Violation],
@@ -56,7 +56,7 @@ fn list_changes<'a>(fixed: &'a [Violation], rule: &str) -> Vec<Change<'a>> {
 }
 
 fn describe_directive(name: &str, value: &str) -> Change<'static> {
-    // The first word of a buffer's limits is the hard one.
+    // The first word of an output buffer's limits is the hard limit, and only that is shown.
     let shown = if Buffer::of_directive(name).is_some() { value.split(' ').next().unwrap_or(value) } else { value };
     Change { setting: name.to_owned(), value: shown.to_owned(), container: None }
 }
@@ -77,11 +77,11 @@ fn describe_field(at: &Pointer, value: &Value) -> Change<'static> {
     Change { setting, value, container: None }
 }
 
-/// Joins the changes of one rule. A container is named only if another got a different value.
+/// Formats the changes of one rule as one phrase. A container is named only if another container got a different value.
 fn word_changes(changes: &[Change]) -> String {
-    let mut parts = Vec::new();
+    let mut phrases = Vec::new();
     let mut last_setting = "";
-    let mut said = Vec::new();
+    let mut listed = Vec::new();
     for change in changes {
         let differs = changes.iter().any(|other| {
             other.setting == change.setting && other.container != change.container && other.value != change.value
@@ -90,17 +90,18 @@ fn word_changes(changes: &[Change]) -> String {
             Some(container) if differs => format!("{} for {container}", change.value),
             _ => change.value.clone(),
         };
-        let whole = format!("{} {value}", change.setting).trim_end().to_owned();
-        if !said.contains(&whole) {
-            parts.push(if change.setting == last_setting { value } else { whole.clone() });
-            said.push(whole);
+        let phrase = format!("{} {value}", change.setting).trim_end().to_owned();
+        if !listed.contains(&phrase) {
+            phrases.push(if change.setting == last_setting { value } else { phrase.clone() });
+            listed.push(phrase);
             last_setting = &change.setting;
         }
     }
-    parts.join(" and ")
+    phrases.join(" and ")
 }
 
-/// Lists the costs for the application, then the memory to schedule, then the assumptions.
+/// Lists the costs of the fixes in this order: effects on the application, additional memory to schedule, and
+/// assumptions.
 fn list_costs(fixed: &[Violation]) -> Vec<String> {
     let mut costs = Vec::new();
     let mut assumptions = Vec::new();
@@ -143,13 +144,13 @@ mod tests {
 
     use super::*;
 
-    fn set(container: &'static str, at: &str, value: &Value) -> Change<'static> {
+    fn field_change(container: &'static str, at: &str, value: &Value) -> Change<'static> {
         Change { container: Some(container), ..describe_field(&Pointer::new(at), value) }
     }
 
     #[test]
-    fn containers_are_named_where_their_values_differ() {
-        let request = |container, amount| set(container, "/resources/requests/memory", &json!(amount));
+    fn names_containers_only_if_their_values_differ() {
+        let request = |container, amount| field_change(container, "/resources/requests/memory", &json!(amount));
         assert_eq!(word_changes(&[request("a", "1Gi"), request("b", "1Gi")]), "memory request 1Gi");
         assert_eq!(
             word_changes(&[request("a", "1Gi"), request("b", "64Mi")]),
@@ -158,9 +159,9 @@ mod tests {
     }
 
     #[test]
-    fn a_command_line_is_never_shown() {
-        let word = set("a", "/readinessProbe/exec/command/2", &json!("redis-cli -a secret ping"));
-        let probe = set("a", "/startupProbe", &json!({"exec": {"command": ["secret"]}}));
+    fn never_shows_a_command_line() {
+        let word = field_change("a", "/readinessProbe/exec/command/2", &json!("redis-cli -a secret ping"));
+        let probe = field_change("a", "/startupProbe", &json!({"exec": {"command": ["secret"]}}));
         assert_eq!(word_changes(&[word, probe]), "readinessProbe command and startupProbe");
     }
 }

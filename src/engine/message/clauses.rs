@@ -1,14 +1,14 @@
-//! The parts of a line in a denial or a warning.
+//! The clauses that make up a line in a denial or a warning.
 
 use crate::kubernetes::ObjectRef;
 use crate::rules::{ADOPT, Finding, Withheld};
 
-/// Says what is wrong, and where.
+/// Formats a finding's message, prefixed with its workload and configuration line if needed.
 pub(crate) fn describe_fault(finding: &Finding, target: &ObjectRef) -> String {
     format!("{}{}{}", describe_workload(finding, target), describe_line(finding, target), finding.message)
 }
 
-/// Says what would fix it, and why that is not done.
+/// Returns the clauses that describe a finding's fix, and the reason why the fix was not applied.
 fn list_fix_clauses(finding: &Finding) -> Vec<String> {
     let Some(fix) = &finding.fix else { return Vec::new() };
     if let Some(why) = &fix.no_room {
@@ -19,7 +19,7 @@ fn list_fix_clauses(finding: &Finding) -> Vec<String> {
     vec![format!("{}{adopt}", fix.description), format!("not applied: {why}")]
 }
 
-/// Says the same in a denial, which has room for whole sentences.
+/// Describes a finding's fix and why it was not applied, in whole sentences for a denial; `None` if there is no fix.
 pub(crate) fn describe_advice(finding: &Finding) -> Option<String> {
     let fix = finding.fix.as_ref()?;
     let mut advice = fix.description.clone();
@@ -32,14 +32,15 @@ pub(crate) fn describe_advice(finding: &Finding) -> Option<String> {
     }
 }
 
-/// Lists the clauses on a finding that is left as it is.
+/// Lists the clauses for an unfixed finding: the problem, then the fix.
 pub(super) fn list_clauses(finding: &Finding, target: &ObjectRef) -> Vec<String> {
     let mut clauses = vec![describe_fault(finding, target)];
     clauses.extend(list_fix_clauses(finding));
     clauses
 }
 
-/// The workload of a finding, where the user is writing something else (a ConfigMap, a Service, a claim).
+/// Returns a prefix that names the finding's workload if the request is for another object, such as a ConfigMap,
+/// Service or claim.
 fn describe_workload(finding: &Finding, target: &ObjectRef) -> String {
     let (workload, kind) = (&finding.workload, &finding.workload.kind);
     if (kind, &workload.name) == (&target.kind, &target.name) {
@@ -48,7 +49,8 @@ fn describe_workload(finding: &Finding, target: &ObjectRef) -> String {
     format!("{kind} {}: ", workload.name)
 }
 
-/// The configuration line of a finding. Keys are free text, so only those of the object under review are shown.
+/// Returns a prefix with the finding's configuration line. Keys are free text, so a key is shown only for the object
+/// under review.
 fn describe_line(finding: &Finding, target: &ObjectRef) -> String {
     let place = &finding.at;
     let Some(line) = place.line else { return String::new() };
@@ -57,7 +59,7 @@ fn describe_line(finding: &Finding, target: &ObjectRef) -> String {
         return format!("{} {}, line {line}{column}: ", place.object.kind, place.object.name);
     }
     match place.at.segments().last() {
-        // The pointer `/data/redis.conf` would read as a path in the container.
+        // The JSON pointer `/data/redis.conf` would look like a file path in the container, so only the key is shown.
         Some(key) if target.kind == "ConfigMap" => format!("key {key}, line {line}{column}: "),
         _ => format!("{}, line {line}{column}: ", place.at),
     }

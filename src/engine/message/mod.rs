@@ -1,5 +1,5 @@
-//! What a user reads: denials, one line a finding, and warnings, which the API server drops silently when they hold a
-//! control character and cuts when they are long.
+//! Formats the denials and warnings that a user reads. The API server silently drops a warning that contains a control
+//! character, and truncates long warnings.
 
 pub(super) mod changes;
 mod clauses;
@@ -16,25 +16,26 @@ use crate::kubernetes::{ObjectRef, printable};
 use crate::rules::Finding;
 use crate::workload::{FactName, Needs};
 
-/// The sum of all warnings that it passes on.
+/// The maximum total length of the warnings that the API server passes on.
 const WARNINGS_LENGTH: usize = 4096;
 
-/// One line of a denial: rule id, what is wrong and on which line, the fix, where to read more.
+/// Formats a finding as one line of a denial: the rule id, the problem and its location, the fix, and the command that
+/// explains the rule.
 pub(crate) fn denial_line(finding: &Finding, target: &ObjectRef) -> String {
-    // A custom rule has no page: its message is all that its author says.
+    // A custom rule has no page for `plimsoll explain`; its author provides only the message.
     let more = if finding.rule.is_custom() { String::new() } else { format!(" (plimsoll explain {})", finding.rule) };
     printable(&format!("{}: {}{more}", finding.rule, list_clauses(finding, target).join("; ")))
 }
 
-/// A finding as it is reported.
+/// A finding, or a group of unknown facts, as it is reported to the user.
 pub enum ReportedFinding<'f> {
-    /// Facts that wait for the same thing to be seen.
+    /// The message for all unknown facts that need the same missing input.
     Unseen(String),
-    /// Any other.
+    /// Any other finding.
     Finding(&'f Finding),
 }
 
-/// Groups findings for reporting, in order: facts that wait for the same input are merged.
+/// Groups findings for reporting and keeps their order. Unknown facts that need the same missing input are merged.
 #[must_use]
 pub fn group_findings<'f>(findings: &[&'f Finding]) -> Vec<ReportedFinding<'f>> {
     let mut needed: Vec<&Needs> = Vec::new();
@@ -44,8 +45,8 @@ pub fn group_findings<'f>(findings: &[&'f Finding]) -> Vec<ReportedFinding<'f>> 
             Some(needs) if needed.contains(&needs) => {}
             Some(needs) => {
                 needed.push(needs);
-                let same = findings.iter().filter(|other| other.needs.as_ref() == Some(needs));
-                let facts: Vec<FactName> = same.filter_map(|other| other.fact).collect();
+                let with_same_needs = findings.iter().filter(|other| other.needs.as_ref() == Some(needs));
+                let facts: Vec<FactName> = with_same_needs.filter_map(|other| other.fact).collect();
                 let text = if facts.len() == 1 { finding.message.clone() } else { describe_unseen(&facts, needs) };
                 reported.push(ReportedFinding::Unseen(text));
             }
@@ -55,13 +56,13 @@ pub fn group_findings<'f>(findings: &[&'f Finding]) -> Vec<ReportedFinding<'f>> 
     reported
 }
 
-/// What is said of facts that wait for the same thing to be seen.
+/// Formats one message for unknown facts that need the same missing input.
 pub(crate) fn describe_unseen(facts: &[FactName], needs: &Needs) -> String {
     let facts: Vec<&str> = facts.iter().map(|fact| fact.words()).collect();
     format!("cannot determine {}: {}", facts.join(", "), needs.reason())
 }
 
-/// Begins warnings with Plimsoll's name, which kubectl and Helm don't print.
+/// Puts Plimsoll's name before the first warning, because kubectl and Helm don't print which webhook sent a warning.
 pub(crate) fn sign(warnings: &mut Vec<String>) {
     const NAME: &str = "Plimsoll: ";
     match warnings.first_mut() {
@@ -71,24 +72,25 @@ pub(crate) fn sign(warnings: &mut Vec<String>) {
     }
 }
 
-/// Warnings as the API server passes them on: on one line each, cut where long, most severe first, no repeats.
+/// Fits warnings to the API server's limits: makes each a single line, truncates long ones, and drops duplicates.
+/// Warnings beyond the total length are dropped, so the most severe must come first.
 pub(crate) fn fit(warnings: Vec<String>) -> Vec<String> {
     let mut fitting: Vec<String> = Vec::new();
-    let mut sum = 0;
+    let mut total_length = 0;
     for warning in warnings {
         let warning = truncate_text(&printable(&warning));
-        if sum + warning.len() > WARNINGS_LENGTH {
+        if total_length + warning.len() > WARNINGS_LENGTH {
             break;
         }
         if !fitting.contains(&warning) {
-            sum += warning.len();
+            total_length += warning.len();
             fitting.push(warning);
         }
     }
     fitting
 }
 
-/// At most 256 bytes, which is at most as many characters.
+/// Truncates `text` to 256 bytes, and so to at most 256 characters.
 fn truncate_text(text: &str) -> String {
     const MORE: &str = "…";
     if text.len() <= WARNING_LENGTH {

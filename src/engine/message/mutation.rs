@@ -26,7 +26,7 @@ pub(crate) fn format_mutation(policies: &Policies, review: &Review, mutation: Mu
     let Some(object) = object else { return Verdict::default() };
     let is_brief = review.answers_briefly(policies);
     if is_brief {
-        // The validation only names the other findings.
+        // In the brief style, the validating webhook lists the other unfixed findings only by their rule ids.
         unfixed.retain(|assessment| is_reported(policies, assessment, &fixed));
     }
     drop_repeated_cost(policies, &mut fixed, &unfixed, is_brief);
@@ -40,12 +40,12 @@ pub(crate) fn format_mutation(policies: &Policies, review: &Review, mutation: Mu
 
     let mut verdict = patched(patch::diff(&review.request.object, &object), &fixed);
     if !review.is_simulation() {
-        let of_findings = if is_brief {
+        let finding_warnings = if is_brief {
             format_briefly(policies, review, &fixed, &reported)
         } else {
             format_in_detail(policies, review, &fixed, &unfixed, &reported)
         };
-        let mut warnings = [of_findings.fixed, side_effects, of_findings.unfixed].concat();
+        let mut warnings = [finding_warnings.fixed, side_effects, finding_warnings.unfixed].concat();
         if review.policy(policies).is_some_and(|policy| policies.mode(policy) != Mode::Observe) {
             warnings.extend(warn_of_overridden(review, &object, &fixed));
         }
@@ -102,28 +102,30 @@ fn find_drifting_gitops_tool(policies: &Policies, review: &Review) -> Option<&'s
     if review.writes_to_pods(policies) { None } else { review.new.first()?.model.gitops }
 }
 
-/// Leaves it to the finding on a missing eviction policy to say what a full server does, where the user hears of that one.
-fn drop_repeated_cost(policies: &Policies, fixed: &mut [Violation], left: &[Assessment], is_brief: bool) {
-    let mut told = Vec::new();
-    for assessment in left {
+/// Removes the cost "refuses writes when full" from a fix if the message on the server's missing eviction policy
+/// already mentions it.
+fn drop_repeated_cost(policies: &Policies, fixed: &mut [Violation], unfixed: &[Assessment], is_brief: bool) {
+    let mut covered_containers = Vec::new();
+    for assessment in unfixed {
         if assessment.added_directive() == Some(MAXMEMORY_POLICY) && assessment.exception(policies).is_none() {
-            told.push(assessment.violation.subject.clone());
+            covered_containers.push(assessment.violation.subject.clone());
         }
     }
     for violation in fixed.iter().filter(|violation| adds(violation, MAXMEMORY_POLICY)) {
-        // A list of changes does not say what `noeviction` does.
+        // The brief list of changes doesn't explain what `noeviction` does, so the cost must stay there.
         if !is_brief || !violation.remarks.contains(&Remark::Cost(Cost::RefusesWrites)) {
-            told.push(violation.subject.clone());
+            covered_containers.push(violation.subject.clone());
         }
     }
-    for violation in fixed.iter_mut().filter(|violation| told.contains(&violation.subject)) {
+    for violation in fixed.iter_mut().filter(|violation| covered_containers.contains(&violation.subject)) {
         if adds(violation, MAXMEMORY) || adds(violation, MAXMEMORY_POLICY) {
             violation.remarks.retain(|remark| *remark != Remark::Cost(Cost::RefusesWrites));
         }
     }
 }
 
-/// Makes the cost of a default limit name the maxmemory that was written. A later fix, such as `save ""`, may have raised it.
+/// Updates the cost remark of a default memory limit to the maxmemory that was written. A later fix, such as `save ""`,
+/// may have raised the maxmemory.
 fn correct_default_capacity(fixed: &mut [Violation]) {
     let mut written = Vec::new();
     for edit in fixed.iter().flat_map(|violation| &violation.fix).flat_map(|fix| &fix.edits) {
@@ -148,14 +150,16 @@ fn adds(fixed: &Violation, directive: &str) -> bool {
     rules::entry(&fixed.rule).is_some_and(|entry| entry.info.adds_directive == Some(directive))
 }
 
-/// Returns true if a finding matters with the directive that a fix has added.
-fn comes_with(left: &Assessment, fixed: &Violation) -> bool {
-    left.violation.subject == fixed.subject && left.reported_with().is_some_and(|directive| adds(fixed, directive))
+/// Returns true if `fixed` adds the directive that makes the finding `unfixed` relevant, in the same container.
+fn comes_with(unfixed: &Assessment, fixed: &Violation) -> bool {
+    unfixed.violation.subject == fixed.subject
+        && unfixed.reported_with().is_some_and(|directive| adds(fixed, directive))
 }
 
-/// Returns true for such a finding if the policy only audits it.
-fn is_reported(policies: &Policies, left: &Assessment, fixed: &[Violation]) -> bool {
-    fixed.iter().any(|violation| comes_with(left, violation))
-        && left.policy.action_on(&left.violation).0 == Action::Audit
-        && left.exception(policies).is_none()
+/// Returns true if the mutation warns of `unfixed`: an applied fix makes the finding relevant, the policy only audits
+/// it, and no exception covers it.
+fn is_reported(policies: &Policies, unfixed: &Assessment, fixed: &[Violation]) -> bool {
+    fixed.iter().any(|violation| comes_with(unfixed, violation))
+        && unfixed.policy.action_on(&unfixed.violation).0 == Action::Audit
+        && unfixed.exception(policies).is_none()
 }

@@ -1,4 +1,4 @@
-//! The warnings for an update that does not get what it asks for, with the way to get it.
+//! Warns when Plimsoll keeps values that an update tries to change or remove, and explains how to override Plimsoll.
 
 use serde_json::Value;
 
@@ -9,7 +9,8 @@ use crate::patch::ownership::{self, OverwrittenRequest, ParsedMark, REQUEST};
 use crate::patch::{Mark, resource};
 use crate::rules::{Edit, Fix, SettingGroup, Violation, settings_of};
 
-/// Says which values stay against the update's wish. `patched` is the object to store, and `fixed` its reported fixes.
+/// Warns of the owned values that stay although the update changes or removes them. `patched` is the object to store,
+/// and `fixed` lists its reported fixes.
 pub(super) fn warn_of_overridden(review: &Review, patched: &Value, fixed: &[Violation]) -> Vec<String> {
     let Review { request, intent, .. } = review;
     let (Some(stored), received) = (review.marks.stored(request), review.received()) else { return Vec::new() };
@@ -24,19 +25,19 @@ pub(super) fn warn_of_overridden(review: &Review, patched: &Value, fixed: &[Viol
     let find_requests = if is_resource { resource::overwritten_requests } else { ownership::overwritten_requests };
     let mut warnings: Vec<String> = find_requests(stored, received, patched).iter().map(describe_request).collect();
     if intent.is_planned {
-        warnings.clear(); // The user's request is in the Pod template all along.
+        warnings.clear(); // With a plan, the Pod template keeps the user's memory request.
     }
     if intent.is_edit {
-        let (before, brought) =
+        let (stored_values, received_values) =
             (resource::still_owned(stored, is_resource), resource::still_owned(received, is_resource));
-        let mut put_back = kept;
-        put_back.entries.retain(|key, entry| {
+        let mut restored = kept;
+        restored.entries.retain(|key, entry| {
             let is_named = key.path == REQUEST && !warnings.is_empty();
-            !is_named && !brought.entries.contains_key(key) && before.entries.get(key) == Some(entry)
+            !is_named && !received_values.entries.contains_key(key) && stored_values.entries.get(key) == Some(entry)
         });
-        if !put_back.entries.is_empty() {
+        if !restored.entries.is_empty() {
             warnings
-                .push(format!("this update removes what Plimsoll wrote, and that stays: {}", list_values(&put_back)));
+                .push(format!("this update removes what Plimsoll wrote, and that stays: {}", list_values(&restored)));
         }
     }
     let replaces = fixed.iter().any(|finding| finding.fix.as_ref().is_some_and(replaces_directive));
@@ -45,7 +46,7 @@ pub(super) fn warn_of_overridden(review: &Review, patched: &Value, fixed: &[Viol
     if (replaces || raises || !warnings.is_empty()) && !is_opted_out(received.object) {
         let [kind, name, namespace] =
             [&request.target.kind.to_lowercase(), &request.target.name, &request.target.namespace]
-                .map(|it| shell_word(it));
+                .map(|word| shell_word(word));
         warnings.push(format!(
             "to restart it without Plimsoll's values, as far as the policy allows: kubectl annotate {kind} {name} \
              -n {namespace} {OPT_OUT}=true"

@@ -1,8 +1,10 @@
-//! What a finding quotes of other objects than the one under review. Who writes a workload may name a ConfigMap in it that he
-//! may not read: he hears where something is wrong there, and none of its text.
+//! Redacts the text that a finding quotes from objects other than the one under review. A workload's author can refer
+//! to a ConfigMap without permission to read it, so a message gives the location of a problem there, but none of the
+//! text.
 //!
-//! A word is known by its source, never by its shape: a rule names what it quotes (`quoting`), and [`Needs`] keep names apart
-//! from our words. The rest of a message is the rule's own text, and stays.
+//! A word is redacted because of its source, never because of its form: a rule declares the text that it quotes
+//! (`quoting`), and [`Needs`] keeps names separate from Plimsoll's wording. The rest of a message is the rule's own
+//! text, and stays.
 
 use std::cell::Cell;
 
@@ -13,26 +15,27 @@ use crate::kubernetes::{Inventory, KindRole, json};
 use crate::rules::Finding;
 use crate::workload::{Needs, Workload, is_path_of_image};
 
-/// The placeholder for a hidden word.
+/// The placeholder for a redacted word.
 const HIDDEN: &str = "…";
 /// The separators between names in a text.
 const SIGNS: [char; 9] = [' ', '/', '`', ',', ';', ':', '(', ')', '='];
-/// Shorter parts count only with their whole prefix: single letters occur in any object.
+/// The minimum length of a segment that is searched for alone. A shorter segment is searched for with the text before
+/// it, because single letters occur in any object.
 const MIN_WORD: usize = 5;
-/// Parts of a name that are looked for in the object.
+/// The maximum number of segments of a name that are searched for in the object.
 const MAX_PARTS: usize = 16;
-/// Bytes that are searched for one answer: a usual object a thousand times.
+/// The maximum number of bytes searched for one response, enough to search a typical object a thousand times.
 const MAX_SEARCHED: usize = 64 << 20;
-/// The working directory of the official images, which no object has to name.
+/// The working directory of the official images, which is shown even if the object doesn't contain the word.
 const DATA: &str = "data";
 
-/// The object under review, and whether its answer rests on the text of others.
+/// Redacts text from findings unless the object under review contains that text.
 pub(crate) struct Quotes<'a> {
     own: &'a Value,
-    /// The models that the findings were made from.
+    /// The models that produced the findings.
     models: Vec<&'a Workload>,
     has_foreign_text: bool,
-    /// How often the object may still be searched.
+    /// The number of searches of the object that are still allowed.
     searches: Cell<usize>,
 }
 
@@ -45,9 +48,9 @@ impl<'a> Quotes<'a> {
         quotes
     }
 
-    /// Built from an object and all others that these models were read from.
+    /// Creates a redactor for `object`. `inventory` has the other objects that `models` were read from.
     pub(crate) fn of_surroundings(
-        own: &'a Value,
+        object: &'a Value,
         models: impl IntoIterator<Item = &'a Workload>,
         inventory: &dyn Inventory,
     ) -> Self {
@@ -57,17 +60,18 @@ impl<'a> Quotes<'a> {
             lookup.kind().is_some_and(|kind| kind.role == KindRole::Configuration)
                 && inventory.look(lookup).found().is_some()
         });
-        Self { own, models, has_foreign_text, searches: Cell::new(MAX_SEARCHED / json::size(own)) }
+        Self { own: object, models, has_foreign_text, searches: Cell::new(MAX_SEARCHED / json::size(object)) }
     }
 
-    /// Whether the object under review spells a word. After too many searches nothing counts as its own.
+    /// Returns true if the object under review contains `word`. Always returns false once the allowed searches are used
+    /// up.
     fn is_own(&self, word: &str) -> bool {
-        let left = self.searches.get();
-        self.searches.set(left.saturating_sub(1));
-        left > 0 && contains(self.own, word)
+        let remaining = self.searches.get();
+        self.searches.set(remaining.saturating_sub(1));
+        remaining > 0 && contains(self.own, word)
     }
 
-    /// Takes out of a finding all that only other objects say. Numbers, and names of our own, stay.
+    /// Redacts from `finding` all text that only other objects contain. Numbers and Plimsoll's own wording stay.
     pub(crate) fn hide(&self, finding: &mut Finding) {
         if let Some(path) = finding.quoted.take_if(|quoted| quoted.starts_with('/')) {
             self.hide_path(finding, &path);
@@ -75,7 +79,8 @@ impl<'a> Quotes<'a> {
         if finding.rule.is_custom() && self.has_foreign_text {
             self.hide_fields_of_models(finding);
         }
-        // Wherever it is: a variable or a script may have it from elsewhere.
+        // The quote is checked regardless of the finding's place, because a variable or a script may have copied it
+        // from another object.
         if let Some(quoted) = finding.quoted.take().filter(|quoted| !self.is_own(quoted))
             && let Some((before, after)) = finding.message.rsplit_once(&format!("{quoted}:"))
         {
@@ -94,7 +99,8 @@ impl<'a> Quotes<'a> {
         }
     }
 
-    /// Hides the free text that the expression of a custom rule can take from a model: its needs and its data directory.
+    /// Redacts the free text that a custom rule's expression can read from a model: the names in its `Needs`, and its
+    /// data directory.
     fn hide_fields_of_models(&self, finding: &mut Finding) {
         for model in &self.models {
             for unknown in &model.unknown {
@@ -108,7 +114,7 @@ impl<'a> Quotes<'a> {
         }
     }
 
-    /// Takes what is foreign out of the names in what something needs, and out of the text that says so.
+    /// Redacts other objects' text from the names in `needs`, and from the description of `needs` in `text`.
     fn hide_needs(&self, text: &mut String, needs: Option<&mut Needs>) {
         let Some(needs) = needs else { return };
         let shown = needs.with_names(&|name| self.without_foreign(name));
@@ -116,7 +122,8 @@ impl<'a> Quotes<'a> {
         *needs = shown;
     }
 
-    /// Hides the subject as well, for output that shows it: it may be a word from a configuration.
+    /// Redacts `finding` and also its subject, for output that shows the subject. A subject may be a word from a
+    /// configuration.
     pub(crate) fn hide_with_subject(&self, finding: &mut Finding) {
         if let Some(quoted) = finding.quoted.as_deref().filter(|quoted| !self.is_own(quoted)) {
             finding.subject = finding.subject.replace(quoted, HIDDEN);
@@ -124,27 +131,28 @@ impl<'a> Quotes<'a> {
         self.hide(finding);
     }
 
-    /// A name or path with only those parts that the object under review spells itself. To hide what others hold would not do: a
-    /// start script can change their text in any way.
+    /// Returns a name or path with only the segments that the object under review contains. Redacting only the text
+    /// found in other objects would not be enough, because a start script can transform that text arbitrarily.
     fn without_foreign(&self, name: &str) -> String {
         if !self.has_foreign_text || is_path_of_image(name) {
             return name.to_owned();
         }
         let (mut shown, mut end) = (String::new(), 0);
-        for (at, part) in name.split_inclusive(SIGNS).enumerate() {
-            if at == MAX_PARTS {
+        for (index, segment) in name.split_inclusive(SIGNS).enumerate() {
+            if index == MAX_PARTS {
                 return shown + HIDDEN;
             }
-            end += part.len();
-            let (word, so_far) = (part.trim_end_matches(SIGNS), name[..end].trim_matches(SIGNS));
+            end += segment.len();
+            let (word, so_far) = (segment.trim_end_matches(SIGNS), name[..end].trim_matches(SIGNS));
             let is_own = so_far == DATA || self.is_own(if word.len() < MIN_WORD { so_far } else { word });
-            shown.push_str(&if word.is_empty() || is_own { part.to_owned() } else { hide_name(part) });
+            shown.push_str(&if word.is_empty() || is_own { segment.to_owned() } else { hide_name(segment) });
         }
         shown
     }
 }
 
-/// Replaces a path where it is not the part of a longer word: `/purpose` is also the end of our annotation.
+/// Replaces `path` in `text`, except inside a longer word. For example, `/purpose` is also the end of Plimsoll's
+/// annotation `plimsoll.dev/purpose`.
 fn replace_whole(text: &str, path: &str, shown: &str) -> String {
     let (mut replaced, mut end) = (String::new(), 0);
     for (at, _) in text.match_indices(path) {
@@ -159,11 +167,11 @@ fn replace_whole(text: &str, path: &str, shown: &str) -> String {
 }
 
 /// Replaces a name with the placeholder and keeps trailing punctuation.
-fn hide_name(part: &str) -> String {
-    format!("{HIDDEN}{}", &part[part.trim_end_matches(SIGNS).len()..])
+fn hide_name(segment: &str) -> String {
+    format!("{HIDDEN}{}", &segment[segment.trim_end_matches(SIGNS).len()..])
 }
 
-/// Whether this is in any text or key of a tree.
+/// Returns true if any string or key in `tree` contains `word`.
 fn contains(tree: &Value, word: &str) -> bool {
     match tree {
         Value::String(text) => text.contains(word),
@@ -182,37 +190,37 @@ mod tests {
     use crate::rules::testing::{Fixture, with_file};
     use crate::rules::{self, Fix, Identity, RuleId, Severity, UNKNOWN_FACT};
 
-    /// Returns the quotes of an object that reads a ConfigMap.
-    fn quotes_of(own: &Value) -> Quotes<'_> {
+    /// Returns a redactor for an object that reads a ConfigMap.
+    fn redactor_for(own: &Value) -> Quotes<'_> {
         Quotes { own, models: Vec::new(), has_foreign_text: true, searches: Cell::new(usize::MAX) }
     }
 
-    fn finding_of(rule: RuleId, message: &str) -> Finding {
+    fn build_finding(rule: RuleId, message: &str) -> Finding {
         let workload = ObjectRef::new("apps/v1", "StatefulSet", "shop", "cart");
         let at = Place::new(workload.clone(), Pointer::root());
         Finding::new(Identity { rule, workload, subject: String::new() }, Severity::Info, at, message.to_owned())
     }
 
-    fn texts_of(finding: &Finding) -> String {
+    fn message_and_fix(finding: &Finding) -> String {
         format!("{}; {}", finding.message, finding.fix.as_ref().map_or("", |fix| &fix.description))
     }
 
-    /// The object spells all that its example holds, so any word that is hidden would be the rule's.
+    /// The reviewed object contains the whole example, so any redacted word would be the rule's own text.
     #[test]
-    fn no_rule_loses_a_word_of_its_own_on_its_example() {
+    fn keeps_each_rules_own_text_on_its_example() {
         for entry in rules::entries().filter(|entry| entry.info.group != "releases") {
             let fixture = Fixture::failing(entry.info.page);
             let own: Value = fixture.objects.iter().map(|object| Value::clone(object)).collect();
             for mut finding in fixture.findings(&*entry.configure(None).unwrap()) {
-                let written = texts_of(&finding);
-                quotes_of(&own).hide(&mut finding);
-                assert_eq!(texts_of(&finding), written, "{}", entry.info.id);
+                let written = message_and_fix(&finding);
+                redactor_for(&own).hide(&mut finding);
+                assert_eq!(message_and_fix(&finding), written, "{}", entry.info.id);
             }
         }
     }
 
     #[test]
-    fn no_rule_shows_a_path_that_only_a_config_map_spells() {
+    fn redacts_paths_that_only_a_config_map_contains() {
         let mut hidden = 0;
         for (container, key, text) in [
             ("image: redis:7.4", "redis-canary.conf", "maxmemory 1mb"),
@@ -226,9 +234,9 @@ mod tests {
             let fixture = Fixture::new(&with_file(container, key, text));
             for entry in rules::entries() {
                 for mut finding in fixture.findings(&*entry.configure(None).unwrap()) {
-                    hidden += usize::from(texts_of(&finding).contains("canary"));
-                    quotes_of(&fixture.objects[0]).hide(&mut finding);
-                    assert!(!texts_of(&finding).contains("canary"), "{}", texts_of(&finding));
+                    hidden += usize::from(message_and_fix(&finding).contains("canary"));
+                    redactor_for(&fixture.objects[0]).hide(&mut finding);
+                    assert!(!message_and_fix(&finding).contains("canary"), "{}", message_and_fix(&finding));
                 }
             }
         }
@@ -236,33 +244,33 @@ mod tests {
     }
 
     #[test]
-    fn a_quoted_path_is_not_taken_out_of_our_words() {
-        let mut finding = finding_of(UNKNOWN_FACT.into(), "/purpose is read-only")
+    fn keeps_quoted_path_inside_a_longer_word() {
+        let mut finding = build_finding(UNKNOWN_FACT.into(), "/purpose is read-only")
             .quoting(Some("/purpose".to_owned()))
             .fix(Fix::display("mount (/purpose), or annotate it with `plimsoll.dev/purpose: cache`"));
-        quotes_of(&Value::Null).hide(&mut finding);
+        redactor_for(&Value::Null).hide(&mut finding);
         assert_eq!(
-            texts_of(&finding),
+            message_and_fix(&finding),
             "/… is read-only; mount (/…), or annotate it with `plimsoll.dev/purpose: cache`"
         );
     }
 
     #[test]
-    fn a_custom_rule_keeps_its_words_and_loses_the_data_directory() {
+    fn redacts_only_data_directory_from_custom_rule_message() {
         let script = "mkdir -p /hidden/folder; exec redis-server --dir /hidden/folder";
         let fixture = Fixture::new(&with_file("command: [sh, /conf/start.sh]", "start.sh", script));
         let (own, inventory) = (&*fixture.objects[0], &fixture.inventory);
         let model = Workload::read(own, inventory).unwrap();
         let message = "use /srv/files, not /hidden/folder";
-        let mut finding = finding_of(RuleId::custom("house", "paths"), message);
+        let mut finding = build_finding(RuleId::custom("house", "paths"), message);
         Quotes::of_surroundings(own, [&model], inventory).hide(&mut finding);
         assert_eq!(finding.message, "use /srv/files, not /…/…");
     }
 
     #[test]
-    fn what_a_fact_needs_keeps_our_words_and_loses_names() {
+    fn redacts_only_names_from_needs() {
         let own = json!({"kind": "StatefulSet", "metadata": {"name": "cart"}});
-        let quotes = quotes_of(&own);
+        let quotes = redactor_for(&own);
         let workload = ObjectRef::new("apps/v1", "StatefulSet", "shop", "cart");
         let identity =
             Identity { rule: UNKNOWN_FACT.into(), workload: workload.clone(), subject: "maxmemory_policy".to_owned() };
@@ -278,9 +286,9 @@ mod tests {
     }
 
     #[test]
-    fn after_too_many_searches_everything_is_hidden() {
+    fn redacts_everything_after_search_limit() {
         let own = Value::from("backups");
-        let quotes = Quotes { searches: Cell::new(1), ..quotes_of(&own) };
+        let quotes = Quotes { searches: Cell::new(1), ..redactor_for(&own) };
         assert_eq!(["backups"; 2].map(|name| quotes.without_foreign(name)), ["backups", HIDDEN]);
     }
 }

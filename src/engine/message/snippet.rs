@@ -1,4 +1,4 @@
-//! The edits of a fix as lines of YAML, for a developer who has only the webhook's answer.
+//! Formats the edits of a fix as lines of YAML, for a developer who sees only the webhook's response.
 
 use serde_json::{Map, Value, json};
 
@@ -6,22 +6,24 @@ use crate::kubernetes::{Pointer, plain};
 use crate::rules::Edit;
 use crate::workload::{Container, Delivery, Workload};
 
-/// Lines to write, under a heading that says where.
+/// Lines for the user to write, under a heading that names their location.
 #[derive(Debug, PartialEq)]
 pub(crate) struct Snippet {
     pub(crate) heading: String,
-    /// A string is shown as it is, and any other value as YAML.
+    /// The lines to write. A string is shown as it is, and any other value as YAML.
     pub(crate) body: Value,
 }
 
 impl Snippet {
-    /// Sorts edits by the places where they go. They must hold no text of another object.
+    /// Builds one snippet for each location that `edits` change. The edits must not contain text from another object.
     pub(crate) fn of_edits(workload: &Workload, edits: &[Edit]) -> Vec<Self> {
         let mut snippets: Vec<Self> = Vec::new();
         for edit in edits {
             let snippet = match edit {
                 Edit::Directive { container, name, value, .. } => {
-                    let Some(server) = workload.containers.iter().find(|it| it.name == *container) else { continue };
+                    let Some(server) = workload.containers.iter().find(|server| server.name == *container) else {
+                        continue;
+                    };
                     let Some(snippet) = Self::of_directive(workload, server, name, value) else { continue };
                     snippet
                 }
@@ -33,15 +35,16 @@ impl Snippet {
         snippets
     }
 
-    /// Adds it to a list, or to an earlier snippet for the same place.
+    /// Appends this snippet to `snippets`, or merges it into an existing snippet with the same heading.
     pub(crate) fn add_to(self, snippets: &mut Vec<Self>) {
-        match snippets.iter_mut().find(|earlier| earlier.heading == self.heading) {
-            Some(earlier) => merge(&mut earlier.body, self.body),
+        match snippets.iter_mut().find(|existing| existing.heading == self.heading) {
+            Some(existing) => merge(&mut existing.body, self.body),
             None => snippets.push(self),
         }
     }
 
-    /// Places a directive where the server has it already, or else where it wins; `None` without a configuration.
+    /// Builds the snippet for a directive: at the line that already sets the directive, or else at a location that
+    /// takes precedence. Returns `None` if the server has no configuration.
     fn of_directive(workload: &Workload, server: &Container, name: &str, value: &str) -> Option<Self> {
         let config = server.config.as_ref()?;
         let written = config.directive(name);
@@ -89,7 +92,7 @@ impl Snippet {
         Self { heading, body }
     }
 
-    /// Returns the heading, and the body below it.
+    /// Returns the heading, followed by the indented lines of the body.
     pub(crate) fn list_lines(&self) -> Vec<String> {
         let mut lines = vec![format!("{}:", self.heading)];
         match &self.body {
@@ -113,7 +116,7 @@ fn merge(into: &mut Value, more: Value) {
     }
 }
 
-/// Writes a map as a block. A value without a map inside stays on one line, and so does each item of a list.
+/// Writes a map in YAML block style. A value without a nested map stays on one line, and so does each item of a list.
 fn write_fields(lines: &mut Vec<String>, fields: &Map<String, Value>, indent: &str) {
     for (key, value) in fields {
         match value {
@@ -147,7 +150,7 @@ fn write_flow(value: &Value) -> String {
     }
 }
 
-/// Returns true if YAML 1.1, which kubectl reads, takes a text without quotes for that text.
+/// Returns true if `text` needs no quotes to be read as that string in YAML 1.1, which kubectl uses.
 fn is_plain_word(text: &str) -> bool {
     const KEYWORDS: [&str; 9] = ["y", "n", "yes", "no", "on", "off", "true", "false", "null"];
     let is_size = ["Mi", "Gi", "mb", "gb"].iter().any(|unit| text.ends_with(unit));
@@ -162,7 +165,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_lines_are_yaml_for_the_same_value() {
+    fn formatted_lines_parse_back_to_the_same_value() {
         let body = json!({
             "args": ["--save", "", "--appendonly", "yes", "$(PASSWORD)", "6379", "1e3", "a: b"],
             "resources": {"requests": {"memory": "512Mi"}, "limits": {"memory": "1024"}},

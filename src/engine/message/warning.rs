@@ -1,45 +1,45 @@
-//! One finding as warnings that the API server keeps whole.
+//! Formats a finding as warnings that are short enough for the API server not to truncate.
 //!
-//! A warning that is too long loses the remarks that only explain. Its advice, its assumptions and its costs are never cut:
-//! they go on in a further warning.
+//! A warning that is too long loses its explanatory remarks. Advice, assumptions and costs are never cut: they continue
+//! in another warning.
 
 use super::clauses::list_clauses;
 use crate::kubernetes::ObjectRef;
 use crate::operators::operator_of;
 use crate::rules::{Finding, Remark, Violation};
 
-/// The API server keeps warnings up to 256 characters whole, whatever their sum.
+/// The API server never truncates a warning of up to 256 characters, regardless of the total length of all warnings.
 pub(super) const WARNING_LENGTH: usize = 256;
 
-/// The circumstances of a fix that is applied.
+/// The facts about an applied fix that change the text of its warning.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Applied<'a> {
     /// The GitOps tool that tracks the object.
     pub(crate) gitops: Option<&'a str>,
-    /// True if a finding that comes with the fix is left. The value is then called a change, and no fix.
+    /// True if a finding that the fix makes relevant stays unfixed. The warning then uses "changed" instead of "fixed".
     pub(crate) leaves_finding: bool,
 }
 
-/// Warns of a finding that is left as it is. `hide` takes out what the recipient may not read.
-pub(crate) fn warn_of_unfixed(violation: &Violation, target: &ObjectRef, hide: &dyn Fn(&mut Finding)) -> Vec<String> {
+/// Formats the warnings for an unfixed violation. `redact` removes the text that the user is not allowed to read.
+pub(crate) fn warn_of_unfixed(violation: &Violation, target: &ObjectRef, redact: &dyn Fn(&mut Finding)) -> Vec<String> {
     let mut violation = violation.clone();
     violation.remarks.retain(Remark::is_shown_with_advice);
     shorten(&mut violation, &|mut finding| {
-        hide(&mut finding);
+        redact(&mut finding);
         list_clauses(&finding, target)
     })
 }
 
-/// Does the same for a finding that is worded already.
+/// Formats the warnings for an unfixed `Finding`, whose text is final and so can't be shortened.
 pub(crate) fn warn_of_worded(finding: &Finding, target: &ObjectRef) -> Vec<String> {
     pack(&finding.rule, list_clauses(finding, target))
 }
 
-/// Warns of a finding that was fixed.
+/// Formats the warnings for a violation that was fixed.
 pub(crate) fn warn_of_fixed(violation: &Violation, applied: Applied) -> Vec<String> {
     let verb = if applied.leaves_finding { "changed" } else { "fixed" };
     let tracked = match applied.gitops {
-        // The fix of an operator's resource names its field.
+        // For an operator's resource, the description of the fix already names the field.
         Some(tool) if operator_of(&violation.workload).is_some() => format!(" ({tool}: write it there)"),
         Some(tool) => format!(" ({tool}: write it at {})", violation.at.at),
         None => String::new(),
@@ -57,33 +57,36 @@ pub(crate) fn warn_of_fixed(violation: &Violation, applied: Applied) -> Vec<Stri
     warnings
 }
 
-/// Takes remarks out of a violation until it fits one warning, and returns that with the costs.
+/// Removes explanatory remarks from `violation` until it fits one warning, if possible, and returns the warnings. If
+/// the full text is too long, each cost gets its own warning.
 fn shorten(violation: &mut Violation, list_clauses: &dyn Fn(Finding) -> Vec<String>) -> Vec<String> {
-    let word = |violation: &Violation| pack(&violation.rule, list_clauses(violation.clone().into_fixed_finding()));
-    let whole = word(violation);
-    if whole.len() == 1 || violation.remarks.is_empty() {
-        return whole;
+    let format_warnings =
+        |violation: &Violation| pack(&violation.rule, list_clauses(violation.clone().into_fixed_finding()));
+    let unshortened = format_warnings(violation);
+    if unshortened.len() == 1 || violation.remarks.is_empty() {
+        return unshortened;
     }
     let costs = violation.take_costs();
-    if word(violation).len() > 1 {
+    if format_warnings(violation).len() > 1 {
         violation.remarks.retain(|remark| !matches!(remark, Remark::WriteRate(_) | Remark::Preset(_)));
     }
-    if word(violation).len() > 1 {
+    if format_warnings(violation).len() > 1 {
         violation.remarks.retain(|remark| !matches!(remark, Remark::Reason(_)));
     }
-    let mut warnings = word(violation);
+    let mut warnings = format_warnings(violation);
     for cost in costs {
         warnings.push(format!("{}: cost: {cost}", violation.rule));
     }
     warnings
 }
 
-/// Joins clauses into as few warnings as hold them. Each begins with the rule.
+/// Joins clauses into as few warnings as possible. Each warning begins with the rule id.
 fn pack(rule: &str, clauses: Vec<String>) -> Vec<String> {
     pack_list(rule, clauses, "; ", "")
 }
 
-/// Joins items into as few warnings as hold them. Each has the `opening` and the `ending`, so that it can be read alone.
+/// Joins items into as few warnings as possible. Each warning has the `opening` and the `ending`, so that it can be
+/// read alone.
 pub(crate) fn pack_list(opening: &str, items: Vec<String>, separator: &str, ending: &str) -> Vec<String> {
     let mut warnings: Vec<String> = Vec::new();
     for item in items {
@@ -101,18 +104,19 @@ pub(crate) fn pack_list(opening: &str, items: Vec<String>, separator: &str, endi
     warnings
 }
 
-/// Names the object of a warning. Helm prints those of a whole release in one list.
+/// Returns the object's name, or its kind if it has no name. A warning must name its object, because Helm prints the
+/// warnings of a whole release in one list.
 pub(crate) fn name_object(object: &ObjectRef) -> &str {
     if object.name.is_empty() { &object.kind } else { &object.name }
 }
 
-/// Warns of a finding in a short answer. If its advice does not fit, `command` stands for it; without a command the advice
-/// gets a warning of its own.
+/// Formats the warnings for a violation in the brief style. If the advice doesn't fit, the warning refers to `command`
+/// instead. Without a command, the advice gets its own warning.
 pub(crate) fn warn_briefly(
     violation: &Violation,
     target: &ObjectRef,
     command: Option<&str>,
-    hide: &dyn Fn(&mut Finding),
+    redact: &dyn Fn(&mut Finding),
 ) -> Vec<String> {
     let mut violation = violation.clone();
     violation.remarks.retain(|remark| !matches!(remark, Remark::WriteRate(_) | Remark::Reason(_)));
@@ -122,23 +126,23 @@ pub(crate) fn warn_briefly(
         }
     }
     let mut finding = violation.into_finding();
-    hide(&mut finding);
+    redact(&mut finding);
     let name = name_object(target);
     // The message on an operator's resource begins with the name of its workload.
     let opening =
         if operator_of(target).is_some() { finding.rule.to_string() } else { format!("{}: {name}", finding.rule) };
     let mut clauses = list_clauses(&finding, target);
     for opening in [opening.as_str(), &finding.rule] {
-        let whole = pack(opening, clauses.clone());
-        if whole.len() == 1 && whole.concat().len() <= WARNING_LENGTH {
-            return whole;
+        let packed = pack(opening, clauses.clone());
+        if packed.len() == 1 && packed.concat().len() <= WARNING_LENGTH {
+            return packed;
         }
     }
     let fault = clauses.remove(0);
     if let Some(command) = command {
-        let pointing = format!("{opening}: {fault}; for the fix, run `{command}`");
-        if pointing.len() <= WARNING_LENGTH {
-            return vec![pointing];
+        let with_command = format!("{opening}: {fault}; for the fix, run `{command}`");
+        if with_command.len() <= WARNING_LENGTH {
+            return vec![with_command];
         }
     }
     let mut warnings = vec![format!("{opening}: {fault}")];
