@@ -1,4 +1,5 @@
-//! A finding with all that the engine knows of it. It becomes the public [`Finding`] only where it leaves the engine.
+//! A finding with all the engine's data about it. An `Assessment` becomes the public [`Finding`] only when it leaves
+//! the engine.
 
 use serde_json::Value;
 
@@ -15,19 +16,21 @@ pub(crate) struct Assessment<'p> {
     /// The index of the component.
     pub(crate) part: usize,
     pub(crate) policy: &'p Policy,
-    /// Its fix lacks `withheld` and `no_room`, which [`Assessment::into_violation`] derives from the holds.
+    /// The rule's finding. Its fix lacks `withheld` and `no_room`, which [`Assessment::into_violation`] derives from
+    /// `withhold_reasons`.
     pub(crate) violation: Violation,
-    /// The fact that it assumes. Such a finding is never denied.
+    /// The fact that the finding assumes without proof. Such a finding is never denied.
     pub(crate) assumed: Option<FactName>,
-    /// The reasons why its fix is held, in the order in which they were found.
+    /// The reasons why the fix is withheld, in the order in which they were found.
     pub(crate) holds: Vec<Hold>,
-    /// True for a master whose replicas are in another workload. Admission does not see them.
+    /// True for a master whose replicas are in another workload. Admission doesn't look up those replicas.
     pub(crate) has_followers: bool,
-    /// The fields of an operator's resource that its fix sets; empty if that is advice, and for a plain workload.
+    /// The fields of an operator's resource that the fix sets; empty if the fix is only advice, or for a plain
+    /// workload.
     pub(crate) writes: Vec<Write>,
 }
 
-/// A value for a field.
+/// A value that a fix writes to a field of an operator's resource.
 #[derive(Debug, Clone)]
 pub(crate) struct Write {
     pub(crate) field: Field,
@@ -36,14 +39,14 @@ pub(crate) struct Write {
 }
 
 impl Write {
-    /// Returns the value in bytes, if it is a maxmemory.
+    /// Returns the value in bytes if the field is maxmemory.
     pub(crate) fn maxmemory(&self) -> Option<u64> {
         if self.field.name() == MAXMEMORY { size::of_directive(self.value.as_str()?) } else { None }
     }
 }
 
 impl<'p> Assessment<'p> {
-    /// Takes in the finding of a rule.
+    /// Creates the assessment of a rule's violation.
     pub(crate) fn new(policy: &'p Policy, mut violation: Violation) -> Self {
         Self {
             part: 0,
@@ -56,10 +59,11 @@ impl<'p> Assessment<'p> {
         }
     }
 
-    /// Returns the violation, in which a `fact` without `needs` means that it is assumed.
+    /// Converts into the violation, with the withhold reasons copied into its fix. In the result, a `fact` without
+    /// `needs` is an assumed fact.
     pub(crate) fn into_violation(mut self) -> Violation {
         self.violation.fact = self.assumed.or(self.violation.fact);
-        // A fix that has become advice has nothing left to hold.
+        // A fix without edits is only advice, so there is nothing to withhold.
         if let Some(fix) = &mut self.violation.fix
             && !fix.edits.is_empty()
         {
@@ -69,33 +73,33 @@ impl<'p> Assessment<'p> {
         self.violation
     }
 
-    /// Returns the finding as it is released.
+    /// Converts into the public `Finding`.
     pub(crate) fn into_finding(self) -> Finding {
         self.into_violation().into_finding()
     }
 
-    /// Adds a reason to hold the fix. Users are told the last one.
-    pub(crate) fn hold(&mut self, hold: Hold) {
-        if hold.makes_unsafe()
+    /// Adds a reason to withhold the fix. Messages show the last reason.
+    pub(crate) fn hold(&mut self, reason: Hold) {
+        if reason.makes_unsafe()
             && let Some(fix) = &mut self.violation.fix
         {
             fix.applicability = Applicability::Unsafe;
         }
-        self.holds.push(hold);
+        self.holds.push(reason);
     }
 
-    /// Turns the fix into advice.
-    pub(crate) fn obstruct(&mut self, obstacle: Obstacle) {
-        self.hold(Hold::Obstacle(obstacle));
+    /// Turns the fix into advice, because `blocker` prevents writing it to the operator's resource.
+    pub(crate) fn obstruct(&mut self, blocker: Obstacle) {
+        self.hold(Hold::Obstacle(blocker));
         self.writes.clear();
     }
 
-    /// Leaves the fix to the user.
+    /// Withholds the fix as risky, so that the user has to apply it.
     pub(crate) fn withhold(&mut self, why: &str, is_adoptable: bool) {
         self.hold(Hold::Risk(Withheld { why: why.to_owned(), is_adoptable }));
     }
 
-    /// Makes the fix Safe, and forgets the risks for which it was withheld.
+    /// Marks the fix as `Safe`, and removes the risks for which it was withheld.
     pub(crate) fn trust(&mut self) {
         self.drop_risks();
         if let Some(fix) = &mut self.violation.fix {
@@ -103,7 +107,7 @@ impl<'p> Assessment<'p> {
         }
     }
 
-    /// Replaces the fix, and with it the risks.
+    /// Replaces the fix, and replaces the old fix's risks with those of `proposal`.
     pub(crate) fn replace_fix(&mut self, proposal: Proposal) {
         self.drop_risks();
         self.violation.set_fix(proposal);
@@ -111,37 +115,38 @@ impl<'p> Assessment<'p> {
     }
 
     fn drop_risks(&mut self) {
-        self.holds.retain(|hold| !matches!(hold, Hold::Risk(_)));
+        self.holds.retain(|reason| !matches!(reason, Hold::Risk(_)));
     }
 
-    /// Returns false if the policy's `delivery` keeps the directive of its fix out of the object.
+    /// Returns false if the policy's `delivery` setting forbids writing the fix's directive into the object.
     pub(crate) fn is_delivered(&self) -> bool {
         !self.holds.contains(&Hold::NotDelivered)
     }
 
     pub(crate) fn is_unschedulable(&self) -> bool {
-        self.holds.iter().any(|hold| matches!(hold, Hold::Unschedulable(_)))
+        self.holds.iter().any(|reason| matches!(reason, Hold::Unschedulable(_)))
     }
 
-    /// Says why the namespace or the nodes have no room for the edits of its fix.
+    /// Returns the reason why the namespace or the nodes lack capacity for the fix's edits.
     pub(crate) fn no_room(&self) -> Option<&str> {
         if self.edits().is_empty() { None } else { self.holds.iter().rev().find_map(Hold::no_room) }
     }
 
     /// Returns the reason why an operator's resource gets advice in place of the fix.
     pub(crate) fn obstacle(&self) -> Option<&Obstacle> {
-        self.holds.iter().find_map(|hold| match hold {
-            Hold::Obstacle(obstacle) => Some(obstacle),
+        self.holds.iter().find_map(|reason| match reason {
+            Hold::Obstacle(blocker) => Some(blocker),
             _ => None,
         })
     }
 
-    /// Returns the directive whose absence is the finding.
+    /// Returns the directive that the finding reports as missing, and that its fix adds.
     pub(crate) fn added_directive(&self) -> Option<&'static str> {
         rules::entry(&self.violation.rule)?.info.adds_directive
     }
 
-    /// Returns the directive with which it matters: it is reported where a fix adds that one.
+    /// Returns the directive that makes this finding relevant. The finding is reported when another fix adds that
+    /// directive.
     pub(crate) fn reported_with(&self) -> Option<&'static str> {
         rules::entry(&self.violation.rule)?.info.reported_with
     }
@@ -154,7 +159,7 @@ impl<'p> Assessment<'p> {
         self.violation.fix.as_ref().is_some_and(|fix| fix.applicability == Applicability::Safe)
     }
 
-    /// Returns true if the policy says `mutate` for it.
+    /// Returns true if the policy's action for the finding is `mutate`.
     pub(crate) fn is_asked_for(&self) -> bool {
         self.policy.action_on(&self.violation).0 == Action::Mutate
     }
@@ -163,32 +168,34 @@ impl<'p> Assessment<'p> {
         self.violation.fix.as_ref().map_or(&[], |fix| &fix.edits)
     }
 
-    /// Returns the title of the exception that covers it.
+    /// Returns the title of the exception that covers the finding.
     pub(crate) fn exception(&self, policies: &Policies) -> Option<String> {
         policies.excepted(self.policy, &self.violation).map(Exception::title)
     }
 
-    /// Returns true if the policy allows its fix, in whatever mode and object.
+    /// Returns true if the policy allows the fix, regardless of the mode and of which object the fix changes.
     pub(crate) fn is_allowed(&self, policies: &Policies) -> bool {
         let Some(fix) = &self.violation.fix else { return false };
         let is_forbidden = self.no_room().is_some() || (fix.replaces && self.policy.replaces == Replaces::Deny);
         self.is_safe() && self.is_asked_for() && !is_forbidden && self.exception(policies).is_none()
     }
 
-    /// Returns true if a mutation of its workload may apply the fix.
+    /// Returns true if a mutation of the workload should apply the fix.
     pub(crate) fn is_due(&self, policies: &Policies) -> bool {
         let is_enforced = policies.mode(self.policy) == Mode::Enforce;
-        let is_held = self.holds.iter().any(Hold::stops_mutation);
-        is_enforced && !is_held && self.is_allowed(policies) && !self.touches_others()
+        let is_withheld = self.holds.iter().any(Hold::stops_mutation);
+        is_enforced && !is_withheld && self.is_allowed(policies) && !self.touches_others()
     }
 
-    /// Returns true if its fix changes another object: no admission call writes to the cluster.
+    /// Returns true if the fix changes another object. Admission can't apply such a fix, because it never writes to the
+    /// cluster.
     pub(crate) fn touches_others(&self) -> bool {
-        let own = &self.violation.workload;
-        self.edits().iter().any(|edit| matches!(edit, Edit::Set { object: Some(object), .. } if object != own))
+        let workload = &self.violation.workload;
+        self.edits().iter().any(|edit| matches!(edit, Edit::Set { object: Some(object), .. } if object != workload))
     }
 
-    /// Notes whether its directive goes into the object: under another `delivery` than `auto`, only if it is owned there.
+    /// Withholds the fix if the policy's `delivery` is not `auto` and the fix sets a directive that is not already
+    /// owned.
     pub(crate) fn check_delivery(&mut self, owned: &OwnedValues) {
         let is_delivered = self.policy.delivery == DeliveryMode::Auto
             || self.edits().iter().all(|edit| match edit {
@@ -201,14 +208,14 @@ impl<'p> Assessment<'p> {
     }
 }
 
-/// Takes the reasons out of a fix that comes with some.
+/// Removes `withheld` and `no_room` from the violation's fix, and returns them as withhold reasons.
 fn take_holds(violation: &mut Violation) -> Vec<Hold> {
-    let mut holds = Vec::new();
+    let mut reasons = Vec::new();
     if let Some(fix) = &mut violation.fix {
-        holds.extend(fix.withheld.take().map(Hold::Risk));
-        holds.extend(fix.no_room.take().map(Hold::NoRoom));
+        reasons.extend(fix.withheld.take().map(Hold::Risk));
+        reasons.extend(fix.no_room.take().map(Hold::NoRoom));
     }
-    holds
+    reasons
 }
 
 #[cfg(test)]
@@ -236,10 +243,10 @@ mod tests {
     }
 
     #[test]
-    fn each_hold_decides_the_mutation_and_the_released_fix() {
+    fn each_withhold_reason_decides_mutation_and_public_fix() {
         let policies = Policies::profile("baseline").unwrap();
         let opted_out = format!("it is annotated {}", crate::engine::OPT_OUT);
-        for (hold, is_due, applicability, why_withheld, no_room) in [
+        for (reason, should_apply, applicability, why_withheld, no_room) in [
             (Hold::Risk(withheld("data")), false, Unsafe, Some("data"), None),
             (Hold::OptedOut, false, Unsafe, Some(opted_out.as_str()), None),
             (Hold::RequestRead, false, Unsafe, None, None),
@@ -253,17 +260,17 @@ mod tests {
             (Hold::KeptLower("lower".to_owned()), true, Safe, None, None),
         ] {
             let mut assessment = assess(&policies, raise_request());
-            assessment.hold(hold.clone());
-            assert_eq!(assessment.is_due(&policies), is_due, "{hold:?}");
+            assessment.hold(reason.clone());
+            assert_eq!(assessment.is_due(&policies), should_apply, "{reason:?}");
             let fix = assessment.into_finding().fix.unwrap();
-            assert_eq!(fix.applicability, applicability, "{hold:?}");
-            assert_eq!(fix.withheld, why_withheld.map(withheld), "{hold:?}");
-            assert_eq!(fix.no_room.as_deref(), no_room, "{hold:?}");
+            assert_eq!(fix.applicability, applicability, "{reason:?}");
+            assert_eq!(fix.withheld, why_withheld.map(withheld), "{reason:?}");
+            assert_eq!(fix.no_room.as_deref(), no_room, "{reason:?}");
         }
     }
 
     #[test]
-    fn the_last_risk_is_told_and_trust_lifts_only_risks() {
+    fn reports_last_risk_and_marking_safe_clears_only_risks() {
         let policies = Policies::profile("baseline").unwrap();
         let mut assessment = assess(&policies, Fix { withheld: Some(withheld("the rule's")), ..raise_request() });
         assert!(!assessment.is_due(&policies));
@@ -277,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fix_that_becomes_advice_tells_no_hold() {
+    fn fix_that_becomes_advice_reports_no_withhold_reason() {
         let policies = Policies::profile("baseline").unwrap();
         let mut assessment = assess(&policies, raise_request());
         assessment.withhold("data", false);

@@ -1,4 +1,4 @@
-//! Fixes follow what a server ran with, and what its owner asks for.
+//! Adjusts fixes to the values that a server ran with before, and to the user's rollback or opt-out.
 
 use serde_json::Value;
 
@@ -16,54 +16,60 @@ use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{Door, Edit, SettingGroup, settings_of};
 
 impl Assessor<'_, '_> {
-    /// Trusts the fixes that give a server over its old data what it ran with before its workload was deleted.
-    pub(super) fn give_back(&self, one: &mut Assessment, part: &Part) {
-        let Some(ran) = self.find_last_run(part, &one.violation.subject) else { return };
-        if one.is_safe() || one.holds.contains(&Hold::RequestRead) {
+    /// Marks a fix as safe if it restores a value that the server ran with, on the same data, before its workload was
+    /// deleted.
+    pub(super) fn give_back(&self, assessment: &mut Assessment, component: &Part) {
+        let Some(previous) = self.find_last_run(component, &assessment.violation.subject) else { return };
+        if assessment.is_safe() || assessment.holds.contains(&Hold::RequestRead) {
             return;
         }
-        if one.added_directive() == Some(MAXMEMORY) {
-            return give_maxmemory_back(one, &part.model, ran);
+        if assessment.added_directive() == Some(MAXMEMORY) {
+            return give_maxmemory_back(assessment, &component.model, previous);
         }
-        let has_run = match one.edits() {
+        let ran_with_value = match assessment.edits() {
             [Edit::Directive { name, value, .. }] => {
-                let before = ran.config.as_ref().map(|config| config.directive(name));
-                before.is_some_and(|before| before.value().is_some_and(|before| before.value == *value))
+                let prior = previous.config.as_ref().map(|config| config.directive(name));
+                prior.is_some_and(|prior| prior.value().is_some_and(|prior| prior.value == *value))
             }
-            [Edit::Set { value, .. }, ..] if settings_of(&one.violation.rule) == Some(SettingGroup::Limit) => {
-                ran.memory.limit_bytes().is_some_and(|before| Some(before) <= bytes(value))
+            [Edit::Set { value, .. }, ..] if settings_of(&assessment.violation.rule) == Some(SettingGroup::Limit) => {
+                previous.memory.limit_bytes().is_some_and(|prior| Some(prior) <= bytes(value))
             }
             _ => false,
         };
-        if has_run {
-            one.trust();
+        if ran_with_value {
+            assessment.trust();
         }
     }
 
-    /// Withholds a directive or a first limit that the revision of a rollback ran without. That is the way back from a bound
-    /// that turns out to be below the data.
-    pub(super) fn keep_revision(&self, one: &mut Assessment) {
+    /// On a rollback, withholds a directive or a first memory limit that the target revision ran without. A rollback
+    /// can then undo a maxmemory or limit that turns out to be too small for the data.
+    pub(super) fn keep_revision(&self, assessment: &mut Assessment) {
         let Some(revision) = self.revision else { return };
-        let is_limit = settings_of(&one.violation.rule) == Some(SettingGroup::Limit) && one.is_asked_for();
-        let Some(path) = one.added_directive().or(is_limit.then_some(LIMIT)) else { return };
-        if revision.ran_without(&Key { container: one.violation.subject.clone(), path: path.to_owned() }) {
-            one.hold(Hold::OldData);
-            if !one.edits().is_empty() {
-                one.withhold("this revision ran without it", false);
+        let is_limit =
+            settings_of(&assessment.violation.rule) == Some(SettingGroup::Limit) && assessment.is_asked_for();
+        let Some(path) = assessment.added_directive().or(is_limit.then_some(LIMIT)) else { return };
+        if revision.ran_without(&Key { container: assessment.violation.subject.clone(), path: path.to_owned() }) {
+            assessment.hold(Hold::OldData);
+            if !assessment.edits().is_empty() {
+                assessment.withhold("this revision ran without it", false);
             }
         }
     }
 
-    /// Withholds the fixes of a workload that opts out, unless the policy would then deny it.
-    pub(super) fn respect_opt_out(&self, one: &mut Assessment, resource: &Value) {
-        if self.door != Door::Admission || !is_opted_out(resource) || !one.is_asked_for() || one.edits().is_empty() {
+    /// Withholds the fix if the workload opts out, unless the policy would then deny the workload.
+    pub(super) fn respect_opt_out(&self, assessment: &mut Assessment, resource: &Value) {
+        if self.door != Door::Admission
+            || !is_opted_out(resource)
+            || !assessment.is_asked_for()
+            || assessment.edits().is_empty()
+        {
             return;
         }
-        let (_, otherwise) = one.policy.action(&one.violation.rule, one.violation.severity);
-        let replaces = one.violation.fix.as_ref().is_some_and(|fix| fix.replaces);
-        let is_demanded = otherwise == Action::Deny || (replaces && one.policy.replaces == Replaces::Deny);
-        if !is_demanded || self.policies.mode(one.policy) != Mode::Enforce {
-            one.hold(Hold::OptedOut);
+        let (_, otherwise) = assessment.policy.action(&assessment.violation.rule, assessment.violation.severity);
+        let replaces = assessment.violation.fix.as_ref().is_some_and(|fix| fix.replaces);
+        let is_demanded = otherwise == Action::Deny || (replaces && assessment.policy.replaces == Replaces::Deny);
+        if !is_demanded || self.policies.mode(assessment.policy) != Mode::Enforce {
+            assessment.hold(Hold::OptedOut);
         }
     }
 }

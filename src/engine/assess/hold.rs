@@ -4,44 +4,47 @@ use crate::engine::request::intent::OPT_OUT;
 use crate::kubernetes::Pointer;
 use crate::rules::Withheld;
 
-/// A reason to leave a fix out or to cut it down, or not to demand it.
+/// A reason to withhold a fix, to reduce it, or not to deny a workload that lacks it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Hold {
     /// The fix could harm a server or its data.
     Risk(Withheld),
     /// The workload opts out.
     OptedOut,
-    /// The fix changes a request that the container reads.
+    /// The fix changes a memory request that the container reads through a `resourceFieldRef`.
     RequestRead,
-    /// The policy's `delivery` keeps the directive out of the object.
+    /// The policy's `delivery` setting forbids writing the directive into the object.
     NotDelivered,
     /// A quota or a LimitRange would refuse the Pods.
     NoRoom(String),
-    /// The Pods would fit no node, or an autoscaler sets their memory. A value that the fix set earlier does not stay.
+    /// The Pods would fit on no node, or an autoscaler sets their memory. A value that this fix wrote earlier is not
+    /// preserved either.
     Unschedulable(String),
-    /// An operator's resource can't take the fix.
+    /// The fix can't be written to the operator's resource.
     Obstacle(Obstacle),
-    /// The object came past the mutation, which would have applied the fix.
+    /// The object missed the mutating webhook, which would have applied the fix.
     NotMutated(Withheld),
-    /// The memory request has run as it is. The finding is not denied, unless that past can be forged.
+    /// The workload has already run with this memory request. The finding is not denied, unless the prior state can be
+    /// forged.
     RanAsItIs,
-    /// The fix is not demanded over old data. The finding is not denied, whoever may have made that data up.
+    /// The fix is not required, because the server may have existing data. The finding is not denied, even if the
+    /// evidence of that data can be forged.
     OldData,
-    /// The fix is applied with a lower maxmemory than the limit allows. The text is the warning.
+    /// The fix is applied with a lower maxmemory than the limit allows. The string is the warning for the user.
     KeptLower(String),
 }
 
-/// The reason why a fix is not written to a field.
+/// The reason why a fix is not written to a field of an operator's resource.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Obstacle {
-    /// The operator stops sending at this line.
+    /// The server rejects this configuration line, and the operator sends no later line.
     RefusedLine(Pointer),
-    /// Any other, with the way around it.
+    /// Any other reason, as a message that includes the workaround.
     Other(String),
 }
 
 impl Hold {
-    /// Returns true if no mutation applies the fix.
+    /// Returns true if this reason prevents a mutation from applying the fix.
     pub(super) fn stops_mutation(&self) -> bool {
         match self {
             Self::Risk(_)
@@ -55,12 +58,12 @@ impl Hold {
         }
     }
 
-    /// Returns true if the fix needs the user's word.
+    /// Returns true if this reason makes the fix unsafe, so that it needs the user's consent.
     pub(super) fn makes_unsafe(&self) -> bool {
         matches!(self, Self::Risk(_) | Self::OptedOut | Self::RequestRead)
     }
 
-    /// Returns its value for the released `Fix::withheld`.
+    /// Returns the value for the public field `Fix::withheld`, if this reason has one.
     pub(crate) fn to_withheld(&self) -> Option<Withheld> {
         match self {
             Self::Risk(withheld) | Self::NotMutated(withheld) => Some(withheld.clone()),
@@ -69,7 +72,7 @@ impl Hold {
         }
     }
 
-    /// Returns its value for the released `Fix::no_room`.
+    /// Returns the message for the public field `Fix::no_room`, if this reason is a lack of capacity.
     pub(super) fn no_room(&self) -> Option<&str> {
         match self {
             Self::NoRoom(why) | Self::Unschedulable(why) => Some(why),

@@ -1,4 +1,4 @@
-//! The first maxmemory of an adopted server respects the data that `plimsoll adopt` has measured.
+//! Checks the first maxmemory of an adopted server against the data size that `plimsoll adopt` has measured.
 
 use serde_json::Value;
 
@@ -13,18 +13,18 @@ use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{ADOPT, Edit, Finding, Measurement, Violation, is_unbounded};
 
 impl Assessor<'_, '_> {
-    /// Withholds a first maxmemory that is below the measured data.
-    pub(super) fn keep_measured_data(&self, one: &mut Assessment, resource: &Value, part: &Part) {
-        let Some((container, bytes)) = self.find_first_bound(&one.violation, part) else { return };
+    /// Withholds a first maxmemory that is below the measured data size.
+    pub(super) fn keep_measured_data(&self, assessment: &mut Assessment, resource: &Value, component: &Part) {
+        let Some((container, bytes)) = self.find_first_bound(&assessment.violation, component) else { return };
         let Some(measurement) = self.find_measurement(resource) else { return };
         let Some(data) = measurement.data.get(container).filter(|data| **data > bytes) else { return };
         let why = format!(
             "it held {} on {}; raise the limit, or measure again with `plimsoll adopt -n {} --apply`",
             size::about(*data),
             measurement.time.strftime("%Y-%m-%d"),
-            shell_word(&part.model.object.namespace)
+            shell_word(&component.model.object.namespace)
         );
-        one.withhold(&why, false);
+        assessment.withhold(&why, false);
     }
 
     /// Warns of each first maxmemory that an adopted workload gets without a recent measurement.
@@ -36,7 +36,7 @@ impl Assessor<'_, '_> {
         let namespace = shell_word(&old.model.object.namespace);
         let mut warnings = Vec::new();
         for (container, bytes) in fixed.iter().filter_map(|finding| self.find_first_bound(finding, old)) {
-            let doubt = match measurement.as_ref().filter(|measurement| measurement.data.contains_key(container)) {
+            let caveat = match measurement.as_ref().filter(|measurement| measurement.data.contains_key(container)) {
                 Some(measurement) => match self.policies.now.and_then(|now| measurement.days_if_old(now)) {
                     Some(days) => format!("its data was measured {days} days ago"),
                     None => continue,
@@ -44,7 +44,7 @@ impl Assessor<'_, '_> {
                 None => "its data was not measured".to_owned(),
             };
             warnings.push(format!(
-                "container {container} gets its first maxmemory, {}, but {doubt}: if it holds more, it evicts keys or \
+                "container {container} gets its first maxmemory, {}, but {caveat}: if it holds more, it evicts keys or \
                  refuses writes. `plimsoll adopt -n {namespace}` measures it; `kubectl -n {namespace} rollout undo` goes back",
                 size::directive(bytes)
             ));
@@ -52,16 +52,17 @@ impl Assessor<'_, '_> {
         warnings
     }
 
-    /// Warns of an update that adopts a server by hand, while there is still time to measure it.
+    /// Warns of an update that adds the adopt annotation without a measurement, while the user can still measure the
+    /// data before the next rollout.
     pub(crate) fn warn_of_adoption(&self, resource: &Value) -> Option<String> {
         let (stored, old) = (self.stored_value()?, self.old.first().filter(|old| old.expanded.is_none())?);
-        let is_blind = is_adopted(resource)
+        let is_adopted_without_measurement = is_adopted(resource)
             && !is_adopted(stored)
             && Measurement::of(resource).is_none()
             && old.model.servers().any(is_unbounded)
             && ownership::same_template(stored, resource)
             && self.policies.mode(self.policy_of(resource, old)) != Mode::Observe;
-        is_blind.then(|| {
+        is_adopted_without_measurement.then(|| {
             format!(
                 "{ADOPT} takes effect at the next change of the Pod template, not when a Pod restarts. The data was not \
                  measured: `plimsoll adopt -n {}` says whether it fits",
@@ -70,20 +71,21 @@ impl Assessor<'_, '_> {
         })
     }
 
-    /// Returns the container and the bytes of a fix that gives maxmemory to a running server that has none.
-    fn find_first_bound<'f>(&self, finding: &'f Finding, part: &Part) -> Option<(&'f str, u64)> {
+    /// Returns the container's name and the maxmemory in bytes, if the fix gives a running server its first maxmemory.
+    fn find_first_bound<'f>(&self, finding: &'f Finding, component: &Part) -> Option<(&'f str, u64)> {
         let (container, bytes) = finding.fix.as_ref()?.edits.iter().find_map(|edit| match edit {
             Edit::Directive { container, name, value, .. } if name == MAXMEMORY => {
                 Some((container.as_str(), size::of_directive(value)?))
             }
             _ => None,
         })?;
-        let old = find_part(self.old, part.name()).map(|old| &*old.model);
+        let old = find_part(self.old, component.name()).map(|old| &*old.model);
         let is_owned = self.stored.is_some_and(|stored| stored.mark.owned_values().contains(container, MAXMEMORY));
         (!self.is_new() && !is_owned && bound_of(old, container).is_none()).then_some((container, bytes))
     }
 
-    /// Falls back on the stored object, because `kubectl replace` drops the annotation.
+    /// Reads the measurement from `resource`, or else from the stored object, because `kubectl replace` drops the
+    /// annotation.
     fn find_measurement(&self, resource: &Value) -> Option<Measurement> {
         Measurement::of(resource).or_else(|| Measurement::of(self.stored_value()?))
     }

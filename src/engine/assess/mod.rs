@@ -1,5 +1,5 @@
-//! Assesses a resource, for every door: runs the rules on each component, holds the fixes that could do harm, and fits the
-//! others to the resource.
+//! Assesses a resource, for every door: runs the rules on each component, withholds the fixes that could do harm, and
+//! adapts the other fixes to the resource.
 
 pub(super) mod assessment;
 pub(super) mod assessor;
@@ -35,20 +35,20 @@ struct AssessedPart<'p, 'a> {
 }
 
 impl<'p> Assessor<'p, '_> {
-    /// Lists the findings on all components, with places and fixes in the terms of the resource.
+    /// Lists the findings on all components. Their places and fixes refer to the fields of the resource itself.
     pub(crate) fn assess(&self, resource: Resource) -> Vec<Assessment<'p>> {
-        let mut found = Vec::new();
-        for (index, part) in resource.parts.iter().enumerate() {
-            for assessment in self.assess_part(resource, part) {
-                found.push(Assessment { part: index, ..assessment });
+        let mut assessments = Vec::new();
+        for (index, component) in resource.parts.iter().enumerate() {
+            for assessment in self.assess_part(resource, component) {
+                assessments.push(Assessment { part: index, ..assessment });
             }
         }
-        // Quotas and an operator's fields are shared, so they need the fixes of all components.
+        // Components share quotas and an operator's fields, so these checks need the fixes of all components together.
         match resource.parts {
-            [Part { model, expanded: None }] => self.fit_to_template(&mut found, resource.object, model),
-            _ => self.fit_to_fields(&mut found, resource),
+            [Part { model, expanded: None }] => self.fit_to_template(&mut assessments, resource.object, model),
+            _ => self.fit_to_fields(&mut assessments, resource),
         }
-        found
+        assessments
     }
 
     /// Lists the findings on a plain workload.
@@ -56,109 +56,129 @@ impl<'p> Assessor<'p, '_> {
         self.assess(Resource { object, parts: &[Part::plain(Arc::clone(model))] })
     }
 
-    /// Lists the findings on one component. Each step may overrule those before it.
-    fn assess_part(&self, resource: Resource, part: &Part) -> Vec<Assessment<'p>> {
-        let policy = self.policy_of(resource.object, part);
-        let context = self.context(resource.object, part);
-        let purpose = self.purpose_of(policy, &context, resource.object, part);
-        let subject = AssessedPart { resource: resource.object, part, policy, context, purpose };
+    /// Lists the findings on one component. Each step may override the earlier steps.
+    fn assess_part(&self, resource: Resource, component: &Part) -> Vec<Assessment<'p>> {
+        let policy = self.policy_of(resource.object, component);
+        let context = self.context(resource.object, component);
+        let purpose = self.purpose_of(policy, &context, resource.object, component);
+        let assessed = AssessedPart { resource: resource.object, part: component, policy, context, purpose };
 
-        let mut found = self.run_rules(&subject);
-        self.keep_requests(&mut found, resource.object, part);
-        for assessment in &mut found {
-            self.protect_data(assessment, &subject);
-            // A rollback, an opt-out and a delivery are somebody's choice, which beats our judgement of the data.
-            self.respect_choices(assessment, &subject);
+        let mut assessments = self.run_rules(&assessed);
+        self.keep_requests(&mut assessments, resource.object, component);
+        for assessment in &mut assessments {
+            self.protect_data(assessment, &assessed);
+            // A rollback, an opt-out and the `delivery` setting are explicit choices, so they override the decisions of
+            // `adjust_fix_to_protect_data`.
+            self.respect_choices(assessment, &assessed);
         }
-        // Only the fixes that are still allowed take room on a node.
-        self.check_scheduling(&mut found, resource, part);
+        // Scheduling is checked last, because only the fixes that are still allowed use capacity on a node.
+        self.check_scheduling(&mut assessments, resource, component);
         if self.scope == Scope::All {
-            self.complete_advice(&mut found, &subject);
+            self.complete_advice(&mut assessments, &assessed);
         }
-        found
+        assessments
     }
 
-    /// Runs the rules, and fits their findings to the server's purpose.
-    fn run_rules(&self, subject: &AssessedPart<'p, '_>) -> Vec<Assessment<'p>> {
-        let AssessedPart { resource, part, policy, context, purpose } = subject;
-        let object = part.object(resource);
+    /// Runs the rules, and adapts their findings to the server's purpose.
+    fn run_rules(&self, assessed: &AssessedPart<'p, '_>) -> Vec<Assessment<'p>> {
+        let AssessedPart { resource, part: component_model, policy, context, purpose } = assessed;
+        let object = component_model.object(resource);
         let with_generated;
-        let scene = match part.component() {
-            None => Scene::new(context, &part.model, object, self.surroundings.inventory).rendered_with(self.rendering),
+        let scene = match component_model.component() {
+            None => Scene::new(context, &component_model.model, object, self.surroundings.inventory)
+                .rendered_with(self.rendering),
             Some(component) => {
                 with_generated = component.inventory(self.surroundings.inventory);
-                Scene::new(context, &part.model, object, &with_generated).in_resource(component)
+                Scene::new(context, &component_model.model, object, &with_generated).in_resource(component)
             }
         };
         let scene = scene
             .with_purpose(purpose.clone())
             .in_repository(self.policies.evidence.as_deref())
-            .changed_from(self.before(part))
-            .created_after(self.last_model(part))
+            .changed_from(self.before(component_model))
+            .created_after(self.last_model(component_model))
             .going_back(self.may_go_back(policy));
-        let mut found = evaluate(policy, &scene, self.scope);
-        name_eviction_risk(&mut found, &scene);
-        drop_unless_cache(&mut found, policy, purpose.as_ref());
+        let mut assessments = evaluate(policy, &scene, self.scope);
+        name_eviction_risk(&mut assessments, &scene);
+        drop_unless_cache(&mut assessments, policy, purpose.as_ref());
         if let Some(purpose) = purpose {
-            drop_waived(&mut found, policy, purpose);
+            drop_waived(&mut assessments, policy, purpose);
         }
-        found
+        assessments
     }
 
-    /// Holds a fix that could lose data, and trusts one that the server has run with.
-    fn protect_data(&self, assessment: &mut Assessment, subject: &AssessedPart) {
-        let AssessedPart { resource, part, context, purpose, .. } = subject;
-        self.keep_measured_data(assessment, resource, part);
-        // A maxmemory that the server has had beats a measurement.
-        if let Some(bounds) = self.bounds {
-            bounds.adjust_fix(assessment, &part.model);
+    /// Withholds a fix that could lose data, and marks a fix as safe if the server has already run with its value.
+    fn protect_data(&self, assessment: &mut Assessment, assessed: &AssessedPart) {
+        let AssessedPart { resource, part: component, context, purpose, .. } = assessed;
+        self.keep_measured_data(assessment, resource, component);
+        // A maxmemory that the server has already run with overrides a measurement.
+        if let Some(prior_maxmemory) = self.bounds {
+            prior_maxmemory.adjust_fix(assessment, &component.model);
         }
-        keep_data_if_misspelt(assessment, context, part.object(resource));
-        // A value from before the workload was deleted lifts all the doubts above.
-        self.give_back(assessment, part);
-        // Nothing may lift this one: the keys of a queue would be gone without an error.
+        keep_data_if_misspelt(assessment, context, component.object(resource));
+        // A value that the server ran with before its workload was deleted clears all the risks found above.
+        self.give_back(assessment, component);
+        // This check comes last so that no step can undo it: eviction would drop the keys of a queue without any error.
         if let Some(purpose) = purpose {
-            self.keep_eviction_dormant(assessment, context, part, purpose);
+            self.keep_eviction_dormant(assessment, context, component, purpose);
         }
     }
 
-    /// Holds a fix that the user or the policy does not want in the object.
-    fn respect_choices(&self, assessment: &mut Assessment, subject: &AssessedPart) {
+    /// Withholds a fix that a rollback, an opt-out or the policy's `delivery` setting excludes.
+    fn respect_choices(&self, assessment: &mut Assessment, assessed: &AssessedPart) {
         self.keep_revision(assessment);
-        self.respect_opt_out(assessment, subject.resource);
-        assessment.check_delivery(&subject.context.owned);
+        self.respect_opt_out(assessment, assessed.resource);
+        assessment.check_delivery(&assessed.context.owned);
     }
 
-    /// Checks the room for the fixes of a plain workload.
-    fn fit_to_template(&self, found: &mut [Assessment], object: &Value, model: &Workload) {
-        self.check_room(found, object, model);
-        for assessment in found {
-            // `fix` may still write the directive into a ConfigMap.
+    /// Checks the fixes of a plain workload against the namespace's capacity, and turns fixes with a forbidden delivery
+    /// into advice.
+    fn fit_to_template(&self, assessments: &mut [Assessment], object: &Value, model: &Workload) {
+        self.check_room(assessments, object, model);
+        for assessment in assessments {
+            // Other scopes keep the edits, because `plimsoll fix` may still write the directive into a ConfigMap.
             if !assessment.is_delivered() && self.scope.is_judged() {
                 assessment.violation.leave_to_user();
             }
         }
     }
 
-    /// Adds the steps that come before each piece of advice, and the findings that come after it.
-    fn complete_advice(&self, found: &mut [Assessment], subject: &AssessedPart<'p, '_>) {
-        let AssessedPart { resource, part, context, .. } = subject;
-        let updated = (part.component().is_none() && maker_kind(resource).is_none()).then_some(&part.model.object);
-        // A chart that no release installs is rendered under its own name, in this namespace.
-        let is_name_guessed =
-            part.model.object.namespace == "default" && self.rendering.is_some_and(|facts| facts.values.is_some());
-        for assessment in found.iter_mut() {
+    /// Adds to each piece of advice the precautions to take first, and the new findings that following the advice would
+    /// cause.
+    fn complete_advice(&self, assessments: &mut [Assessment], assessed: &AssessedPart<'p, '_>) {
+        let AssessedPart { resource, part: component_model, context, .. } = assessed;
+        let updated = (component_model.component().is_none() && maker_kind(resource).is_none())
+            .then_some(&component_model.model.object);
+        // A chart that no release installs is rendered under its own name in the namespace `default`, so object names
+        // are only guesses.
+        let is_name_guessed = component_model.model.object.namespace == "default"
+            && self.rendering.is_some_and(|facts| facts.values.is_some());
+        for assessment in assessments.iter_mut() {
             assessment.violation.add_precautions(context, updated, is_name_guessed);
         }
-        // Reading a workload again for each alternative would slow the webhook down.
+        // Admission skips the prediction, because reading the workload again for each alternative would slow the
+        // webhook down.
         if self.door == Door::Admission {
             return;
         }
-        let run_rules = |resource: &Value, part: &Part| {
-            let purpose = self.purpose_of(subject.policy, context, resource, part);
-            let changed = AssessedPart { resource, part, policy: subject.policy, context: context.clone(), purpose };
+        let run_rules = |resource: &Value, component_model: &Part| {
+            let purpose = self.purpose_of(assessed.policy, context, resource, component_model);
+            let changed = AssessedPart {
+                resource,
+                part: component_model,
+                policy: assessed.policy,
+                context: context.clone(),
+                purpose,
+            };
             Assessor { scope: Scope::Builtin, ..*self }.run_rules(&changed)
         };
-        announce_next_findings(found, self.policies.shown_advice, resource, part, self.surroundings, run_rules);
+        announce_next_findings(
+            assessments,
+            self.policies.shown_advice,
+            resource,
+            component_model,
+            self.surroundings,
+            run_rules,
+        );
     }
 }

@@ -1,4 +1,5 @@
-//! Tries each piece of advice on a copy of its workload, so that the advice can name the findings that it brings.
+//! Applies each piece of advice to a copy of its workload, so that the advice can name the new findings that it would
+//! cause.
 
 use std::sync::Arc;
 
@@ -11,30 +12,36 @@ use crate::policy::{Action, ShownAdvice};
 use crate::rules::{self, Edit, Recipient, Remark, Remedy, RuleId, Severity, Violation, rule_on_larger_master};
 use crate::workload::Surroundings;
 
-/// Fields and directives on which only their own rules depend.
+/// Fragments of the field paths and directive names whose changes can't cause a finding of another rule.
 const SELF_CONTAINED: [&str; 5] = ["/requests/", "/affinity/", "Probe", "client-output-buffer-limit", "/spec/strategy"];
 
-/// `run_rules` finds the faults of a changed resource and its component.
+/// Adds a remark to each shown finding that names the rules that would newly report if the user followed its advice.
+/// `run_rules` returns the findings on a changed resource and its component.
 pub(super) fn announce_next_findings<'p>(
-    found: &mut [Assessment],
+    assessments: &mut [Assessment],
     shown: ShownAdvice,
     resource: &Value,
-    part: &Part,
+    component_model: &Part,
     surroundings: Surroundings,
     run_rules: impl Fn(&Value, &Part) -> Vec<Assessment<'p>>,
 ) {
-    for index in 0..found.len() {
-        let assessment = &found[index];
+    for index in 0..assessments.len() {
+        let assessment = &assessments[index];
         if !is_shown(&assessment.violation, shown) {
             continue;
         }
         let mut rules: Vec<RuleId> = Vec::new();
-        for edits in list_edits(&assessment.violation, part.object(resource), part, surroundings) {
-            rules.extend(rule_on_larger_master(&part.model, assessment.has_followers, &edits));
-            let Some((object, changed)) = follow(&edits, part.object(resource), part, surroundings) else { continue };
-            let resource = if part.component().is_some() { resource } else { &object };
+        for edits in list_edits(&assessment.violation, component_model.object(resource), component_model, surroundings)
+        {
+            rules.extend(rule_on_larger_master(&component_model.model, assessment.has_followers, &edits));
+            let Some((object, changed)) =
+                follow(&edits, component_model.object(resource), component_model, surroundings)
+            else {
+                continue;
+            };
+            let resource = if component_model.component().is_some() { resource } else { &object };
             for next in run_rules(resource, &changed).iter().filter(|next| is_serious(next)) {
-                if !found.iter().any(|known| is_serious(known) && known.violation.is_same(&next.violation)) {
+                if !assessments.iter().any(|known| is_serious(known) && known.violation.is_same(&next.violation)) {
                     rules.push(next.violation.rule.clone());
                 }
             }
@@ -42,7 +49,7 @@ pub(super) fn announce_next_findings<'p>(
         rules.sort();
         rules.dedup();
         if !rules.is_empty() {
-            found[index].violation.remarks.push(Remark::Next(rules));
+            assessments[index].violation.remarks.push(Remark::Next(rules));
         }
     }
 }
@@ -56,56 +63,67 @@ fn is_serious(Assessment { violation, policy, .. }: &Assessment) -> bool {
     violation.severity >= Severity::Medium && policy.action_on(violation).0 != Action::Off
 }
 
-/// Lists the edits of each alternative that may concern other rules.
-fn list_edits(violation: &Violation, object: &Value, part: &Part, surroundings: Surroundings) -> Vec<Vec<Edit>> {
-    let mut all = Vec::new();
-    // Rules reckon with a missing directive's value before it is set.
+/// Lists the edits of each alternative fix that may affect other rules.
+fn list_edits(
+    violation: &Violation,
+    object: &Value,
+    component_model: &Part,
+    surroundings: Surroundings,
+) -> Vec<Vec<Edit>> {
+    let mut alternatives = Vec::new();
+    // The other rules already assume the value that the fix would give a missing directive, so that fix is skipped.
     let adds_directive = rules::entry(&violation.rule).is_some_and(|entry| entry.info.adds_directive.is_some());
     if violation.remedies.is_empty() && !adds_directive {
-        all.extend(violation.fix.as_ref().map(|fix| fix.edits.clone()));
+        alternatives.extend(violation.fix.as_ref().map(|fix| fix.edits.clone()));
     }
-    if let Some(recipient) = Recipient::new(&part.model, object, surroundings.inventory, violation.container.as_deref())
+    if let Some(recipient) =
+        Recipient::new(&component_model.model, object, surroundings.inventory, violation.container.as_deref())
     {
         let suggestions = violation.remedies.iter().filter_map(Remedy::suggestion);
-        all.extend(suggestions.filter_map(|suggestion| recipient.list_edits(&suggestion.steps)));
+        alternatives.extend(suggestions.filter_map(|suggestion| recipient.list_edits(&suggestion.steps)));
     }
-    for edits in &mut all {
+    for edits in &mut alternatives {
         edits.retain(|edit| !matches!(edit, Edit::Set { object: Some(_), .. }));
     }
-    all.retain(|edits| !edits.iter().all(is_self_contained));
-    all
+    alternatives.retain(|edits| !edits.iter().all(is_self_contained));
+    alternatives
 }
 
 fn is_self_contained(edit: &Edit) -> bool {
     let name = match edit {
-        // Rules reckon with a derived maxmemory before it is set.
+        // The other rules already assume a derived maxmemory before it is set.
         Edit::Directive { derived: Some(_), .. } => return true,
         Edit::Directive { name, .. } => name,
         Edit::Set { at, .. } => at.as_str(),
     };
-    SELF_CONTAINED.iter().any(|part| name.contains(part))
+    SELF_CONTAINED.iter().any(|fragment| name.contains(fragment))
 }
 
-/// Returns a component's object with the edits, and its new model.
-fn follow(edits: &[Edit], object: &Value, part: &Part, surroundings: Surroundings) -> Option<(Arc<Value>, Part)> {
+/// Applies `edits` to a copy of a component's object, and returns the copy with its new model.
+fn follow(
+    edits: &[Edit],
+    object: &Value,
+    component_model: &Part,
+    surroundings: Surroundings,
+) -> Option<(Arc<Value>, Part)> {
     let mut object = object.clone();
     for edit in edits {
-        apply_edit(&mut object, &part.model, edit)?;
+        apply_edit(&mut object, &component_model.model, edit)?;
     }
     let object = Arc::new(object);
-    if let Some(component) = part.component() {
+    if let Some(component) = component_model.component() {
         let mut component = component.clone();
         component.object = Arc::clone(&object);
         let model = component.read(surroundings)?;
         return Some((object, Part::of_component(component, model, Vec::new())));
     }
     let mut model = Arc::unwrap_or_clone(surroundings.read_workload(&object)?);
-    // The Sentinels of other workloads stay as they are.
-    if part.model.watched_by.is_some() {
-        model.watched_by.clone_from(&part.model.watched_by);
-        model.topology = part.model.topology;
+    // The edits don't change the Sentinels in other workloads, so the facts about them are copied from the old model.
+    if component_model.model.watched_by.is_some() {
+        model.watched_by.clone_from(&component_model.model.watched_by);
+        model.topology = component_model.model.topology;
     }
-    if let Some((new, old)) = model.sentinels.as_mut().zip(part.model.sentinels.as_ref()) {
+    if let Some((new, old)) = model.sentinels.as_mut().zip(component_model.model.sentinels.as_ref()) {
         for (new, old) in new.masters.iter_mut().zip(&old.masters) {
             new.fellows = old.fellows;
         }

@@ -24,35 +24,43 @@ impl Assessor<'_, '_> {
         policy: &Policy,
         context: &Context,
         resource: &Value,
-        part: &Part,
+        component_model: &Part,
     ) -> Option<KnownPurpose> {
-        let updated =
-            self.purpose_from.and_then(|updated| Some((updated.object, find_part(updated.parts, part.name())?)));
-        let (resource, part) = updated.unwrap_or((resource, part));
+        let updated = self
+            .purpose_from
+            .and_then(|updated| Some((updated.object, find_part(updated.parts, component_model.name())?)));
+        let (resource, component_model) = updated.unwrap_or((resource, component_model));
         let inventory = self.surroundings.inventory;
-        match part.component() {
-            None => find_purpose(self.policies, policy, &Scene::new(context, &part.model, resource, inventory)),
+        match component_model.component() {
+            None => {
+                find_purpose(self.policies, policy, &Scene::new(context, &component_model.model, resource, inventory))
+            }
             Some(component) => {
                 let inventory = component.inventory(inventory);
-                find_purpose(self.policies, policy, &Scene::new(context, &part.model, &component.object, &inventory))
+                find_purpose(
+                    self.policies,
+                    policy,
+                    &Scene::new(context, &component_model.model, &component.object, &inventory),
+                )
             }
         }
     }
 
-    /// Withholds a first maxmemory that would let a queue or store evict, and a first limit, which kills a server without one.
+    /// Withholds a first maxmemory that would make a queue or store evict keys. Also withholds that server's first
+    /// memory limit, because a server with a limit but no maxmemory gets OOM-killed.
     pub(super) fn keep_eviction_dormant(
         &self,
         assessment: &mut Assessment,
         context: &Context,
-        part: &Part,
+        component: &Part,
         purpose: &KnownPurpose,
     ) {
-        let Some(server) = part.model.servers().find(|server| server.name == assessment.violation.subject) else {
+        let Some(server) = component.model.servers().find(|server| server.name == assessment.violation.subject) else {
             return;
         };
         if !would_wake_eviction(assessment.policy, purpose, server)
             || !assessment.edits().iter().any(|edit| is_first_bound(edit, context, server))
-            || self.had_maxmemory(context, part, server)
+            || self.had_maxmemory(context, component, server)
         {
             return;
         }
@@ -65,10 +73,10 @@ impl Assessor<'_, '_> {
         assessment.withhold(&format!("this {} would evict keys", purpose.value), false);
     }
 
-    fn had_maxmemory(&self, context: &Context, part: &Part, server: &Container) -> bool {
+    fn had_maxmemory(&self, context: &Context, component: &Part, server: &Container) -> bool {
         let stored = context.old.and_then(|old| old.servers().find(|old| old.name == server.name));
-        let before = stored.or_else(|| self.find_last_run(part, &server.name));
-        let maxmemory = before.and_then(|before| before.config.as_ref()?.maxmemory.value());
+        let prior_server = stored.or_else(|| self.find_last_run(component, &server.name));
+        let maxmemory = prior_server.and_then(|prior_server| prior_server.config.as_ref()?.maxmemory.value());
         context.owned.contains(&server.name, MAXMEMORY) || maxmemory.is_some_and(|maxmemory| maxmemory.value > 0)
     }
 }
@@ -81,7 +89,8 @@ pub(crate) fn would_wake_eviction(policy: &Policy, purpose: &KnownPurpose, serve
         && evicting_policy(server).is_some()
 }
 
-/// Names what a known application loses when a first maxmemory makes its server evict. The fix stays: an OOM kill loses more.
+/// Adds to a fix's cost what a known application loses when a first maxmemory makes its server evict keys. The fix
+/// still applies, because an OOM kill loses more.
 pub(super) fn name_eviction_risk(assessments: &mut [Assessment], scene: &Scene) {
     for assessment in assessments {
         for remark in &mut assessment.violation.remarks {
@@ -94,7 +103,8 @@ pub(super) fn name_eviction_risk(assessments: &mut [Assessment], scene: &Scene) 
     }
 }
 
-/// Withholds the directives that drop data from a server whose purpose is misspelt: it may be a queue.
+/// Withholds a directive that drops data if the server's purpose annotation is misspelt, because the server may be a
+/// queue.
 pub(super) fn keep_data_if_misspelt(assessment: &mut Assessment, context: &Context, object: &Value) {
     let [Edit::Directive { container, name, .. }] = assessment.edits() else { return };
     let mut costs = assessment.violation.remarks.iter().filter_map(Remark::cost);
@@ -122,10 +132,10 @@ fn is_first_bound(edit: &Edit, context: &Context, server: &Container) -> bool {
     }
 }
 
-/// Drops the findings of the rules that are on only for caches, unless the server is one.
+/// Drops the findings of the rules that are enabled only for caches, unless the server is a cache.
 pub(super) fn drop_unless_cache(assessments: &mut Vec<Assessment>, policy: &Policy, purpose: Option<&KnownPurpose>) {
     if purpose.is_some_and(KnownPurpose::may_lose_keys) {
-        // They are on only for their fixes.
+        // Cache-only rules are enabled only for their fixes, so their findings without a safe fix are dropped.
         assessments.retain(|assessment| !is_only_for_caches(policy, assessment) || assessment.is_safe());
     } else {
         assessments.retain(|assessment| !is_only_for_caches(policy, assessment));
@@ -136,12 +146,13 @@ fn is_only_for_caches(policy: &Policy, assessment: &Assessment) -> bool {
     policy.rules.get(assessment.violation.rule.as_str()).is_some_and(|setting| setting.is_only_for_caches)
 }
 
-/// Drops the findings that a purpose makes pointless. Anybody can write an annotation, so one that the policy denies stays,
-/// unless it only asks a cache to keep its data, or the purpose brings a denial of its own.
+/// Drops the findings that don't apply to the server's purpose. Any user can write the purpose annotation, so a finding
+/// that the policy denies stays. The exception is a finding on durability, if the server is a cache or the purpose
+/// causes another denial.
 pub(super) fn drop_waived(assessments: &mut Vec<Assessment>, policy: &Policy, purpose: &KnownPurpose) {
     let is_cache = purpose.may_lose_keys() && ruleset::follows_purposes(policy.ruleset);
     let lifts_denials = ruleset::spares_caches_denials(policy.ruleset);
-    let has_own_denial = assessments
+    let has_denial_from_purpose = assessments
         .iter()
         .any(|Assessment { violation, .. }| violation.purpose_source.is_some() && policy.may_deny(violation));
     assessments.retain(|Assessment { violation, .. }| {
@@ -150,18 +161,18 @@ pub(super) fn drop_waived(assessments: &mut Vec<Assessment>, policy: &Policy, pu
         if !violation.is_waived && !is_needless {
             return true;
         }
-        let is_lifted = lifts_denials && (is_needless || (is_about_durability && has_own_denial));
+        let is_lifted = lifts_denials && (is_needless || (is_about_durability && has_denial_from_purpose));
         policy.may_deny(violation) && !is_lifted
     });
-    // An eviction policy that the policy adds itself wins over the usual one of a cache.
+    // An eviction policy that Plimsoll's policy explicitly adds overrides the default eviction policy for a cache.
     let adds_eviction = |assessment: &Assessment| assessment.added_directive() == Some(MAXMEMORY_POLICY);
-    let has_own = assessments.iter().any(|assessment| {
+    let has_explicit_eviction = assessments.iter().any(|assessment| {
         adds_eviction(assessment)
             && assessment.violation.purpose_source.is_none()
             && assessment.is_asked_for()
             && !assessment.edits().is_empty()
     });
-    if has_own {
+    if has_explicit_eviction {
         assessments.retain(|assessment| !adds_eviction(assessment) || assessment.violation.purpose_source.is_none());
     }
 }
