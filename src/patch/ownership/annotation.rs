@@ -1,4 +1,4 @@
-//! Parses and writes the text of the mark. No other file knows that text: all others get a [`MarkContent`].
+//! Parses and writes the JSON text of the mark. All other files work with the parsed [`MarkContent`].
 
 use serde_json::{Map, Value, json};
 
@@ -7,17 +7,18 @@ use crate::kubernetes::{Pointer, field, parse_object, tree_bytes};
 use crate::patch::edit;
 
 const VERSION: u64 = 1;
-/// The most memory that a parsed mark may take, which is enough for some 200 values. Any user can write a mark, and a
-/// review's budget counts only its text.
+/// The maximum memory of a parsed mark, which is enough for about 200 values. The limit is needed because any user can
+/// write a mark, and a review's memory budget counts only the unparsed text.
 const MAX_TREE_BYTES: usize = 256 << 10;
-/// The most directives in a mark, and in one of its containers. An update compares each with all others of its container.
+/// The maximum number of directives in a mark, and (below) for one container. An update compares each directive with
+/// all other directives of the same container, so the cost is quadratic.
 const MAX_DIRECTIVES: usize = 64;
 const MAX_DIRECTIVES_PER_CONTAINER: usize = 8;
 
 const RECORD: &str = "revisions";
 const RECEIPT: &str = "receipt";
 
-/// The three parts of a mark.
+/// The parsed content of a mark: the entries, the record and the receipt.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct MarkContent {
     /// All entries, whether or not the object still has their values.
@@ -44,8 +45,8 @@ impl MarkContent {
         content
     }
 
-    /// Writes the mark into an object, or removes an empty one. Returns false if its entries are too large or too many to
-    /// be read again.
+    /// Writes the mark into `object`, or removes the annotation if the mark is empty. Returns false if the entries are
+    /// too large or too many to be parsed again.
     pub(crate) fn write(&self, object: &mut Value) -> bool {
         let at = Pointer::new("/metadata/annotations").key(ANNOTATION);
         if *self == Self::default() {
@@ -73,7 +74,8 @@ impl Mark {
         MarkContent::read(object).listed
     }
 
-    /// Replaces the entries in the mark of an object. The record and the receipt stay, and an empty mark is removed.
+    /// Replaces the entries in the mark of `object`, and keeps the record and the receipt. Removes the annotation if
+    /// the mark ends up empty.
     pub fn write(&self, object: &mut Value) {
         MarkContent { listed: self.clone(), ..MarkContent::read(object) }.write(object);
     }
@@ -89,7 +91,8 @@ pub(crate) fn mark_text(object: &Value) -> Option<&str> {
     field(object, "/metadata/annotations", ANNOTATION)
 }
 
-/// Returns the members of a mark without its version; `None` if it is too large, malformed or of another version.
+/// Returns the JSON members of a mark, except the version `v`; `None` if the text is too large, malformed or of another
+/// version.
 fn parse_members(text: &str) -> Option<Map<String, Value>> {
     if is_too_large(text) {
         return None;
@@ -116,7 +119,7 @@ mod tests {
     use crate::rules::OwnedMaxmemory;
 
     #[test]
-    fn reads_what_it_wrote() {
+    fn mark_survives_write_and_read() {
         let mut mark = Mark::default();
         let key = Key::directive("redis", "maxmemory");
         let entry = Entry {
@@ -143,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unreadable_mark_is_none() {
+    fn unreadable_mark_counts_as_empty() {
         for text in ["", "{", "[]", r#"{"v":2,"a/b":{"set":1}}"#, r#"{"v":1,"a":{"set":1},"b/c":3}"#] {
             let object = json!({"metadata": {"annotations": {ANNOTATION: text}}});
             assert_eq!(Mark::of(&object), Mark::default(), "{text}");

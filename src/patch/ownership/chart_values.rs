@@ -1,5 +1,5 @@
-//! A workload's owned values as values of its chart, if the chart can express them exactly. The same Pod template
-//! results, so nothing restarts.
+//! Converts a workload's owned values to Helm values, if the chart can express them exactly. The chart then renders the
+//! same Pod template, so no Pod restarts.
 
 use serde_json::{Map, Value, json};
 
@@ -9,7 +9,7 @@ use crate::patch::container_path;
 use crate::redis::Redacted;
 use crate::workload::Workload;
 
-/// The fields of a container that charts take whole, and by which name.
+/// The container fields that a chart copies whole from its values, each with the name of its Helm value.
 const VALUES: [(&str, &str); 4] = [
     ("resources", "resources"),
     ("livenessProbe", "customLivenessProbe"),
@@ -17,38 +17,39 @@ const VALUES: [(&str, &str); 4] = [
     ("startupProbe", "customStartupProbe"),
 ];
 
-/// Values of a chart.
+/// The Helm values that reproduce a workload's owned values.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ChartValues {
-    /// By the parts that speak of a container each.
+    /// The Helm values, grouped by the section that configures each container, such as `replica`.
     pub values: Value,
-    /// What no value can say: containers with the name of a field.
+    /// The owned fields that are not given as Helm values, as pairs of container name and field name.
     pub left: Vec<(String, String)>,
 }
 
-/// A workload's owned values as chart values; `None` if there are none or the chart is unknown.
+/// Returns a workload's owned values as Helm values; `None` if nothing is owned or the chart is unknown.
 #[must_use]
 pub fn chart_values(workload: &Workload, object: &Value) -> Option<ChartValues> {
-    let lines = extract_owned_lines(object)?;
-    let mut found = ChartValues { values: json!({}), left: Vec::new() };
+    let owned_patch = extract_owned_lines(object)?;
+    let mut helm_values = ChartValues { values: json!({}), left: Vec::new() };
     for field in ["containers", "initContainers"] {
-        for container in list(&lines, &format!("/spec/template/spec/{field}")) {
+        for container in list(&owned_patch, &format!("/spec/template/spec/{field}")) {
             let Some(fields) = container.as_object().filter(|fields| fields.len() > 1) else { continue };
             let name = container["name"].as_str().unwrap_or_default();
             let section = workload.flavour.values_section(object, name)?;
-            found.add(section, &container_path::container(object, name)?, object, fields);
+            helm_values.add(section, &container_path::container(object, name)?, object, fields);
         }
     }
-    Some(found)
+    Some(helm_values)
 }
 
 impl ChartValues {
-    /// Adds the fields of one container, as they are in the object.
+    /// Adds the `fields` of the container at `at` to the Helm values under `section`, with their values from `object`.
+    /// A field that has no Helm value or contains a secret is listed in `left` instead.
     fn add(&mut self, section: &str, at: &Pointer, object: &Value, fields: &Map<String, Value>) {
         for field in fields.keys().filter(|field| *field != "name") {
             let value = at.key(field).find(object).unwrap_or(&Value::Null);
-            let is_open = Redacted::object(value).value() == value;
-            match VALUES.iter().find(|(of_container, _)| of_container == field).filter(|_| is_open) {
+            let has_no_secret = Redacted::object(value).value() == value;
+            match VALUES.iter().find(|(container_field, _)| container_field == field).filter(|_| has_no_secret) {
                 Some((_, name)) => self.values[section][name] = value.clone(),
                 None => self.left.push((fields["name"].as_str().unwrap_or_default().to_owned(), field.clone())),
             }
@@ -61,7 +62,7 @@ mod tests {
     use super::*;
     use crate::kubernetes::Snapshot;
 
-    fn set(labels: &Value) -> Value {
+    fn stateful_set(labels: &Value) -> Value {
         let mark = json!({"v": 1, "redis/resources.requests.memory": {"set": "1Gi", "was": "256Mi"},
             "redis/readinessProbe.timeoutSeconds": {"set": 6, "was": 2},
             "redis/maxmemory": {"via": "args", "set": "768mb"}});
@@ -76,24 +77,24 @@ mod tests {
     }
 
     fn values(labels: &Value) -> Option<ChartValues> {
-        let object = set(labels);
+        let object = stateful_set(labels);
         chart_values(&Workload::read(&object, &Snapshot::new())?, &object)
     }
 
     #[test]
-    fn whole_fields_go_into_the_part_of_their_container() {
+    fn whole_fields_go_into_the_values_section_of_their_container() {
         let labels = json!({"helm.sh/chart": "redis-23.1.1", "app.kubernetes.io/component": "node"});
-        let found = values(&labels).unwrap();
+        let helm_values = values(&labels).unwrap();
         let expected = json!({"replica": {
             "resources": {"requests": {"memory": "1Gi"}, "limits": {"memory": "1Gi"}},
             "customReadinessProbe": {"timeoutSeconds": 6, "tcpSocket": {"port": 6379}},
         }});
-        assert_eq!(found.values, expected);
-        assert_eq!(found.left, [("redis".to_owned(), "args".to_owned())]);
+        assert_eq!(helm_values.values, expected);
+        assert_eq!(helm_values.left, [("redis".to_owned(), "args".to_owned())]);
     }
 
     #[test]
-    fn of_a_chart_that_is_not_known_nothing_is_said() {
+    fn unknown_chart_gives_no_values() {
         for chart in ["redis-ha-4.33", "redis", "other-1.0"] {
             assert_eq!(
                 values(&json!({"helm.sh/chart": chart, "app.kubernetes.io/component": "node"})),

@@ -9,7 +9,7 @@ use super::resubmitted::take_out;
 use crate::kubernetes::Quantity;
 use crate::patch::container_path;
 
-/// The digests that tell the Pod templates of a user apart.
+/// The digests that identify a Pod template as the user wrote it, that is, without owned values.
 pub(super) struct Digests {
     /// The digest of the whole template, with the labels and annotations that people use to restart Pods.
     pub(super) template: String,
@@ -23,26 +23,27 @@ impl Digests {
         Self::of(marked.object, &marked.mark.owned)
     }
 
-    /// Computed from an object's template, without owned values.
+    /// Computes the digests of the Pod template of `object`, without the values listed in `owned`.
     pub(super) fn of(object: &Value, owned: &Mark) -> Self {
         let template_at = container_path::template(object);
         let template = template_at.find(object).unwrap_or(&Value::Null);
-        let mut bare = json!({"kind": object.get("kind")});
-        bare["spec"]["template"] = template.clone();
-        take_out(&mut bare, owned, owned);
-        let [metadata, pod] = ["metadata", "spec"].map(|name| digest(&bare["spec"]["template"][name]));
+        let mut without_owned = json!({"kind": object.get("kind")});
+        without_owned["spec"]["template"] = template.clone();
+        take_out(&mut without_owned, owned, owned);
+        let [metadata, pod] = ["metadata", "spec"].map(|name| digest(&without_owned["spec"]["template"][name]));
         Self { template: digest(&json!([metadata, pod])), pod }
     }
 }
 
-/// The first 16 hex digits of SHA-256 over a tree: amounts by value, keys in any order, unset and empty alike.
+/// Returns the first 16 hex digits of the SHA-256 of a JSON value. The digest ignores the order of keys, the notation
+/// of requests and limits (`1Gi` or `1024Mi`), and the difference between unset and empty.
 pub(crate) fn digest(value: &Value) -> String {
     let mut hasher = Sha256::new();
     hash_value(&mut hasher, value, false);
     format!("{:.16x}", hasher.finalize())
 }
 
-fn hash_value(hasher: &mut Sha256, value: &Value, amounts: bool) {
+fn hash_value(hasher: &mut Sha256, value: &Value, is_quantity: bool) {
     match value {
         Value::Object(map) => {
             let mut members: Vec<(&String, &Value)> = map.iter().filter(|(_, value)| !is_empty(value)).collect();
@@ -50,33 +51,33 @@ fn hash_value(hasher: &mut Sha256, value: &Value, amounts: bool) {
             hasher.update(b"{");
             for (key, value) in members {
                 feed_text(hasher, key);
-                hash_value(hasher, value, amounts || key == "requests" || key == "limits");
+                hash_value(hasher, value, is_quantity || key == "requests" || key == "limits");
             }
             hasher.update(b"}");
         }
         Value::Array(list) => {
             hasher.update(b"[");
             for value in list {
-                hash_value(hasher, value, amounts);
+                hash_value(hasher, value, is_quantity);
             }
             hasher.update(b"]");
         }
-        Value::String(text) if amounts => {
+        Value::String(text) if is_quantity => {
             let amount = Quantity::parse(text).map(|amount| amount.to_string());
             feed_text(hasher, amount.as_deref().unwrap_or(text));
         }
         Value::String(text) => feed_text(hasher, text),
-        plain => feed_text(hasher, &plain.to_string()),
+        scalar => feed_text(hasher, &scalar.to_string()),
     }
 }
 
-/// A text with its length: no two trees feed the same bytes.
+/// Hashes `text` with its length as a prefix, so that two different JSON values never hash the same bytes.
 fn feed_text(hasher: &mut Sha256, text: &str) {
     hasher.update(text.len().to_le_bytes());
     hasher.update(text.as_bytes());
 }
 
-/// Whether nothing is set in a tree.
+/// Returns true for null, an empty array, and a map that contains only such values.
 fn is_empty(value: &Value) -> bool {
     match value {
         Value::Null => true,

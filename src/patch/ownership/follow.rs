@@ -1,13 +1,14 @@
-//! In a Pod that a controller creates, owned derived directives follow a limit that was changed on the way.
+//! Recomputes the owned directives that are derived from the memory limit, if a controller creates a Pod whose limit
+//! differs from the limit in the Pod template.
 
 use serde_json::Value;
 
 use super::mark::{Key, Mark};
 use super::owned::{delivered, directive};
 
-/// Makes each owned derived directive in a Pod follow its limit. `wanted` returns the new value from the key and the
-/// limit it was derived from; `None` keeps it. Returns whether anything changed.
-pub fn follow_limits(pod: &mut Value, mark: &Mark, wanted: &dyn Fn(&Key, u64) -> Option<String>) -> bool {
+/// Updates each owned directive in `pod` that was derived from a memory limit. `new_value` gets the directive's key and
+/// that limit in bytes, and returns the new value, or `None` to keep the current value. Returns true if `pod` changed.
+pub fn follow_limits(pod: &mut Value, mark: &Mark, new_value: &dyn Fn(&Key, u64) -> Option<String>) -> bool {
     let mut is_changed = false;
     for (key, entry) in &mark.entries {
         let (Some(delivered), Some(directive), Some(limit)) =
@@ -18,8 +19,8 @@ pub fn follow_limits(pod: &mut Value, mark: &Mark, wanted: &dyn Fn(&Key, u64) ->
         if !delivered.holds(pod, directive) {
             continue;
         }
-        if let Some(wanted) = wanted(key, limit).filter(|wanted| wanted != directive.value) {
-            delivered.rewrite(pod, directive, &wanted);
+        if let Some(value) = new_value(key, limit).filter(|value| value != directive.value) {
+            delivered.rewrite(pod, directive, &value);
             is_changed = true;
         }
     }

@@ -1,4 +1,4 @@
-//! Owned requests, limits and probe settings that are written again where an update brings the user's original.
+//! Writes owned requests, limits and probe settings again if an update resets them to the user's original values.
 
 use serde_json::Value;
 
@@ -11,7 +11,8 @@ use super::startup_probe::is_stale;
 use crate::kubernetes::{Pointer, plain};
 use crate::patch::{container_path, edit};
 
-/// Whether an object has, at the place of an entry, what the user had written before Plimsoll changed it.
+/// Returns true if the field at `key` is as the user wrote it before Plimsoll changed it: equal to `entry.was`, or
+/// unset if Plimsoll added the field.
 pub(super) fn has_original(object: &Value, key: &Key, entry: &Entry) -> bool {
     match (value_of(object, key), &entry.was) {
         (None, None) => {
@@ -24,8 +25,9 @@ pub(super) fn has_original(object: &Value, key: &Key, entry: &Entry) -> bool {
 }
 
 impl Rollout {
-    /// Writes the owned values again that are no directives, without asking any rule. A rollback gets the amounts of its
-    /// revision. `maxmemory` gives the user's own maxmemory of a container in bytes: no limit is put back below that.
+    /// Writes the owned values other than directives again, without running any rule. A rollback gets the requests and
+    /// limits of `revision`. `maxmemory` returns the maxmemory that the user set for a container, in bytes: an owned
+    /// limit is restored only if the limit is higher.
     pub(crate) fn keep_values(&mut self, revision: Option<&PastRevision>, maxmemory: &dyn Fn(&str) -> Option<u64>) {
         let mut entries = self.carried.entries.clone();
         if let Some(revision) = revision {
@@ -50,7 +52,8 @@ impl Rollout {
     }
 }
 
-/// The owned limit, raised to the request where Kubernetes would refuse it; `None` if it can't hold the maxmemory.
+/// Returns the owned memory limit, raised to the request if that is higher, because Kubernetes refuses a request above
+/// the limit. Returns `None` if the result is not above `maxmemory`.
 fn fit_limit(object: &Value, key: &Key, entry: &Entry, maxmemory: Option<u64>) -> Option<Value> {
     let limit = read_amount(&entry.set, &Pointer::root())?;
     let request = container_path::container(object, &key.container)?.join("resources/requests/memory");
@@ -58,18 +61,19 @@ fn fit_limit(object: &Value, key: &Key, entry: &Entry, maxmemory: Option<u64>) -
     (maxmemory < amount.bytes()).then_some(value)
 }
 
-/// A memory request that an update lowered, and that keeps its owned value all the same.
+/// An owned memory request that an update tried to lower, and that Plimsoll set back to the owned value.
 pub(crate) struct OverwrittenRequest {
-    /// The container, or the field of an operator's resource, in the words of messages.
+    /// The container, or the field of an operator's resource, as messages name it.
     pub(crate) place: String,
-    /// The amount in the update.
+    /// The memory request that the update asked for.
     pub(crate) asked: String,
-    /// The amount that is stored.
+    /// The owned memory request, which is stored instead.
     pub(crate) kept: String,
 }
 
-/// The requests that `received` lowers and `patched` does not, if all other owned values came along, as they do with
-/// `kubectl set resources`. An update that lacks others too is the user's manifest again.
+/// Lists the owned memory requests that `received` resets to the user's original and `patched` restores. The list is
+/// empty unless `received` has all other owned values, as after `kubectl set resources`. An update that also lacks
+/// other owned values is just the user's manifest, applied again.
 pub(crate) fn overwritten_requests(
     stored: MarkedObject,
     received: MarkedObject,
@@ -82,7 +86,8 @@ pub(crate) fn overwritten_requests(
     }
     let mut overwritten = Vec::new();
     for (key, entry) in lacking {
-        // Any other amount than the original is reported as a fix.
+        // If the update asks for an amount other than the user's original, Plimsoll reports its change as a fix
+        // instead.
         if let Some(was) = &entry.was
             && has_original(received.object, key, entry)
             && holds(patched, owned, key)

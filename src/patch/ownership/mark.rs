@@ -1,10 +1,11 @@
-//! The mark: which values of a workload are owned, as an annotation on the workload (not on its Pod template, where it
-//! would roll out).
+//! The mark lists the owned values of a workload. The annotation is on the workload itself, because a change to an
+//! annotation of the Pod template would restart the Pods.
 //!
-//! `{"v":1,"redis/maxmemory":{"via":"args","set":"768mb","limit":"1Gi","derive":"ratio:0.75"},
-//! "redis/resources.requests.memory":{"set":"1Gi","was":"256Mi"}}`. The key is the container and the JSON path in it,
-//! or the directive of its server; no `was` means that we added the value. A directive that is absent waits: once
-//! nobody else says anything, we may add it again. `{"set":null}` is one that could not be given yet.
+//! Example: `{"v":1,"redis/maxmemory":{"via":"args","set":"768mb","limit":"1Gi","derive":"ratio:0.75"},
+//! "redis/resources.requests.memory":{"set":"1Gi","was":"256Mi"}}`. A key is a container name followed by a field path
+//! or a directive name. An entry without `was` is a value that Plimsoll added. A listed directive that the object lacks
+//! is waiting: Plimsoll may add the directive again once no other source sets it. `{"set":null}` is a directive that
+//! Plimsoll could not write yet.
 
 use std::collections::BTreeMap;
 
@@ -15,62 +16,64 @@ use crate::kubernetes::Quantity;
 use crate::rules::maxmemory::size;
 use crate::rules::{Derived, OwnedMaxmemory, OwnedValue, OwnedValues};
 
-/// The annotation on the workload.
+/// The name of the annotation that stores the mark.
 pub const ANNOTATION: &str = "plimsoll.dev/applied";
 
-/// The `derive` of a limit that a LimitRange's default gave.
+/// The value of `Entry::derive` for a memory limit that comes from the default of a LimitRange.
 const FROM_DEFAULT: &str = "limit-range";
 
-/// The values of one workload that are owned.
+/// The entries of a workload's mark, one for each owned or waiting value.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Mark {
-    /// By container and path in it.
+    /// The entries, by container name and path within the container.
     pub entries: BTreeMap<Key, Entry>,
 }
 
-/// A place that survives a change of order: the container's name and the path in it.
+/// The key of a mark entry. The key names the container, so it stays valid if the containers are reordered.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Key {
-    /// The container.
+    /// The name of the container.
     pub container: String,
-    /// The path, joined by dots: `resources.requests.memory`; or the name of a directive, `maxmemory`.
+    /// A field path joined by dots, such as `resources.requests.memory`, or a directive name, such as `maxmemory`.
     pub path: String,
 }
 
 impl Key {
-    /// The key for a directive of a container's server.
+    /// Returns the key for the directive `name` of the Redis server in `container`.
     #[must_use]
     pub fn directive(container: &str, name: &str) -> Self {
         Self { container: container.to_owned(), path: name.to_owned() }
     }
 
-    /// Returns true for a request or a limit.
+    /// Returns true if the key names a resource request or limit.
     pub(crate) fn is_amount(&self) -> bool {
         self.path.starts_with("resources.")
     }
 }
 
-/// One owned value.
+/// An entry of the mark: a value that Plimsoll wrote, and the value that it replaced.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Entry {
-    /// For a directive, by which path it is delivered: `args`, `script`, `env:NAME` or `overlay:<mountPath>:<key>`.
+    /// The delivery path of a directive: `args`, `script`, `env:NAME` or `overlay:<mountPath>:<key>`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub via: Option<String>,
-    /// What we set.
+    /// The value that Plimsoll wrote.
     pub set: Value,
-    /// The user's value, where we replaced it; for `args`, the image's default command, where we wrote that too.
+    /// The user's value, if Plimsoll replaced one. For delivery by `args`, the image's default command, if Plimsoll
+    /// wrote that command too.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub was: Option<Value>,
-    /// For a derived directive, the limit that it was derived from.
+    /// The memory limit from which the directive's value was computed, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limit: Option<String>,
-    /// For a derived directive, how it was derived: `ratio:0.75`. For a limit from a default, `limit-range`.
+    /// The formula that computed the directive's value from the memory limit, such as `ratio:0.75`. A limit that comes
+    /// from the default of a LimitRange has `limit-range`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub derive: Option<String>,
 }
 
 impl Mark {
-    /// What the rules need to know of it.
+    /// Returns the entries in the form that rules read.
     #[must_use]
     pub fn owned_values(&self) -> OwnedValues {
         self.entries.iter().map(|(key, entry)| entry.owned_value(key)).collect()
@@ -80,14 +83,14 @@ impl Mark {
         self.entries.values().any(Entry::is_default_limit)
     }
 
-    /// An entry of another directive that reaches the same container by the same path.
+    /// Finds the entry of another directive that is delivered to the container of `key` by the delivery path `via`.
     pub(crate) fn beside(&self, key: &Key, via: &str) -> Option<&Entry> {
         let mut others = self.entries.iter().filter(|(other, _)| *other != key && other.container == key.container);
         others.find(|(_, entry)| entry.via.as_deref() == Some(via)).map(|(_, entry)| entry)
     }
 }
 
-/// An entry under `container/path`; nothing where it is none.
+/// Parses the JSON member of a mark whose key is `container/path`; `None` if the member is not an entry.
 pub(super) fn parse_entry(key: &str, value: Value) -> Option<(Key, Entry)> {
     let (container, path) = key.split_once('/')?;
     let key = Key { container: container.to_owned(), path: path.to_owned() };
@@ -95,14 +98,15 @@ pub(super) fn parse_entry(key: &str, value: Value) -> Option<(Key, Entry)> {
 }
 
 impl Entry {
-    /// The entry for an added directive.
+    /// Returns the entry for a directive that Plimsoll added by the delivery path `via`.
     pub(crate) fn delivered(via: String, value: &str, derived: Option<&Derived>) -> Self {
         let limit = derived.map(|derived| derived.limit.clone());
         let derive = derived.map(|derived| derived.by.clone());
         Self { via: Some(via), set: Value::from(value), was: None, limit, derive }
     }
 
-    /// The entry for a limit that is written with a request, because a LimitRange's default gave it.
+    /// Returns the entry for a memory limit that comes from the default of a LimitRange. Plimsoll writes such a limit
+    /// together with a request.
     pub(crate) fn default_limit(set: Value) -> Self {
         Self { via: None, set, was: None, limit: None, derive: Some(FROM_DEFAULT.to_owned()) }
     }
@@ -111,13 +115,14 @@ impl Entry {
         self.via.is_none() && self.derive.as_deref() == Some(FROM_DEFAULT)
     }
 
-    /// The entry for a directive or an amount to write at a later rollout, if nobody sets it then.
+    /// Returns an entry without a value, for a directive, request or limit that Plimsoll may write at a later rollout
+    /// if no other source sets it then.
     #[must_use]
     pub fn awaited() -> Self {
         Self { via: None, set: Value::Null, was: None, limit: None, derive: None }
     }
 
-    /// Whether it is a directive, given or awaited, and no value of the object itself.
+    /// Returns true if the entry is a delivered directive or is awaited, and false for a field that Plimsoll set.
     #[must_use]
     pub fn is_directive(&self) -> bool {
         self.via.is_some() || self.set.is_null()
@@ -129,27 +134,28 @@ impl Entry {
         OwnedValue { container: key.container.clone(), path: key.path.clone(), maxmemory, is_waiting: false }
     }
 
-    /// The memory size that we set, in bytes, where it is a directive that takes one.
+    /// Returns the directive's value in bytes; `None` if the entry is not a directive with a memory size.
     #[must_use]
     pub fn maxmemory_bytes(&self) -> Option<u64> {
         let set = self.set.as_str().filter(|_| self.via.is_some())?;
         size::of_directive(set)
     }
 
-    /// The limit that it was derived from, in bytes.
+    /// Returns the memory limit from which the directive's value was computed, in bytes.
     #[must_use]
     pub fn limit_bytes(&self) -> Option<u64> {
         Quantity::parse(self.limit.as_deref()?).ok()?.bytes()
     }
 }
 
-/// Whether two values are the same to the API server: amounts by value, everything else as it is.
+/// Returns true if two JSON values are equal, or are equal as Kubernetes quantities, such as `1Gi` and `1024Mi`.
 #[must_use]
-pub(crate) fn same(one: &Value, other: &Value) -> bool {
-    one == other || parse_quantity(one).is_some_and(|one| parse_quantity(other).is_some_and(|other| one == other))
+pub(crate) fn same(first: &Value, second: &Value) -> bool {
+    first == second
+        || parse_quantity(first).is_some_and(|first| parse_quantity(second).is_some_and(|second| first == second))
 }
 
-/// An amount, as text or as a number.
+/// Parses a Kubernetes quantity from a JSON string or number.
 fn parse_quantity(value: &Value) -> Option<Quantity> {
     match value {
         Value::String(text) => Quantity::parse(text).ok(),
@@ -165,7 +171,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn amounts_are_the_same_by_value() {
+    fn quantities_are_compared_by_value() {
         assert!(same(&json!("1024Mi"), &json!("1Gi")));
         assert!(same(&json!(5), &json!(5)));
         assert!(!same(&json!("a"), &json!("b")));

@@ -1,4 +1,4 @@
-//! An object with its parsed mark. A request parses each of its objects' marks once, and passes the result on.
+//! Pairs an object with its parsed mark, so that a review parses each mark only once.
 
 use serde_json::Value;
 
@@ -7,13 +7,14 @@ use super::mark::Mark;
 use super::owned::{holds, list_values};
 use crate::rules::OwnedValues;
 
-/// The mark of an object, compared with that object's Pod template.
+/// The mark of an object, with the entries sorted into owned and waiting by comparing them with the Pod template.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct ParsedMark {
     pub(crate) content: MarkContent,
     /// The entries whose values the Pod template still has.
     pub(crate) owned: Mark,
-    /// The directives that the Pod template lacks: the user has set another value, or it rolled out without Plimsoll.
+    /// The listed directives that the Pod template lacks, because the user has set another value or the workload rolled
+    /// out while Plimsoll was not called.
     pub(crate) waiting: Mark,
 }
 
@@ -22,7 +23,8 @@ impl ParsedMark {
         Self::new(object, MarkContent::read(object))
     }
 
-    /// Compares `content` with an object, whatever the object's own annotation is.
+    /// Sorts the entries of `content` into owned and waiting by comparing them with `object`. The annotation of
+    /// `object` is not read.
     pub(crate) fn new(object: &Value, content: MarkContent) -> Self {
         let (mut owned, mut waiting) = (Mark::default(), Mark::default());
         for (key, entry) in &content.listed.entries {

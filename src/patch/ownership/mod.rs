@@ -1,4 +1,5 @@
-//! Which values of a workload are owned, and how they survive an update: neither lost nor the reason for a rollout.
+//! Tracks the owned values of a workload, and preserves them through updates so that they are not lost and never cause
+//! a rollout.
 
 mod annotation;
 mod chart_values;

@@ -1,5 +1,6 @@
-//! The order of the options that Plimsoll wrote. A manifest may take them over in another order than the stored one, as `fix`
-//! does for a server that an earlier release adopted. That alone must not restart it.
+//! Preserves the stored order of the command-line options that Plimsoll wrote. A manifest may take the options over in
+//! a different order, as `plimsoll fix` does for a server that an earlier release adopted. A different order alone must
+//! not restart the server.
 
 use serde_json::Value;
 
@@ -14,18 +15,18 @@ use crate::patch::delivery::tail::{Form, Tail};
 use crate::redis::split_directive;
 use crate::workload::InlineScript;
 
-/// The fields of a container that can hold options.
+/// The container fields that can contain Redis command-line options.
 const FIELDS: [&str; 3] = ["command", "args", "env"];
 
-/// A container whose options differ from the stored ones only in their order.
+/// A container whose command-line options differ from those of the stored object only in their order.
 pub(crate) struct Reordered {
     pub(crate) container: String,
-    /// The names of those options, in the stored order.
+    /// The names of the reordered options, in the stored order.
     pub(crate) names: Vec<String>,
     at: Pointer,
 }
 
-/// Returns the new object with the stored order of options, if its Pod template then is the stored one.
+/// Returns `new` with its options in the stored order; `None` if the Pod template still differs from the stored one.
 pub(crate) fn keep_order(stored: MarkedObject, new: MarkedObject) -> Option<Value> {
     let mut copy = with_owned(stored, new);
     for Reordered { at, .. } in find_reordered(stored.object, stored.listed(), &copy) {
@@ -38,11 +39,12 @@ pub(crate) fn keep_order(stored: MarkedObject, new: MarkedObject) -> Option<Valu
     same_template(&copy, stored.object).then_some(copy)
 }
 
-/// Compares the options that the stored mark names, whether they are owned or were taken over.
+/// Lists the containers in which `new` only reorders the options that `mark` lists, whether Plimsoll still owns the
+/// options or the user took them over.
 pub(crate) fn find_reordered(stored: &Value, mark: &Mark, new: &Value) -> Vec<Reordered> {
     let keys: Vec<_> = mark.entries.iter().filter(|(_, entry)| entry.is_directive()).map(|(key, _)| key).collect();
     let mut reordered = Vec::new();
-    for keys in keys.chunk_by(|one, other| one.container == other.container) {
+    for keys in keys.chunk_by(|first, second| first.container == second.container) {
         let [first, _, ..] = keys else { continue };
         let Some(at) = container_path::container(stored, &first.container) else { continue };
         let (Some(before), Some(after)) = (at.find(stored), at.find(new)) else { continue };
@@ -58,10 +60,11 @@ pub(crate) fn find_reordered(stored: &Value, mark: &Mark, new: &Value) -> Vec<Re
     reordered
 }
 
-/// The [`FIELDS`] of a container, with the marked options sorted that end the server's command or a variable.
+/// The [`OPTION_FIELDS`] of a container, normalised for comparison: the options that the mark lists are sorted by name
+/// if they are at the end of the server's command or of an environment variable.
 struct Sorted {
     words: [Vec<Value>; 3],
-    /// The names of those options, in their written order.
+    /// The names of the sorted options, in their original order.
     names: Vec<String>,
 }
 
@@ -78,9 +81,9 @@ impl Sorted {
         let mut env = list(container, "/env").to_vec();
         for variable in &mut env {
             if let Some(Value::String(text)) = variable.get_mut("value") {
-                let (sorted, found) = sort_text(text, marked);
+                let (sorted, option_names) = sort_text(text, marked);
                 *text = sorted;
-                names.extend(found);
+                names.extend(option_names);
             }
         }
         Self { words: [command, args, env], names }
@@ -90,15 +93,15 @@ impl Sorted {
 fn sort_script(word: &mut Value, script: &InlineScript, marked: &[Directive]) -> Vec<String> {
     let (mut text, mut names) = (script.text.to_owned(), Vec::new());
     for range in script.commands.iter().rev() {
-        let (sorted, found) = sort_text(script.text.get(range.clone()).unwrap_or_default(), marked);
+        let (sorted, option_names) = sort_text(script.text.get(range.clone()).unwrap_or_default(), marked);
         text.replace_range(range.clone(), &sorted);
-        names = found;
+        names = option_names;
     }
     *word = text.into();
     names
 }
 
-/// Returns a text with the marked options at its end sorted, and their names in the written order.
+/// Sorts the `marked` options at the end of `text`. Returns the new text, and the option names in their original order.
 fn sort_text(text: &str, marked: &[Directive]) -> (String, Vec<String>) {
     let mut tail = Tail::read(Form::Words, text, marked);
     let names = tail.directives.iter().map(|directive| directive.name.to_owned()).collect();
@@ -111,14 +114,14 @@ fn sort_args(args: &mut Vec<Value>, marked: &[Directive]) -> Vec<String> {
     while let Some(start) = args.iter().rposition(|word| word.as_str().is_some_and(|word| word.starts_with("--"))) {
         let line = args.iter().skip(start).filter_map(Value::as_str).collect::<Vec<_>>().join(" ");
         let Some((name, _)) = line.strip_prefix("--").and_then(split_directive) else { break };
-        // Of two options with one name the last counts, so their order matters.
-        if marked.iter().all(|one| one.name != name) || options.iter().any(|(other, _)| other == name) {
+        // If an option is given twice, Redis uses the last value, so duplicates must not be reordered.
+        if marked.iter().all(|directive| directive.name != name) || options.iter().any(|(other, _)| other == name) {
             break;
         }
         options.insert(0, (name.to_owned(), args.split_off(start)));
     }
     let names = options.iter().map(|(name, _)| name.clone()).collect();
-    options.sort_by(|(one, _), (other, _)| one.cmp(other));
+    options.sort_by(|(first, _), (second, _)| first.cmp(second));
     args.extend(options.into_iter().flat_map(|(_, words)| words));
     names
 }
@@ -130,7 +133,7 @@ mod tests {
     use super::*;
     use crate::patch::ownership::ParsedMark;
 
-    fn keep_order(stored: &Value, new: &Value) -> Option<Value> {
+    fn reorder_as_stored(stored: &Value, new: &Value) -> Option<Value> {
         super::keep_order(ParsedMark::read(stored).on(stored), ParsedMark::read(new).on(new))
     }
 
@@ -157,7 +160,7 @@ mod tests {
     fn only_the_order_of_marked_options_is_kept() {
         for is_script in [false, true] {
             let stored = workload(&["--hz 10", SIZE, REPLICA, PUBSUB], is_script);
-            let kept = |options: &[&str]| keep_order(&stored, &workload(options, is_script));
+            let kept = |options: &[&str]| reorder_as_stored(&stored, &workload(options, is_script));
             assert_eq!(kept(&["--hz 10", PUBSUB, SIZE, REPLICA]).as_ref(), Some(&stored));
             for changed in [
                 &["--hz 20", SIZE, PUBSUB, REPLICA][..],
@@ -168,7 +171,7 @@ mod tests {
                 assert_eq!(kept(changed), None, "{changed:?}");
             }
             let twice = workload(&[SIZE, "--maxmemory 100mb"], is_script);
-            assert_eq!(keep_order(&twice, &workload(&["--maxmemory 100mb", SIZE], is_script)), None);
+            assert_eq!(reorder_as_stored(&twice, &workload(&["--maxmemory 100mb", SIZE], is_script)), None);
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Which values in a mark are still in an object.
+//! Checks which values of a mark an object still has.
 
 use serde_json::Value;
 
@@ -10,14 +10,14 @@ use crate::patch::delivery::path::Via;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{OwnedValue, OwnedValues};
 
-/// Lists the present values and the waiting directives.
+/// Converts the `present` and the `waiting` entries to the form that rules read.
 pub(crate) fn list_values(present: &Mark, waiting: &Mark) -> OwnedValues {
-    let entries = present.entries.iter().filter(|(key, _)| key.path == MAXMEMORY);
+    let maxmemory_entries = present.entries.iter().filter(|(key, _)| key.path == MAXMEMORY);
     let default_limits = present.entries.iter().filter(|(_, entry)| entry.is_default_limit());
     let present = present.entries.iter().map(|(key, entry)| entry.owned_value(key));
     let waiting = waiting.entries.iter().map(|(key, entry)| OwnedValue { is_waiting: true, ..entry.owned_value(key) });
     let mut values: OwnedValues = present.chain(waiting).collect();
-    for (key, entry) in entries {
+    for (key, entry) in maxmemory_entries {
         values.derived_by(&key.container, entry.derive.as_deref().unwrap_or_default());
     }
     for (key, _) in default_limits {
@@ -26,7 +26,7 @@ pub(crate) fn list_values(present: &Mark, waiting: &Mark) -> OwnedValues {
     values
 }
 
-/// Whether an object holds what an entry of this mark has set.
+/// Returns true if `object` still has the value that `mark` lists under `key`.
 pub(crate) fn holds(object: &Value, mark: &Mark, key: &Key) -> bool {
     let Some(entry) = mark.entries.get(key) else { return false };
     if entry.via.is_none() {
@@ -36,7 +36,8 @@ pub(crate) fn holds(object: &Value, mark: &Mark, key: &Key) -> bool {
     delivered.is_some_and(|(delivered, directive)| delivered.holds(object, directive))
 }
 
-/// All owned directives that reach the same container by the same path as this one; nothing for another value.
+/// Returns all directives of `mark` that have the same container and delivery path as the entry at `key`; `None` if
+/// that entry is not a delivered directive.
 pub(crate) fn delivered<'m>(mark: &'m Mark, key: &'m Key) -> Option<Delivered<'m>> {
     let via = mark.entries.get(key)?.via.as_deref()?;
     let mut directives = Vec::new();
@@ -49,12 +50,12 @@ pub(crate) fn delivered<'m>(mark: &'m Mark, key: &'m Key) -> Option<Delivered<'m
     Some(Delivered { container: &key.container, path: Via::parse(via)?, directives, image_command })
 }
 
-/// The directive of an entry.
+/// Returns an entry's name and value as a directive; `None` if the value is not a string.
 pub(crate) fn directive<'m>(key: &'m Key, entry: &'m Entry) -> Option<Directive<'m>> {
     Some(Directive { name: &key.path, value: entry.set.as_str()? })
 }
 
-/// The value at the place of a key.
+/// Returns the value of the container field that `key` names; `None` if the field is unset or null.
 pub(crate) fn value_of<'a>(object: &'a Value, key: &Key) -> Option<&'a Value> {
     container_path::of_key(object, key)?.find(object).filter(|value| !value.is_null())
 }

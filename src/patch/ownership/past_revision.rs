@@ -1,8 +1,11 @@
-//! An earlier revision of a workload, with the memory values that Plimsoll owned in it. A rollback gets these again.
+//! An earlier revision of a workload, with the memory settings that Plimsoll owned in that revision. A rollback to the
+//! revision gets the same settings again.
 //!
-//! `{"template":"9f2c41aa0b7d3e58","pod":"41aa0b7d3e589f2c","redis/maxmemory":{"via":"args","set":"192mb"}}`: the digests
-//! of the user's template, and entries as the mark had them. A revision that ran without Plimsoll has no entries.
-//! `"configured":["redis/maxmemory"]` lists the directives that it took from other objects, if Plimsoll saw it roll out.
+//! The record stores a revision as
+//! `{"template":"9f2c41aa0b7d3e58","pod":"41aa0b7d3e589f2c","redis/maxmemory":{"via":"args","set":"192mb"}}`: the
+//! digests of the user's Pod template, and the entries that the mark had then. A revision that ran without Plimsoll has
+//! no entries. If Plimsoll reviewed the rollout, `"configured":["redis/maxmemory"]` lists the directives that came from
+//! other objects, such as a ConfigMap.
 
 use serde_json::{Value, json};
 
@@ -17,14 +20,14 @@ use super::rollout::{ObjectStates, Rollout, roll_out};
 pub(crate) struct PastRevision {
     template: String,
     pub(super) pod: String,
-    /// The directives, requests and limits that were owned in it.
+    /// The directives, requests and limits that were owned in this revision.
     pub(crate) mark: Mark,
-    /// The directives that its Pods took from other objects; `None` if that is not known.
+    /// The directives that the revision's Pods read from other objects, such as a ConfigMap; `None` if unknown.
     pub(super) configured: Option<Vec<Key>>,
 }
 
 impl PastRevision {
-    /// The revision that a stored object runs.
+    /// Returns the current revision of the stored object.
     pub(super) fn of(stored: MarkedObject) -> Self {
         let Digests { template, pod } = Digests::of_marked(stored);
         let mut mark = stored.mark.owned.clone();
@@ -52,40 +55,42 @@ impl PastRevision {
         value
     }
 
-    /// Finds the revision to which `new` goes back: the one with the same template, else the newest with the same Pod
-    /// spec. `helm rollback` keeps the annotation of a later `kubectl rollout restart`, so the template may differ.
+    /// Finds the revision that `new` rolls back to: the revision with the same Pod template, or else the newest with
+    /// the same Pod spec. The template may differ because `helm rollback` keeps the annotation of a later `kubectl
+    /// rollout restart`.
     pub(super) fn find(revisions: Vec<Self>, stored: MarkedObject, new: &Value) -> Option<Self> {
         if revisions.is_empty() {
             return None;
         }
         let marked = stored.listed();
-        let usual = digest_without(new, marked);
-        let running = Digests::of_marked(stored).pod;
-        let mut same_pods = None;
+        let new_digests = digest_without(new, marked);
+        let running_pod_digest = Digests::of_marked(stored).pod;
+        let mut with_same_pod_spec = None;
         for revision in revisions {
             // `kubectl rollout undo` sends the old template with the values that were owned then.
-            let undone = revision.is_held_by(new).then(|| {
+            let undo_digests = revision.is_held_by(new).then(|| {
                 let mut mark = marked.clone();
                 mark.entries.extend(revision.mark.entries.clone());
                 digest_without(new, &mark)
             });
-            let digests = undone.as_ref().unwrap_or(&usual);
+            let digests = undo_digests.as_ref().unwrap_or(&new_digests);
             if digests.template == revision.template {
                 return Some(revision);
             }
-            if same_pods.is_none() && digests.pod == revision.pod && digests.pod != running {
-                same_pods = Some(revision);
+            if with_same_pod_spec.is_none() && digests.pod == revision.pod && digests.pod != running_pod_digest {
+                with_same_pod_spec = Some(revision);
             }
         }
-        same_pods
+        with_same_pod_spec
     }
 
-    /// Returns true if it ran without a directive or limit that its template lacks.
+    /// Returns true if neither Plimsoll nor another object set `key` in this revision. `key` names a directive or limit
+    /// that the Pod template lacks.
     pub(crate) fn ran_without(&self, key: &Key) -> bool {
         !self.mark.entries.contains_key(key) && !self.configured.as_ref().is_some_and(|keys| keys.contains(key))
     }
 
-    /// Whether it had owned values, and the object holds them all.
+    /// Returns true if this revision had owned values, and `object` has all of them.
     fn is_held_by(&self, object: &Value) -> bool {
         !self.mark.entries.is_empty() && self.mark.entries.keys().all(|key| holds(object, &self.mark, key))
     }
@@ -96,22 +101,22 @@ fn parse_key(value: &Value) -> Option<Key> {
     Some(Key::directive(container, name))
 }
 
-/// The digests of an object without those entries of a mark that it holds.
+/// Computes the digests of the Pod template of `object`, without the values that `mark` lists and `object` has.
 fn digest_without(object: &Value, mark: &Mark) -> Digests {
-    let mut held = mark.clone();
-    held.entries.retain(|key, _| holds(object, mark, key));
-    Digests::of(object, &held)
+    let mut present = mark.clone();
+    present.entries.retain(|key, _| holds(object, mark, key));
+    Digests::of(object, &present)
 }
 
 impl Rollout {
-    /// Leaves the values of an earlier revision in place and owns them again, if the request itself brings them back.
-    /// `kubectl rollout undo` does that, and it does not roll back a ConfigMap with a maxmemory for a larger limit.
+    /// Keeps the owned values of `revision` and owns them again, if the received object itself restores them, as with
+    /// `kubectl rollout undo`. That command does not roll back a ConfigMap, whose maxmemory may suit a larger limit.
     pub(crate) fn keep_revision(&mut self, states: &ObjectStates, revision: &PastRevision) {
         if !revision.is_held_by(states.received) || revision.is_held_by(states.stored) {
             return;
         }
         let kept = &revision.mark.entries;
-        // Directives share their place: taking one out could take the others with it.
+        // Directives share one field, so removing a currently owned directive could also remove those of `revision`.
         let has_directives = kept.values().any(|entry| entry.via.is_some());
         let mut others = self.carried.clone();
         others.entries.retain(|key, entry| !(kept.contains_key(key) || has_directives && entry.is_directive()));

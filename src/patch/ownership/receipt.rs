@@ -1,8 +1,9 @@
-//! The proof that the mutating webhook answered an update. The validation may reach another replica, and can't repeat the
-//! mutation: by then the user's manifest is mixed with the patch.
+//! The receipt proves to the validating webhook that the mutating webhook answered an update. The validating call may
+//! reach another replica, and can't repeat the mutation, because the object already contains the patch.
 //!
-//! The mark holds it as `"receipt":"9f2c41aa0b7d3e58"`, a digest of the object and the state that the update replaces. So the
-//! receipt that another update brings along proves nothing, and other webhooks may change the object without voiding it.
+//! The mark stores the receipt as `"receipt":"9f2c41aa0b7d3e58"`, a digest of the stored object's uid, generation and
+//! mark. A receipt that is copied from another update is therefore invalid, and other webhooks can change the new
+//! object without invalidating the receipt.
 
 use serde_json::{Value, json};
 
@@ -12,18 +13,19 @@ use super::marked::{MarkedObject, ParsedMark};
 use super::template::same_template;
 use crate::kubernetes::json;
 
-/// Returns true if `new` is the result of a mutation of an update to `stored`.
+/// Returns true if the mark `new` has the receipt that the mutating webhook writes for an update of `stored`.
 pub(crate) fn has_receipt(stored: &Value, new: &ParsedMark) -> bool {
     new.content.receipt == Some(receipt_for(stored))
 }
 
-/// Returns true if `new` has the receipt that 0.5.0 gives, which may also be copied from another object.
+/// Returns true if `new` has a receipt in the format of Plimsoll 0.5.0. That format omits the uid, so the receipt may
+/// have been copied from another object.
 pub(crate) fn has_unbound_receipt(stored: &Value, new: &ParsedMark) -> bool {
     new.content.receipt == Some(digest(&Value::from(list_state(stored))).into())
 }
 
-/// Returns true if an update leaves the Pod template and the owned values as they are. It then keeps the stored receipt, so
-/// that a manifest that is applied twice stores one object.
+/// Returns true if an update changes neither the Pod template nor the entries and record of the mark. Such an update
+/// keeps the stored receipt, so that applying a manifest twice stores the same object.
 pub(crate) fn keeps_ownership(stored: MarkedObject, new: MarkedObject) -> bool {
     same_template(stored.object, new.object)
         && stored.listed() == new.listed()
@@ -52,7 +54,7 @@ mod tests {
     }
 
     #[test]
-    fn a_receipt_holds_for_one_update() {
+    fn receipt_is_valid_for_only_one_update() {
         let mark = r#"{"v":1,"redis/readinessProbe.timeoutSeconds":{"set":5}}"#;
         let first = json!({"metadata": {"generation": 1, "annotations": {ANNOTATION: mark}}});
         let mut second = first.clone();
@@ -68,14 +70,14 @@ mod tests {
     }
 
     #[test]
-    fn a_receipt_holds_for_one_object() {
-        let [one, other] = ["a", "b"].map(|uid| json!({"metadata": {"uid": uid, "generation": 1}}));
-        let mut updated = one.clone();
-        issue_receipt(&one, &mut updated);
-        assert!(has_receipt(&one, &ParsedMark::read(&updated)));
+    fn receipt_is_valid_for_only_one_object() {
+        let [stored, other_object] = ["a", "b"].map(|uid| json!({"metadata": {"uid": uid, "generation": 1}}));
+        let mut updated = stored.clone();
+        issue_receipt(&stored, &mut updated);
+        assert!(has_receipt(&stored, &ParsedMark::read(&updated)));
         assert!(
-            !has_receipt(&other, &ParsedMark::read(&updated))
-                && !has_unbound_receipt(&other, &ParsedMark::read(&updated))
+            !has_receipt(&other_object, &ParsedMark::read(&updated))
+                && !has_unbound_receipt(&other_object, &ParsedMark::read(&updated))
         );
     }
 }

@@ -1,12 +1,15 @@
-//! What held at the rollouts that were let through. A ConfigMap changes without one: judged by what it says now, a workload
-//! would be wrong before the very update that makes it wrong.
+//! The record stores the settings that applied at each admitted rollout. A ConfigMap can change without a rollout. If
+//! the stored workload were judged by the current ConfigMap, a finding would seem to exist before the update that
+//! introduces it.
 //!
-//! The mark holds it as `revisions`, the newest first:
-//! `{"template":"9f2c41aa0b7d3e58","seen":[{"pod":"41aa0b7d3e589f2c",
-//! "redis/maxmemory":"100mb","redis/maxmemory-policy":null}]}`. `template` tells whether the stored Pod template is
-//! still that of the newest, `pod` knows a revision again to which somebody goes back. Both leave out owned values, and
-//! there are facts only where other objects decide: the template says the rest. The optional member `ran` lists the
-//! [earlier revisions](PastRevision), the newest first, and `found` has the [findings](RolloutFindings) of the newest.
+//! The mark stores the record under `revisions`: `{"template":"9f2c41aa0b7d3e58","seen":[{"pod":"41aa0b7d3e589f2c",
+//! "redis/maxmemory":"100mb","redis/maxmemory-policy":null}]}`.
+//!
+//! `seen` lists the rollouts, newest first. The digest `template` shows whether the stored object still has the Pod
+//! template of the newest rollout, and the digest `pod` identifies the target of a rollback. Both digests exclude owned
+//! values. Only settings that come from other objects are recorded, because the Pod template contains the rest. The
+//! optional member `ran` lists the [earlier revisions](EarlierRevision), newest first, and `found` has the
+//! [findings](RolloutFindings) of the newest rollout.
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -20,25 +23,25 @@ use crate::kubernetes::list;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::workload::ExternalSetting;
 
-/// As many as Kubernetes keeps of a workload (`revisionHistoryLimit`, where unset).
+/// The maximum number of recorded revisions, which equals the Kubernetes default of `revisionHistoryLimit`.
 const MAX_REVISIONS: usize = 10;
 const MAX_FINDINGS: usize = 16;
-/// What the record may take of an object, in bytes.
+/// The maximum size of the record's JSON text, in bytes.
 const MAX_BYTES: usize = 4096;
 
-/// What held at the last rollouts of a workload.
+/// The history of a workload's last rollouts, with the settings that applied at each.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Record {
     /// The digest of the newest Pod template.
     template: String,
-    /// The newest first.
+    /// The rollouts that Plimsoll reviewed, newest first.
     revisions: Vec<Revision>,
     /// The revisions that a rollout has replaced, the newest first, as JSON.
     ran: Vec<Value>,
     findings: Option<RolloutFindings>,
 }
 
-/// The denied findings of a rollout, with digests of all besides the Pod template that they depend on.
+/// The findings of a rollout whose action is `deny`, with digests of their inputs other than the Pod template.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct RolloutFindings {
@@ -48,68 +51,72 @@ pub(crate) struct RolloutFindings {
     pub(crate) settings: String,
 }
 
-/// One revision, with what its servers took from other objects.
+/// One reviewed rollout, with the settings that its servers read from other objects, such as a ConfigMap.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Revision {
-    /// The digest of the spec of its Pods.
+    /// The digest of the Pod spec.
     pod: String,
     facts: Vec<ExternalSetting>,
 }
 
 impl Record {
-    /// The record in an object's mark, as far as it can be read.
+    /// Reads the record in the mark of `object`, skipping malformed revisions; `None` if there is no readable record.
     #[must_use]
     pub fn of(object: &Value) -> Option<Self> {
         Self::from_mark(&MarkContent::read(object))
     }
 
-    /// Returns the record in a parsed mark; `None` if it has none that can be read.
+    /// Returns the record in a parsed mark; `None` if the record is missing, malformed or too large.
     pub(crate) fn from_mark(content: &MarkContent) -> Option<Self> {
         let member = content.record.as_ref().filter(|member| member.to_string().len() <= MAX_BYTES)?;
         let seen = member.get("seen")?.as_array()?;
         let revisions = seen.iter().take(MAX_REVISIONS).filter_map(Revision::parse).collect();
         let ran = list(member, "/ran").iter().take(MAX_REVISIONS).cloned().collect();
-        let findings = member.get("found").and_then(|found| RolloutFindings::deserialize(found).ok());
+        let findings = member.get("found").and_then(|findings| RolloutFindings::deserialize(findings).ok());
         Some(Self { template: member.get("template")?.as_str()?.to_owned(), revisions, ran, findings })
     }
 
-    /// The record of an object that rolls out, with what its servers take from other objects now. `owned` is what it
-    /// [still holds](super::still_owned) of its mark, `earlier` the record of the stored object.
+    /// Builds the record for a rollout of `object`. `facts` are the settings that the servers currently read from other
+    /// objects, `owned` lists the [values that are still owned](super::still_owned), and `stored_record` is the record
+    /// of the stored object.
     #[must_use]
-    pub fn of_rollout(object: &Value, owned: &Mark, facts: Vec<ExternalSetting>, earlier: Option<Self>) -> Self {
+    pub fn of_rollout(object: &Value, owned: &Mark, facts: Vec<ExternalSetting>, stored_record: Option<Self>) -> Self {
         let Digests { template, pod } = Digests::of(object, owned);
         let newest = Revision { pod, facts };
-        let (mut revisions, ran) = earlier.map(|earlier| (earlier.revisions, earlier.ran)).unwrap_or_default();
+        let (mut revisions, ran) =
+            stored_record.map(|stored_record| (stored_record.revisions, stored_record.ran)).unwrap_or_default();
         revisions.retain(|revision| *revision != newest);
         revisions.insert(0, newest);
         revisions.truncate(MAX_REVISIONS);
         Self { template, revisions, ran, findings: None }.shortened()
     }
 
-    /// Adds the findings of this rollout, unless they are too many.
+    /// Adds the findings of this rollout, unless there are more than `MAX_FINDINGS`.
     pub(crate) fn with_findings(mut self, findings: Option<RolloutFindings>) -> Self {
         self.findings = findings.filter(|findings| findings.denied.len() <= MAX_FINDINGS);
         if self.findings.is_some() { self.shortened() } else { self }
     }
 
-    /// Returns the findings that the stored object rolled out with; `None` if somebody has rolled it out without us.
+    /// Returns the findings of the stored object's last rollout; `None` if none are recorded, or if the Pod template
+    /// has since changed without Plimsoll.
     pub(crate) fn into_findings_of(self, stored: MarkedObject) -> Option<RolloutFindings> {
         let findings = self.findings?;
         (Digests::of_marked(stored).template == self.template).then_some(findings)
     }
 
-    /// Returns true if an update changes only labels or annotations of the Pods, and has the template of no earlier revision.
+    /// Returns true if an update only restarts the Pods: the Pod spec is unchanged, and the update is not a rollback to
+    /// an earlier revision.
     pub(crate) fn is_restart(stored: MarkedObject, new: MarkedObject) -> bool {
         Digests::of_marked(stored).pod == Digests::of_marked(new).pod
             && Self::revision_returned_to(stored, new.object).is_none()
     }
 
-    /// Adds the revision that this rollout replaces.
+    /// Adds the current revision of `stored`, which this rollout replaces, to the earlier revisions.
     pub(crate) fn replacing(mut self, stored: MarkedObject) -> Self {
         let mut replaced = PastRevision::of(stored);
-        if let Some(earlier) = Self::from_mark(&stored.mark.content) {
+        if let Some(stored_record) = Self::from_mark(&stored.mark.content) {
             replaced.configured =
-                earlier.external_settings_at_last_rollout(stored).map(|facts| set_directives(facts.iter()));
+                stored_record.external_settings_at_last_rollout(stored).map(|facts| set_directives(facts.iter()));
         }
         let replaced = replaced.to_json();
         self.ran.retain(|revision| revision.get("template") != replaced.get("template"));
@@ -118,26 +125,27 @@ impl Record {
         self.shortened()
     }
 
-    /// Whether this record was written for the rollout from `stored` to `new`.
+    /// Returns true if this record was written for the rollout from `stored` to `new`.
     pub(crate) fn is_of_rollout(&self, stored: MarkedObject, new: MarkedObject) -> bool {
         self.ran.first().is_some_and(|replaced| replaced["template"] == Digests::of_marked(stored).template)
             && self.template == Digests::of_marked(new).template
     }
 
-    /// The earlier revision of `stored` to which `new` goes back.
+    /// Finds the earlier revision of `stored` that `new` rolls back to.
     pub(crate) fn revision_returned_to(stored: MarkedObject, new: &Value) -> Option<PastRevision> {
         let record = Self::from_mark(&stored.mark.content)?;
         let mut revision =
             PastRevision::find(record.ran.iter().filter_map(PastRevision::parse).collect(), stored, new)?;
         if revision.configured.is_none() {
-            // Its rollout was not seen. Other revisions with the same Pods are the best evidence.
-            let same_pods = record.revisions.iter().filter(|seen| seen.pod == revision.pod);
-            revision.configured = Some(set_directives(same_pods.flat_map(|seen| &seen.facts)));
+            // Plimsoll did not review the rollout of this revision, so recorded rollouts with the same Pod spec are the
+            // best evidence for its settings.
+            let with_same_pod_spec = record.revisions.iter().filter(|seen| seen.pod == revision.pod);
+            revision.configured = Some(set_directives(with_same_pod_spec.flat_map(|seen| &seen.facts)));
         }
         Some(revision)
     }
 
-    /// Drops the oldest entries of the longer list until the record fits.
+    /// Drops the oldest revisions, each time from the longer of the two lists, until the record fits `MAX_RECORD_BYTES`.
     fn shortened(mut self) -> Self {
         while self.to_json().to_string().len() > MAX_BYTES {
             if !self.ran.is_empty() && self.ran.len() >= self.revisions.len() {
@@ -154,8 +162,8 @@ impl Record {
         MarkContent { record: Some(self.to_json()), ..MarkContent::read(object) }.write(object);
     }
 
-    /// Returns the settings that the stored object's servers took from other objects when it rolled out; `None` if they
-    /// took none, or if it has rolled out without Plimsoll since.
+    /// Returns the settings that the servers of `stored` read from other objects at the last rollout; `None` if there
+    /// were none, or if the Pod template has since changed without Plimsoll.
     #[must_use]
     pub fn facts_of_stored(&self, stored: &Value) -> Option<&[ExternalSetting]> {
         self.external_settings_at_last_rollout(ParsedMark::read(stored).on(stored))
@@ -177,8 +185,8 @@ impl Record {
         revisions.map(|revision| revision.facts.as_slice())
     }
 
-    /// Lists the settings that the Pods of `new` have run with. An update that changes only labels or annotations goes
-    /// back to no earlier revision, unless it has the very template of one.
+    /// Lists the settings of each recorded rollout that had the Pod spec of `new`. For a mere restart, which changes
+    /// only labels or annotations and matches no earlier Pod template, lists only the newest such rollout.
     pub(crate) fn settings_that_ran(&self, stored: MarkedObject, new: MarkedObject) -> Vec<Vec<ExternalSetting>> {
         let pod = Digests::of_marked(new).pod;
         let running = PastRevision::of(stored);
@@ -189,7 +197,8 @@ impl Record {
         self.external_settings_of_pod(pod).take(count).map(|facts| with_owned_maxmemory(facts, &owned)).collect()
     }
 
-    /// Lists the settings that the Pods of the stored object are known to have started with.
+    /// Lists the settings that the Pods of `stored` started with: the recorded settings from other objects, and the
+    /// owned maxmemory.
     pub(crate) fn settings_of_stored(&self, stored: MarkedObject) -> Vec<ExternalSetting> {
         with_owned_maxmemory(self.external_settings_at_last_rollout(stored).unwrap_or_default(), &stored.mark.owned)
     }
@@ -230,7 +239,8 @@ impl Revision {
     }
 }
 
-/// Adds the owned maxmemory to the facts of a revision. The record leaves it out, and a ConfigMap may have got one since.
+/// Returns `facts` plus the owned maxmemory of each container that has no recorded maxmemory. The recorded settings
+/// omit an owned maxmemory, and a ConfigMap may have gained a maxmemory since the rollout.
 fn with_owned_maxmemory(facts: &[ExternalSetting], owned: &Mark) -> Vec<ExternalSetting> {
     let mut settings = list_maxmemory(owned);
     settings.retain(|owned| !facts.iter().any(|fact| fact.container == owned.container && fact.name == owned.name));
@@ -247,13 +257,13 @@ fn list_maxmemory(owned: &Mark) -> Vec<ExternalSetting> {
     settings
 }
 
-/// Returns the directives that had a value.
+/// Returns the keys of the settings that have a value other than `0`.
 fn set_directives<'a>(facts: impl Iterator<Item = &'a ExternalSetting>) -> Vec<Key> {
     let set = facts.filter(|fact| fact.value.as_deref().is_some_and(|value| value != "0"));
     set.map(|fact| Key::directive(&fact.container, &fact.name)).collect()
 }
 
-/// Takes the record out of an object that anybody may have written.
+/// Removes the record from an object whose mark can't be trusted, because any user may have written it.
 pub fn forget_record(object: &mut Value) {
     let mut content = MarkContent::read(object);
     if content.record.take().is_some() {
@@ -267,7 +277,7 @@ mod tests {
     use crate::patch::ownership::mark::ANNOTATION;
     use crate::patch::ownership::still_owned;
 
-    fn set(args: &[&str], checksum: &str) -> Value {
+    fn stateful_set(args: &[&str], checksum: &str) -> Value {
         json!({
             "kind": "StatefulSet", "metadata": {"name": "cart"},
             "spec": {"template": {
@@ -284,7 +294,7 @@ mod tests {
         vec![ExternalSetting { container: "redis".into(), name: "maxmemory".into(), value: Some(maxmemory.into()) }]
     }
 
-    /// The object rolled out after another one, with this maxmemory in a ConfigMap.
+    /// Returns `object` with the record of a rollout from `stored`, with `maxmemory` set in a ConfigMap.
     fn roll_out(mut object: Value, maxmemory: &str, stored: Option<&Value>) -> Value {
         Record::of_rollout(&object, &still_owned(&object), facts(maxmemory), stored.and_then(Record::of))
             .write(&mut object);
@@ -292,53 +302,55 @@ mod tests {
     }
 
     #[test]
-    fn the_stored_object_says_what_held_when_it_rolled_out() {
-        let first = roll_out(set(&["/conf"], "1"), "100mb", None);
+    fn recorded_settings_apply_only_while_the_pod_template_is_unchanged() {
+        let first = roll_out(stateful_set(&["/conf"], "1"), "100mb", None);
         let record = Record::of(&first).unwrap();
         assert_eq!(record.facts_of_stored(&first), Some(&*facts("100mb")));
-        // As an API server stores it, and beside a label of somebody's.
+        // The API server normalises the limit, and a user adds a label.
         let mut stored = first.clone();
         stored["metadata"]["labels"] = json!({"team": "shop"});
         stored["spec"]["template"]["spec"]["containers"][0]["resources"]["limits"]["memory"] = json!("1Gi");
         assert!(record.facts_of_stored(&stored).is_some());
-        // Rolled out while nobody asked us.
+        // The Pod template changes while Plimsoll is not called.
         stored["spec"]["template"]["metadata"]["annotations"]["checksum/config"] = json!("2");
         assert_eq!(record.facts_of_stored(&stored), None);
     }
 
     #[test]
     fn a_revision_is_recognised_whatever_its_labels_are() {
-        let first = roll_out(set(&["/conf"], "1"), "900mb", None);
-        let second = roll_out(set(&["/conf", "--save", ""], "2"), "100mb", Some(&first));
+        let first = roll_out(stateful_set(&["/conf"], "1"), "900mb", None);
+        let second = roll_out(stateful_set(&["/conf", "--save", ""], "2"), "100mb", Some(&first));
         let record = Record::of(&second).unwrap();
-        let back: Vec<_> = record.facts_of_returned(&set(&["/conf"], "3")).collect();
+        let back: Vec<_> = record.facts_of_returned(&stateful_set(&["/conf"], "3")).collect();
         assert_eq!(back, [facts("900mb")]);
-        assert_eq!(record.facts_of_returned(&set(&["/other"], "1")).count(), 0);
-        let again = roll_out(set(&["/conf"], "1"), "900mb", Some(&second));
+        assert_eq!(record.facts_of_returned(&stateful_set(&["/other"], "1")).count(), 0);
+        let again = roll_out(stateful_set(&["/conf"], "1"), "900mb", Some(&second));
         assert_eq!(Record::of(&again).unwrap().revisions.len(), 2, "nothing is told twice");
     }
 
     #[test]
-    fn a_rollback_knows_whether_its_own_revision_was_bounded_by_a_config_map() {
-        let mut stored = roll_out(set(&["/conf"], "1"), "0", None);
+    fn rollback_target_records_whether_a_config_map_set_maxmemory() {
+        let mut stored = roll_out(stateful_set(&["/conf"], "1"), "0", None);
         for (checksum, maxmemory) in [("2", "100mb"), ("3", "0")] {
-            let mut object = set(&["/conf"], checksum);
+            let mut object = stateful_set(&["/conf"], checksum);
             let record = Record::of_rollout(&object, &Mark::default(), facts(maxmemory), Record::of(&stored));
             record.replacing(ParsedMark::read(&stored).on(&stored)).write(&mut object);
             stored = object;
         }
         for (checksum, was_unbounded) in [("1", true), ("2", false)] {
-            let revision =
-                Record::revision_returned_to(ParsedMark::read(&stored).on(&stored), &set(&["/conf"], checksum))
-                    .unwrap();
+            let revision = Record::revision_returned_to(
+                ParsedMark::read(&stored).on(&stored),
+                &stateful_set(&["/conf"], checksum),
+            )
+            .unwrap();
             assert_eq!(revision.ran_without(&Key::directive("redis", "maxmemory")), was_unbounded, "{checksum}");
         }
     }
 
     #[test]
-    fn what_is_owned_is_no_part_of_a_revision() {
-        let plain = set(&["/conf"], "1");
-        let mut patched = set(&["/conf", "--maxmemory", "768mb"], "1");
+    fn owned_values_do_not_change_the_template_digest() {
+        let plain = stateful_set(&["/conf"], "1");
+        let mut patched = stateful_set(&["/conf", "--maxmemory", "768mb"], "1");
         patched["spec"]["template"]["spec"]["containers"][0]["resources"]["requests"]["memory"] = json!("1Gi");
         let mark = r#"{"v":1,"redis/maxmemory":{"via":"args","set":"768mb"},"redis/resources.requests.memory":{"set":"1Gi","was":"256Mi"}}"#;
         patched["metadata"]["annotations"] = json!({ANNOTATION: mark});
@@ -349,11 +361,11 @@ mod tests {
     }
 
     #[test]
-    fn it_stays_small() {
+    fn record_stays_within_its_size_limit() {
         let long = "x".repeat(60);
         let mut stored = None;
         for number in 0..30 {
-            let mut object = set(&[&number.to_string()], "1");
+            let mut object = stateful_set(&[&number.to_string()], "1");
             let facts = (0..5).map(|index| ExternalSetting {
                 container: format!("{index}{long}"),
                 name: "maxmemory".into(),

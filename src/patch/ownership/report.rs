@@ -1,4 +1,4 @@
-//! What became of the values in a mark: whether each is still in the object.
+//! Compares each value in a mark with the object's current value, for reports.
 
 use serde_json::Value;
 
@@ -9,27 +9,27 @@ use crate::kubernetes::{ObjectRef, Snapshot, json};
 use crate::operators::{CONTAINER, Field, expand, operator_of};
 use crate::patch::{container_path, resource};
 
-/// A value that we applied, and what is there now.
+/// A value that Plimsoll wrote, with the current state of its field.
 #[derive(Debug, Clone, PartialEq)]
 pub struct AppliedValue {
-    /// The container and the path in it.
+    /// The container name and the path within the container.
     pub key: Key,
-    /// What the mark says.
+    /// The entry in the mark.
     pub entry: Entry,
-    /// Whether the object still holds what we set.
+    /// True if the object still has the value that Plimsoll wrote.
     pub holds: bool,
-    /// The current value; `None` for a directive, which is stored in words, variables or files.
+    /// The current value of the field; `None` for a directive, which is part of a command line, a variable or a file.
     pub now: Option<Value>,
-    /// The memory limit of the container now.
+    /// The current memory limit of the container.
     pub limit: Option<Value>,
 }
 
-/// All values in an object's mark.
+/// Lists the values in the mark of `object`, each with its current state.
 #[must_use]
 pub fn applied_values(object: &Value) -> Vec<AppliedValue> {
     let is_resource = operator_of(&ObjectRef::of(object)).is_some();
     let mut values = if is_resource { applied_to_resource(object) } else { applied_to_template(object) };
-    values.retain(|value| !(value.key.is_amount() && value.entry.set.is_null())); // The user has taken it over.
+    values.retain(|value| !(value.key.is_amount() && value.entry.set.is_null())); // The user took these over.
     values
 }
 
@@ -50,7 +50,7 @@ fn applied_to_template(object: &Value) -> Vec<AppliedValue> {
     values
 }
 
-/// The same for an operator's resource, whose keys name a block of its spec in place of a container.
+/// Lists the values in the mark of an operator's resource. Each key names a block of the spec instead of a container.
 fn applied_to_resource(resource: &Value) -> Vec<AppliedValue> {
     let mut values = Vec::new();
     for (key, entry) in Mark::of(resource).entries {
@@ -66,7 +66,7 @@ fn applied_to_resource(resource: &Value) -> Vec<AppliedValue> {
     values
 }
 
-/// Returns the lowest memory limit of the components that read a field.
+/// Returns the lowest memory limit among the components of `resource` that `field` configures.
 pub(crate) fn lowest_limit(resource: &Value, field: &Field) -> Option<Value> {
     let operator = operator_of(&ObjectRef::of(resource))?;
     let components = expand(resource, &Snapshot::new())?.components;
@@ -76,11 +76,11 @@ pub(crate) fn lowest_limit(resource: &Value, field: &Field) -> Option<Value> {
 }
 
 impl AppliedValue {
-    /// The limit of now, where a directive was derived from another one.
+    /// Returns the current memory limit, if the directive was derived from a different limit.
     #[must_use]
     pub fn limit_changed(&self) -> Option<String> {
-        let then = Value::from(self.entry.limit.clone()?);
-        let now = self.limit.as_ref().filter(|now| !mark::same(&then, now))?;
-        Some(now.as_str().map_or_else(|| now.to_string(), str::to_owned))
+        let original_limit = Value::from(self.entry.limit.clone()?);
+        let current_limit = self.limit.as_ref().filter(|current_limit| !mark::same(&original_limit, current_limit))?;
+        Some(current_limit.as_str().map_or_else(|| current_limit.to_string(), str::to_owned))
     }
 }

@@ -1,5 +1,6 @@
-//! Values that the request's mark claims and the stored mark does not. They are our own recent patch, when the API
-//! server calls again after another mutating webhook, or somebody copied them.
+//! Removes resubmitted values: the values that are owned in the received object but not in the stored object. They come
+//! from Plimsoll's own patch, if the API server calls the webhook again after another mutating webhook, or from a user
+//! who copied them.
 
 use serde_json::Value;
 
@@ -11,16 +12,16 @@ use crate::patch::container_path;
 use crate::patch::delivery::overlay;
 use crate::patch::edit;
 
-/// A request's object as it was before what it brings along was written into it.
+/// A received object without its resubmitted values, which are owned in that object but not in the stored object.
 #[derive(Debug)]
 pub struct WithoutResubmitted {
-    /// The object.
+    /// The object, with the user's original values restored.
     pub object: Value,
-    /// What was taken out.
+    /// The keys of the removed values.
     pub keys: Vec<Key>,
 }
 
-/// Takes out of a received object what it brings along; nothing where there is nothing of the kind.
+/// Removes the values that are owned in `received` but not in `stored`; `None` if there are none.
 #[must_use]
 pub fn take_out_resubmitted(received: &Value, stored: &Value) -> Option<WithoutResubmitted> {
     remove_resubmitted(ParsedMark::read(received).on(received), &ParsedMark::read(stored))
@@ -41,7 +42,7 @@ pub(crate) fn remove_resubmitted(received: MarkedObject, stored: &ParsedMark) ->
     Some(WithoutResubmitted { object, keys: resubmitted.entries.into_keys().collect() })
 }
 
-/// Restores what the object held before these entries, a subset of its owned values, were written.
+/// Reverts `entries`, a subset of `owned`, in `object`: removes the added values and restores the replaced values.
 pub(crate) fn take_out(object: &mut Value, owned: &Mark, entries: &Mark) {
     for (key, entry) in &entries.entries {
         if let Some((delivered, directive)) = delivered(owned, key).zip(directive(key, entry)) {
@@ -50,7 +51,7 @@ pub(crate) fn take_out(object: &mut Value, owned: &Mark, entries: &Mark) {
         }
         let Some(at) = container_path::of_key(object, key) else { continue };
         match &entry.was {
-            // The value exists, so the place can be written.
+            // The field exists, so the write can't fail.
             Some(was) => drop(edit::set(object, &at, was.clone())),
             None => drop(edit::remove(object, &at)),
         }

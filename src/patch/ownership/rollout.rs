@@ -1,4 +1,4 @@
-//! A rollout: owned values are taken out of the new object, which is then evaluated afresh.
+//! Prepares a rollout: removes the owned values from the new object, so that the rules can evaluate it afresh.
 
 use serde_json::Value;
 
@@ -18,36 +18,37 @@ use crate::workload::declared_limit;
 pub(crate) const REQUEST: &str = "resources.requests.memory";
 pub(crate) const LIMIT: &str = "resources.limits.memory";
 
-/// A rollout: the new object without owned values, to be evaluated afresh.
+/// The state of a rollout while Plimsoll decides which owned values the new object gets.
 #[derive(Debug, Clone)]
 pub struct Rollout {
-    /// The new object with the values we added taken out; replaced ones stay.
+    /// The new object without the values that Plimsoll added. Owned values that replaced a user's value remain.
     pub object: Value,
-    /// What was owned in the stored object.
+    /// The entries that were owned in the stored object.
     pub carried: Mark,
-    /// The directives that waited in the stored object.
+    /// The directives that were waiting in the stored object.
     pub waiting: Mark,
-    /// Owned values that are still in `object`.
+    /// The entries of the owned values that `object` currently has.
     pub mark: Mark,
 }
 
-/// The object of a request, and the one that is stored.
+/// The received and the stored object of an admission request.
 #[derive(Debug, Clone, Copy)]
 pub struct ObjectStates<'a> {
-    /// As received.
+    /// The object in the request.
     pub received: &'a Value,
-    /// Before the update; as received where nothing is stored.
+    /// The object before the update, or the received object if none is stored.
     pub stored: &'a Value,
 }
 
-/// Removes the owned values from the new object. `carried` lists what was owned before.
+/// Starts a rollout by removing the values that Plimsoll added from a copy of `new`. `previously_owned` lists the
+/// values that were owned in the stored object.
 #[must_use]
-pub fn roll_out(new: &Value, carried: Mark) -> Rollout {
+pub fn roll_out(new: &Value, previously_owned: Mark) -> Rollout {
     let mut object = new.clone();
     let mut mark = Mark::default();
-    for (key, entry) in &carried.entries {
+    for (key, entry) in &previously_owned.entries {
         let entry = &as_of_revision(&object, key, entry);
-        if let Some(delivered) = delivered(&carried, key)
+        if let Some(delivered) = delivered(&previously_owned, key)
             && let Some(value) = find_owned_value(&object, &delivered, key, entry)
         {
             let directive = Directive { name: &key.path, value: &value };
@@ -56,7 +57,7 @@ pub fn roll_out(new: &Value, carried: Mark) -> Rollout {
         }
         startup_probe::give_way(&mut object, key, entry);
         if entry.via.is_some() || !value_of(&object, key).is_some_and(|value| same(value, &entry.set)) {
-            continue; // The user's own word, or the user's old one.
+            continue; // The object has the user's value, either a new one or the original.
         }
         if entry.was.is_some() {
             mark.entries.insert(key.clone(), entry.clone());
@@ -66,23 +67,25 @@ pub fn roll_out(new: &Value, carried: Mark) -> Rollout {
     }
     overlay::sweep(&mut object);
     lower_requests(&mut object, &mut mark);
-    Rollout { object, carried, waiting: Mark::default(), mark }
+    Rollout { object, carried: previously_owned, waiting: Mark::default(), mark }
 }
 
 impl Rollout {
-    /// What the rules need to know of what was owned.
+    /// Returns the values that were owned or waiting in the stored object, in the form that rules read.
     #[must_use]
     pub fn owned_values(&self) -> OwnedValues {
         list_values(&self.carried, &self.waiting)
     }
 
-    /// Whether the memory limit of a container was owned.
+    /// Returns true if Plimsoll owned the memory limit of `container` in the stored object. A limit that the user set
+    /// does not count.
     #[must_use]
     pub fn had_limit(&self, container: &str) -> bool {
         self.carried.entries.keys().any(|key| key.container == container && key.path == LIMIT)
     }
 
-    /// Writes the limit that a default gave a container, and an added request with it. A replaced request is fitted to it.
+    /// Writes and owns the memory `limit` that comes from the default of a LimitRange, and restores a request that
+    /// Plimsoll had added. An owned request above the limit is lowered to the limit.
     pub(crate) fn put_default_limit(&mut self, container: &str, limit: &Value) {
         let Some(at) = container_path::container(&self.object, container) else { return };
         let Ok(was) = edit::set(&mut self.object, &at.join("resources/limits/memory"), limit.clone()) else { return };
@@ -99,8 +102,8 @@ impl Rollout {
         lower_requests(&mut self.object, &mut self.mark);
     }
 
-    /// The mark to store: the present values, and the owned directives that now wait because somebody else `may_set`
-    /// them. A directive that nobody sets and that was not added again is no longer owned.
+    /// Returns the mark to store: the owned values that the object has, and the directives that wait because `may_set`
+    /// reports that another source may set them. Any other directive that was not added again is no longer owned.
     #[must_use]
     pub fn mark_to_store(&self, may_set: &dyn Fn(&Key) -> bool) -> Mark {
         let mut mark = self.mark.clone();
@@ -113,31 +116,31 @@ impl Rollout {
         mark
     }
 
-    /// Puts an owned directive back where the effective configuration can't be seen, with the value that is `wanted`
-    /// where that is not the old one.
-    pub fn restore(&mut self, before: &ObjectStates, key: &Key, wanted: Option<&str>) {
+    /// Restores the owned directive at `key`, for a server whose effective configuration can't be read. `new_value`, if
+    /// given, replaces the directive's old value.
+    pub fn restore(&mut self, states: &ObjectStates, key: &Key, new_value: Option<&str>) {
         let Some(entry) = self.carried.entries.get(key) else { return };
         let Some((delivered, directive)) = delivered(&self.carried, key).zip(directive(key, entry)) else { return };
-        let beside = self.mark.beside(key, entry.via.as_deref().unwrap_or_default());
-        let was = beside.map_or_else(|| delivered.users_word(&self.object), |beside| beside.was.clone());
-        let is_received = delivered.holds(before.received, directive);
-        let from = if is_received { before.received } else { before.stored };
+        let sibling = self.mark.beside(key, entry.via.as_deref().unwrap_or_default());
+        let was = sibling.map_or_else(|| delivered.users_word(&self.object), |sibling| sibling.was.clone());
+        let is_received = delivered.holds(states.received, directive);
+        let source = if is_received { states.received } else { states.stored };
         if delivered.is_occupied(&self.object, directive.name)
-            || delivered.put_back(&mut self.object, from, directive).is_err()
+            || delivered.put_back(&mut self.object, source, directive).is_err()
             || !delivered.holds(&self.object, directive)
         {
             return;
         }
         let mut entry = Entry { was, ..entry.clone() };
-        if let Some(wanted) = wanted {
-            delivered.rewrite(&mut self.object, directive, wanted);
-            entry.set = Value::from(wanted);
+        if let Some(new_value) = new_value {
+            delivered.rewrite(&mut self.object, directive, new_value);
+            entry.set = Value::from(new_value);
         }
         self.mark.entries.insert(key.clone(), entry);
     }
 }
 
-/// Returns true if the user's manifest has the value that a rollout would take for an owned one.
+/// Returns true if the user's `manifest` itself has the value at `key` that a rollout would treat as owned.
 pub(crate) fn is_in_manifest(manifest: &Value, received: &Value, owned: &Mark, key: &Key) -> bool {
     let Some(entry) = owned.entries.get(key) else { return false };
     if let Some(delivered) = delivered(owned, key) {
@@ -148,8 +151,8 @@ pub(crate) fn is_in_manifest(manifest: &Value, received: &Value, owned: &Mark, k
     [received, manifest].iter().all(|object| value_of(object, key).is_some_and(|value| same(value, &set)))
 }
 
-/// The owned value in an object: the entry's, or the one derived from the object's limit. A rollback restores an older
-/// patched template, but not the older mark.
+/// Finds the value of an owned directive in `object`: either the entry's value, or a value derived from the memory
+/// limit of `object`. The latter occurs because a rollback restores an older patched template, but not its mark.
 fn find_owned_value(object: &Value, delivered: &Delivered, key: &Key, entry: &Entry) -> Option<String> {
     let derived = derive_values(object, key, entry).unwrap_or_default();
     entry
@@ -161,7 +164,7 @@ fn find_owned_value(object: &Value, delivered: &Delivered, key: &Key, entry: &En
         .find(|value| delivered.holds(object, Directive { name: &key.path, value }))
 }
 
-/// Lists the values that the derivation of an entry may make of the object's own limit.
+/// Lists the values that Plimsoll could have derived for this directive from the memory limit in `object`.
 fn derive_values(object: &Value, key: &Key, entry: &Entry) -> Option<Vec<String>> {
     let limit = declared_limit(object, &container_path::template(object), &key.container)?;
     if let Some(buffer) = Buffer::of_directive(&key.path) {
@@ -172,14 +175,14 @@ fn derive_values(object: &Value, key: &Key, entry: &Entry) -> Option<Vec<String>
     Some(sizes.into_iter().flatten().map(size::directive).collect())
 }
 
-/// The entry of a request at the time this template was stored. A rollback restores an older owned request, which
-/// equals its limit, but not the older mark.
+/// Returns `entry` with the memory request that Plimsoll owned when the Pod template of `object` was stored. A rollback
+/// restores an older owned request, which equals its limit, but does not restore the older mark.
 fn as_of_revision(object: &Value, key: &Key, entry: &Entry) -> Entry {
     let set = find_raised_request(object, key, entry).unwrap_or_else(|| entry.set.clone());
     Entry { set, ..entry.clone() }
 }
 
-/// The memory request at `key`, if it equals the limit and is not what the user wrote.
+/// Returns the memory request at `key`, if the request equals the limit and differs from the user's original.
 fn find_raised_request(object: &Value, key: &Key, entry: &Entry) -> Option<Value> {
     let limit = Key { container: key.container.clone(), path: LIMIT.to_owned() };
     let request = value_of(object, key).filter(|_| key.path == REQUEST)?;
@@ -188,24 +191,25 @@ fn find_raised_request(object: &Value, key: &Key, entry: &Entry) -> Option<Value
     (is_limit && !is_users).then(|| request.clone())
 }
 
-/// An owned request that is now above its limit, because only the limit was lowered, becomes the limit.
+/// Lowers each owned memory request that exceeds its limit to that limit. This happens if an update lowers only the
+/// limit.
 pub(super) fn lower_requests(object: &mut Value, mark: &mut Mark) {
     for (key, entry) in mark.entries.iter_mut().filter(|(key, _)| key.path == REQUEST) {
         let Some(at) = container_path::container(object, &key.container) else { continue };
         let at_request = at.join("resources/requests/memory");
         let Some((request, _)) = read_amount(object, &at_request) else { continue };
         let Some((limit, value)) = read_amount(object, &at.join("resources/limits/memory")) else { continue };
-        // A limit of 0 means no limit and gives no request: the user's request is restored.
+        // A limit of 0 means no limit, so the user's original request is restored instead.
         let value = entry.was.clone().filter(|_| limit.bytes() == Some(0)).unwrap_or(value);
         if request > limit && edit::set(object, &at_request, value.clone()).is_ok() {
             entry.set = value;
         }
     }
-    // One that is back at what the user wrote is the user's again.
+    // A value that equals the user's original again is no longer owned.
     mark.entries.retain(|_, entry| !entry.was.as_ref().is_some_and(|was| same(was, &entry.set)));
 }
 
-/// An amount with the value that it was read from.
+/// Reads the quantity at `at`, and returns it with its original JSON value.
 pub(super) fn read_amount(object: &Value, at: &Pointer) -> Option<(Quantity, Value)> {
     let value = at.find(object)?;
     let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);

@@ -1,4 +1,5 @@
-//! An owned startupProbe: a copy of the liveness probe's command, which must never outlive that command.
+//! Handles an owned `startupProbe`. Its command is a copy of the liveness probe's command, and must not be kept once
+//! that command changes.
 
 use serde_json::Value;
 
@@ -7,13 +8,15 @@ use crate::patch::{container_path, edit};
 
 pub(crate) const PATH: &str = "startupProbe";
 
-/// Returns true if an entry is a startupProbe whose command is no longer the liveness probe's. It might never pass.
+/// Returns true if `entry` is a `startupProbe` whose command differs from the current liveness probe's command. Such a
+/// probe might never succeed.
 pub(crate) fn is_stale(object: &Value, key: &Key, entry: &Entry) -> bool {
     let liveness = container_path::container(object, &key.container).map(|at| at.join("livenessProbe/exec"));
     key.path == PATH && liveness.and_then(|at| at.find(object)) != entry.set.get("exec")
 }
 
-/// Removes the owned command if an apply has merged the user's own handler into the probe: the API server refuses two.
+/// Removes the owned `exec` handler if an apply has merged the user's own handler into the `startupProbe`, because the
+/// API server refuses a probe with two handlers.
 pub(super) fn give_way(object: &mut Value, key: &Key, entry: &Entry) {
     let Some(at) = container_path::of_key(object, key).filter(|_| key.path == PATH) else { return };
     let Some(probe) = at.find(object) else { return };

@@ -1,12 +1,12 @@
-//! A workload's owned values as lines for its manifest: a strategic merge patch from the object without them to the
-//! stored object. Once the manifest has them, removing Plimsoll changes nothing.
+//! Exports a workload's owned values for its manifest, as a strategic merge patch from the object without those values
+//! to the stored object. Once the manifest has the values, uninstalling Plimsoll changes nothing.
 
 use serde_json::{Map, Value, json};
 
 use super::resubmitted::take_out_resubmitted;
 
-/// The fields of a Pod template whose lists the API server merges element by element, and by which key (`patchMergeKey` in
-/// the reference of the API). All other lists are replaced whole.
+/// The lists in a Pod template that the API server merges element by element, each with its merge key (`patchMergeKey`
+/// in the Kubernetes API reference). All other lists are replaced whole.
 const MERGED_LISTS: [(&str, &str); 5] = [
     ("containers", "name"),
     ("initContainers", "name"),
@@ -15,17 +15,18 @@ const MERGED_LISTS: [(&str, &str); 5] = [
     ("volumeMounts", "mountPath"),
 ];
 
-/// The part of a workload with the owned values of its Pods, plus version, kind and name; `None` if nothing is owned.
+/// Returns a strategic merge patch with the owned values of `object`, plus its `apiVersion`, kind and name; `None` if
+/// nothing is owned.
 #[must_use]
 pub fn extract_owned_lines(object: &Value) -> Option<Value> {
     let without = take_out_resubmitted(object, &Value::Null)?.object;
     let spec = merge_patch("spec", &without["spec"], &object["spec"])?;
-    // Manifests leave their namespace to whoever applies them, and Kustomize compares it.
+    // The patch omits the namespace, because manifests usually omit it too and Kustomize matches patches by namespace.
     let metadata = json!({"name": object["metadata"]["name"]});
     Some(json!({"apiVersion": object["apiVersion"], "kind": object["kind"], "metadata": metadata, "spec": spec}))
 }
 
-/// What has to be merged into `before`, the value of a field, to make it `after`; nothing where they are equal.
+/// Returns the strategic merge patch that turns `before` into `after`, two values of `field`; `None` if they are equal.
 fn merge_patch(field: &str, before: &Value, after: &Value) -> Option<Value> {
     if before == after {
         return None;
@@ -51,20 +52,22 @@ fn merge_maps(before: &Map<String, Value>, after: &Map<String, Value>) -> Value 
     Value::Object(patch)
 }
 
-/// All elements by their keys, in their order, with what differs. Kustomize puts those that a patch names before the others,
-/// and another order is another Pod template.
+/// Returns the patch for a list that is merged by `key`. The patch names every element, even if unchanged, because
+/// Kustomize moves the named elements to the front, and a different order changes the Pod template.
 fn merge_lists(key: &str, before: &[Value], after: &[Value]) -> Value {
     let mut patch = Vec::with_capacity(after.len());
     for element in after {
-        let Some(was) = before.iter().find(|was| was[key] == element[key]) else {
+        let Some(old_element) = before.iter().find(|old_element| old_element[key] == element[key]) else {
             patch.push(element.clone());
             continue;
         };
-        let mut lines = json!({key: element[key]});
-        if let (Some(lines), Some(Value::Object(changed))) = (lines.as_object_mut(), merge_patch("", was, element)) {
-            lines.extend(changed);
+        let mut element_patch = json!({key: element[key]});
+        if let (Some(element_patch), Some(Value::Object(changed))) =
+            (element_patch.as_object_mut(), merge_patch("", old_element, element))
+        {
+            element_patch.extend(changed);
         }
-        patch.push(lines);
+        patch.push(element_patch);
     }
     Value::Array(patch)
 }
@@ -82,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_is_owned_is_named() {
+    fn patch_contains_only_owned_values() {
         let mark = json!({"v": 1, "redis/resources.requests.memory": {"set": "1Gi", "was": "256Mi"},
             "redis/maxmemory": {"via": "args", "set": "768mb"}});
         let container = json!({"name": "redis", "image": "redis:7", "args": ["--save", "", "--maxmemory", "768mb"],

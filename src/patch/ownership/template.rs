@@ -1,4 +1,4 @@
-//! Whether two objects have the same Pod template: then nothing rolls out.
+//! Compares the Pod templates of two objects. An update that keeps the Pod template restarts no Pods.
 
 use serde_json::{Map, Value};
 
@@ -6,10 +6,11 @@ use super::mark::same;
 use crate::kubernetes::{Pointer, json};
 use crate::patch::container_path;
 
-/// Whether two objects have the same Pod template: amounts by value, unset and empty alike.
-pub(crate) fn same_template(one: &Value, other: &Value) -> bool {
-    let [one, other] = [one, other].map(|object| template_of(object).find(object).unwrap_or(&Value::Null));
-    are_equivalent(one, other, false)
+/// Returns true if two objects have the same Pod template. Requests and limits are compared as quantities, and an unset
+/// field equals an empty field.
+pub(crate) fn same_template(first: &Value, second: &Value) -> bool {
+    let [first, second] = [first, second].map(|object| template_of(object).find(object).unwrap_or(&Value::Null));
+    are_equivalent(first, second, false)
 }
 
 fn template_of(object: &Value) -> Pointer {
@@ -20,27 +21,30 @@ fn template_of(object: &Value) -> Pointer {
     }
 }
 
-fn are_equivalent(one: &Value, other: &Value, amounts: bool) -> bool {
-    match (one, other) {
-        (Value::Object(one), Value::Object(other)) => maps_alike(one, other, amounts),
-        (Value::Array(one), Value::Array(other)) => {
-            one.len() == other.len() && one.iter().zip(other).all(|(one, other)| are_equivalent(one, other, amounts))
+fn are_equivalent(first: &Value, second: &Value, is_quantity: bool) -> bool {
+    match (first, second) {
+        (Value::Object(first), Value::Object(second)) => maps_alike(first, second, is_quantity),
+        (Value::Array(first), Value::Array(second)) => {
+            first.len() == second.len()
+                && first.iter().zip(second).all(|(first, second)| are_equivalent(first, second, is_quantity))
         }
-        _ if amounts => same(one, other),
-        _ => one == other || (is_empty(one) && is_empty(other)),
+        _ if is_quantity => same(first, second),
+        _ => first == second || (is_empty(first) && is_empty(second)),
     }
 }
 
-fn maps_alike(one: &Map<String, Value>, other: &Map<String, Value>, amounts: bool) -> bool {
+fn maps_alike(first: &Map<String, Value>, second: &Map<String, Value>, is_quantity: bool) -> bool {
     let mut shared = 0;
-    let held = json::pairs(one, other).all(|(key, value, other)| match other {
-        Some(other) => {
-            shared += 1;
-            are_equivalent(value, other, amounts || key == "requests" || key == "limits")
-        }
-        None => is_empty(value),
-    });
-    held && (shared == other.len() || other.iter().all(|(key, value)| one.contains_key(key) || is_empty(value)))
+    let are_first_members_equivalent =
+        json::pairs(first, second).all(|(key, value, second_value)| match second_value {
+            Some(second_value) => {
+                shared += 1;
+                are_equivalent(value, second_value, is_quantity || key == "requests" || key == "limits")
+            }
+            None => is_empty(value),
+        });
+    are_first_members_equivalent
+        && (shared == second.len() || second.iter().all(|(key, value)| first.contains_key(key) || is_empty(value)))
 }
 
 fn is_empty(value: &Value) -> bool {

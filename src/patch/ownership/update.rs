@@ -1,5 +1,5 @@
-//! An update must not roll out because of us: a label, a scale, a sync, a new policy or a new Plimsoll version leaves
-//! the stored Pod template as it is, and an apply of the user's unchanged manifest finds the same object again.
+//! Keeps Plimsoll from causing a rollout. A new label, a scale, a GitOps sync, a new policy or a new Plimsoll version
+//! leaves the stored Pod template unchanged, and applying the user's unchanged manifest stores the same object again.
 
 use serde_json::Value;
 
@@ -12,22 +12,24 @@ use super::rollout::{Rollout, roll_out};
 use super::template::same_template;
 use crate::patch::{container_path, edit};
 
-/// What an update is.
+/// The kind of an update: with or without a change to the Pod template.
 #[derive(Debug)]
 pub enum Update {
-    /// The Pod template stays what it was: this object, with owned values put back, is the whole answer.
+    /// The Pod template is unchanged. The value is the new object with the owned values restored, and gets no further
+    /// patch.
     Unchanged(Value),
-    /// The user is rolling out.
+    /// The user changed the Pod template.
     Rollout(Rollout),
 }
 
-/// Tells a rollout from an update that leaves the Pod template alone. `stored` is the object before the update.
+/// Classifies an update as a rollout or as leaving the Pod template unchanged. `stored` is the object before the
+/// update.
 #[must_use]
 pub fn update(stored: &Value, new: &Value) -> Update {
     classify_update(ParsedMark::read(stored).on(stored), ParsedMark::read(new).on(new))
 }
 
-/// Tells a rollout from an update that leaves the Pod template alone, by marks that are parsed already.
+/// Classifies an update like [`update`], with marks that are already parsed.
 pub(crate) fn classify_update(stored: MarkedObject, new: MarkedObject) -> Update {
     let copy = with_owned(stored, new);
     if same_template(&copy, stored.object) {
@@ -42,7 +44,7 @@ pub(crate) fn begin_update(stored: &ParsedMark, new: &Value) -> Rollout {
     Rollout { waiting: stored.waiting.clone(), ..roll_out(new, stored.owned.clone()) }
 }
 
-/// Returns the new object with the owned values and the record of the stored one, whatever record the request brings.
+/// Returns `new` with the owned values and the record of `stored`. A record in the received object is ignored.
 pub(crate) fn with_owned(stored: MarkedObject, new: MarkedObject) -> Value {
     let mut copy = new.object.clone();
     let listed = put_back(&mut copy, stored);
@@ -54,56 +56,57 @@ pub(crate) fn with_owned(stored: MarkedObject, new: MarkedObject) -> Value {
     copy
 }
 
-/// Restores the owned values of the stored object in `copy`, unless the user changed them, and returns the entries to
-/// store. The entries that the stored object does not hold stay as they are.
+/// Restores the owned values of `stored` in `copy`, unless the user changed them, and returns the entries to store.
+/// Entries whose values `stored` lacks are kept unchanged.
 fn put_back(copy: &mut Value, stored: MarkedObject) -> Mark {
     let owned = &stored.mark.owned;
     take_out_incomplete(copy, owned);
     let mut kept = stored.listed().clone();
     for (key, entry) in in_stored_order(stored.object, owned) {
-        let is_back = holds(copy, owned, key)
+        let is_restored = holds(copy, owned, key)
             || match entry.via {
                 Some(_) => put_back_directive(copy, stored.object, owned, key),
                 None => put_back_value(copy, stored.object, key, entry),
             };
-        if !is_back {
+        if !is_restored {
             kept.entries.remove(key);
         }
     }
     kept
 }
 
-/// The entries, with directives in stored order, so that restoring them keeps that order.
-fn in_stored_order<'m>(stored: &Value, carried: &'m Mark) -> Vec<(&'m Key, &'m Entry)> {
-    let mut entries: Vec<(&Key, &Entry)> = carried.entries.iter().collect();
+/// Returns the entries of `owned` with the directives in their order in `stored`, so that restoring them one by one
+/// reproduces that order.
+fn in_stored_order<'m>(stored: &Value, owned: &'m Mark) -> Vec<(&'m Key, &'m Entry)> {
+    let mut entries: Vec<(&Key, &Entry)> = owned.entries.iter().collect();
     entries.sort_by_cached_key(|(key, entry)| {
-        let (delivered, directive) = delivered(carried, key).zip(directive(key, entry))?;
+        let (delivered, directive) = delivered(owned, key).zip(directive(key, entry))?;
         delivered.position(stored, directive)
     });
     entries
 }
 
-/// Removes the rest of a path's directives if some are missing, so that all are restored in order.
-fn take_out_incomplete(copy: &mut Value, carried: &Mark) {
-    let keys = carried.entries.keys();
-    let incomplete: Vec<&Key> = keys.filter(|key| is_incomplete(copy, carried, key)).collect();
+/// Removes all owned directives of a delivery path if any of them is missing, so that all can be restored in order.
+fn take_out_incomplete(copy: &mut Value, owned: &Mark) {
+    let keys = owned.entries.keys();
+    let incomplete: Vec<&Key> = keys.filter(|key| is_incomplete(copy, owned, key)).collect();
     for key in incomplete {
-        let Some(entry) = carried.entries.get(key).filter(|_| holds(copy, carried, key)) else { continue };
-        if let Some((delivered, directive)) = delivered(carried, key).zip(directive(key, entry)) {
+        let Some(entry) = owned.entries.get(key).filter(|_| holds(copy, owned, key)) else { continue };
+        if let Some((delivered, directive)) = delivered(owned, key).zip(directive(key, entry)) {
             delivered.take_out(copy, directive, entry.was.as_ref());
         }
     }
 }
 
-/// Whether any of the directives that reach the same container by the same path as this one is absent.
-fn is_incomplete(object: &Value, carried: &Mark, key: &Key) -> bool {
-    let Some(delivered) = delivered(carried, key) else { return false };
+/// Returns true if `object` lacks any owned directive with the same container and delivery path as `key`.
+fn is_incomplete(object: &Value, owned: &Mark, key: &Key) -> bool {
+    let Some(delivered) = delivered(owned, key) else { return false };
     delivered.directives.iter().any(|directive| !delivered.holds(object, *directive))
 }
 
-fn put_back_directive(copy: &mut Value, stored: &Value, carried: &Mark, key: &Key) -> bool {
-    let Some(entry) = carried.entries.get(key) else { return false };
-    let Some((delivered, directive)) = delivered(carried, key).zip(directive(key, entry)) else { return false };
+fn put_back_directive(copy: &mut Value, stored: &Value, owned: &Mark, key: &Key) -> bool {
+    let Some(entry) = owned.entries.get(key) else { return false };
+    let Some((delivered, directive)) = delivered(owned, key).zip(directive(key, entry)) else { return false };
     !delivered.is_overruled(copy, directive.name, entry.was.as_ref())
         && delivered.put_back(copy, stored, directive).is_ok()
         && delivered.holds(copy, directive)
@@ -164,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn the_same_manifest_finds_the_same_object() {
+    fn reapplied_manifest_gets_the_owned_values_back() {
         let copy = unchanged(&manifest());
         assert_eq!(
             copy["spec"]["template"]["spec"]["containers"][0]["args"],
@@ -174,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn a_label_or_a_scale_leaves_it_alone() {
+    fn label_or_scale_is_not_a_rollout() {
         let mut new = stored();
         new["metadata"]["labels"] = json!({"team": "shop"});
         new["spec"]["replicas"] = json!(5);
@@ -197,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn the_users_own_maxmemory_is_the_users() {
+    fn rollout_keeps_a_maxmemory_that_the_user_set() {
         let mut new = manifest();
         new["spec"]["template"]["spec"]["containers"][0]["args"] =
             json!(["--appendonly", "no", "--maxmemory", "500mb"]);
@@ -220,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn a_shared_environment_variable_is_put_back_only_beside_the_users_old_word() {
+    fn directive_in_shared_variable_is_restored_only_if_the_users_text_is_unchanged() {
         let with = |value: &str| {
             let env = json!([{"name": "REDIS_EXTRA_FLAGS", "value": value}]);
             let mark =
@@ -252,17 +255,17 @@ mod tests {
         let owned_env = json!([{"name": "REDIS_ARGS", "value": "--maxmemory 768mb"}]);
         let stored = with(json!({"name": "redis", "image": "a", "env": owned_env}));
         let key = Key { container: "redis".to_owned(), path: "maxmemory".to_owned() };
-        for (sources, is_back) in [(json!([]), true), (json!([{"secretRef": {"name": "flags"}}]), false)] {
+        for (sources, is_restored) in [(json!([]), true), (json!([{"secretRef": {"name": "flags"}}]), false)] {
             let new = with(json!({"name": "redis", "image": "b", "envFrom": sources}));
             let Update::Rollout(mut rollout) = update(&stored, &new) else { panic!("leaves it alone") };
             rollout.restore(&ObjectStates { received: &new, stored: &stored }, &key, None);
             let env = &rollout.object["spec"]["template"]["spec"]["containers"][0]["env"];
-            assert_eq!(*env == owned_env, is_back, "{sources}");
+            assert_eq!(*env == owned_env, is_restored, "{sources}");
         }
     }
 
     #[test]
-    fn an_older_template_that_we_patched_is_owned() {
+    fn values_in_an_older_patched_template_count_as_owned() {
         let mut older = stored();
         let container = &mut older["spec"]["template"]["spec"]["containers"][0];
         container["args"] = json!(["--appendonly", "no", "--maxmemory", "384mb"]);
@@ -286,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mark_that_no_longer_holds_is_dropped() {
+    fn entry_is_not_owned_once_the_user_changes_its_value() {
         let mut object = stored();
         object["spec"]["template"]["spec"]["containers"][0]["args"] = json!(["--maxmemory", "1gb"]);
         assert_eq!(ParsedMark::read(&object).owned.entries.len(), 1);
