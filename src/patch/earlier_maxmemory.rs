@@ -1,7 +1,8 @@
-//! The highest maxmemory that Plimsoll has set in a field of an operator's resource, for as long as the field has another.
-//! A resource has no revisions, so only this tells a way back from a raise.
+//! Records the highest maxmemory that Plimsoll has set in a field of an operator's resource, while the field has a
+//! lower or no owned value. Such a resource has no revisions, so only this record distinguishes a rollback from a new
+//! increase.
 //!
-//! The mark holds it as `"revisions":{"spec.config":"116mb"}`.
+//! The mark stores the value as `"revisions":{"spec.config":"116mb"}`.
 
 use serde_json::{Map, Value};
 
@@ -11,12 +12,13 @@ use super::resource::Marked;
 use crate::operators::Field;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 
-/// Returns the earlier maxmemory of a field, in bytes.
+/// Returns the highest earlier maxmemory that is recorded for `field`, in bytes.
 pub(crate) fn read(stored: MarkedObject, field: &Field) -> Option<u64> {
     size::of_directive(stored.mark.content.record.as_ref()?.get(field.path())?.as_str()?)
 }
 
-/// Returns the record after an update whose result has the entries `new`. The record that the request brings is ignored.
+/// Builds the record to store after an update whose result has the mark `new`. A record in the received object is
+/// ignored.
 pub(crate) fn record_after_update(stored: MarkedObject, new: &Marked) -> Option<Value> {
     let before = Marked::from_parsed(stored).owned;
     let Marked { owned, waiting } = new;

@@ -1,8 +1,8 @@
-//! The memory limits that an operator's resource was created with. It has no revisions, and if its operator raises the generation,
-//! only this proves that a lower limit is no way back.
+//! Records the memory limits that an operator's resource was created with. Such a resource has no revisions. If the
+//! operator itself raises `metadata.generation`, only this record proves that lowering a limit is not a rollback.
 //!
-//! The mark holds them as `"revisions":{"limits":{"bytes":[2147483648],"generation":1}}`: the limit of each component, and the
-//! last generation that is known to have had them, as all before it did.
+//! The mark stores the record as `"revisions":{"limits":{"bytes":[2147483648],"generation":1}}`: the limit of each
+//! component, and the last generation up to which the limits are known to be unchanged.
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -14,7 +14,7 @@ use crate::operators::{CONTAINER, expand};
 
 const MEMBER: &str = "limits";
 
-/// The record in a mark.
+/// The memory limit of each component at creation, and the last generation known to have had these limits.
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct FirstLimits {
     bytes: Vec<Option<u64>>,
@@ -31,19 +31,21 @@ impl FirstLimits {
         Self { bytes: list_limits(resource), generation: 1 }
     }
 
-    /// Returns true if the stored resource never had other limits. One generation after the recorded one can hide none.
+    /// Returns true if `stored` never had other limits. `stored` may be one generation ahead of the record, because no
+    /// generation with other limits can lie between the two.
     pub(crate) fn were_always_those_of(&self, stored: &Value) -> bool {
         matches!(read_generation(stored).checked_sub(self.generation), Some(0 | 1)) && self.bytes == list_limits(stored)
     }
 
-    /// Returns the record after an update of the spec; `None` once the limits change, or may have changed unseen.
+    /// Returns the record after an update of the spec; `None` if the limits change, or may have changed while Plimsoll
+    /// was not called.
     pub(crate) fn after_update(self, stored: &Value, new: &Value) -> Option<Self> {
         let is_kept = self.were_always_those_of(stored) && self.bytes == list_limits(new);
         is_kept.then(|| Self { generation: read_generation(stored), ..self })
     }
 }
 
-/// Writes the record into a mark, or takes it out.
+/// Writes `limits` into the record of `mark`, or removes the recorded limits if `limits` is `None`.
 pub(crate) fn write(mark: &mut MarkContent, limits: Option<&FirstLimits>) {
     let mut record = mark.record.as_ref().and_then(Value::as_object).cloned().unwrap_or_default();
     record.shift_remove(MEMBER);
@@ -74,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn the_record_proves_nothing_beyond_the_next_generation() {
+    fn record_is_valid_only_up_to_the_next_generation() {
         let first = FirstLimits::of_new(&resource("0.5Gi", 1));
         assert!(first.were_always_those_of(&resource("512Mi", 2)));
         assert!(!first.were_always_those_of(&resource("1Gi", 2)));

@@ -1,8 +1,8 @@
 //! Turns fixes into minimal, idempotent JSON patches (RFC 6902).
 //!
-//! Fixes change a working copy of the object as received ([`apply_to_fixpoint`]); the patch is what the copy differs in
-//! ([`diff`]). What we wrote is recorded in the [`Mark`], so that later updates neither lose it nor roll out
-//! ([`ownership`]). No typed object is ever decoded and encoded here: unknown fields survive.
+//! Fixes change a working copy of the received object ([`apply_to_fixpoint`]), and the patch is the difference between
+//! the two ([`diff`]). The [`Mark`] records the values that Plimsoll wrote, so that later updates neither lose them nor
+//! cause a rollout ([`ownership`]). Objects are never decoded into typed structs, so unknown fields survive.
 
 mod container_path;
 mod delivery;

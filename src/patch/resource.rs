@@ -1,8 +1,9 @@
-//! Owned values of an operator's resource. One mark names them for all its components, by the field that holds each:
+//! Tracks the owned values of an operator's custom resource. One mark covers all components, and each key names a field
+//! of the resource:
 //!
 //! `{"v":1,"spec.redis/maxmemory":{"via":"command","set":"768mb","limit":"1Gi","derive":"ratio:0.75"},
-//! "spec.redis/resources.requests.memory":{"set":"1Gi","was":"256Mi"}}`. A `was` that is a list is the operator's default
-//! command, which was written in front of the options.
+//! "spec.redis/resources.requests.memory":{"set":"1Gi","was":"256Mi"}}`. If `was` is a list, it is the operator's
+//! default command, which Plimsoll wrote before the options.
 
 use std::collections::BTreeMap;
 
@@ -15,13 +16,13 @@ use crate::kubernetes::{ObjectRef, Pointer, field as annotation, list, plain};
 use crate::operators::{Field, Operator, operator_of};
 use crate::rules::Derived;
 
-/// Entries of a resource's mark.
+/// The entries of the mark of an operator's resource, by field.
 pub(crate) type Entries = BTreeMap<Field, Entry>;
 
-/// What the mark of a resource says.
+/// The mark of an operator's resource, with the entries sorted into owned and waiting.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Marked {
-    /// The values that the resource holds.
+    /// The entries whose values the resource still has.
     pub(crate) owned: Entries,
     /// Directives that were owned until the user set another value.
     pub(crate) waiting: Entries,
@@ -36,18 +37,19 @@ impl Marked {
         Self::new(resource.object, resource.listed())
     }
 
-    /// Compares the `listed` entries with a resource, whatever its own annotation is.
+    /// Sorts the `listed` entries into owned and waiting by comparing them with `resource`. The annotation of
+    /// `resource` is not read.
     pub(crate) fn new(resource: &Value, listed: &Mark) -> Self {
-        let mut marked = Self::default();
+        let mut field_mark = Self::default();
         for (key, entry) in &listed.entries {
             let Some(field) = Field::parse(&key.container, &key.path, entry.via.as_deref()) else { continue };
             if holds(resource, &field, entry) {
-                marked.owned.insert(field, entry.clone());
+                field_mark.owned.insert(field, entry.clone());
             } else if entry.is_directive() {
-                marked.waiting.insert(field, entry.clone());
+                field_mark.waiting.insert(field, entry.clone());
             }
         }
-        marked
+        field_mark
     }
 
     /// Returns the entries to store: the owned and the waiting ones.
@@ -57,12 +59,12 @@ impl Marked {
     }
 }
 
-/// Returns true if a resource has the value of an entry.
+/// Returns true if `field` of `resource` still has the value that `entry` records.
 pub(crate) fn holds(resource: &Value, field: &Field, entry: &Entry) -> bool {
     field.values(resource).iter().any(|value| same(value, &entry.set))
 }
 
-/// Returns true if a field has what the user wrote before Plimsoll changed it.
+/// Returns true if `field` is as the user wrote it before Plimsoll changed it.
 pub(crate) fn has_original(resource: &Value, field: &Field, entry: &Entry) -> bool {
     match (field.get(resource), original(entry)) {
         (Some(value), Some(was)) => same(&value, was),
@@ -86,23 +88,24 @@ pub(crate) fn still_owned(marked: MarkedObject, is_resource: bool) -> Mark {
     Marked { waiting: Entries::new(), ..Marked::from_parsed(marked) }.to_mark()
 }
 
-/// Takes out the values that the mark of a request claims and the stored one does not; `None` if there are none.
+/// Removes the values that are owned in `received` but not in `stored`; `None` if there are none.
 pub(crate) fn take_out_resubmitted(
     operator: &'static dyn Operator,
     received: MarkedObject,
     stored: MarkedObject,
 ) -> Option<WithoutResubmitted> {
-    let (stored, mut brought) = (Marked::from_parsed(stored).owned, Marked::from_parsed(received).owned);
-    brought.retain(|field, entry| stored.get(field) != Some(entry));
-    if brought.is_empty() {
+    let (stored, mut resubmitted) = (Marked::from_parsed(stored).owned, Marked::from_parsed(received).owned);
+    resubmitted.retain(|field, entry| stored.get(field) != Some(entry));
+    if resubmitted.is_empty() {
         return None;
     }
-    let object = Draft::new(operator, received.object.clone()).without(&brought).object;
-    Some(WithoutResubmitted { object, keys: brought.keys().map(key_of).collect() })
+    let object = Draft::new(operator, received.object.clone()).without(&resubmitted).object;
+    Some(WithoutResubmitted { object, keys: resubmitted.keys().map(key_of).collect() })
 }
 
-/// Lists the requests that an edit returns to their original and `patched` does not. An update that lacks the mark or other
-/// owned values is the user's manifest again.
+/// Lists the owned memory requests that `received` resets to the user's original and `patched` restores. The list is
+/// empty if `received` lacks the mark or other owned values, because that update is just the user's manifest, applied
+/// again.
 pub(crate) fn overwritten_requests(
     stored: MarkedObject,
     received: MarkedObject,
@@ -136,7 +139,7 @@ pub(crate) fn copied_annotation<'a>(operator: &dyn Operator, resource: &'a Value
     annotation(resource, "/metadata/annotations", name).filter(|_| !ignored.iter().any(|listed| listed == name))
 }
 
-/// A resource that is being changed, with its future mark.
+/// A working copy of an operator's resource, with the mark that will be stored with it.
 #[derive(Clone)]
 pub(crate) struct Draft {
     pub(crate) operator: &'static dyn Operator,
@@ -145,12 +148,12 @@ pub(crate) struct Draft {
 }
 
 impl Draft {
-    /// Begins with a resource of which nothing is owned.
+    /// Creates a draft of `object` with an empty mark.
     pub(crate) fn new(operator: &'static dyn Operator, object: Value) -> Self {
         Self { operator, object, marked: Marked::default() }
     }
 
-    /// Writes a value and owns it. Returns false if the resource has no place for it.
+    /// Sets `field` to `value` and records it as owned. Returns false if the field can't be set in this resource.
     pub(crate) fn put(&mut self, field: &Field, value: &Value, derived: Option<&Derived>) -> bool {
         let owned = self.marked.owned.get(field).filter(|entry| holds(&self.object, field, entry));
         let mut was = owned.map_or_else(|| field.get(&self.object), |entry| entry.was.clone());
@@ -166,7 +169,7 @@ impl Draft {
         true
     }
 
-    /// Writes a limit that a LimitRange's default gave, and owns it as such.
+    /// Writes a memory limit that comes from the default of a LimitRange, and records that origin in the mark.
     pub(crate) fn put_default_limit(&mut self, field: &Field, value: &Value) -> bool {
         let is_written = self.put(field, value, None);
         if is_written && let Some(entry) = self.marked.owned.get_mut(field) {
@@ -175,18 +178,19 @@ impl Draft {
         is_written
     }
 
-    /// Writes the default command where the resource has none. Returns it if it was written now, or for another option.
+    /// Writes the operator's default command at `at` if the resource has no command. Returns the default command if
+    /// Plimsoll wrote it, either in this call or for another owned option.
     fn default_command(&mut self, field: &Field, at: &Pointer) -> Option<Value> {
         if at.find(&self.object).is_some_and(|command| !command.is_null() && *command != json!([])) {
-            let mut beside = self.marked.owned.iter().filter(|(other, _)| other.list() == field.list());
-            return beside.find_map(|(_, entry)| entry.was.clone().filter(Value::is_array));
+            let mut siblings = self.marked.owned.iter().filter(|(other, _)| other.list() == field.list());
+            return siblings.find_map(|(_, entry)| entry.was.clone().filter(Value::is_array));
         }
         let default = self.operator.default_command(&self.object)?;
         edit::set(&mut self.object, at, default.clone()).ok()?;
         Some(default)
     }
 
-    /// Writes the value of an earlier entry again.
+    /// Writes the value of a previously owned `entry` again, and records it as owned.
     pub(crate) fn put_back(&mut self, field: &Field, entry: &Entry) -> bool {
         if entry.is_default_limit() {
             return self.put_default_limit(field, &entry.set);
@@ -195,7 +199,7 @@ impl Draft {
         self.put(field, &entry.set, derived.as_ref())
     }
 
-    /// Returns a field to what the user wrote, if it holds the value of this entry.
+    /// Stops owning `field`, and restores the user's original if the field still has the value of `entry`.
     pub(crate) fn take_out(&mut self, field: &Field, entry: &Entry) {
         self.marked.owned.remove(field);
         if !holds(&self.object, field, entry) {
@@ -209,11 +213,11 @@ impl Draft {
         }
         if let Some(at) = field.list().filter(|at| entry.was.is_some() && at.find(&self.object) == entry.was.as_ref()) {
             edit::remove(&mut self.object, &at);
-            field.remove(&mut self.object, &entry.set); // It prunes the block.
+            field.remove(&mut self.object, &entry.set); // This call removes the parent block if it is empty.
         }
     }
 
-    /// Takes out all of these entries.
+    /// Returns the draft with all `entries` reverted to the user's original values.
     pub(crate) fn without(mut self, entries: &Entries) -> Self {
         for (field, entry) in entries {
             self.take_out(field, entry);
@@ -221,21 +225,21 @@ impl Draft {
         self
     }
 
-    /// Gives the lists of owned directives the order that they have in `stored`, where nothing else differs: another order
-    /// of `command` would restart the Pods.
+    /// Restores the order from `stored` in each list that contains owned directives, if nothing else in the list
+    /// differs. A different order in `command` would restart the Pods.
     pub(crate) fn restore_order(&mut self, stored: &Value) {
         let owned = &self.marked.owned;
         let [new, old] =
             [&self.object, stored].map(|object| Self::new(self.operator, object.clone()).without(owned).object);
         for at in owned.keys().filter_map(Field::list).filter(|at| at.find(&new) == at.find(&old)) {
             if let Some(list) = at.find(stored) {
-                let _ = edit::set(&mut self.object, &at, list.clone()); // The place holds an owned directive.
+                let _ = edit::set(&mut self.object, &at, list.clone()); // The list exists, so this can't fail.
             }
         }
     }
 }
 
-/// Returns a resource with these values and no new mark; `None` if it has no place for one.
+/// Returns a copy of `resource` with `values` written and the mark unchanged; `None` if a field can't be set.
 pub(crate) fn write_fields<'a>(
     resource: &Value,
     mut values: impl Iterator<Item = (&'a Field, &'a Value)>,
@@ -244,17 +248,18 @@ pub(crate) fn write_fields<'a>(
     values.all(|(field, value)| draft.put(field, value, None)).then_some(draft.object)
 }
 
-/// Keeps the mark of a resource out of its Pod templates, where it would restart the Pods.
+/// Stops the operator from copying the mark into its Pod templates, which would restart the Pods.
 pub(crate) fn hide_mark(operator: &dyn Operator, resource: &mut Value) {
     hide_annotation(operator, resource, ANNOTATION);
 }
 
-/// Gives the list of annotations that are not copied its stored order, so that the same manifest stores the same spec.
+/// Restores the stored order of the annotations that the operator is told not to copy, so that applying the same
+/// manifest stores the same spec.
 pub(crate) fn order_hidden_annotations(operator: &dyn Operator, stored: &Value, resource: &mut Value) {
     let Some(at) = operator.ignored_annotations() else { return };
     let (old, new) = (list(stored, at), list(resource, at));
     if old != new && sorted(old) == sorted(new) {
-        let _ = edit::set(resource, &Pointer::new(at), Value::Array(old.to_vec())); // The place holds a list.
+        let _ = edit::set(resource, &Pointer::new(at), Value::Array(old.to_vec())); // The list exists.
     }
 }
 
@@ -264,11 +269,12 @@ fn sorted(names: &[Value]) -> Vec<Option<&str>> {
     names
 }
 
-/// Lists an annotation of a resource among those that the operator does not copy.
+/// Adds `name` to the resource's list of annotations that the operator does not copy into Pod templates.
 pub(crate) fn hide_annotation(operator: &dyn Operator, resource: &mut Value, name: &str) {
     let is_copied = copied_annotation(operator, resource, name).is_some();
     let Some(at) = operator.ignored_annotations().filter(|_| is_copied) else { return };
     let mut ignored = list(resource, at).to_vec();
     ignored.push(json!(name));
-    let _ = edit::set(resource, &Pointer::new(at), Value::Array(ignored)); // A spec of another shape is refused anyway.
+    // This fails only for a malformed spec, which the API server refuses anyway.
+    let _ = edit::set(resource, &Pointer::new(at), Value::Array(ignored));
 }
