@@ -1,4 +1,4 @@
-//! The circumstances of an object that nobody is applying: a manifest, or what a cluster has stored.
+//! Builds the `Assessor` for an object outside admission: a manifest, or an object that is stored in a cluster.
 
 use crate::engine::assess::assessor::{Assessor, Room};
 use crate::engine::request::past::describe_old_claims;
@@ -9,37 +9,41 @@ use crate::policy::Policies;
 use crate::rules::{Door, Lifecycle};
 use crate::workload::{ModelCache, Surroundings};
 
-/// Calls `assess` with the assessor of a resource. One that has a uid, or whose servers were asked, counts as running.
+/// Calls `assess` with an `Assessor` for `resource`. A resource counts as running if it has a uid or its servers were
+/// queried.
 pub(super) fn with_assessor<'p, T>(
     policies: &'p Policies,
     resource: Resource,
     inventory: &dyn Inventory,
     assess: impl FnOnce(Assessor<'p, '_>) -> T,
 ) -> T {
-    let Resource { object, parts } = resource;
+    let Resource { object, parts: components } = resource;
     let cache = ModelCache::default();
-    let new = Assessor::new(policies, Surroundings::new(inventory, &cache).with_aliases(policies.image_aliases()));
-    if json::at(object, "/metadata/uid").is_some() || parts.iter().any(|part| !part.model.live.is_empty()) {
+    let defaults = Assessor::new(policies, Surroundings::new(inventory, &cache).with_aliases(policies.image_aliases()));
+    if json::at(object, "/metadata/uid").is_some()
+        || components.iter().any(|component| !component.model.live.is_empty())
+    {
         let mark = ParsedMark::read(object);
         return assess(Assessor {
             door: Door::Cluster,
             lifecycle: Lifecycle::MayHoldData,
             stored: Some(mark.on(object)),
-            old: parts,
+            old: components,
             keeps_requests: true,
             room: Room::ForRollout,
-            ..new
+            ..defaults
         });
     }
-    // The manifests may include claims that the workload left behind.
-    let leftover =
-        parts.iter().find_map(|part| describe_old_claims((&part.model.object, part.object(object)), inventory, None));
+    // The manifests may include PersistentVolumeClaims that an earlier instance of the workload left behind.
+    let leftover = components.iter().find_map(|component| {
+        describe_old_claims((&component.model.object, component.object(object)), inventory, None)
+    });
     assess(Assessor {
         door: Door::Files,
         lifecycle: if leftover.is_some() { Lifecycle::MayHoldData } else { Lifecycle::Creating },
         leftover: leftover.as_deref(),
         room: Room::ForNewPods,
         service_is_new: true,
-        ..new
+        ..defaults
     })
 }

@@ -1,4 +1,4 @@
-//! Judges the step from one state of the files to another, with the rules for updates.
+//! Judges the change between two versions of the manifests, with the rules for updates.
 
 use std::sync::Arc;
 
@@ -15,18 +15,18 @@ use crate::policy::{Action, Policies, Policy};
 use crate::rules::{self, Before, Door, Lifecycle, Remark, Ruleset, Severity};
 use crate::workload::Surroundings;
 
-/// Finds the harm that a change does to a component. `inventory` is the one around the resource after the change.
+/// Lists the findings that a change to a component causes. `inventory` contains the other objects after the change.
 pub(crate) fn judge_change(
     policies: &Policies,
     changed: ResourcePart,
     before: Before,
     inventory: &dyn Inventory,
 ) -> Vec<WeighedFinding> {
-    let part = match changed.component {
+    let component_model = match changed.component {
         Some(component) => Part::of_component(component.clone(), changed.workload.clone(), Vec::new()),
         None => Part::plain(Arc::new(changed.workload.clone())),
     };
-    let webhook_policy = part.policy(policies, changed.resource);
+    let webhook_policy = component_model.policy(policies, changed.resource);
     let policy = webhook_policy.with_ruleset(Ruleset::OF_CHANGES);
     let assessor = Assessor {
         policy: Some(&policy),
@@ -37,37 +37,37 @@ pub(crate) fn judge_change(
         ..Assessor::new(policies, Surroundings::from(inventory))
     };
     let is_update = !before.is_removed && before.workload.object == changed.workload.object;
-    let mut decisions = Vec::new();
-    for mut assessment in assessor.assess(Resource { object: changed.resource, parts: &[part] }) {
+    let mut findings = Vec::new();
+    for mut assessment in assessor.assess(Resource { object: changed.resource, parts: &[component_model] }) {
         let mut action = find_action(policies, webhook_policy, &assessment);
         if action == Action::Off {
             continue;
         }
         if !is_update || assessment.violation.is_only_in_files {
-            action = Action::Audit; // The webhook does not see this harm.
+            action = Action::Audit; // The webhook can't detect this finding.
         }
         if let Some(assuming) = changed.provenance.assuming {
             assessment.violation.remarks.push(Remark::Assumption(assuming.to_owned()));
         }
         let mut weight = Weight::default();
         if assessment.violation.severity >= Severity::Medium {
-            weight.counted_action = Some(Action::Deny); // Harm fails the run under `--fail-on` too.
+            weight.counted_action = Some(Action::Deny); // A harmful change also fails a run with `--fail-on`.
         }
         let assumed = AssumedFault::of(&assessment.violation);
         let exception = assessment.exception(policies);
         let mut judged = Judged::new(assessment.into_finding(), changed.provenance.cap(action), exception);
         mark_ignored(vec![&mut judged], changed.workload, changed.resource);
         changed.provenance.suppress(&mut judged);
-        decisions.push(WeighedFinding { weight, assumed, ..judged.into() });
+        findings.push(WeighedFinding { weight, assumed, ..judged.into() });
     }
-    decisions
+    findings
 }
 
 /// Returns the strongest action that the webhook takes on an update with this finding.
 fn find_action(policies: &Policies, policy: &Policy, assessment: &Assessment) -> Action {
-    let at_door =
+    let strongest_at_admission =
         rules::entry(&assessment.violation.rule).map_or(Action::Audit, |entry| entry.info.doors.admission.into());
-    let mut cap = at_door.min(policies.mode(policy).cap()).max(Action::Audit);
+    let mut cap = strongest_at_admission.min(policies.mode(policy).cap()).max(Action::Audit);
     if assessment.assumed.is_some() {
         cap = cap.min(Action::Warn);
     }

@@ -1,11 +1,11 @@
-//! What has become of exceptions, as findings that are reported and never deny.
+//! Reports expired, expiring and unused exceptions, as findings that never deny.
 
 use crate::engine::verdict::Judged;
 use crate::kubernetes::ObjectRef;
 use crate::policy::{self, Action, Policies};
 
-/// The exceptions that are expired, about to expire, or let nothing through; never at admission. `workloads` are all that
-/// were judged and `judged` is what was found on them.
+/// Returns a finding for each exception that has expired, is about to expire, or suppresses no finding. Admission never
+/// reports these. `workloads` are all judged workloads, and `judged` are their findings.
 #[must_use]
 pub fn exception_findings<'a>(
     policies: &Policies,

@@ -1,4 +1,5 @@
-//! Lists the findings on a manifest with the alternatives that end them. No admission is simulated, and no mark is written.
+//! Lists the findings on a manifest with the alternatives that resolve them. No admission is simulated, and no mark is
+//! written.
 
 use std::sync::Arc;
 
@@ -22,48 +23,49 @@ use crate::rules::lines::Lines;
 use crate::rules::{Finding, RuleId};
 use crate::workload::{Surroundings, Workload};
 
-/// A finding that is neither off, ignored nor excepted.
+/// A finding with the alternatives that resolve it. The finding is not turned off, ignored or covered by an exception.
 #[derive(Debug, Clone)]
 pub(crate) struct Fixable {
     pub(crate) finding: Finding,
-    /// The name of the container that it is about.
+    /// The name of the container that the finding is about.
     pub(crate) container: Option<String>,
-    /// The action that its policy asks for; `None` if it can fail no run.
+    /// The action that the policy sets for the finding; `None` if the finding can't fail a run.
     pub(crate) action: Option<Action>,
-    /// The source of the purpose that it rests on.
+    /// The source of the workload's purpose (cache, queue or store), if the finding depends on the purpose.
     pub(crate) purpose_source: Option<PurposeSource>,
-    /// The rules whose findings may follow its suggestions.
+    /// The rules that may report new findings once a suggestion is applied.
     pub(crate) announced: Vec<RuleId>,
     /// The fix first, and then the suggestions in the order of the advice. Empty if the user has to decide.
     pub(crate) alternatives: Vec<Alternative>,
-    /// The lines that carry out a decision.
+    /// The lines that the user can write to implement a choice that Plimsoll leaves to the user.
     pub(crate) lines: Vec<Lines>,
 }
 
 impl Fixable {
-    fn new(mut one: Assessment, mut alternatives: Vec<Alternative>) -> Self {
-        let can_fail = one.policy.ruleset_to_count(&one.violation).is_none() && one.violation.needs.is_none();
-        let costs = one.violation.take_costs();
+    fn new(mut assessment: Assessment, mut alternatives: Vec<Alternative>) -> Self {
+        let can_fail =
+            assessment.policy.ruleset_to_count(&assessment.violation).is_none() && assessment.violation.needs.is_none();
+        let costs = assessment.violation.take_costs();
         for alternative in &mut alternatives {
             alternative.costs.clone_from(&costs);
         }
         Self {
-            container: one.violation.container.clone(),
-            action: can_fail.then(|| one.policy.action_on(&one.violation).0),
-            purpose_source: one.violation.purpose_source,
-            announced: one.violation.announced().to_vec(),
-            lines: std::mem::take(&mut one.violation.lines),
-            finding: one.into_finding(),
+            container: assessment.violation.container.clone(),
+            action: can_fail.then(|| assessment.policy.action_on(&assessment.violation).0),
+            purpose_source: assessment.violation.purpose_source,
+            announced: assessment.violation.announced().to_vec(),
+            lines: std::mem::take(&mut assessment.violation.lines),
+            finding: assessment.into_finding(),
             alternatives,
         }
     }
 
-    /// Returns its Safe or Unsafe alternative.
+    /// Returns the finding's fix, which is the first alternative if that is `Safe` or `Unsafe`.
     pub(crate) fn fix(&self) -> Option<&Alternative> {
         self.alternatives.first().filter(|first| first.trust <= FixTrust::Unsafe)
     }
 
-    /// Returns the values of a known chart that do the same as its fix.
+    /// Returns the alternative that applies the fix through the Helm values of a known chart.
     pub(crate) fn fix_in_values(&self) -> Option<&Alternative> {
         self.alternatives
             .iter()
@@ -75,72 +77,81 @@ impl Fixable {
     }
 }
 
-/// Lists the findings on all components of an object. `workload` is the model of the first.
+/// Lists the findings on all components of `object`. `workload` is the model of the first component.
 ///
-/// Suggestions take all rules and cost much more, so they are only listed if `least` asks for them.
+/// Suggestions need a run of all rules, which is much slower, so they are listed only if `lowest_trust` is `Suggested`
+/// or `Conditional`.
 pub(crate) fn find_fixable(
     policies: &Policies,
     workload: &Workload,
     object: &Value,
     inventory: &dyn Inventory,
     provenance: &Provenance,
-    least: FixTrust,
+    lowest_trust: FixTrust,
 ) -> Vec<Fixable> {
-    let mut parts = expand_parts(object, Surroundings::from(inventory).with_aliases(policies.image_aliases()));
-    if parts.is_empty() {
-        parts.push(Part::plain(Arc::new(workload.clone())));
+    let mut components = expand_parts(object, Surroundings::from(inventory).with_aliases(policies.image_aliases()));
+    if components.is_empty() {
+        components.push(Part::plain(Arc::new(workload.clone())));
     }
-    let resource = Resource { object, parts: &parts };
+    let resource = Resource { object, parts: &components };
     with_assessor(policies, resource, inventory, |assessor| {
         let chart = ChartWording::of(&assessor, resource, provenance.parent_chart);
         let assess = |scope| {
-            let mut found = Assessor { scope, rendering: provenance.rendering, ..assessor }.assess(resource);
-            found.retain(|one| counts(policies, one, object) && provenance.find_ignored(&one.violation.rule).is_none());
-            found
+            let mut assessments = Assessor { scope, rendering: provenance.rendering, ..assessor }.assess(resource);
+            assessments.retain(|assessment| {
+                counts(policies, assessment, object) && provenance.find_ignored(&assessment.violation.rule).is_none()
+            });
+            assessments
         };
         let mut fixes = Vec::new();
-        for one in assess(Scope::Staged) {
-            fixes.extend(with_fix(one, object, chart.as_ref()));
+        for assessment in assess(Scope::Staged) {
+            fixes.extend(with_fix(assessment, object, chart.as_ref()));
         }
-        if least <= FixTrust::Unsafe {
+        if lowest_trust <= FixTrust::Unsafe {
             return fixes;
         }
-        let mut all = Vec::new();
-        for mut one in assess(Scope::All) {
-            let question = parts.get(one.part).and_then(|part| {
-                ask_for_purpose(&one, part, || purpose_at_rest(policies, &part.model, part.object(object), inventory))
+        let mut fixables = Vec::new();
+        for mut assessment in assess(Scope::All) {
+            let question = components.get(assessment.part).and_then(|component| {
+                ask_for_purpose(&assessment, component, || {
+                    purpose_at_rest(policies, &component.model, component.object(object), inventory)
+                })
             });
-            let mut suggested = list_suggested(&mut one, resource, inventory, chart.as_ref(), provenance);
-            if let (Some(question), Some(first), Some(fix)) = (question, suggested.first_mut(), &mut one.violation.fix)
+            let mut suggested = list_suggested(&mut assessment, resource, inventory, chart.as_ref(), provenance);
+            if let (Some(question), Some(first), Some(fix)) =
+                (question, suggested.first_mut(), &mut assessment.violation.fix)
             {
                 fix.description = format!("{question}; then {}", first.words);
                 first.trust = FixTrust::Conditional;
             }
-            let mut fixable = Fixable::new(one, suggested);
+            let mut fixable = Fixable::new(assessment, suggested);
             if let Some(index) = fixes.iter().position(|fix| fix.finding.is_same(&fixable.finding)) {
                 fixable.alternatives.splice(..0, fixes.remove(index).alternatives);
             }
-            all.push(fixable);
+            fixables.push(fixable);
         }
-        all.extend(fixes.into_iter().map(|fix| Fixable { action: None, ..fix }));
-        all
+        fixables.extend(fixes.into_iter().map(|fix| Fixable { action: None, ..fix }));
+        fixables
     })
 }
 
-/// Returns the fix that admission applies to a new Service that no workload names.
+/// Returns the fix that admission applies to a new Service that no workload refers to.
 pub(crate) fn find_fixable_in_service(policies: &Policies, service: &Value) -> Option<Fixable> {
-    let found = unnamed_findings(policies, text(service, "/metadata/namespace"), service);
-    found.into_iter().filter(|one| counts(policies, one, service)).find_map(|one| with_fix(one, service, None))
+    let assessments = unnamed_findings(policies, text(service, "/metadata/namespace"), service);
+    assessments
+        .into_iter()
+        .filter(|assessment| counts(policies, assessment, service))
+        .find_map(|assessment| with_fix(assessment, service, None))
 }
 
-fn with_fix(one: Assessment, object: &Value, chart: Option<&ChartWording>) -> Option<Fixable> {
-    let alternatives = list_fixes(&one, chart).filter(|_| maker_kind(object).is_none())?;
-    Some(Fixable::new(one, alternatives))
+fn with_fix(assessment: Assessment, object: &Value, chart: Option<&ChartWording>) -> Option<Fixable> {
+    let alternatives = list_fixes(&assessment, chart).filter(|_| maker_kind(object).is_none())?;
+    Some(Fixable::new(assessment, alternatives))
 }
 
-fn counts(policies: &Policies, one: &Assessment, object: &Value) -> bool {
-    one.policy.action_on(&one.violation).0 != Action::Off
-        && one.policy.unnamed_widening(&one.violation).is_none()
-        && !is_ignored(object, &one.violation.rule)
-        && one.exception(policies).is_none()
+fn counts(policies: &Policies, assessment: &Assessment, object: &Value) -> bool {
+    assessment.policy.action_on(&assessment.violation).0 != Action::Off
+        && assessment.policy.unnamed_widening(&assessment.violation).is_none()
+        && !is_ignored(object, &assessment.violation.rule)
+        && assessment.exception(policies).is_none()
 }

@@ -1,5 +1,5 @@
-//! The annotation by which whoever writes a workload keeps findings out of `check` and of reports. Never honoured at
-//! admission: else every developer would exempt himself.
+//! Handles the annotation with which a workload's author suppresses findings in `check` and in reports. Admission
+//! ignores the annotation, because otherwise any developer could bypass the policy.
 
 use serde_json::Value;
 
@@ -9,22 +9,25 @@ use crate::policy::Action;
 use crate::rules::{self, Finding, IGNORE_UNUSED, Identity, Severity, UNKNOWN_FACT};
 use crate::workload::Workload;
 
-/// The annotation: rule ids, separated by commas or line breaks, or `*` for all.
+/// The annotation that lists the rule ids to ignore, separated by commas or line breaks, or `*` for all rules.
 pub const IGNORE: &str = "plimsoll.dev/ignore";
-/// The annotation that says why. It is apart from the list, so that earlier releases still read that.
+/// The annotation that gives the reason for ignoring. It is separate from [`IGNORE`], so that earlier releases can
+/// still parse that list.
 pub(crate) const IGNORE_REASON: &str = "plimsoll.dev/ignore-reason";
-/// The characters of a reason that are shown.
+/// The maximum number of characters of a reason that are shown.
 const MAX_REASON: usize = 200;
-/// Stands for all rules.
+/// The wildcard that matches all rules.
 const ALL: &str = "*";
 
-/// Marks the findings that the annotation of `object` suppresses, and adds one for each of its words that suppresses none.
+/// Suppresses the findings that the ignore annotation of `object` lists, and adds a finding for each listed rule id
+/// that suppresses nothing.
 pub fn suppress(judged: &mut Vec<Judged>, workload: &Workload, object: &Value) {
     let unused = mark_ignored(judged.iter_mut().collect(), workload, object);
     judged.extend(unused.into_iter().map(|finding| Judged::new(finding, Action::Audit, None)));
 }
 
-/// Marks the findings that the annotation of `object` suppresses. Returns one for each of its words that suppresses none.
+/// Sets `suppressed_by` on the findings that the ignore annotation of `object` lists. Returns a new finding for each
+/// listed rule id that suppresses nothing.
 pub(super) fn mark_ignored(mut judged: Vec<&mut Judged>, workload: &Workload, object: &Value) -> Vec<Finding> {
     let mut unused = Vec::new();
     for word in read_ignored_ids(object).filter(|word| is_rule_id(word)) {
@@ -40,18 +43,18 @@ pub(super) fn mark_ignored(mut judged: Vec<&mut Judged>, workload: &Workload, ob
     unused
 }
 
-/// Names the annotation, with its reason on one line.
+/// Formats the text for `suppressed_by`: the name of the ignore annotation, and the reason if there is one.
 fn describe_annotation(object: &Value) -> String {
     let reason = read_reason(object);
     if reason.is_empty() { format!("annotation {IGNORE}") } else { format!("annotation {IGNORE}: {reason}") }
 }
 
-/// Returns the reason of the annotation; empty if there is none.
+/// Returns the shortened text of the [`IGNORE_REASON`] annotation; empty if there is none.
 pub(crate) fn read_reason(object: &Value) -> String {
     shorten_reason(read_annotation(object, IGNORE_REASON))
 }
 
-/// Returns the start of a reason, on one line.
+/// Returns `reason` as one printable line of at most `MAX_REASON_CHARS` characters.
 pub(crate) fn shorten_reason(reason: &str) -> String {
     let words: Vec<&str> = reason.split_whitespace().collect();
     printable(&words.join(" ")).chars().take(MAX_REASON).collect()
@@ -61,12 +64,12 @@ fn read_annotation<'a>(object: &'a Value, key: &str) -> &'a str {
     json::at(object, "/metadata/annotations").and_then(|annotations| annotations.get(key)?.as_str()).unwrap_or_default()
 }
 
-/// Returns true if the annotation of `object` suppresses the findings of a rule.
+/// Returns true if the ignore annotation of `object` suppresses the findings of `rule`.
 pub(super) fn is_ignored(object: &Value, rule: &str) -> bool {
     read_ignored_ids(object).any(|word| names_rule(word, rule))
 }
 
-/// Returns true if a word of the annotation or of the settings stands for a rule.
+/// Returns true if `word`, an item of the ignore annotation or of the ignore settings, is `*` or the id of `rule`.
 pub(crate) fn names_rule(word: &str, rule: &str) -> bool {
     word == ALL || word == rule
 }
@@ -78,17 +81,17 @@ fn unused_word(word: &str, workload: &Workload) -> Finding {
     Finding::new(identity, Severity::Info, workload.place(at), message)
 }
 
-/// The words of the annotation that are not rule ids: a typo would silently suppress nothing.
+/// Lists the items of the ignore annotation that are not rule ids. A typo would otherwise suppress nothing, silently.
 pub fn unknown_words(object: &Value) -> impl Iterator<Item = &str> {
     read_ignored_ids(object).filter(|word| !is_rule_id(word))
 }
 
-/// Returns true for a word by which findings can be ignored.
+/// Returns true if `word` is valid in an ignore list: `*`, `UNKNOWN_FACT`, or the id of a built-in or custom rule.
 pub(crate) fn is_rule_id(word: &str) -> bool {
     word == ALL || word == UNKNOWN_FACT || word.starts_with("custom/") || rules::entry(word).is_some()
 }
 
-/// Lists the words of the annotation.
+/// Lists the items of the ignore annotation, with each alias resolved to its rule id.
 pub(crate) fn read_ignored_ids(object: &Value) -> impl Iterator<Item = &str> {
     read_annotation(object, IGNORE)
         .split([',', '\n'])

@@ -1,4 +1,4 @@
-//! Judging what nobody is applying: manifests, and objects as a cluster has them.
+//! Judges objects outside admission: manifests in files, and objects that are stored in a cluster.
 
 pub(super) mod alternatives;
 mod at_rest;

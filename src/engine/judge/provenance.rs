@@ -1,4 +1,4 @@
-//! The facts about a manifest that only its door knows, and their effect on its findings.
+//! Describes where a manifest comes from, such as a Helm release, and how that origin affects its findings.
 
 use serde_json::Value;
 
@@ -8,28 +8,29 @@ use crate::policy::{Action, Ignored};
 use crate::rules::Ruleset;
 use crate::workload::{ParentChart, RenderingFacts};
 
-/// The origin of a manifest. A stored object has the default.
+/// The origin of a manifest. An object from a cluster has `Provenance::default()`.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Provenance<'a> {
-    /// The apiVersion that it needs, if no API server serves its own.
+    /// The `apiVersion` that the manifest has to use, if API servers do not serve its current `apiVersion`.
     pub(crate) needed_version: Option<&'a str>,
-    /// The assumptions under which it was rendered, as a clause.
+    /// The assumptions under which the manifest was rendered, as a clause for messages.
     pub(crate) assuming: Option<&'a str>,
-    /// The rules that its release or its repository switches off.
+    /// The rules that the settings of the manifest's Helm release or repository ignore.
     pub(crate) ignored: &'a [&'a Ignored],
-    /// The chart that the user installs, if a subchart has made it.
+    /// The chart that the user installs, if one of its subcharts rendered the manifest.
     pub(crate) parent_chart: Option<&'a ParentChart>,
-    /// The values that its release was rendered with.
+    /// The Helm values with which the manifest's release was rendered.
     pub(crate) values: Option<&'a Value>,
-    /// The top keys of the values that may be meant for a server, and reach none.
+    /// The top-level keys of the Helm values that look like settings for a server, but have no effect on any server.
     pub(crate) unread_keys: &'a [&'static str],
     pub(crate) rendering: Option<&'a RenderingFacts>,
-    /// The ruleset that has to be named before its findings fail a run.
+    /// The minimum ruleset that the policy has to select before findings on this manifest fail a run.
     pub(crate) since: Option<Ruleset>,
 }
 
 impl Provenance<'_> {
-    /// Lowers the action of the webhook: it never sees an object that is not served, and an assumption proves nothing.
+    /// Lowers `Mutate` to `Warn` if the manifest's `apiVersion` is not served, since the webhook never receives such an
+    /// object. Lowers `Deny` to `Warn` if the manifest was rendered under assumptions, which prove nothing.
     pub(super) fn cap(&self, action: Action) -> Action {
         match action {
             Action::Mutate if self.needed_version.is_some() => Action::Warn,
@@ -38,12 +39,12 @@ impl Provenance<'_> {
         }
     }
 
-    /// Finds the setting that switches a rule off.
+    /// Finds the ignore setting that matches `rule`.
     pub(super) fn find_ignored(&self, rule: &str) -> Option<&Ignored> {
         self.ignored.iter().copied().find(|ignored| names_rule(&ignored.rule, rule))
     }
 
-    /// Suppresses a finding whose rule is switched off, unless something else suppresses it already.
+    /// Suppresses a finding whose rule the settings ignore, unless the finding is already suppressed.
     pub(super) fn suppress(&self, judged: &mut Judged) {
         if judged.suppressed_by.is_none() {
             judged.suppressed_by = self.find_ignored(&judged.finding.rule).map(|ignored| ignored.by.clone());

@@ -1,4 +1,4 @@
-//! Judges a manifest or a stored object one component at a time, with its ignore annotation.
+//! Judges a manifest or a stored object one component at a time, and applies the object's ignore annotation.
 
 use serde_json::Value;
 
@@ -19,81 +19,91 @@ use crate::workload::{FactName, Surroundings, Workload};
 /// One component of a resource, with its model.
 #[derive(Clone, Copy)]
 pub(crate) struct ResourcePart<'a> {
-    /// The object as it is written.
+    /// The whole object, as the manifest or the cluster has it.
     pub(crate) resource: &'a Value,
-    /// `None` for a plain workload.
+    /// The component of an operator's resource; `None` for a plain workload.
     pub(crate) component: Option<&'a Component>,
     pub(crate) workload: &'a Workload,
     pub(crate) standing: Standing,
     pub(crate) provenance: Provenance<'a>,
 }
 
-/// Judges a component. The findings are on the resource, and those that its annotation ignores are marked.
+/// Judges one component. The findings refer to the whole resource, and are suppressed if the resource's ignore
+/// annotation lists their rule.
 ///
-/// `inventory` is the one around the resource.
+/// `inventory` contains the other objects that are known.
 pub(crate) fn judge_component(
     policies: &Policies,
-    part: ResourcePart,
+    resource_component: ResourcePart,
     inventory: &dyn Inventory,
 ) -> Vec<WeighedFinding> {
-    let mut decisions = match part.component {
-        Some(component) => judge_in_resource(policies, part, component, inventory),
-        None => judge_plain(policies, part.workload, part.resource, inventory, &part.provenance),
+    let mut findings = match resource_component.component {
+        Some(component) => judge_in_resource(policies, resource_component, component, inventory),
+        None => judge_plain(
+            policies,
+            resource_component.workload,
+            resource_component.resource,
+            inventory,
+            &resource_component.provenance,
+        ),
     };
-    decisions.retain(|decision| part.standing.reports(&decision.judged.finding.rule));
-    let judged = decisions.iter_mut().map(|decision| &mut decision.judged).collect();
-    for mut unused in mark_ignored(judged, part.workload, part.resource) {
-        if let Some(component) = part.component {
+    findings.retain(|finding| resource_component.standing.reports(&finding.judged.finding.rule));
+    let judged = findings.iter_mut().map(|finding| &mut finding.judged).collect();
+    for mut unused in mark_ignored(judged, resource_component.workload, resource_component.resource) {
+        if let Some(component) = resource_component.component {
             if component.is_twin {
                 break;
             }
             unused.at = component.locate(&unused.at);
             unused.workload = component.resource.clone();
         }
-        decisions.push(Judged::new(unused, Action::Audit, None).into());
+        findings.push(Judged::new(unused, Action::Audit, None).into());
     }
-    for decision in &mut decisions {
-        part.provenance.suppress(&mut decision.judged);
+    for finding in &mut findings {
+        resource_component.provenance.suppress(&mut finding.judged);
     }
-    decisions
+    findings
 }
 
 fn judge_in_resource(
     policies: &Policies,
-    part: ResourcePart,
+    resource_component: ResourcePart,
     component: &Component,
     inventory: &dyn Inventory,
 ) -> Vec<WeighedFinding> {
-    let ResourcePart { resource: object, workload, .. } = part;
+    let ResourcePart { resource: object, workload, .. } = resource_component;
     if component.is_twin && workload.live.is_empty() {
         return Vec::new();
     }
-    let mut parts = vec![Part::of_component(component.clone(), workload.clone(), Vec::new())];
+    let mut component_models = vec![Part::of_component(component.clone(), workload.clone(), Vec::new())];
     if !component.is_twin {
-        let all = expand_parts(object, Surroundings::from(inventory).with_aliases(policies.image_aliases()));
-        parts.extend(all.into_iter().filter(|other| other.name() != component.name));
+        let all_components = expand_parts(object, Surroundings::from(inventory).with_aliases(policies.image_aliases()));
+        component_models.extend(all_components.into_iter().filter(|other| other.name() != component.name));
     }
-    let resource = Resource { object, parts: &parts };
-    let mut decisions =
-        with_assessor(policies, resource, inventory, |assessor| judge_first(&assessor, resource, &part.provenance));
-    decisions.retain(|decision| !component.is_twin || is_of_running_server(&decision.judged.finding));
-    decisions
+    let resource = Resource { object, parts: &component_models };
+    let mut findings = with_assessor(policies, resource, inventory, |assessor| {
+        judge_first(&assessor, resource, &resource_component.provenance)
+    });
+    findings.retain(|finding| !component.is_twin || is_of_running_server(&finding.judged.finding));
+    findings
 }
 
-/// Reports a word of the ignore annotation once, and only if it suppresses nothing in any component. `components` holds the
-/// findings on each component of one resource, without twins.
+/// Keeps one finding for each unused item of the ignore annotation, and only if the item is unused in all components.
+/// `components` has the findings on each component of one resource, except twins (workloads that differ from another
+/// component only in name).
 pub(crate) fn merge_unused_ignores(components: &mut [Vec<WeighedFinding>]) {
     let Some((first, others)) = components.split_first_mut() else { return };
     for other in others {
         first.retain(|WeighedFinding { judged, .. }| {
             judged.finding.rule != IGNORE_UNUSED
-                || other.iter().any(|decision| decision.judged.finding.is_same(&judged.finding))
+                || other.iter().any(|finding| finding.judged.finding.is_same(&judged.finding))
         });
-        other.retain(|decision| decision.judged.finding.rule != IGNORE_UNUSED);
+        other.retain(|finding| finding.judged.finding.rule != IGNORE_UNUSED);
     }
 }
 
-/// True if files could not give this finding. All others hold for a twin as for the first node, and are reported there.
+/// Returns true if a finding comes from querying a running server. Any other finding is the same for components that
+/// differ only in name (twins), and is reported only for the first of them.
 pub(crate) fn is_of_running_server(finding: &Finding) -> bool {
     finding.fact == Some(FactName::Live) || rules::entry(&finding.rule).is_some_and(|entry| entry.info.group == "live")
 }

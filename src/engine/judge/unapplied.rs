@@ -1,4 +1,4 @@
-//! Why admission leaves alone what could be fixed safely.
+//! Explains why admission does not apply a safe fix.
 
 use serde_json::Value;
 
@@ -9,13 +9,14 @@ use crate::engine::request::maker::maker_kind;
 use crate::policy::{Action, Mode, Policies, Replaces};
 use crate::rules::{self, Applicability};
 
-/// Why a safe fix is not applied when the workload is created, and what would apply it; nothing for a fix that is not safe.
-pub(crate) fn why_unapplied(policies: &Policies, one: &Assessment, object: &Value) -> Option<String> {
-    let Assessment { policy, violation, .. } = one;
+/// Returns a message that explains why a safe fix is not applied when the workload is created, and what would apply the
+/// fix. Returns `None` if the fix is not safe, or if no such reason is found.
+pub(crate) fn why_unapplied(policies: &Policies, assessment: &Assessment, object: &Value) -> Option<String> {
+    let Assessment { policy, violation, .. } = assessment;
     let fix = violation.fix.as_ref().filter(|fix| fix.applicability == Applicability::Safe)?;
     let action = policy.action(&violation.rule, violation.severity).0;
-    if let Some(why) = why_never_patched(&violation.workload) {
-        return Some(why);
+    if let Some(reason) = why_never_patched(&violation.workload) {
+        return Some(reason);
     }
     if let Some(kind) = maker_kind(object) {
         return Some(format!("it is created from a {kind}; change that instead"));
@@ -32,12 +33,12 @@ pub(crate) fn why_unapplied(policies: &Policies, one: &Assessment, object: &Valu
     if mode != Mode::Enforce {
         return Some(format!("policy {name} is in mode `{}`, and only `enforce` applies a fix", mode.name()));
     }
-    if one.touches_others() {
+    if assessment.touches_others() {
         let kind = rules::entry(&violation.rule).and_then(|entry| entry.info.fixes_kind).unwrap_or("other object");
         return Some(format!("it is applied when the {kind} is created, not with the {}", violation.workload.kind));
     }
-    if let Some(why) = one.no_room() {
-        return Some(why.to_owned());
+    if let Some(reason) = assessment.no_room() {
+        return Some(reason.to_owned());
     }
     (fix.replaces && policy.replaces == Replaces::Deny)
         .then(|| format!("policy {name} replaces no value that you wrote (`replaces: deny`)"))

@@ -1,4 +1,4 @@
-//! The engine's whole answer to a finding on a manifest or a stored object.
+//! The engine's complete result for a finding on a manifest or a stored object.
 
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::request::related::is_in_unnamed_service;
@@ -7,13 +7,13 @@ use crate::policy::{Action, Policies};
 use crate::rules::{BriefWording, Remark, Ruleset, Violation, ruleset};
 use crate::workload::Workload;
 
-/// A judged finding, with the facts for which the released [`Judged`] has no field.
+/// A judged finding, with the details for which the public [`Judged`] has no field.
 #[derive(Debug, Clone)]
 pub(crate) struct WeighedFinding {
     pub(crate) judged: Judged,
     pub(crate) weight: Weight,
     pub(crate) assumed: Option<AssumedFault>,
-    /// Empty under a ruleset that has no brief text.
+    /// The short form of the finding's text; empty if the policy's ruleset does not print short forms.
     pub(crate) brief: BriefWording,
 }
 
@@ -24,24 +24,27 @@ impl From<Judged> for WeighedFinding {
 }
 
 impl WeighedFinding {
-    /// Lowers its action to `audit`, for a namespace for which the webhook is never called.
+    /// Lowers the finding's action to `audit`, for a namespace in which the webhook is never called.
     pub(crate) fn pass_unreviewed(&mut self) {
         self.judged.pass_unreviewed();
         self.weight.counted_action = None;
     }
 }
 
-/// The parts of a message that ends with assumptions. A report says those once for findings that it shows together.
+/// A finding's message, split into the problem and the assumptions that follow it. A report prints the assumptions only
+/// once for findings that it groups together.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct AssumedFault {
     pub(crate) fault: String,
-    /// The brief message without the caveat of its rendering, if it has one.
+    /// The short message without the assumption under which the manifest was rendered; `None` if there is no such
+    /// assumption.
     pub(crate) without_caveat: Option<String>,
     pub(crate) assumptions: Vec<Remark>,
 }
 
 impl AssumedFault {
-    /// Adds the caveat of a rendering to a violation, and returns the parts of its message.
+    /// Adds `assuming`, the assumption under which the manifest was rendered, to the remarks of `violation`. Returns
+    /// the split message; `None` if the violation has no assumptions.
     pub(super) fn add_caveat(violation: &mut Violation, assuming: Option<&str>) -> Option<Self> {
         let Some(assuming) = assuming else { return Self::of(violation) };
         let brief = violation.word_briefly().message.unwrap_or_else(|| violation.clone().into_finding().message);
@@ -54,25 +57,25 @@ impl AssumedFault {
         if !violation.remarks.iter().any(is_assumption) {
             return None;
         }
-        let mut bare = violation.clone();
-        let assumptions = bare.remarks.extract_if(.., |remark| is_assumption(remark)).collect();
-        Some(Self { without_caveat: None, fault: bare.into_finding().message, assumptions })
+        let mut without_assumptions = violation.clone();
+        let assumptions = without_assumptions.remarks.extract_if(.., |remark| is_assumption(remark)).collect();
+        Some(Self { without_caveat: None, fault: without_assumptions.into_finding().message, assumptions })
     }
 }
 
-/// The ways in which a finding counts more or less than its severity and the webhook's action say.
+/// The adjustments that decide if a finding fails a run, beyond its severity and the webhook's action.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Weight {
-    /// The action that `--fail-on` counts in place of the webhook's.
+    /// The action that `--fail-on` uses instead of the webhook's action.
     pub(crate) counted_action: Option<Action>,
-    /// The ruleset that has to be named before it fails a run.
+    /// The minimum ruleset that the policy has to select before the finding fails a run.
     pub(crate) ruleset_to_count: Option<Ruleset>,
-    /// The ruleset under which its policy has a stronger action for it.
+    /// The ruleset under which the policy would take a stronger action for the finding.
     pub(crate) ruleset_to_raise: Option<Ruleset>,
 }
 
 impl Weight {
-    /// Weighs a finding on a workload, for which the webhook takes `action`.
+    /// Computes the adjustments for a finding on `workload`, for which the webhook takes `action`.
     pub(super) fn of(policies: &Policies, assessment: &Assessment, workload: &Workload, action: Action) -> Self {
         let Assessment { policy, violation, .. } = assessment;
         let mut weight = Self {

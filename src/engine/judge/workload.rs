@@ -1,4 +1,4 @@
-//! The findings on one component, each with the action that admission takes when its object is created.
+//! Lists the findings on one component, each with the action that admission would take if the object were created.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,16 +23,16 @@ use crate::policy::{Action, Policies, ShownAdvice, Target};
 use crate::rules::{Applicability, BriefWording, Edit, Fix, ruleset};
 use crate::workload::Workload;
 
-/// Judges a workload that nobody is applying: a manifest as its CREATE would be, an object that a cluster has stored
-/// (it has a uid), or of which servers were asked, as what runs. `object` is the object that `workload` was read from. The
-/// action is what admission does when it is created.
+/// Judges a workload outside admission. A manifest is judged as if it were being created. An object that a cluster has
+/// stored (it has a uid), or whose servers were queried, is judged as running. `object` is the object that `workload`
+/// was read from. Each action is the action that admission would take if the object were created.
 #[must_use]
 pub fn judge(policies: &Policies, workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Vec<Judged> {
-    let decisions = judge_plain(policies, workload, object, inventory, &Provenance::default());
-    decisions.into_iter().map(|decision| decision.judged).collect()
+    let findings = judge_plain(policies, workload, object, inventory, &Provenance::default());
+    findings.into_iter().map(|finding| finding.judged).collect()
 }
 
-/// Judges a workload that is no operator's resource.
+/// Judges a workload that is not an operator's custom resource.
 pub(super) fn judge_plain(
     policies: &Policies,
     workload: &Workload,
@@ -40,74 +40,80 @@ pub(super) fn judge_plain(
     inventory: &dyn Inventory,
     provenance: &Provenance,
 ) -> Vec<WeighedFinding> {
-    let part = Part::plain(Arc::new(as_its_maker_leaves_it(workload, object).into_owned()));
+    let component_model = Part::plain(Arc::new(as_its_maker_leaves_it(workload, object).into_owned()));
     let policy = Some(policies.of(&Target::workload(workload, object)));
-    let resource = Resource { object, parts: &[part] };
+    let resource = Resource { object, parts: &[component_model] };
     with_assessor(policies, resource, inventory, |assessor| {
         judge_first(&Assessor { policy, ..assessor }, resource, provenance)
     })
 }
 
-/// Judges the first component of a resource. The others may share its fields.
+/// Judges the first component of `resource`. The other components are passed too, because they may share fields of the
+/// resource with the first.
 pub(super) fn judge_first(assessor: &Assessor, resource: Resource, provenance: &Provenance) -> Vec<WeighedFinding> {
     let (policies, object) = (assessor.policies, resource.object);
-    let mut found = Assessor { rendering: provenance.rendering, ..*assessor }.assess(resource);
-    found.retain(|one| one.part == 0);
-    let (Some(part), false) = (resource.parts.first(), found.is_empty()) else { return Vec::new() };
-    let creation = if part.component().is_some_and(|component| component.is_twin) {
+    let mut assessments = Assessor { rendering: provenance.rendering, ..*assessor }.assess(resource);
+    assessments.retain(|assessment| assessment.part == 0);
+    let (Some(component_model), false) = (resource.parts.first(), assessments.is_empty()) else { return Vec::new() };
+    let creation = if component_model.component().is_some_and(|component| component.is_twin) {
         Creation::default()
     } else {
-        Creation::simulate(assessor, object, part, &found)
+        Creation::simulate(assessor, object, component_model, &assessments)
     };
     let chart = ChartWording::of(assessor, resource, provenance.parent_chart);
-    let mut decisions = Vec::with_capacity(found.len());
-    for mut one in found {
-        let action = creation.action_for(&one, part);
+    let mut findings = Vec::with_capacity(assessments.len());
+    for mut assessment in assessments {
+        let action = creation.action_for(&assessment, component_model);
         if action == Action::Off {
             continue;
         }
         let unapplied = if action == Action::Mutate {
             provenance.needed_version.map(|version| format!("it is applied once the apiVersion is {version}"))
         } else if assessor.stored.is_none() {
-            why_unapplied(policies, &one, object)
+            why_unapplied(policies, &assessment, object)
         } else {
             None
         };
         match &chart {
-            Some(chart) if action == Action::Mutate => chart.rewrite_applied(&mut one.violation),
-            Some(chart) => chart.rewrite(&mut one.violation),
+            Some(chart) if action == Action::Mutate => chart.rewrite_applied(&mut assessment.violation),
+            Some(chart) => chart.rewrite(&mut assessment.violation),
             None => {}
         }
         if let (Some(chart), Some(values)) = (&chart, provenance.values) {
-            chart.name_ignored_values(&mut one.violation, values, provenance.unread_keys);
+            chart.name_ignored_values(&mut assessment.violation, values, provenance.unread_keys);
         }
         if maker_kind(object).is_some() {
-            one.violation.fix =
-                one.violation.fix.take().map(|fix| Fix { needs: fix.needs, ..Fix::display(&fix.description) });
+            assessment.violation.fix =
+                assessment.violation.fix.take().map(|fix| Fix { needs: fix.needs, ..Fix::display(&fix.description) });
         }
         let patches = match policies.shown_advice {
             ShownAdvice::None => Vec::new(),
-            _ => build_patches(&one, &part.model, object, assessor.surroundings.inventory),
+            _ => build_patches(&assessment, &component_model.model, object, assessor.surroundings.inventory),
         };
-        let suppressed_by = one.exception(policies);
+        let suppressed_by = assessment.exception(policies);
         let action = provenance.cap(action);
-        let assumed = AssumedFault::add_caveat(&mut one.violation, provenance.assuming);
-        let mut weight = Weight::of(policies, &one, &part.model, action);
-        if provenance.since > one.policy.ruleset {
+        let assumed = AssumedFault::add_caveat(&mut assessment.violation, provenance.assuming);
+        let mut weight = Weight::of(policies, &assessment, &component_model.model, action);
+        if provenance.since > assessment.policy.ruleset {
             weight.ruleset_to_count = weight.ruleset_to_count.max(provenance.since);
         }
-        let is_brief = ruleset::prints_briefly(one.policy.ruleset);
-        let violation = one.into_violation();
+        let is_brief = ruleset::prints_briefly(assessment.policy.ruleset);
+        let violation = assessment.into_violation();
         let brief = if is_brief { violation.word_briefly() } else { BriefWording::default() };
         let judged = Judged { patches, unapplied, ..Judged::new(violation.into_finding(), action, suppressed_by) };
-        decisions.push(WeighedFinding { judged: judged.warn_of_no_room(), weight, assumed, brief });
+        findings.push(WeighedFinding { judged: judged.warn_of_no_room(), weight, assumed, brief });
     }
-    decisions
+    findings
 }
 
-/// The fix of a finding as one patch for each object that it touches, without a mark.
-fn build_patches(one: &Assessment, workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Vec<ObjectPatch> {
-    let finding = &one.violation;
+/// Builds the fix of a finding as one JSON patch for each object that the fix changes. The patches write no mark.
+fn build_patches(
+    assessment: &Assessment,
+    workload: &Workload,
+    object: &Value,
+    inventory: &dyn Inventory,
+) -> Vec<ObjectPatch> {
+    let finding = &assessment.violation;
     let Some(fix) = finding.fix.as_ref().filter(|fix| fix.applicability != Applicability::Display) else {
         return Vec::new();
     };
@@ -124,15 +130,15 @@ fn build_patches(one: &Assessment, workload: &Workload, object: &Value, inventor
     }
     let mut patches = Vec::with_capacity(targets.len());
     for (name, before) in targets {
-        let after = if one.writes.is_empty() {
+        let after = if assessment.writes.is_empty() {
             let mut after = before.clone();
             patch::apply_fix(&mut after, Some(workload), finding).ok().map(|_| after)
         } else {
-            write_fields(before, one.writes.iter().map(|write| (&write.field, &write.value)))
+            write_fields(before, assessment.writes.iter().map(|write| (&write.field, &write.value)))
         };
         let Some(after) = after else { continue };
         let mut patch = patch::diff(before, &after);
-        patch.shrink_to_fit(); // A report holds thousands.
+        patch.shrink_to_fit(); // A report can contain thousands of patches.
         if !patch.is_empty() {
             patches.push(ObjectPatch { object: name, patch });
         }
