@@ -145,7 +145,7 @@ impl Record {
         Some(revision)
     }
 
-    /// Drops the oldest revisions, each time from the longer of the two lists, until the record fits `MAX_RECORD_BYTES`.
+    /// Drops the oldest revisions, each time from the longer list, until the record fits `MAX_RECORD_BYTES`.
     fn shortened(mut self) -> Self {
         while self.to_json().to_string().len() > MAX_BYTES {
             if !self.ran.is_empty() && self.ran.len() >= self.revisions.len() {
