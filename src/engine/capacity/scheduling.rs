@@ -16,7 +16,7 @@ use crate::engine::resource::{Part, Resource, find_part};
 use crate::kubernetes::capacity::{Pods, bytes};
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, plain, text};
 use crate::patch::ownership::REQUEST;
-use crate::patch::{self, Mark};
+use crate::patch::{self};
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{Edit, Existing, MemoryScaler, Remark, SettingGroup, settings_of};
 

@@ -80,7 +80,7 @@ fn list_others(rollout: &Rollout, prior_maxmemory: &Bounds, workload: &Workload)
         match Buffer::of_directive(&key.path).and_then(|buffer| buffer.derive(server)) {
             Some((value, derived)) => directives.push(Kept { key, value, derived: Some(derived) }),
             None => {
-                directives.extend(entry.set.as_str().map(|value| Kept { key, value: value.to_owned(), derived: None }))
+                directives.extend(entry.set.as_str().map(|value| Kept { key, value: value.to_owned(), derived: None }));
             }
         }
     }
