@@ -161,7 +161,7 @@ impl<'a> AdmissionRequest<'a> {
     /// # Errors
     /// If the object is nested deeper than 128 levels, or contains a number that a `Value` can't represent.
     pub fn parse_object(&self) -> Result<Option<Value>, EnvelopeError> {
-        parse_tree("object", self.object)
+        parse_optional_object("object", self.object)
     }
 
     /// Parses the stored object; `None` on CREATE.
@@ -169,11 +169,11 @@ impl<'a> AdmissionRequest<'a> {
     /// # Errors
     /// In the same cases as [`AdmissionRequest::parse_object`].
     pub fn parse_old_object(&self) -> Result<Option<Value>, EnvelopeError> {
-        parse_tree("oldObject", self.old_object)
+        parse_optional_object("oldObject", self.old_object)
     }
 }
 
-fn parse_tree(field: &'static str, raw: Option<&RawValue>) -> Result<Option<Value>, EnvelopeError> {
+fn parse_optional_object(field: &'static str, raw: Option<&RawValue>) -> Result<Option<Value>, EnvelopeError> {
     let Some(raw) = raw else { return Ok(None) };
     parse_object(raw.get()).map(Some).map_err(|error| EnvelopeError::BadObject { field, error })
 }

@@ -11,7 +11,7 @@ use super::rollout::{NextRollout, Outlook};
 use super::server::Server;
 use super::subject::Subject;
 use crate::cluster::{ClusterReader, ReadError};
-use crate::engine::Standing;
+use crate::engine::OwnerRelation;
 use crate::live::{AT_ONCE, Survey, WorkloadQuery};
 use crate::manifests::{ManifestWorkload, map_in_parallel};
 use crate::policy::Policies;
@@ -131,7 +131,7 @@ pub(super) fn link_replicas(entries: &mut [Entry]) {
 /// Leaves out Sentinels, and Pods that are listed beside their workload.
 fn may_run_server(manifest: &ManifestWorkload) -> bool {
     let mut containers = manifest.workload.containers.iter();
-    manifest.standing != Standing::Shrunk
+    manifest.standing != OwnerRelation::ShrunkPod
         && manifest.is_made()
         && containers.any(|container| matches!(container.role, Role::Server | Role::Unknown))
 }

@@ -10,7 +10,7 @@ use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use crate::cluster::ClusterReader;
-use crate::engine::{ask, restart_pods};
+use crate::engine::{simulate_admission, with_pod_restart_change};
 use crate::manifests::ManifestWorkload;
 use crate::patch::plan;
 use crate::policy::Policies;
@@ -70,7 +70,7 @@ impl NextRollout {
                 ..Self::default()
             };
         }
-        let Some(mut rolled) = restart_pods(stored) else {
+        let Some(mut rolled) = with_pod_restart_change(stored) else {
             return Self {
                 maxmemory: configured,
                 outlook: Outlook::Lost("it has no Pod template to patch"),
@@ -79,8 +79,9 @@ impl NextRollout {
         };
         let patch = adopt_and_restart(Timestamp::now());
         json_patch::merge(&mut rolled, &patch);
-        let read = |object: &Arc<Value>| Self::compare(policies, manifest, &plan::unfolded(object));
-        let predicted = read(&ask(policies, &Arc::new(rolled), Some(stored), manifest.inventory()).stored);
+        let read = |object: &Arc<Value>| Self::compare(policies, manifest, &plan::expand_plan_if_present(object));
+        let predicted =
+            read(&simulate_admission(policies, &Arc::new(rolled), Some(stored), manifest.inventory()).stored);
         let tried = match reader.try_merge(&workload.object, &patch).await {
             Ok(object) => read(&Arc::new(object)),
             Err(error) if error.to_string().contains("cannot patch") => {
@@ -113,7 +114,7 @@ impl NextRollout {
                 rollout.policies.insert(server.name.clone(), policy.value.to_ascii_lowercase());
             }
         }
-        let before = list_written(&manifest.workload, &plan::unfolded(manifest.resource()));
+        let before = list_written(&manifest.workload, &plan::expand_plan_if_present(manifest.resource()));
         rollout.changes = list_written(&rolled, object);
         rollout.changes.retain(|change| !before.contains(change));
         rollout.added_request = sum_requests(&rolled).saturating_sub(sum_requests(&manifest.workload));

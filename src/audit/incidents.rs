@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::late_maxmemory::add_late_maxmemory;
 use super::outages::{Evidence, Subject, find_outages};
 use super::pods::{Exit, PodState, Pods, TroubledContainer};
-use crate::engine::{MissedPlan, Standing};
+use crate::engine::{MissedPlan, OwnerRelation};
 use crate::kubernetes::{ObjectRef, field, referencing_rollout};
 use crate::manifests::ManifestWorkload;
 use crate::report::{Adoption, History, Incident, IncidentKind, Obstacle, counted};
@@ -34,7 +34,7 @@ pub(crate) fn read_histories(
     evidence: &Evidence,
     now: Option<Timestamp>,
 ) -> Vec<History> {
-    let shrunk = workloads.iter().filter(|workload| workload.standing == Standing::Shrunk);
+    let shrunk = workloads.iter().filter(|workload| workload.standing == OwnerRelation::ShrunkPod);
     let shrunk: HashSet<&ObjectRef> = shrunk.map(|workload| &workload.workload.object).collect();
     let mut histories = Vec::with_capacity(workloads.len());
     for workload in workloads {

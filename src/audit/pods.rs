@@ -167,7 +167,7 @@ impl PodState {
             unready_since: unready.and_then(|condition| read_time(condition, "/lastTransitionTime")).or(pending_since),
             unready: statuses.iter().filter(|it| it["ready"] != true).map(|it| text(it, "/name").to_owned()).collect(),
             troubled: statuses.iter().chain(initial).filter_map(TroubledContainer::read).collect(),
-            missed_plan: MissedPlan::of(pod),
+            missed_plan: MissedPlan::detect_in_pod(pod),
             object: None,
         })
     }

@@ -1,6 +1,6 @@
 //! The outcome of a change for a server's data. It comes back only if nothing is in doubt.
 
-use crate::engine::WeighedFinding;
+use crate::engine::DetailedFinding;
 use crate::kubernetes::json;
 use crate::report::{Change, ChangeKind, DataOutcome};
 use crate::rules::{
@@ -70,7 +70,7 @@ fn stays_on_its_node(scene: &Scene) -> bool {
     scene.workload().object.kind == "DaemonSet" || (old.is_some() && old == new)
 }
 
-pub(super) fn add_harm(change: &mut Change, harm: &WeighedFinding) {
+pub(super) fn add_harm(change: &mut Change, harm: &DetailedFinding) {
     let finding = &harm.judged.finding;
     let is_certain = finding.severity == Severity::High;
     let outcome = match rules::entry(&finding.rule).and_then(|entry| entry.traits.change_harm) {

@@ -6,7 +6,7 @@ use super::differences::{ChangedObject, RandomPlaces, as_before, list_changed_ob
 use super::effect::Update;
 use super::new_findings::drop_old;
 use super::secrets::list_changed_secrets;
-use crate::engine::{WeighedFinding, judge_change};
+use crate::engine::{DetailedFinding, judge_change};
 use crate::kubernetes::{ObjectRef, list_differences, strip_hash};
 use crate::manifests::ManifestWorkload;
 use crate::policy::Policies;
@@ -16,7 +16,7 @@ use crate::rules::{Before, Transition, find_overlapped_volume};
 /// The result of `check --before` for one edited workload.
 pub(crate) struct JudgedEdit {
     pub(crate) change: Change,
-    pub(crate) harms: Vec<WeighedFinding>,
+    pub(crate) harms: Vec<DetailedFinding>,
     /// True if its rollout starts a server on the folder that the old one still writes to.
     pub(crate) overlaps: bool,
     /// The objects that change: its own, and its neighbours.
@@ -57,7 +57,7 @@ pub(crate) fn list_new_findings(
     old: &ManifestWorkload,
     new: &ManifestWorkload,
     policies: &Policies,
-) -> Vec<WeighedFinding> {
+) -> Vec<DetailedFinding> {
     let mut findings = new.decide(policies);
     drop_old(&mut findings, &old.decide(policies), &old.workload, &new.workload);
     findings

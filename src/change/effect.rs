@@ -7,7 +7,7 @@ use super::data::{add_data, add_harm};
 use super::differences::{ChangedObject, reading_context, scene_of};
 use super::pairing::is_replaced;
 use super::secrets::{ChangedSecret, SecretEffect};
-use crate::engine::{WeighedFinding, restarts_component};
+use crate::engine::{DetailedFinding, restarts_component};
 use crate::kubernetes::{ObjectRef, Pointer, field, json, text};
 use crate::manifests::{ManifestSet, ManifestWorkload};
 use crate::report::{Change, ChangeKind, DataOutcome};
@@ -75,7 +75,7 @@ impl Update<'_> {
             && replaces_pods(self.new.object())
     }
 
-    pub(super) fn describe(&self, file: String, before: Before, harms: &[WeighedFinding]) -> Change {
+    pub(super) fn describe(&self, file: String, before: Before, harms: &[DetailedFinding]) -> Change {
         let Self { old, new, .. } = *self;
         let context = Context { old: Some(&old.workload), ..reading_context() };
         let scene = scene_of(&context, new).changed_from(Some(before));

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::side::Side;
-use crate::engine::name_services;
+use crate::engine::list_client_service_names;
 use crate::kubernetes::{Inventory, ObjectRef, service_key};
 use crate::manifests::{ManifestSet, ManifestWorkload};
 use crate::rules::Elsewhere;
@@ -13,7 +13,7 @@ use crate::rules::Elsewhere;
 /// Gathers the facts on the Services of an old workload that `new_set`, its environment after the change, lacks.
 pub(super) fn gather(workload: &ManifestWorkload, new_set: &ManifestSet, old: &Side, new: &Side) -> Elsewhere {
     let mut elsewhere = Elsewhere::default();
-    for name in name_services(&workload.workload, workload.object(), workload.inventory()) {
+    for name in list_client_service_names(&workload.workload, workload.object(), workload.inventory()) {
         let service = ObjectRef::new("v1", "Service", &workload.name().namespace, &name);
         if new_set.object(&service).found().is_some() {
             continue;

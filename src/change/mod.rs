@@ -26,7 +26,7 @@ use self::effect::Update;
 use self::pairing::{Pair, pair_workloads};
 pub(crate) use self::side::Side;
 use self::withdrawal::Withdrawal;
-use crate::engine::{WeighedFinding, judge_change};
+use crate::engine::{DetailedFinding, judge_change};
 use crate::manifests::{ManifestSet, ManifestWorkload, judge_workloads, map_in_parallel};
 use crate::policy::ShownAdvice;
 use crate::report::{Change, ChangeKind, Comparison, DataOutcome};
@@ -38,16 +38,16 @@ pub(crate) struct Compared<'a> {
     /// The workloads after the change, and then the removed ones that have findings.
     pub(crate) workloads: Vec<ManifestWorkload<'a>>,
     /// For each of them, the findings that the change brings or makes worse.
-    pub(crate) decisions: Vec<Vec<WeighedFinding>>,
+    pub(crate) decisions: Vec<Vec<DetailedFinding>>,
 }
 
 /// The result for one pair.
 #[derive(Default)]
 struct Outcome {
     change: Option<Change>,
-    harms: Vec<WeighedFinding>,
+    harms: Vec<DetailedFinding>,
     /// The findings on the old and the new state under a purpose that the change takes away.
-    under_old_purpose: Option<[Vec<WeighedFinding>; 2]>,
+    under_old_purpose: Option<[Vec<DetailedFinding>; 2]>,
 }
 
 /// Compares two states. `name` is the user's name for the old one.
@@ -62,7 +62,7 @@ pub(crate) fn compare<'a>(name: &str, old: Side<'a>, new: Side<'a>) -> Compared<
     let mut old_decisions = judge_workloads(&old.policies.showing(ShownAdvice::None), &old.workloads);
     let mut decisions = judge_workloads(new.policies, &new.workloads);
     let mut comparison = Comparison::new(name, &old.unjudged, &new.unjudged);
-    let mut harms_of_removed: Vec<Vec<WeighedFinding>> = vec![Vec::new(); old.workloads.len()];
+    let mut harms_of_removed: Vec<Vec<DetailedFinding>> = vec![Vec::new(); old.workloads.len()];
     let mut is_compared: Vec<bool> = new.workloads.iter().map(is_twin).collect();
     for (pairs, Outcome { change, harms, under_old_purpose }) in alike.into_iter().zip(outcomes) {
         match &pairs[0] {

@@ -1,6 +1,6 @@
 //! Keeps the findings that a change brings or makes worse.
 
-use crate::engine::WeighedFinding;
+use crate::engine::DetailedFinding;
 use crate::rules::{self, Finding, Harm, IGNORE_UNUSED, Ruleset, Severity, Urgency};
 use crate::workload::{Container, Fact, Obstacle, Storage, Workload};
 
@@ -11,8 +11,8 @@ const TOLERANCE: f64 = 1e-7;
 
 /// Drops the findings that the old workload had too, and counts those of them that `check` would show.
 pub(super) fn drop_old(
-    decisions: &mut Vec<WeighedFinding>,
-    old_decisions: &[WeighedFinding],
+    decisions: &mut Vec<DetailedFinding>,
+    old_decisions: &[DetailedFinding],
     old: &Workload,
     new: &Workload,
 ) -> usize {
@@ -26,7 +26,7 @@ pub(super) fn drop_old(
         decisions.extract_if(.., |decision| is_shown_by_pinning(&decision.judged.finding, old, new)).count();
     // A subject is the name of a container or an object, which the change may rename.
     for needs_same_subject in [true, false] {
-        decisions.retain(|WeighedFinding { judged, .. }| {
+        decisions.retain(|DetailedFinding { judged, .. }| {
             let finding = &judged.finding;
             let same = earlier.iter().position(|earlier| {
                 earlier.rule == finding.rule
@@ -60,7 +60,7 @@ fn is_pinned_to(old: &str, new: &str) -> bool {
 }
 
 /// Drops the doubt whether a new tag's entrypoint takes over a fresh volume. Call it for a server that keeps its old one.
-pub(super) fn drop_fresh_volume(decisions: &mut Vec<WeighedFinding>, old: &Workload, new: &Workload) {
+pub(super) fn drop_fresh_volume(decisions: &mut Vec<DetailedFinding>, old: &Workload, new: &Workload) {
     for (old, new) in old.servers().zip(new.servers()) {
         let Some(Storage {
             obstacle: Some(Obstacle::OwnedByRoot { user: IMAGE_USER }), volume: Fact::Set(volume), ..
@@ -71,7 +71,7 @@ pub(super) fn drop_fresh_volume(decisions: &mut Vec<WeighedFinding>, old: &Workl
         if old.image == new.image || old.image.split(':').next() != new.image.split(':').next() {
             continue;
         }
-        decisions.retain(|WeighedFinding { judged, .. }| {
+        decisions.retain(|DetailedFinding { judged, .. }| {
             judged.finding.at.at != volume.mount
                 || judged.finding.severity == Severity::High
                 || harm_of(&judged.finding) != Some(Harm::FailedStart)
@@ -95,13 +95,13 @@ fn has_only_more_memory(old: &Workload, new: &Workload) -> bool {
 }
 
 /// Puts the harms of the change first among the findings of their urgency, and lets all count for the exit code.
-pub(super) fn add_harms(decisions: &mut Vec<WeighedFinding>, harms: Vec<WeighedFinding>) {
-    decisions.retain(|WeighedFinding { judged, .. }| {
+pub(super) fn add_harms(decisions: &mut Vec<DetailedFinding>, harms: Vec<DetailedFinding>) {
+    decisions.retain(|DetailedFinding { judged, .. }| {
         judged.finding.rule != IGNORE_UNUSED
             || harms.iter().all(|harm| harm.judged.finding.rule != *judged.finding.subject)
     });
     // The rules on the new state would name the same clients again.
-    let cuts_off = |WeighedFinding { judged, .. }: &WeighedFinding| {
+    let cuts_off = |DetailedFinding { judged, .. }: &DetailedFinding| {
         judged.finding.severity == Severity::High
             && judged.suppressed_by.is_none()
             && harm_of(&judged.finding) == Some(Harm::Unreachable)
@@ -110,8 +110,8 @@ pub(super) fn add_harms(decisions: &mut Vec<WeighedFinding>, harms: Vec<WeighedF
         decisions.retain(|decision| !cuts_off(decision));
     }
     decisions.splice(..0, harms);
-    decisions.sort_by_key(|WeighedFinding { judged, .. }| Urgency::of(&judged.finding.rule, judged.finding.severity));
+    decisions.sort_by_key(|DetailedFinding { judged, .. }| Urgency::of(&judged.finding.rule, judged.finding.severity));
     for decision in decisions {
-        decision.weight.ruleset_to_count.take_if(|ruleset| *ruleset <= Ruleset::OF_CHANGES);
+        decision.fail_adjustments.ruleset_to_count.take_if(|ruleset| *ruleset <= Ruleset::OF_CHANGES);
     }
 }

@@ -7,7 +7,7 @@ use std::path::Path;
 use super::deployed::{Deployed, list_deployed};
 use super::destination::find_relocation;
 use super::side::Side;
-use crate::engine::name_services;
+use crate::engine::list_client_service_names;
 use crate::kubernetes::is_same_namespace;
 use crate::manifests::ManifestWorkload;
 
@@ -54,7 +54,7 @@ pub(super) fn pair_workloads<'a>(old: &'a Side<'a>, new: &'a Side<'a>) -> Vec<Pa
     }
     rest.old.retain(|was| was.withdrawal.is_some() || !staying.contains(&was.index));
     for Deployed { workload, services, .. } in rest.old.iter_mut().chain(&mut rest.new) {
-        *services = name_services(&workload.workload, workload.object(), workload.inventory());
+        *services = list_client_service_names(&workload.workload, workload.object(), workload.inventory());
     }
     rest.take_best(&mut pairs, rank_replacement);
     let paired: BTreeSet<usize> = pairs.iter().filter_map(Pair::new_index).collect();

@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::edits::find_edits;
 use super::excerpts::ExcerptReader;
 use super::newer_ruleset::add_newer_actions;
-use crate::engine::{self, WeighedFinding};
+use crate::engine::{self, DetailedFinding};
 use crate::impact::measure_creation;
 use crate::kubernetes::{Place, Pointer, Snapshot};
 use crate::manifests::{ManifestWorkload, locate_in_manifests};
@@ -39,7 +39,7 @@ pub(crate) enum Detail {
 pub(crate) fn add_workloads(
     report: &mut RunReport,
     workloads: Vec<ManifestWorkload>,
-    findings: Vec<Vec<WeighedFinding>>,
+    findings: Vec<Vec<DetailedFinding>>,
     policies: &Policies,
     detail: Detail,
 ) {
@@ -175,7 +175,7 @@ pub(super) fn with_locations(
     found
 }
 
-fn to_checked(findings: Vec<impl Into<WeighedFinding>>) -> Vec<CheckedFinding> {
+fn to_checked(findings: Vec<impl Into<DetailedFinding>>) -> Vec<CheckedFinding> {
     findings.into_iter().map(|finding| CheckedFinding::new(finding.into())).collect()
 }
 

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::engine::names_rule;
+use crate::engine::ignore_item_matches_rule;
 use crate::policy::Ignored;
 use crate::report::RunReport;
 use crate::rules::ruleset::{Ruleset, ignores_by_file_of_finding};
@@ -16,7 +16,7 @@ pub(crate) fn find_missed_ignores(report: &RunReport, entries: &[Ignored]) -> Ve
         for located in reported.findings.iter().filter(|located| located.counts()) {
             let (Some(heading), Some(spot)) = (&reported.spot, &located.spot) else { continue };
             let rule = &located.finding().rule;
-            let mut of_rule = entries.iter().filter(|entry| names_rule(&entry.rule, rule));
+            let mut of_rule = entries.iter().filter(|entry| ignore_item_matches_rule(&entry.rule, rule));
             if !of_rule.any(|entry| fs::canonicalize(&*spot.file).is_ok_and(|file| entry.lists(&file))) {
                 continue;
             }

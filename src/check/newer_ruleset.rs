@@ -40,7 +40,7 @@ pub(super) fn add_newer_actions(
 }
 
 fn waits_for(found: &CheckedFinding, ruleset: Ruleset) -> bool {
-    found.weighed.weight.ruleset_to_raise == Some(ruleset)
+    found.weighed.fail_adjustments.ruleset_to_raise == Some(ruleset)
 }
 
 /// Returns the action of the same finding among `raised`, if that is stronger.

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use super::findings::{Detail, add_workloads, check_exceptions, places, with_locations};
 use super::fix_preview::preview_fixes;
 use crate::change::Compared;
-use crate::engine::WeighedFinding;
+use crate::engine::DetailedFinding;
 use crate::manifests::{
     ManifestWorkload, Manifests, MessageLevel, Project, ReachedWorkloads, judge_workloads, locate_places,
 };
@@ -56,7 +56,7 @@ impl<'a> ProjectCheck<'a> {
         RunReport { comparison: Some(compared.comparison), ..self.build_report(compared.workloads, compared.decisions) }
     }
 
-    fn build_report(&self, workloads: Vec<ManifestWorkload>, findings: Vec<Vec<WeighedFinding>>) -> RunReport {
+    fn build_report(&self, workloads: Vec<ManifestWorkload>, findings: Vec<Vec<DetailedFinding>>) -> RunReport {
         let Self { project, policies, detail } = *self;
         let mut report = RunReport { objects: project.objects(), ..RunReport::default() };
         add_workloads(&mut report, workloads, findings, policies, detail);

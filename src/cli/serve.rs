@@ -132,19 +132,19 @@ impl Serve {
             limits: self.limits(),
         };
         let memory_budget = config.limits.memory_budget;
-        let mut server = Server::start_with(config, managed).map_err(|error| match error {
+        let mut server = Server::start_with_certificate_watch(config, managed).map_err(|error| match error {
             StartError::Tls(error) => Failure::Usage(error.to_string()),
             error @ StartError::Listen { .. } => Failure::Run(error.to_string()),
         })?;
         let metrics = server.metrics_addr().map(|address| address.to_string()).unwrap_or_default();
         tracing::info!(listen = %server.addr(), metrics, memory_budget, "serving");
         if !self.no_events {
-            server.write_events(client.clone());
+            server.start_event_writer(client.clone());
         }
         if let Some(watch) = watch {
             server.follow(watch);
         }
-        server.use_index(WorkloadIndex::start(&client, missing_kinds));
+        server.set_workload_index(WorkloadIndex::start(&client, missing_kinds));
         tokio::select! {
             () = lead(leader.as_mut()) => {}
             _ = terminate.recv() => {}
@@ -206,7 +206,7 @@ async fn lead(leader: Option<&mut CertificateLeader>) {
 
 async fn resign(leader: Option<CertificateLeader>) {
     if let Some(mut leader) = leader {
-        leader.resign().await;
+        leader.release_lease().await;
     }
 }
 

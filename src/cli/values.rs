@@ -12,7 +12,9 @@ use crate::fix::{OwnedValues, find_owned_values};
 use crate::kubernetes::Kind;
 use crate::patch::Mark;
 use crate::patch::ownership::{extract_owned_lines, still_owned};
-use crate::patch::resource_lines::{LeftOut, extract_resource_lines, find_option, list_left_out};
+use crate::patch::resource_lines::{
+    OmittedValue, extract_owned_resource_fields, find_last_option_offset, list_values_omitted_for_passwords,
+};
 use crate::redis::holds_no_secret;
 
 /// The exit code where there is nothing to take over.
@@ -43,7 +45,8 @@ impl Values {
         let mut missing = Vec::new();
         for given in self.workload.read()? {
             let name = &given.workload.object;
-            let Some(lines) = extract_resource_lines(&given.object).or_else(|| extract_owned_lines(&given.object))
+            let Some(lines) =
+                extract_owned_resource_fields(&given.object).or_else(|| extract_owned_lines(&given.object))
             else {
                 print_comment(&format!("{name}: Plimsoll wrote nothing into it"))?;
                 continue;
@@ -73,7 +76,7 @@ fn print_comment(text: &str) -> Result<(), Failure> {
 fn print_patch(given: &GivenWorkload, mut lines: Value) -> Result<Vec<String>, Failure> {
     let name = &given.workload.object;
     let mut by_hand = take_out_secrets(&mut lines, &still_owned(&given.object));
-    by_hand.extend(list_left_out(&given.object));
+    by_hand.extend(list_values_omitted_for_passwords(&given.object));
     // Kustomize replaces the lists of a custom resource whole, so there these lines are no patch.
     if Kind::of(name).is_some_and(Kind::is_optional) {
         print_comment(&format!("{name}: lines for its manifest"))?;
@@ -103,7 +106,7 @@ fn print_values(given: &GivenWorkload) -> Result<Vec<String>, Failure> {
 
 /// Takes out the words of containers among which there may be a password: written without it they would do harm. Says what
 /// is to be written there by hand.
-fn take_out_secrets(lines: &mut Value, owned: &Mark) -> Vec<LeftOut> {
+fn take_out_secrets(lines: &mut Value, owned: &Mark) -> Vec<OmittedValue> {
     let mut by_hand = Vec::new();
     let template = if lines["kind"] == "Pod" { "/spec" } else { "/spec/template/spec" };
     for list in ["containers", "initContainers"] {
@@ -121,11 +124,11 @@ fn take_out_secrets(lines: &mut Value, owned: &Mark) -> Vec<LeftOut> {
 }
 
 /// What is to be written at the end of a container's words.
-fn describe_words(container: &Map<String, Value>, vias: &[&str], owned: &Mark, words: &Value) -> Vec<LeftOut> {
+fn describe_words(container: &Map<String, Value>, vias: &[&str], owned: &Mark, words: &Value) -> Vec<OmittedValue> {
     let name = container.get("name").and_then(Value::as_str).unwrap_or_default();
     let mut described = Vec::new();
     let mut entries: Vec<_> = owned.entries.iter().filter(|(key, _)| key.container == name).collect();
-    entries.sort_by_cached_key(|(key, _)| find_option(words, &key.path));
+    entries.sort_by_cached_key(|(key, _)| find_last_option_offset(words, &key.path));
     for (key, entry) in entries {
         let Some(path) = entry.via.as_deref().filter(|path| vias.iter().any(|via| path.starts_with(via))) else {
             continue;
@@ -135,7 +138,7 @@ fn describe_words(container: &Map<String, Value>, vias: &[&str], owned: &Mark, w
         let set = entry.set.as_str().unwrap_or_default();
         let words = format!("container {name}: append `--{} {set}` to its {place} by hand", key.path);
         let advice = format!("{words}: the value may also contain a password, so it is not shown");
-        described.push(LeftOut { name: key.path.clone(), advice });
+        described.push(OmittedValue { name: key.path.clone(), advice });
     }
     described
 }

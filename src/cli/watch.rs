@@ -89,11 +89,11 @@ impl WatchArgs {
 }
 
 impl Health for AuditStatus {
-    fn obstacle(&self) -> Option<&'static str> {
+    fn not_ready_reason(&self) -> Option<&'static str> {
         self.obstacle()
     }
 
-    fn metrics(&self) -> String {
+    fn format_metrics(&self) -> String {
         self.metrics()
     }
 }

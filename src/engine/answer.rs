@@ -9,11 +9,11 @@ use super::findings::evaluate::Scope;
 use super::request::kind::RequestKind;
 use super::request::options::{CachedReads, PriorSource, ReviewOptions};
 use super::request::review::Review;
-use super::verdict::{Answer, FIXED, Hook, Judged, Request, Verdict};
+use super::verdict::{Answer, FIXED_RULES_ANNOTATION, Hook, Judged, Request, Verdict};
 use super::{message, planned};
-use crate::patch::ownership::receipt::{keeps_ownership, receipt_for};
+use crate::patch::ownership::receipt::{compute_receipt_for_update, is_template_and_mark_unchanged};
 use crate::patch::ownership::{MarkContent, MarkedObject, ParsedMark};
-use crate::patch::resource::{exposes_mark, hide_mark};
+use crate::patch::resource::{copies_mark_to_pod_templates, exclude_mark_from_pod_templates};
 use crate::patch::{self, plan};
 use crate::policy::Policies;
 use crate::rules::ruleset;
@@ -22,26 +22,27 @@ use crate::workload::Surroundings;
 /// Decides a review. Every patch of a workload that has a mark passes through this function, which adds the receipt.
 pub(super) fn answer_review(policies: &Policies, review: Review, sent: &Arc<Value>) -> Answer {
     if review.hook == Hook::Validate {
-        return review.answer(policies);
+        return review.decide_answer(policies);
     }
     let ran_redis = !review.old.is_empty() || review.has_owned_values();
     let needs_receipt = review.kind == RequestKind::Workload && !review.is_simulation() && ran_redis;
     let runs_redis = !review.new.is_empty();
     let operator = review.operator;
-    let stored = review.past.object.clone().zip(review.prior_mark.clone());
-    let denies_without_warnings = ruleset::denies_alone(review.answering_policy(policies).ruleset);
-    let validation =
-        (denies_without_warnings && review.kind == RequestKind::Workload).then(|| Validation::after(&review));
-    let mut verdict = planned::decide(policies, review, sent);
+    let stored = review.prior.object.clone().zip(review.prior_mark.clone());
+    let denies_without_warnings = ruleset::denies_alone(review.policy_for_message_style(policies).ruleset);
+    let validation = (denies_without_warnings && review.kind == RequestKind::Workload)
+        .then(|| UpcomingValidation::for_mutation(&review));
+    let mut verdict = planned::decide_mutation_and_store_plan(policies, review, sent);
     // A denied object is not stored, so the user must not get warnings about changes to it.
-    if !verdict.warnings.is_empty() && validation.is_some_and(|validation| validation.refuses(policies, sent, &verdict))
+    if !verdict.warnings.is_empty()
+        && validation.is_some_and(|validation| validation.would_deny_patched_object(policies, sent, &verdict))
     {
         verdict.warnings.clear();
     }
-    if denies_without_warnings && (!verdict.audit_annotations.contains_key(FIXED) || !runs_redis) {
-        message::sign(&mut verdict.warnings); // Otherwise the list of fixes already names Plimsoll.
+    if denies_without_warnings && (!verdict.audit_annotations.contains_key(FIXED_RULES_ANNOTATION) || !runs_redis) {
+        message::prefix_with_plimsoll_name(&mut verdict.warnings); // Otherwise the list of fixes already names Plimsoll.
     }
-    let Some(stored) = stored.as_ref().map(|(object, mark)| mark.on(object)) else { return verdict.into() };
+    let Some(stored) = stored.as_ref().map(|(object, mark)| mark.with_object(object)) else { return verdict.into() };
     if !needs_receipt || verdict.patch.is_empty() || !stored.has_mark() {
         return verdict.into();
     }
@@ -51,9 +52,9 @@ pub(super) fn answer_review(policies: &Policies, review: Review, sent: &Arc<Valu
     }
     write_receipt(stored, &mut object, runs_redis);
     if let Some(operator) = operator
-        && !exposes_mark(operator, stored.object)
+        && !copies_mark_to_pod_templates(operator, stored.object)
     {
-        hide_mark(operator, Arc::make_mut(&mut object));
+        exclude_mark_from_pod_templates(operator, Arc::make_mut(&mut object));
     }
     verdict.patch = patch::diff(sent, &object);
     verdict.into()
@@ -64,41 +65,45 @@ pub(super) fn answer_review(policies: &Policies, review: Review, sent: &Arc<Valu
 fn write_receipt(stored: MarkedObject, patched: &mut Arc<Value>, runs_redis: bool) {
     let mark = ParsedMark::read(patched);
     let keeps_ownership = if plan::has_plan(patched) {
-        let expanded = plan::unfolded(patched);
-        keeps_ownership(stored, ParsedMark::read(&expanded).on(&expanded))
+        let expanded = plan::expand_plan_if_present(patched);
+        is_template_and_mark_unchanged(stored, ParsedMark::read(&expanded).with_object(&expanded))
     } else {
-        keeps_ownership(stored, mark.on(patched))
+        is_template_and_mark_unchanged(stored, mark.with_object(patched))
     };
     if !keeps_ownership && !runs_redis {
         return;
     }
-    let receipt = if keeps_ownership { stored.mark.content.receipt.clone() } else { Some(receipt_for(stored.object)) };
+    let receipt = if keeps_ownership {
+        stored.mark.content.receipt.clone()
+    } else {
+        Some(compute_receipt_for_update(stored.object))
+    };
     if receipt != mark.content.receipt {
-        MarkContent { receipt, ..mark.content }.write(Arc::make_mut(patched));
+        MarkContent { receipt, ..mark.content }.write_to_object(Arc::make_mut(patched));
     }
 }
 
 /// The inputs for predicting the validating webhook's answer during a mutation.
-struct Validation<'a> {
+struct UpcomingValidation<'a> {
     request: &'a Request,
     surroundings: Surroundings<'a>,
     now: Option<Timestamp>,
     is_dry_run: bool,
 }
 
-impl<'a> Validation<'a> {
-    fn after(mutation: &Review<'a>) -> Self {
+impl<'a> UpcomingValidation<'a> {
+    fn for_mutation(mutation: &Review<'a>) -> Self {
         let Review { request, surroundings, now, is_dry_run, .. } = *mutation;
         Self { request, surroundings, now, is_dry_run }
     }
 
     /// Returns true if the validating webhook would deny `sent` once the patch of `mutation` is applied.
-    fn refuses(&self, policies: &Policies, sent: &Value, mutation: &Verdict) -> bool {
+    fn would_deny_patched_object(&self, policies: &Policies, sent: &Value, mutation: &Verdict) -> bool {
         let mut patched = sent.clone();
         if json_patch::patch(&mut patched, &mutation.patch).is_err() {
             return false;
         }
-        let request = Request { object: plan::unfolded(&Arc::new(patched)), ..self.request.clone() };
+        let request = Request { object: plan::expand_plan_if_present(&Arc::new(patched)), ..self.request.clone() };
         let options = ReviewOptions {
             scope: Scope::Denying,
             now: self.now,
@@ -107,7 +112,7 @@ impl<'a> Validation<'a> {
             prior: PriorSource::Inventory,
         };
         let review = Review::read(Hook::Validate, &request, self.surroundings, options, CachedReads::default());
-        review.answer(policies).verdict.judged.iter().any(Judged::is_denied)
+        review.decide_answer(policies).verdict.judged.iter().any(Judged::is_denied)
     }
 }
 

@@ -10,30 +10,31 @@ use crate::workload::{Container, CustomOwner, Workload};
 
 /// The relation of a workload to its owner, which decides on which of the two a finding is reported.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Standing {
+pub(crate) enum OwnerRelation {
     /// The inventory contains no owner of the workload.
-    Alone,
+    NoOwner,
     /// The owner is judged instead of the workload.
     Child,
     /// A Pod whose memory limit was lowered, for example by an autoscaler, and is too small for its `maxmemory`.
-    Shrunk,
+    ShrunkPod,
 }
 
-impl Standing {
-    pub(crate) fn of(workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Self {
-        let Some(owner) = find_owner(object, inventory) else { return Self::Alone };
+impl OwnerRelation {
+    pub(crate) fn for_workload(workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Self {
+        let Some(owner) = find_owner(object, inventory) else { return Self::NoOwner };
         let owner = referenced_deployment(owner).and_then(|name| inventory.object(&name).found()).unwrap_or(owner);
         // An operator may set another maxmemory at run time.
         let is_managed_by_operator =
             [object, owner].into_iter().filter_map(CustomOwner::of).any(|owner| owner.is_redis_operator);
-        let is_shrunk = workload.object.kind == "Pod" && workload.servers().any(|server| is_shrunk(server, owner));
-        if is_shrunk && !is_managed_by_operator { Self::Shrunk } else { Self::Child }
+        let is_shrunk =
+            workload.object.kind == "Pod" && workload.servers().any(|server| is_limit_lowered_too_far(server, owner));
+        if is_shrunk && !is_managed_by_operator { Self::ShrunkPod } else { Self::Child }
     }
 
     /// Returns true if findings of `rule` are reported on this workload. A shrunk Pod keeps only the findings of rules
     /// that can deny a resize.
-    pub(crate) fn reports(self, rule: &str) -> bool {
-        self != Self::Shrunk || rules::entry(rule).is_some_and(|entry| entry.info.at_resize.high == Strongest::Deny)
+    pub(crate) fn should_report_rule(self, rule: &str) -> bool {
+        self != Self::ShrunkPod || rules::entry(rule).is_some_and(|entry| entry.info.at_resize.high == Strongest::Deny)
     }
 }
 
@@ -55,7 +56,7 @@ fn find_owner<'a>(object: &Value, inventory: &'a dyn Inventory) -> Option<&'a Va
 }
 
 /// Returns true if a server's memory limit is lower than in its owner's template, and too low for its `maxmemory`.
-fn is_shrunk(server: &Container, owner: &Value) -> bool {
+fn is_limit_lowered_too_far(server: &Container, owner: &Value) -> bool {
     let maxmemory = server.config.as_ref().and_then(|config| config.maxmemory.value());
     let (Some(maxmemory), Some(limit)) = (maxmemory, server.memory.limit_bytes()) else { return false };
     let mut containers = list(owner, "/spec/template/spec/containers").iter();

@@ -2,7 +2,7 @@
 //! warns.
 
 use super::mutate::mutate;
-use super::request::exempt::is_exempt;
+use super::request::exempt::is_user_exempt;
 use super::request::review::Review;
 use super::validate::validate;
 use super::verdict::{Answer, Hook, Verdict};
@@ -12,11 +12,11 @@ impl Review<'_> {
     /// Returns the verdict, based on the objects read so far. [`Hook::Mutate`] never denies, and [`Hook::Validate`]
     /// never patches.
     pub(crate) fn decide(self, policies: &Policies) -> Verdict {
-        self.answer(policies).verdict
+        self.decide_answer(policies).verdict
     }
 
-    pub(super) fn answer(self, policies: &Policies) -> Answer {
-        if self.passes || is_exempt(policies, &self) {
+    pub(super) fn decide_answer(self, policies: &Policies) -> Answer {
+        if self.is_allowed_unchanged || is_user_exempt(policies, &self) {
             return Answer::default();
         }
         let made_by = if self.new.is_empty() || self.operator.is_some() { None } else { self.maker };

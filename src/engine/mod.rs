@@ -44,33 +44,35 @@ mod validate;
 mod verdict;
 
 pub(crate) use self::changes::changed_paths;
-pub(crate) use self::children::Standing;
+pub(crate) use self::children::OwnerRelation;
 pub(crate) use self::judge::alternatives::{Alternative, FixTrust};
 pub(crate) use self::judge::change::judge_change;
 pub use self::judge::exceptions::exception_findings;
-pub(crate) use self::judge::fixable::{Fixable, find_fixable, find_fixable_in_service};
+pub(crate) use self::judge::fixable::{FixableFinding, find_fixable_finding_on_service, list_fixable_findings};
 pub use self::judge::ignore::{IGNORE, suppress, unknown_words};
 pub(crate) use self::judge::ignore::{
-    IGNORE_REASON, is_rule_id, names_rule, read_ignored_ids, read_reason, shorten_reason,
+    IGNORE_REASON, ignore_item_matches_rule, is_ignorable_rule_id, read_ignore_reason, read_ignored_ids, shorten_reason,
 };
 pub(crate) use self::judge::provenance::Provenance;
-pub(crate) use self::judge::resource::{ResourcePart, is_of_running_server, judge_component, merge_unused_ignores};
-pub(crate) use self::judge::weighed::{AssumedFault, WeighedFinding, Weight};
+pub(crate) use self::judge::resource::{
+    ResourceComponent, deduplicate_unused_ignore_findings, is_from_live_server_query, judge_component,
+};
+pub(crate) use self::judge::weighed::{DetailedFinding, FailAdjustments, MessageWithAssumptions};
 pub use self::judge::workload::judge;
-pub(crate) use self::message::quotes::Quotes;
+pub(crate) use self::message::quotes::Redactor;
 pub use self::message::{ReportedFinding, group_findings};
 pub(crate) use self::missed_plan::MissedPlan;
 pub(crate) use self::notices::Notices;
 pub(crate) use self::operator::carry::restarts_component;
-pub(crate) use self::purpose::{name_all_services, name_services, purpose_at_rest};
+pub(crate) use self::purpose::{find_purpose_outside_admission, list_all_service_names, list_client_service_names};
 pub(crate) use self::request::intent::{OPT_OUT, is_opted_out};
-pub(crate) use self::request::maker::as_its_maker_leaves_it;
+pub(crate) use self::request::maker::with_operator_settings_unknown;
 pub use self::request::maker::{Maker, usual_user};
 pub(crate) use self::request::related::is_external_service;
 pub(crate) use self::request::sender::Sender;
 pub(crate) use self::resolve::Progress;
 pub use self::resolve::{Resolution, Step, WorkloadCache};
-pub(crate) use self::simulate::{Outcome, Simulation, adopted, ask};
-pub(crate) use self::validate::next_rollout::restart_pods;
-pub(crate) use self::verdict::{Answer, FIXED};
+pub(crate) use self::simulate::{Outcome, Simulation, simulate_admission, with_adopt_annotation};
+pub(crate) use self::validate::next_rollout::with_pod_restart_change;
+pub(crate) use self::verdict::{Answer, FIXED_RULES_ANNOTATION};
 pub use self::verdict::{Hook, Judged, ObjectPatch, Operation, Request, Verdict};

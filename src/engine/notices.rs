@@ -6,8 +6,8 @@
 use serde_json::Value;
 
 use super::message;
-use super::message::warning::warn_of_worded;
-use super::request::kind::{RequestKind, is_by_operator};
+use super::message::warning::warn_of_formatted_finding;
+use super::request::kind::{RequestKind, is_sent_by_redis_operator};
 use super::verdict::{Answer, Request, Verdict};
 use crate::kubernetes::printable;
 use crate::patch::{Entry, Key, Mark};
@@ -27,30 +27,30 @@ pub(crate) struct Notices {
 impl Notices {
     /// Collects the notices of a validation. The result is empty if a person or a controller sent the request, if the
     /// request is denied, or if it repeats the stored object, as a GitOps self-heal does.
-    pub(crate) fn of(request: &Request, answer: &Answer) -> Self {
+    pub(crate) fn from_validation(request: &Request, answer: &Answer) -> Self {
         let verdict = &answer.verdict;
-        let kind = RequestKind::of(request);
+        let kind = RequestKind::from_request(request);
         let is_applied = matches!(kind, RequestKind::Workload | RequestKind::ConfigMap | RequestKind::Service);
-        if !Self::are_wanted(request)
+        if !Self::are_needed_for_request(request)
             || verdict.denial.is_some()
             || !is_applied
-            || is_by_operator(request)
-            || request.old.as_deref().is_some_and(|old| content(old) == content(&request.object))
+            || is_sent_by_redis_operator(request)
+            || request.old.as_deref().is_some_and(|old| spec_or_data(old) == spec_or_data(&request.object))
         {
             return Self::default();
         }
-        let new_values_mark = new_values(request);
+        let new_values_mark = list_newly_owned_values(request);
         let mut warnings = answer.all_warnings.as_ref().unwrap_or(&verdict.warnings).clone();
-        for finding in reported_with(&new_values_mark, verdict) {
-            warnings.extend(warn_of_worded(finding, &request.target));
+        for finding in find_findings_tied_to_added_directives(&new_values_mark, verdict) {
+            warnings.extend(warn_of_formatted_finding(finding, &request.target));
         }
         let values: Vec<String> =
-            new_values_mark.entries.iter().map(|(key, entry)| describe_value(key, entry)).collect();
+            new_values_mark.entries.iter().map(|(key, entry)| format_owned_value(key, entry)).collect();
         let fixed = (!values.is_empty()).then(|| printable(&format!("Plimsoll set {}", values.join("; "))));
-        Self { fixed, warnings: message::fit(warnings) }
+        Self { fixed, warnings: message::fit_warnings_to_api_limits(warnings) }
     }
 
-    pub(super) fn are_wanted(request: &Request) -> bool {
+    pub(super) fn are_needed_for_request(request: &Request) -> bool {
         request.user.starts_with(SERVICE_ACCOUNT)
     }
 
@@ -59,17 +59,17 @@ impl Notices {
     }
 
     /// Returns the content that identifies a revision of `object`: the Pod template, or else all of `spec` or `data`.
-    pub(crate) fn revision(object: &Value) -> Option<&Value> {
-        object.pointer("/spec/template").or_else(|| content(object))
+    pub(crate) fn revision_content(object: &Value) -> Option<&Value> {
+        object.pointer("/spec/template").or_else(|| spec_or_data(object))
     }
 }
 
-fn content(object: &Value) -> Option<&Value> {
+fn spec_or_data(object: &Value) -> Option<&Value> {
     object.get("spec").or_else(|| object.get("data"))
 }
 
 /// Returns the owned values that the stored object does not have.
-pub(super) fn new_values(request: &Request) -> Mark {
+pub(super) fn list_newly_owned_values(request: &Request) -> Mark {
     let before = request.old.as_deref().map(Mark::of).unwrap_or_default();
     let mut mark = Mark::of(&request.object);
     mark.entries.retain(|key, entry| {
@@ -80,7 +80,7 @@ pub(super) fn new_values(request: &Request) -> Mark {
 
 /// Returns the findings with action `Audit` that still get a warning, because their rule is `reported_with` a directive
 /// that this request added.
-fn reported_with<'v>(new_values_mark: &Mark, verdict: &'v Verdict) -> Vec<&'v Finding> {
+fn find_findings_tied_to_added_directives<'v>(new_values_mark: &Mark, verdict: &'v Verdict) -> Vec<&'v Finding> {
     let mut findings = Vec::new();
     for judged in &verdict.judged {
         let directive = rules::entry(&judged.finding.rule).and_then(|entry| entry.info.reported_with);
@@ -94,16 +94,16 @@ fn reported_with<'v>(new_values_mark: &Mark, verdict: &'v Verdict) -> Vec<&'v Fi
 
 /// Formats an owned value as `maxmemory of redis to 768mb`. The content of a list or object is omitted, because it may
 /// contain a command line.
-fn describe_value(key: &Key, entry: &Entry) -> String {
-    let set = scalar(&entry.set).map(|set| format!(" to {set}")).unwrap_or_default();
+fn format_owned_value(key: &Key, entry: &Entry) -> String {
+    let set = format_scalar(&entry.set).map(|set| format!(" to {set}")).unwrap_or_default();
     let was = match &entry.was {
-        Some(was) if !entry.is_directive() => scalar(was).map(|was| format!(" (was {was})")).unwrap_or_default(),
+        Some(was) if !entry.is_directive() => format_scalar(was).map(|was| format!(" (was {was})")).unwrap_or_default(),
         _ => String::new(),
     };
     format!("{} of {}{set}{was}", key.path, key.container)
 }
 
-fn scalar(value: &Value) -> Option<String> {
+fn format_scalar(value: &Value) -> Option<String> {
     match value {
         Value::String(text) if text.is_empty() => Some(value.to_string()),
         Value::String(text) => Some(text.clone()),

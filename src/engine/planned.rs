@@ -9,56 +9,56 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::message;
-use super::request::exempt::is_exempt;
+use super::request::exempt::is_user_exempt;
 use super::request::intent::Intent;
-use super::request::kind::{RequestKind, why_never_patched};
+use super::request::kind::{RequestKind, reason_kind_is_never_patched};
 use super::request::marks::RequestMarks;
 use super::request::review::Review;
 use super::request::sender::{Sender, read_last_applied};
-use super::verdict::{FIXED, Hook, Operation, Request, Verdict};
+use super::verdict::{FIXED_RULES_ANNOTATION, Hook, Operation, Request, Verdict};
 use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen, Snapshot, is_updated_in_place};
-use crate::patch::ownership::{MarkContent, ParsedMark, same_template};
-use crate::patch::plan::{self, PLAN, has_plan, is_unfolded, unfolded, without_plan};
+use crate::patch::ownership::{MarkContent, ParsedMark, have_same_pod_template};
+use crate::patch::plan::{self, PLAN, expand_plan_if_present, has_expanded_plan, has_plan, without_plan};
 use crate::patch::{self, Mark};
 use crate::policy::{Mode, Policies};
 
-const UNPLANNED: &str =
+const NO_PLAN_WARNING: &str =
     "no plan can hold Plimsoll's values for this workload, so they are written into its Pod template";
 const TEMPLATE_ANNOTATIONS: &str = "/spec/template/metadata/annotations";
-const NULL_ANNOTATIONS: &str = "remove the empty `annotations:` from the Pod template: while Plimsoll is off or down, an \
+const NULL_ANNOTATIONS_WARNING: &str = "remove the empty `annotations:` from the Pod template: while Plimsoll is off or down, an \
     apply would delete the plan with it, and restart the Pods without Plimsoll's values";
 
 /// Returns a copy of `sent` in which the plans of the received and the stored object are expanded.
-pub(super) fn unfold_request(hook: Hook, sent: &Request) -> Request {
+pub(super) fn expand_plans_in_request(hook: Hook, sent: &Request) -> Request {
     let object = match (hook, &sent.old) {
         (Hook::Mutate, _) if sent.target.kind == "Pod" => {
             let is_created = sent.operation == Operation::Create && sent.subresource.is_none();
-            let pod = if is_created { plan::unfold_pod(&sent.object) } else { None };
+            let pod = if is_created { plan::expand_plan_into_pod(&sent.object) } else { None };
             pod.map_or_else(|| Arc::clone(&sent.object), Arc::new)
         }
         // Like the mark, the plan of an update is read from the stored object. A rollout gets a new plan.
         (Hook::Mutate, Some(stored)) if has_plan(stored) || has_plan(&sent.object) => {
             let mut written = without_plan(&sent.object);
-            if same_template(&written, &without_plan(stored)) {
+            if have_same_pod_template(&written, &without_plan(stored)) {
                 // On reinvocation the request may contain the mark of Plimsoll's first patch, although another webhook
                 // has since reverted the template.
-                MarkContent::read(stored).write(&mut written);
-                unfolded(&Arc::new(plan::with_plan_of(written, stored)))
+                MarkContent::read(stored).write_to_object(&mut written);
+                expand_plan_if_present(&Arc::new(plan::with_plan_copied_from(written, stored)))
             } else {
                 Arc::new(written)
             }
         }
-        _ => unfolded(&sent.object),
+        _ => expand_plan_if_present(&sent.object),
     };
-    Request { object, old: sent.old.as_ref().map(unfolded), ..sent.clone() }
+    Request { object, old: sent.old.as_ref().map(expand_plan_if_present), ..sent.clone() }
 }
 
 /// Expands the plans of the workloads that `lookup` found. ReplicaSets and `ControllerRevisions` are expanded by the
 /// code that reads them.
-pub(super) fn unfold_found(seen: &mut Snapshot, lookup: Lookup) {
+pub(super) fn expand_plans_in_lookup_result(seen: &mut Snapshot, lookup: Lookup) {
     let Some(objects) = seen.look(&lookup).found() else { return };
-    if objects.iter().any(is_planned_workload) {
-        let objects = objects.iter().map(unfolded).collect();
+    if objects.iter().any(is_workload_with_plan) {
+        let objects = objects.iter().map(expand_plan_if_present).collect();
         seen.insert(lookup, Seen::Found(objects));
     }
 }
@@ -75,80 +75,88 @@ pub(super) fn read_intent(sent: &Request, request: &Request, marks: &RequestMark
         let mark = ParsedMark::read(&sent.object);
         mark.owned.entries.is_empty() && mark.content.listed != Mark::of(stored)
     };
-    Intent::read_planned(request, marks, is_users_manifest.then(|| without_plan(&sent.object)))
+    Intent::read_for_workload_with_plan(request, marks, is_users_manifest.then(|| without_plan(&sent.object)))
 }
 
 /// Returns the verdict for a Pod whose plan applies unchanged; `None` for any other request. The Pod webhook fails
 /// open, so no look-up may delay this answer.
-pub(super) fn decide_unread(sent: &Request, request: &Request) -> Option<Verdict> {
+pub(super) fn decide_planned_pod_without_lookups(sent: &Request, request: &Request) -> Option<Verdict> {
     let pod = &*request.object;
-    if request.target.kind != "Pod" || !is_unfolded(pod) || plan::is_resized(pod) {
+    if request.target.kind != "Pod" || !has_expanded_plan(pod) || plan::has_other_limit_than_planned(pod) {
         return None;
     }
-    Some(Verdict { patch: patch::diff(&sent.object, &plan::finish_pod(pod.clone())), ..Verdict::default() })
+    Some(Verdict {
+        patch: patch::diff(&sent.object, &plan::without_mark_and_plan_flag(pod.clone())),
+        ..Verdict::default()
+    })
 }
 
 /// Decides a mutation, and returns a patch that applies to the object as it was `sent`.
-pub(super) fn decide(policies: &Policies, review: Review, sent: &Arc<Value>) -> Verdict {
-    let (request, before) = (review.request, review.past.object.clone());
-    let policy_wants_plan = review.writes_to_pods(policies);
+pub(super) fn decide_mutation_and_store_plan(policies: &Policies, review: Review, sent: &Arc<Value>) -> Verdict {
+    let (request, before) = (review.request, review.prior.object.clone());
+    let policy_wants_plan = review.should_write_plan(policies);
     let needs_plan_conversion =
-        policy_wants_plan || !Arc::ptr_eq(sent, &request.object) || before.as_deref().is_some_and(is_unfolded);
+        policy_wants_plan || !Arc::ptr_eq(sent, &request.object) || before.as_deref().is_some_and(has_expanded_plan);
     // A simulation that sends an object with an expanded plan expects the result in that form too.
-    if !needs_plan_conversion || is_unfolded(sent) {
+    if !needs_plan_conversion || has_expanded_plan(sent) {
         return review.decide(policies);
     }
     let is_pod = request.target.kind == "Pod";
-    let is_patched = review.kind == RequestKind::Workload && why_never_patched(&request.target).is_none();
-    if !is_pod && (!is_patched || is_exempt(policies, &review)) {
+    let is_patched = review.kind == RequestKind::Workload && reason_kind_is_never_patched(&request.target).is_none();
+    if !is_pod && (!is_patched || is_user_exempt(policies, &review)) {
         return review.decide(policies);
     }
     // Under `enforce`, a plan that arrives with a new workload is not kept, because the plan's annotations may
     // contradict each other.
     let is_enforced = review.policy(policies).is_some_and(|policy| policies.mode(policy) == Mode::Enforce);
-    let may_stay_unchanged = review.is_undecided() || (before.is_none() && !(is_enforced && has_plan(sent)));
+    let may_stay_unchanged =
+        review.needs_lookups_to_detect_redis() || (before.is_none() && !(is_enforced && has_plan(sent)));
     let mut verdict = review.decide(policies);
     let mut mutated = Value::clone(&request.object);
     if verdict.unsettled || json_patch::patch(&mut mutated, &verdict.patch).is_err() {
         return Verdict { unsettled: true, ..Verdict::default() };
     }
-    let with_previous_plan = before.as_deref().and_then(|before| plan::fold_as(&mutated, sent, before));
+    let with_previous_plan = before.as_deref().and_then(|before| plan::store_as_previous_plan(&mutated, sent, before));
     let stored = match (with_previous_plan, before.as_deref()) {
-        _ if is_pod => plan::finish_pod(mutated),
+        _ if is_pod => plan::without_mark_and_plan_flag(mutated),
         (Some(with_previous_plan), _) => with_previous_plan,
         (None, _) if verdict.patch.is_empty() && may_stay_unchanged => return verdict,
-        (None, before) if goes_into_plan(policy_wants_plan, &mutated, before) => fold(mutated, sent, &mut verdict),
-        (None, _) => plan::without_note(mutated),
+        (None, before) if should_store_as_plan(policy_wants_plan, &mutated, before) => {
+            store_as_plan_and_warn(mutated, sent, &mut verdict)
+        }
+        (None, _) => plan::without_expanded_plan_flag(mutated),
     };
     Verdict { patch: patch::diff(sent, &stored), ..verdict }
 }
 
 /// Returns true if the owned values go into a new plan. `policy_wants_plan` is true under `writeTo: pods`.
-fn goes_into_plan(policy_wants_plan: bool, mutated: &Value, before: Option<&Value>) -> bool {
+fn should_store_as_plan(policy_wants_plan: bool, mutated: &Value, before: Option<&Value>) -> bool {
     match before {
-        Some(before) if same_template(before, mutated) || is_updated_in_place(before, mutated) => is_unfolded(before),
+        Some(before) if have_same_pod_template(before, mutated) || is_updated_in_place(before, mutated) => {
+            has_expanded_plan(before)
+        }
         _ => policy_wants_plan,
     }
 }
 
 /// Moves the owned values of `mutated` into a plan if possible, and adds warnings about where the values are stored.
-fn fold(mutated: Value, sent: &Value, verdict: &mut Verdict) -> Value {
-    let planned = plan::fold(&mutated, sent);
+fn store_as_plan_and_warn(mutated: Value, sent: &Value, verdict: &mut Verdict) -> Value {
+    let planned = plan::store_as_plan(&mutated, sent);
     if planned.is_none() {
-        verdict.warnings.push(UNPLANNED.to_owned());
-    } else if verdict.audit_annotations.contains_key(FIXED) {
+        verdict.warnings.push(NO_PLAN_WARNING.to_owned());
+    } else if verdict.audit_annotations.contains_key(FIXED_RULES_ANNOTATION) {
         verdict
             .warnings
             .push(format!("each Pod gets Plimsoll's values when it is created, from the annotation {PLAN}"));
     }
     let last_applied = read_last_applied(sent).unwrap_or_default();
     if planned.as_ref().is_some_and(has_plan) && last_applied.pointer(TEMPLATE_ANNOTATIONS) == Some(&Value::Null) {
-        verdict.warnings.push(NULL_ANNOTATIONS.to_owned());
+        verdict.warnings.push(NULL_ANNOTATIONS_WARNING.to_owned());
     }
-    verdict.warnings = message::fit(std::mem::take(&mut verdict.warnings));
-    planned.unwrap_or_else(|| plan::without_note(mutated))
+    verdict.warnings = message::fit_warnings_to_api_limits(std::mem::take(&mut verdict.warnings));
+    planned.unwrap_or_else(|| plan::without_expanded_plan_flag(mutated))
 }
 
-fn is_planned_workload(object: &Arc<Value>) -> bool {
+fn is_workload_with_plan(object: &Arc<Value>) -> bool {
     has_plan(object) && Kind::of(&ObjectRef::of(object)).is_some_and(|kind| kind.role == KindRole::Workload)
 }

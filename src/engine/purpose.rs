@@ -23,29 +23,29 @@ pub(super) fn find_purpose(policies: &Policies, policy: &Policy, scene: &Scene) 
 }
 
 /// Returns the purpose of a manifest or a stored object. `workload` must be the model of `object`.
-pub(crate) fn purpose_at_rest(
+pub(crate) fn find_purpose_outside_admission(
     policies: &Policies,
     workload: &Workload,
     object: &Value,
     inventory: &dyn Inventory,
 ) -> Option<KnownPurpose> {
     let policy = policies.of(&Target::workload(workload, object));
-    find_purpose(policies, policy, &Scene::new(&context_at_rest(object), workload, object, inventory))
+    find_purpose(policies, policy, &Scene::new(&context_outside_admission(object), workload, object, inventory))
 }
 
 /// Returns the names of the Services through which clients reach a workload.
-pub(crate) fn name_services(workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Vec<String> {
-    let context = context_at_rest(object);
+pub(crate) fn list_client_service_names(workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Vec<String> {
+    let context = context_outside_admission(object);
     Scene::new(&context, workload, object, inventory).service_names().into_iter().map(str::to_owned).collect()
 }
 
 /// Returns the names of a workload's Services, including Services that select a single Pod.
-pub(crate) fn name_all_services(workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Vec<String> {
-    let context = context_at_rest(object);
+pub(crate) fn list_all_service_names(workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Vec<String> {
+    let context = context_outside_admission(object);
     Scene::new(&context, workload, object, inventory).all_service_names().into_iter().map(str::to_owned).collect()
 }
 
-fn context_at_rest(object: &Value) -> Context<'static> {
+fn context_outside_admission(object: &Value) -> Context<'static> {
     let door = if json::at(object, "/metadata/uid").is_some() { Door::Cluster } else { Door::Files };
     Context::new(door, Lifecycle::MayHoldData, Derivation::default())
 }

@@ -53,7 +53,7 @@ pub struct Resolution {
     sent: Option<Request>,
     seen: Snapshot,
     /// The look-ups whose results contain plans that are not expanded yet.
-    recorded: Vec<Lookup>,
+    unexpanded_lookups: Vec<Lookup>,
     rounds: LookupRounds,
     /// The workloads that refer to the ConfigMap, Service or claim under review; `None` until the workloads are listed.
     candidates: Option<Vec<Arc<Value>>>,
@@ -79,7 +79,7 @@ impl Resolution {
             request,
             sent: None,
             seen,
-            recorded: Vec::new(),
+            unexpanded_lookups: Vec::new(),
             rounds: LookupRounds::default(),
             candidates: None,
             update: None,
@@ -114,19 +114,19 @@ impl Resolution {
 
     /// Returns the next step. After the last round of look-ups, the request is decided with the results so far.
     pub fn advance(&mut self) -> Step {
-        match self.progress() {
+        match self.advance_with_full_answer() {
             Progress::LookUp(missing) => Step::LookUp(missing),
             Progress::Done(answer) => Step::Done(Box::new(answer.verdict)),
         }
     }
 
-    pub(crate) fn progress(&mut self) -> Progress {
+    pub(crate) fn advance_with_full_answer(&mut self) -> Progress {
         loop {
-            let mut missing = match self.review() {
+            let mut missing = match self.run_review_round() {
                 Progress::LookUp(missing) => missing,
                 done @ Progress::Done(_) => return done,
             };
-            self.refuse_foreign(&mut missing);
+            self.reject_cross_namespace_lookups(&mut missing);
             if !missing.is_empty() {
                 return Progress::LookUp(missing);
             }
@@ -136,7 +136,7 @@ impl Resolution {
     /// Records the result of a look-up.
     pub fn record(&mut self, lookup: Lookup, seen: Seen<Vec<Arc<Value>>>) {
         if matches!(&seen, Seen::Found(objects) if objects.iter().any(|object| has_plan(object))) {
-            self.recorded.push(lookup.clone());
+            self.unexpanded_lookups.push(lookup.clone());
         }
         self.seen.insert(lookup, seen);
     }
@@ -163,17 +163,17 @@ impl Resolution {
     }
 
     /// Reads the request with the look-up results so far, and decides it unless more look-ups are needed.
-    fn review(&mut self) -> Progress {
-        for lookup in self.recorded.drain(..) {
-            planned::unfold_found(&mut self.seen, lookup);
+    fn run_review_round(&mut self) -> Progress {
+        for lookup in self.unexpanded_lookups.drain(..) {
+            planned::expand_plans_in_lookup_result(&mut self.seen, lookup);
         }
         if self.sent.is_none() {
-            let expanded = planned::unfold_request(self.hook, &self.request);
+            let expanded = planned::expand_plans_in_request(self.hook, &self.request);
             self.sent = Some(std::mem::replace(&mut self.request, expanded));
         }
-        self.seek_candidates();
+        self.find_candidate_workloads_once();
         let sent = self.sent.as_ref().unwrap_or(&self.request);
-        if let Some(verdict) = planned::decide_unread(sent, &self.request) {
+        if let Some(verdict) = planned::decide_planned_pod_without_lookups(sent, &self.request) {
             return Progress::Done(Box::new(verdict.into()));
         }
         let surroundings = Surroundings::new(&self.seen, &self.cache.0).with_aliases(self.policies.image_aliases());
@@ -192,7 +192,7 @@ impl Resolution {
         };
         let cached = CachedReads { candidates, update, marks: Some(marks), intent: Some(intent), model: None };
         let review = Review::read(self.hook, &self.request, surroundings, options, cached);
-        let missing = self.rounds.begin(review.missing(&self.policies), &self.seen);
+        let missing = self.rounds.begin(review.list_missing_lookups(&self.policies), &self.seen);
         if missing.is_empty() {
             return Progress::Done(Box::new(answer_review(&self.policies, review, &sent.object)));
         }
@@ -200,17 +200,17 @@ impl Resolution {
         Progress::LookUp(missing)
     }
 
-    fn seek_candidates(&mut self) {
-        let kind = RequestKind::of(&self.request);
+    fn find_candidate_workloads_once(&mut self) {
+        let kind = RequestKind::from_request(&self.request);
         if self.candidates.is_none() && kind.is_judged_by_workloads() {
-            self.candidates = related::candidates(kind, &self.request, &self.seen);
+            self.candidates = related::find_candidate_workloads(kind, &self.request, &self.seen);
         }
     }
 
     /// Removes look-ups in other namespaces from `missing` and records them as unknown, because the user may not be
     /// allowed to read those objects. Nodes, their Pods and `RuntimeClasses` are allowed: messages reveal only their
     /// memory amounts.
-    fn refuse_foreign(&mut self, missing: &mut Vec<Lookup>) {
+    fn reject_cross_namespace_lookups(&mut self, missing: &mut Vec<Lookup>) {
         const SHARED: [Kind; 3] = [Kind::RUNTIME_CLASS, Kind::NODE, Kind::PODS_OF_NODE];
         let namespace = &self.request.target.namespace;
         let is_foreign = |lookup: &mut Lookup| {

@@ -14,19 +14,19 @@ use crate::workload::{Container, Delivery, Surroundings, Workload};
 #[derive(Clone, Copy)]
 pub(crate) struct Resource<'a> {
     pub(crate) object: &'a Value,
-    pub(crate) parts: &'a [Part],
+    pub(crate) components: &'a [ComponentModel],
 }
 
 /// A component with its model.
 #[derive(Clone)]
-pub(crate) struct Part {
+pub(crate) struct ComponentModel {
     pub(crate) model: Arc<Workload>,
     /// `None` for a plain workload.
-    pub(crate) expanded: Option<Arc<Expanded>>,
+    pub(crate) expanded: Option<Arc<OperatorComponent>>,
 }
 
 /// A child workload that an operator would create from its custom resource.
-pub(crate) struct Expanded {
+pub(crate) struct OperatorComponent {
     pub(crate) operator: &'static dyn Operator,
     pub(crate) component: Component,
     /// The look-ups that the resource's expansion depends on.
@@ -34,28 +34,32 @@ pub(crate) struct Expanded {
 }
 
 /// Returns the components of an operator's custom resource; empty for any other object.
-pub(crate) fn expand_parts(resource: &Value, surroundings: Surroundings) -> Vec<Part> {
+pub(crate) fn expand_components(resource: &Value, surroundings: Surroundings) -> Vec<ComponentModel> {
     let Some(expansion) = expand(resource, surroundings.inventory) else { return Vec::new() };
     let references = expansion.references.clone();
     let models = expansion.read(surroundings).into_iter();
-    models.map(|(component, model)| Part::of_component(component, model, references.clone())).collect()
+    models.map(|(component, model)| ComponentModel::from_component(component, model, references.clone())).collect()
 }
 
-pub(crate) fn find_part<'p>(components: &'p [Part], name: &str) -> Option<&'p Part> {
+pub(crate) fn find_component<'p>(components: &'p [ComponentModel], name: &str) -> Option<&'p ComponentModel> {
     components.iter().find(|component| component.name() == name)
 }
 
 /// Lists the components whose configuration depends on `field` of the custom resource, each with its index.
-pub(crate) fn find_readers<'p>(resource: &Value, components: &'p [Part], field: &Field) -> Vec<(usize, &'p Part)> {
-    components.iter().enumerate().filter(|(_, component)| component.reads(resource, field)).collect()
+pub(crate) fn find_components_reading_field<'p>(
+    resource: &Value,
+    components: &'p [ComponentModel],
+    field: &Field,
+) -> Vec<(usize, &'p ComponentModel)> {
+    components.iter().enumerate().filter(|(_, component)| component.reads_field(resource, field)).collect()
 }
 
-impl Part {
-    pub(crate) fn plain(model: Arc<Workload>) -> Self {
+impl ComponentModel {
+    pub(crate) fn from_plain_workload(model: Arc<Workload>) -> Self {
         Self { model, expanded: None }
     }
 
-    pub(crate) fn of_component(component: Component, mut model: Workload, references: Vec<Lookup>) -> Self {
+    pub(crate) fn from_component(component: Component, mut model: Workload, references: Vec<Lookup>) -> Self {
         if let Some(server) = model.containers.iter_mut().find(|container| container.at.as_str() == CONTAINER) {
             server.delivery = Delivery::Args; // The custom resource's fields determine the real delivery.
         }
@@ -64,7 +68,7 @@ impl Part {
             master.fellows = Some(0);
         }
         let operator = operator_of(&component.resource);
-        let expanded = operator.map(|operator| Arc::new(Expanded { operator, component, references }));
+        let expanded = operator.map(|operator| Arc::new(OperatorComponent { operator, component, references }));
         Self { model: Arc::new(model), expanded }
     }
 
@@ -89,37 +93,37 @@ impl Part {
     }
 
     /// Lists the workloads that this component represents: its own, and any that differ from it only in name.
-    pub(crate) fn children(&self) -> Vec<ObjectRef> {
+    pub(crate) fn list_child_workloads(&self) -> Vec<ObjectRef> {
         let own = &self.model.object;
         let twins = self.component().into_iter().flat_map(|component| &component.twins);
         twins.map(|name| ObjectRef { name: name.clone(), ..own.clone() }).chain([own.clone()]).collect()
     }
 
     /// Returns the number of identical workloads that this component represents.
-    pub(crate) fn copies(&self) -> u64 {
+    pub(crate) fn workload_count(&self) -> u64 {
         u64::try_from(self.component().map_or(0, |component| component.twins.len()) + 1).unwrap_or(u64::MAX)
     }
 
     /// Returns the total number of Pods of the workloads that this component represents; `None` if unknown.
-    pub(crate) fn pods(&self) -> Option<u64> {
-        Some(self.model.replicas.value()?.saturating_mul(self.copies()))
+    pub(crate) fn pod_count(&self) -> Option<u64> {
+        Some(self.model.replicas.value()?.saturating_mul(self.workload_count()))
     }
 
     /// Returns the Redis or Sentinel container that the operator generates.
-    pub(crate) fn container(&self) -> Option<&Container> {
+    pub(crate) fn operator_container(&self) -> Option<&Container> {
         self.model.containers.iter().find(|container| container.at.as_str() == CONTAINER)
     }
 
-    pub(crate) fn server(&self) -> Option<&Container> {
+    pub(crate) fn operator_server(&self) -> Option<&Container> {
         self.model.servers().find(|server| server.at.as_str() == CONTAINER)
     }
 
     /// Returns the memory limit of the Redis container that the operator generates.
-    pub(crate) fn limit_bytes(&self) -> Option<u64> {
-        self.server()?.memory.limit_bytes()
+    pub(crate) fn server_memory_limit_bytes(&self) -> Option<u64> {
+        self.operator_server()?.memory.limit_bytes()
     }
 
-    pub(crate) fn reads(&self, resource: &Value, field: &Field) -> bool {
+    pub(crate) fn reads_field(&self, resource: &Value, field: &Field) -> bool {
         self.expanded.as_ref().is_some_and(|expanded| expanded.operator.reads(resource, self.name(), field))
     }
 
@@ -131,7 +135,7 @@ impl Part {
 
     /// Lists the look-ups that expanding the custom resource needs, and the model's look-ups that pass `is_wanted`.
     /// Objects that the operator generates need no look-up.
-    pub(crate) fn lookups(&self, inventory: &dyn Inventory, is_wanted: impl Fn(&Lookup) -> bool) -> Vec<Lookup> {
+    pub(crate) fn list_lookups(&self, inventory: &dyn Inventory, is_wanted: impl Fn(&Lookup) -> bool) -> Vec<Lookup> {
         let mut lookups: Vec<Lookup> =
             self.model.references.iter().filter(|lookup| is_wanted(lookup)).cloned().collect();
         if let Some(expanded) = &self.expanded {

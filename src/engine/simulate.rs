@@ -7,10 +7,10 @@ use serde_json::Value;
 
 use super::assess::assessment::Assessment;
 use super::findings::evaluate::Scope;
-use super::request::kind::why_never_patched;
+use super::request::kind::reason_kind_is_never_patched;
 use super::request::maker::usual_user;
 use super::resolve::{Resolution, WorkloadCache};
-use super::verdict::{FIXED, Hook, Judged, Operation, Request};
+use super::verdict::{FIXED_RULES_ANNOTATION, Hook, Judged, Operation, Request};
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Snapshot, is_updated_in_place};
 use crate::patch::{ownership, plan};
 use crate::policy::{Action, Mode, Policies, Policy};
@@ -34,22 +34,28 @@ pub(crate) struct Outcome {
 
 impl Outcome {
     /// Returns true if `directive` was missing and the mutation added it.
-    pub(crate) fn is_given(&self, directive: &str) -> bool {
-        reports_missing(&self.patched, directive)
+    pub(crate) fn has_added_directive(&self, directive: &str) -> bool {
+        any_rule_reports_missing_directive(&self.patched, directive)
     }
 
     /// Returns true if a warning or a denial reports that `directive` is still missing.
-    pub(crate) fn is_left_without(&self, directive: &str) -> bool {
-        reports_missing(&self.warned, directive) || reports_missing(&self.denied, directive)
+    pub(crate) fn still_lacks_directive(&self, directive: &str) -> bool {
+        any_rule_reports_missing_directive(&self.warned, directive)
+            || any_rule_reports_missing_directive(&self.denied, directive)
     }
 
     /// Empties `withheld`, and returns the ids of the rules that this update of `old` would fix if the workload had the
     /// annotation `plimsoll.dev/adopt`.
-    pub(crate) fn take_adoptable(&mut self, policies: &Policies, policy: &Policy, old: &Value) -> Vec<String> {
+    pub(crate) fn take_rules_fixable_by_adoption(
+        &mut self,
+        policies: &Policies,
+        policy: &Policy,
+        old: &Value,
+    ) -> Vec<String> {
         let withheld = std::mem::take(&mut self.withheld);
         if withheld.is_empty()
             || policies.mode(policy) != Mode::Enforce
-            || why_never_patched(&ObjectRef::of(old)).is_some()
+            || reason_kind_is_never_patched(&ObjectRef::of(old)).is_some()
             || is_updated_in_place(old, &self.stored)
         {
             return Vec::new();
@@ -58,9 +64,9 @@ impl Outcome {
         let mut adoptable = BTreeSet::new();
         for finding in withheld {
             let mut assessment = Assessment::new(policy, finding.into());
-            assessment.trust();
-            assessment.check_delivery(&owned);
-            if assessment.is_due(policies) {
+            assessment.mark_fix_as_safe();
+            assessment.withhold_if_delivery_forbidden(&owned);
+            if assessment.should_apply(policies) {
                 adoptable.insert(assessment.violation.rule.to_string());
             }
         }
@@ -69,19 +75,20 @@ impl Outcome {
 }
 
 /// Returns true if any rule in `ids` reports that `directive` is missing.
-fn reports_missing(ids: &BTreeSet<String>, directive: &str) -> bool {
+fn any_rule_reports_missing_directive(ids: &BTreeSet<String>, directive: &str) -> bool {
     let mut entries = ids.iter().filter_map(|id| rules::entry(id));
     entries.any(|entry| entry.info.adds_directive == Some(directive))
 }
 
 /// Simulates creating `object`, or updating `old` to `object`.
-pub(crate) fn ask(
+pub(crate) fn simulate_admission(
     policies: &Policies,
     object: &Arc<Value>,
     old: Option<&Arc<Value>>,
     inventory: &dyn Inventory,
 ) -> Outcome {
-    Simulation { scope: Scope::All, ..Simulation::of_outcomes(policies, inventory, &[]) }.ask(object, old)
+    Simulation { scope: Scope::All, ..Simulation::without_warnings(policies, inventory, &[]) }
+        .simulate_request(object, old)
 }
 
 /// Simulates requests for one workload. The requests share cached models but no look-up results, because each request
@@ -97,21 +104,29 @@ pub(crate) struct Simulation<'a> {
 
 impl<'a> Simulation<'a> {
     /// Returns a simulation that reports only patched, denied and withheld findings, and omits other warnings.
-    pub(crate) fn of_outcomes(policies: &'a Policies, inventory: &'a dyn Inventory, references: &'a [Lookup]) -> Self {
+    pub(crate) fn without_warnings(
+        policies: &'a Policies,
+        inventory: &'a dyn Inventory,
+        references: &'a [Lookup],
+    ) -> Self {
         Self { policies, inventory, references, scope: Scope::Outcome(&[]), cache: WorkloadCache::default() }
     }
 
     /// Simulates creating `object`, or updating `old` to `object`.
-    pub(crate) fn ask(&self, object: &Arc<Value>, old: Option<&Arc<Value>>) -> Outcome {
+    pub(crate) fn simulate_request(&self, object: &Arc<Value>, old: Option<&Arc<Value>>) -> Outcome {
         let Self { policies, inventory, scope, .. } = *self;
         // A real request has no planned values in its Pod template, and the policy may refuse to plan them again.
-        let object = &if old.is_some() { plan::folded(object) } else { plan::as_written(object) };
+        let object = &if old.is_some() {
+            plan::store_as_plan_if_expanded(object)
+        } else {
+            plan::without_expanded_plan_values(object)
+        };
         let mut request = Request {
             operation: if old.is_some() { Operation::Update } else { Operation::Create },
             subresource: None,
             target: ObjectRef::of(object),
             object: Arc::clone(object),
-            old: old.map(plan::folded),
+            old: old.map(plan::store_as_plan_if_expanded),
             user: usual_user(object).unwrap_or_else(|| "kubernetes-admin".to_owned()),
         };
         let mut fetch = |lookup: &Lookup| inventory.answer(lookup);
@@ -125,47 +140,52 @@ impl<'a> Simulation<'a> {
             mutation.record(lookup.clone(), fetch(lookup));
         }
         let mutated = mutation.finish(&mut fetch);
-        let fixed = mutated.audit_annotations.get(FIXED).map(String::as_str).unwrap_or_default();
+        let fixed = mutated.audit_annotations.get(FIXED_RULES_ANNOTATION).map(String::as_str).unwrap_or_default();
         let patched = fixed.split(',').filter(|rule| !rule.is_empty()).map(str::to_owned).collect();
         if !mutated.patch.is_empty() {
             // A patch that fails leaves the object as it was.
             let _ = json_patch::patch(Arc::make_mut(&mut request.object), &mutated.patch);
         }
-        let stored = plan::unfolded(&request.object);
+        let stored = plan::expand_plan_if_present(&request.object);
         // The validation reuses the look-up results and models of the mutation.
         let validation = Resolution::new(policies.clone(), Hook::Validate, request, mutation.into_seen());
         let verdict = validation.with_cache(self.cache.clone()).with_scope(scope).finish(&mut fetch);
         Outcome {
-            denied: list_rules(&verdict.judged, Action::Deny),
-            warned: list_rules(&verdict.judged, Action::Warn),
+            denied: list_rules_with_action(&verdict.judged, Action::Deny),
+            warned: list_rules_with_action(&verdict.judged, Action::Warn),
             patched,
             unsettled: mutated.unsettled,
             stored,
-            keeps_request: verdict.judged.iter().any(|judged| is_kept_request(&judged.finding)),
-            withheld: verdict.judged.into_iter().map(|judged| judged.finding).filter(awaits_adoption).collect(),
+            keeps_request: verdict.judged.iter().any(|judged| is_request_fix_withheld_until_adoption(&judged.finding)),
+            withheld: verdict
+                .judged
+                .into_iter()
+                .map(|judged| judged.finding)
+                .filter(is_directive_fix_withheld_until_adoption)
+                .collect(),
         }
     }
 }
 
 /// Returns a copy of a workload with the annotation `plimsoll.dev/adopt`.
-pub(crate) fn adopted(object: &Value) -> Arc<Value> {
+pub(crate) fn with_adopt_annotation(object: &Value) -> Arc<Value> {
     let mut object = object.clone();
     json_patch::merge(&mut object, &serde_json::json!({"metadata": {"annotations": {rules::ADOPT: "true"}}}));
     Arc::new(object)
 }
 
-fn is_kept_request(finding: &Finding) -> bool {
+fn is_request_fix_withheld_until_adoption(finding: &Finding) -> bool {
     finding.fix.as_ref().and_then(|fix| fix.withheld.as_ref()).is_some_and(|withheld| withheld.is_adoptable)
         && settings_of(&finding.rule) == Some(SettingGroup::Request)
 }
 
-fn awaits_adoption(finding: &Finding) -> bool {
+fn is_directive_fix_withheld_until_adoption(finding: &Finding) -> bool {
     finding.fix.as_ref().and_then(|fix| fix.withheld.as_ref()).is_some_and(|withheld| withheld.is_adoptable)
         && rules::entry(&finding.rule).is_some_and(|entry| entry.info.adds_directive.is_some())
 }
 
 /// Returns the ids of the rules that have an unsuppressed finding with `action`.
-fn list_rules(judged: &[Judged], action: Action) -> BTreeSet<String> {
+fn list_rules_with_action(judged: &[Judged], action: Action) -> BTreeSet<String> {
     let counted = judged.iter().filter(|judged| judged.action == action && judged.suppressed_by.is_none());
     counted.map(|judged| judged.finding.rule.to_string()).collect()
 }

@@ -17,7 +17,7 @@ use crate::workload::Workload;
 use crate::policy::Action;
 
 /// The audit annotation that names the rules whose findings were fixed, joined by commas.
-pub(crate) const FIXED: &str = "fixed";
+pub(crate) const FIXED_RULES_ANNOTATION: &str = "fixed";
 
 /// A create or update request to the API server.
 #[derive(Debug, Clone)]
@@ -117,13 +117,13 @@ impl Judged {
     }
 
     /// Caps the action at `Audit`, for a namespace in which the webhook is never called.
-    pub(crate) fn pass_unreviewed(&mut self) {
+    pub(crate) fn cap_action_at_audit(&mut self) {
         self.action = self.action.min(Action::Audit);
     }
 
     /// Marks a fix that exceeds the available capacity as unsafe, and adds the reason to its description, because
     /// applying the fix by hand would lose Pods too.
-    pub(crate) fn warn_of_no_room(mut self) -> Self {
+    pub(crate) fn mark_fix_unsafe_if_over_capacity(mut self) -> Self {
         let Some(fix) = &mut self.finding.fix else { return self };
         let Some(reason) = &fix.no_room else { return self };
         fix.description = format!("{}, if the namespace has room: {reason}", fix.description);
@@ -151,13 +151,13 @@ impl ObjectPatch {
         let mut paths = self.patch.iter().map(|operation| operation.path().as_str());
         self.object == workload.object
             && workload.replicas.value() != Some(&0)
-            && paths.any(|path| is_of_template(workload, path))
+            && paths.any(|path| affects_pod_template(workload, path))
     }
 }
 
 /// Returns true if `path` points into the Pod template, or to a custom resource's field that the operator copies into
 /// the template.
-fn is_of_template(workload: &Workload, path: &str) -> bool {
+fn affects_pod_template(workload: &Workload, path: &str) -> bool {
     let Some(operator) = operator_of(&workload.object) else { return path.starts_with(workload.template.as_str()) };
     path.starts_with("/spec/") && !path.split('/').any(|key| operator.keys_without_rollout().contains(&key))
 }

@@ -44,7 +44,7 @@ pub(super) fn apply(round: &mut Round, due: &Due) -> Option<Vec<Edited>> {
 /// A fix is written as the webhook writes it, so that the file then changes nothing in a server that the webhook has patched.
 fn apply_as_admission(round: &Round, due: &Due) -> Option<Edited> {
     if !due.chosen.fields.is_empty() {
-        let object = Arc::new(due.chosen.write_fields(round.object(due.owner)?)?);
+        let object = Arc::new(due.chosen.apply_to_operator_resource(round.object(due.owner)?)?);
         return Some(Edited { document: due.owner, object, description: None });
     }
     if let Some(directive) = Directive::of(due) {
@@ -60,7 +60,7 @@ fn apply_as_admission(round: &Round, due: &Due) -> Option<Edited> {
 fn draft_edits(round: &mut Round, due: &Due) -> Option<Vec<DocumentId>> {
     let mut documents = Vec::new();
     if !due.chosen.fields.is_empty() {
-        round.drafts.insert(due.owner, Arc::new(due.chosen.write_fields(round.object(due.owner)?)?));
+        round.drafts.insert(due.owner, Arc::new(due.chosen.apply_to_operator_resource(round.object(due.owner)?)?));
     }
     for edit in &due.chosen.edits {
         let Edited { document, object, .. } = match edit {

@@ -6,7 +6,7 @@ use std::fmt;
 use super::finding_id::FindingId;
 use super::selection::Selection;
 use crate::change::{JudgedEdit, RandomPlaces, judge_edit, list_new_findings};
-use crate::engine::{FixTrust, WeighedFinding};
+use crate::engine::{DetailedFinding, FixTrust};
 use crate::kubernetes::ObjectRef;
 use crate::manifests::{DocumentId, ManifestSet, ManifestWorkload, map_in_parallel};
 use crate::policy::{Policies, ShownAdvice};
@@ -139,7 +139,8 @@ impl EditedWorkload<'_> {
     /// Lists the dangers that one edit can bring by itself.
     pub(super) fn list_harms(&self) -> Vec<Danger> {
         let mut dangers = Vec::new();
-        for WeighedFinding { judged, .. } in self.edit.harms.iter().filter(|harm| harm.judged.suppressed_by.is_none()) {
+        for DetailedFinding { judged, .. } in self.edit.harms.iter().filter(|harm| harm.judged.suppressed_by.is_none())
+        {
             let finding = &judged.finding;
             // The gate is milder where the files don't show how they are applied.
             let is_refused =

@@ -110,7 +110,7 @@ pub(super) fn is_memory(at: &Pointer) -> bool {
 /// Returns the workload's object with a fix; `None` if the fix sets no memory.
 fn apply_memory(due: &Due) -> Option<Value> {
     if !due.chosen.fields.is_empty() {
-        return due.chosen.write_fields(due.workload.resource());
+        return due.chosen.apply_to_operator_resource(due.workload.resource());
     }
     due.chosen.edits.iter().find(|edit| matches!(edit, Edit::Set { at, .. } if is_memory(at)))?;
     due.patch(due.workload.resource())

@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::apply::list_new_objects;
 use super::danger::Danger;
 use super::selection::Selection;
-use crate::engine::{FixTrust, Fixable};
+use crate::engine::{FixTrust, FixableFinding};
 use crate::kubernetes::{ObjectRef, printable};
 use crate::report::Page;
 use crate::rules::lines::Lines;
@@ -54,7 +54,7 @@ impl Reason {
 }
 
 impl Left {
-    pub(super) fn new(fixable: &Fixable, file: &str, selection: &Selection) -> Self {
+    pub(super) fn new(fixable: &FixableFinding, file: &str, selection: &Selection) -> Self {
         let finding = &fixable.finding;
         let chosen = selection.choose_suggestion(fixable);
         let reason = match fixable.suggestions().next() {
@@ -74,7 +74,7 @@ impl Left {
         }
     }
 
-    pub(super) fn held(fixable: &Fixable, file: &str, danger: &Danger, selection: &Selection) -> Self {
+    pub(super) fn held(fixable: &FixableFinding, file: &str, danger: &Danger, selection: &Selection) -> Self {
         let danger = match danger {
             Danger::Harm { message, is_refused: true, .. } if !selection.wants_suggestion(fixable) => {
                 format!("{message}; leave it, since the finding does not fail `check`")
@@ -86,7 +86,7 @@ impl Left {
     }
 
     /// Holds the fix of a Service that no workload names. It changes the cluster IP.
-    pub(super) fn for_service(fixable: &Fixable, file: &str) -> Self {
+    pub(super) fn for_service(fixable: &FixableFinding, file: &str) -> Self {
         let danger =
             Some("the API server refuses to change a Service's clusterIP; first delete the Service".to_owned());
         Self { reason: Reason::Precaution, danger, ..Self::new(fixable, file, &Selection::default()) }

@@ -13,11 +13,11 @@ use super::left::Left;
 use super::round::{Due, Edited, Round};
 use super::selection::Selection;
 use super::withheld::{Withheld, may_lose_snapshots};
-use crate::engine::{self, Alternative, FixTrust, Fixable};
+use crate::engine::{self, Alternative, FixTrust, FixableFinding};
 use crate::kubernetes::{ObjectRef, Pointer};
 use crate::manifests::{Document, DocumentId, ManifestSet, ManifestWorkload, map_in_parallel};
 use crate::patch;
-use crate::patch::stages::{by_stage, settle_with, stage_of};
+use crate::patch::stages::{group_by_stage, repeat_until_unchanged_with_extra_rounds, stage_of_finding};
 use crate::policy::{Policies, ShownAdvice};
 use crate::rules::Stage;
 
@@ -38,7 +38,7 @@ pub(crate) struct Applied {
     pub(crate) changed_file: Arc<str>,
     /// The object that was changed: the workload, or another such as its ConfigMap.
     pub(super) changed_object: ObjectRef,
-    pub(crate) fixable: Fixable,
+    pub(crate) fixable: FixableFinding,
     /// The chosen alternative. Its words say where it was written.
     pub(crate) chosen: Alternative,
     /// A warning for whoever applies the manifest to a cluster.
@@ -49,7 +49,7 @@ pub(crate) struct Applied {
 
 impl Applied {
     /// Returns it as if the workload's own object had taken it.
-    fn new(owner: DocumentId, document: &Document, fixable: Fixable, chosen: Alternative) -> Self {
+    fn new(owner: DocumentId, document: &Document, fixable: FixableFinding, chosen: Alternative) -> Self {
         let (file, changed_object) = (Arc::clone(&document.file), document.name.clone());
         Self { owner, changed_file: Arc::clone(&file), file, changed_object, fixable, chosen, note: None, effect: None }
     }
@@ -115,22 +115,25 @@ impl PlannedFixes {
         let mut starts_over = true;
         while starts_over {
             self.take_back(set);
-            settle_with(if selection.suggestions.is_some() { SUGGESTION_ROUNDS } else { 0 }, |is_last| {
-                // Only the advice that goes into a chart's values, or is left at the end, needs the findings that may follow.
-                let reads_values = self.originals.is_empty() && set.anchor_file().is_some();
-                let mut step = self.step(set, if reads_values { policies } else { &quiet }, selection, is_last);
-                if matches!(step, RoundEnd::Done) && !reads_values && !self.left.is_empty() {
-                    step = self.step(set, policies, selection, is_last);
-                }
-                starts_over = matches!(step, RoundEnd::StartOver);
-                let RoundEnd::Changed(drafts) = step else { return false };
-                for (document, object) in drafts {
-                    if let Some(original) = set.replace(document, object) {
-                        self.originals.entry(document).or_insert(original);
+            repeat_until_unchanged_with_extra_rounds(
+                if selection.suggestions.is_some() { SUGGESTION_ROUNDS } else { 0 },
+                |is_last| {
+                    // Only the advice that goes into a chart's values, or is left at the end, needs the findings that may follow.
+                    let reads_values = self.originals.is_empty() && set.anchor_file().is_some();
+                    let mut step = self.step(set, if reads_values { policies } else { &quiet }, selection, is_last);
+                    if matches!(step, RoundEnd::Done) && !reads_values && !self.left.is_empty() {
+                        step = self.step(set, policies, selection, is_last);
                     }
-                }
-                true
-            });
+                    starts_over = matches!(step, RoundEnd::StartOver);
+                    let RoundEnd::Changed(drafts) = step else { return false };
+                    for (document, object) in drafts {
+                        if let Some(original) = set.replace(document, object) {
+                            self.originals.entry(document).or_insert(original);
+                        }
+                    }
+                    true
+                },
+            );
         }
     }
 
@@ -168,7 +171,7 @@ impl PlannedFixes {
         if self.useless.len() > useless {
             return RoundEnd::StartOver;
         }
-        let mut due = by_stage(fixes, |one| Some(shared_stage(one))).next().unwrap_or_default();
+        let mut due = group_by_stage(fixes, |one| Some(shared_stage(one))).next().unwrap_or_default();
         // Of two fixes for one directive, the second is derived again from the result of the first.
         let mut directives = BTreeSet::new();
         due.retain(|one| {
@@ -184,7 +187,9 @@ impl PlannedFixes {
                 match self.find_applied(&one).filter(|earlier| earlier.trust == FixTrust::Suggested) {
                     // A new object is in no set yet, so its finding stays.
                     Some(earlier) if !list_new_objects(&earlier.edits).is_empty() => {}
-                    Some(earlier) if earlier.words == one.chosen.words && earlier.edits == one.chosen.edits => {
+                    Some(earlier)
+                        if earlier.description == one.chosen.description && earlier.edits == one.chosen.edits =>
+                    {
                         self.give_up(set, &one);
                         return RoundEnd::StartOver;
                     }
@@ -227,7 +232,7 @@ impl PlannedFixes {
                 }
                 let to_due =
                     |chosen: &Alternative| Due { workload, owner, fixable: fixable.clone(), chosen: chosen.clone() };
-                if let Some(fix) = fixable.fix().filter(|_| !self.is_locked(set, owner)) {
+                if let Some(fix) = fixable.automatic_fix().filter(|_| !self.is_locked(set, owner)) {
                     selected.fixes.extend(self.admit_fix(to_due(fix), document, selection));
                 }
                 if !selection.wants_suggestion(fixable) {
@@ -253,8 +258,8 @@ impl PlannedFixes {
     fn admit_fix<'a>(&mut self, due: Due<'a>, document: &Document, selection: &Selection) -> Option<Due<'a>> {
         let (key, finding) = (key_of(due.owner, &due.fixable), &due.fixable.finding);
         if !selection.trusts(&due.chosen) {
-            self.unsafe_left += usize::from(due.chosen.no_room.is_none());
-        } else if let Some(why) = &due.chosen.no_room {
+            self.unsafe_left += usize::from(due.chosen.capacity_shortage.is_none());
+        } else if let Some(why) = &due.chosen.capacity_shortage {
             self.over_quota.push(format!("{}: {} is not fixed: {why}", finding.workload, finding.rule));
         } else if let Some(risk) = selection.find_risk(&due) {
             self.withheld.push(Withheld::new(finding, &document.file, risk));
@@ -294,7 +299,7 @@ impl PlannedFixes {
         let mut drafts = BTreeMap::new();
         for document in set.ids_of_kind("Service").filter(|service| !skipped.contains(service)) {
             let Some(service) = set.document(document).map(Document::value) else { continue };
-            let fixable = engine::find_fixable_in_service(policies, service);
+            let fixable = engine::find_fixable_finding_on_service(policies, service);
             let Some(fixable) = fixable.filter(|one| selection.has_rule(&one.finding)) else { continue };
             if selection.protects() {
                 let file = set.anchor_file().or(set.document(document).map(|service| &*service.file));
@@ -302,7 +307,9 @@ impl PlannedFixes {
                 continue;
             }
             let mut object = Value::clone(service);
-            if let (Some(fix), Ok(true)) = (fixable.fix(), patch::apply_fix(&mut object, None, &fixable.finding)) {
+            if let (Some(fix), Ok(true)) =
+                (fixable.automatic_fix(), patch::apply_fix(&mut object, None, &fixable.finding))
+            {
                 let edited = Edited { document, object: Arc::new(object), description: None };
                 self.record(set, &mut drafts, (document, &fixable, fix), vec![edited]);
             }
@@ -318,7 +325,7 @@ impl PlannedFixes {
         &mut self,
         set: &ManifestSet,
         drafts: &mut BTreeMap<DocumentId, Arc<Value>>,
-        (owner, fixable, chosen): (DocumentId, &Fixable, &Alternative),
+        (owner, fixable, chosen): (DocumentId, &FixableFinding, &Alternative),
         edits: Vec<Edited>,
     ) {
         let key = key_of(owner, fixable);
@@ -331,7 +338,7 @@ impl PlannedFixes {
             let mut applied = Applied::new(owner, changed, fixable.clone(), chosen.clone());
             applied.file = Arc::clone(&own.file);
             applied.note = warn_of_immutable(&changed.name, changed.value(), &object);
-            applied.chosen.words = description.unwrap_or(applied.chosen.words);
+            applied.chosen.description = description.unwrap_or(applied.chosen.description);
             let old = drafts.insert(document, Arc::clone(&object)).unwrap_or_else(|| Arc::clone(changed.value()));
             self.changes.push(ObjectChange { key: key.clone(), document, old, new: object });
             self.applied.insert(key.clone(), applied);
@@ -339,14 +346,14 @@ impl PlannedFixes {
     }
 }
 
-pub(super) fn key_of(owner: DocumentId, fixable: &Fixable) -> Key {
+pub(super) fn key_of(owner: DocumentId, fixable: &FixableFinding) -> Key {
     (owner, fixable.finding.rule.to_string(), fixable.finding.subject.clone())
 }
 
 /// Merges stages, since each round reads all files again. Requests and maxmemory depend on the limit, and a startupProbe on
 /// maxmemory and the other probes.
 fn shared_stage(due: &Due) -> Stage {
-    match stage_of(&due.fixable.finding) {
+    match stage_of_finding(&due.fixable.finding) {
         Some(Stage::Limit) => Stage::Limit,
         Some(Stage::Request | Stage::Maxmemory | Stage::Probes) => Stage::Request,
         Some(Stage::Network | Stage::Topology) | None => Stage::Network,

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use crate::engine::{Alternative, Fixable};
+use crate::engine::{Alternative, FixableFinding};
 use crate::kubernetes::{Lookup, ObjectRef};
 use crate::manifests::{DocumentId, ManifestSet, ManifestWorkload};
 use crate::patch;
@@ -18,7 +18,7 @@ pub(super) struct Due<'a> {
     pub(super) workload: &'a ManifestWorkload<'a>,
     /// The document of the workload, or of the operator's resource.
     pub(super) owner: DocumentId,
-    pub(super) fixable: Fixable,
+    pub(super) fixable: FixableFinding,
     pub(super) chosen: Alternative,
 }
 

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use super::growth::LargeStep;
 use super::round::Due;
 use super::withheld::{Risk, may_lose_snapshots, relies_on_newer_release};
-use crate::engine::{Alternative, FixTrust, Fixable, WeighedFinding};
+use crate::engine::{Alternative, DetailedFinding, FixTrust, FixableFinding};
 use crate::manifests::{DocumentId, ManifestWorkload};
 use crate::report::Gate;
 use crate::rules::{Applicability, Finding};
@@ -58,7 +58,7 @@ impl Selection {
     }
 
     /// Returns true for a finding that fails `check`.
-    pub(super) fn fails(&self, WeighedFinding { judged, weight, .. }: &WeighedFinding) -> bool {
+    pub(super) fn fails(&self, DetailedFinding { judged, fail_adjustments: weight, .. }: &DetailedFinding) -> bool {
         let fails = |it: Suggestions| it.gate.fails_weighed(judged.finding.severity, judged.action, *weight);
         judged.suppressed_by.is_none() && self.suggestions.is_some_and(fails)
     }
@@ -73,7 +73,7 @@ impl Selection {
     }
 
     /// Returns true if it looks for a suggestion, since the finding fails `check`.
-    pub(super) fn wants_suggestion(&self, fixable: &Fixable) -> bool {
+    pub(super) fn wants_suggestion(&self, fixable: &FixableFinding) -> bool {
         match (self.suggestions.map(|suggestions| suggestions.gate), fixable.action) {
             (Some(Gate::Severity(severity)), Some(_)) => fixable.finding.severity >= severity,
             (Some(Gate::Action(least)), Some(action)) => action >= least,
@@ -91,7 +91,7 @@ impl Selection {
     }
 
     /// Returns the first suggestion, if it is trusted. The later ones suit other servers.
-    pub(super) fn choose_suggestion<'f>(&self, fixable: &'f Fixable) -> Option<&'f Alternative> {
+    pub(super) fn choose_suggestion<'f>(&self, fixable: &'f FixableFinding) -> Option<&'f Alternative> {
         fixable.suggestions().next().filter(|first| self.trusts(first))
     }
 
@@ -110,8 +110,8 @@ impl Selection {
     }
 
     /// Says whether a fix is tried as it is, or only with `--unsafe`; `None` if it never is.
-    pub(crate) fn grade(&self, workload: &ManifestWorkload, fixable: &Fixable) -> Option<Applicability> {
-        let fix = fixable.fix().filter(|fix| fix.no_room.is_none())?;
+    pub(crate) fn grade(&self, workload: &ManifestWorkload, fixable: &FixableFinding) -> Option<Applicability> {
+        let fix = fixable.automatic_fix().filter(|fix| fix.capacity_shortage.is_none())?;
         let owner = workload.set().find_id(workload, workload.name())?;
         match self.find_risk(&Due { workload, owner, fixable: fixable.clone(), chosen: fix.clone() }) {
             None if fix.trust == FixTrust::Safe => Some(Applicability::Safe),
@@ -132,7 +132,7 @@ mod tests {
         {plimsoll.dev/purpose: queue}}, spec: {template: {spec: {containers: [{name: redis, image: 'redis:8.2.9', \
         resources: {limits: {memory: 1Gi, cpu: 200m}}}]}}}}";
 
-    fn find(rule: &str, least: FixTrust) -> Option<Fixable> {
+    fn find(rule: &str, least: FixTrust) -> Option<FixableFinding> {
         let policies = Policies::pinned_profile("resilient", Some(Ruleset::V0_4)).unwrap();
         let set = ManifestSet::of_text("jobs.yaml", QUEUE, None);
         set.workloads()[0].find_fixable(&policies, least).into_iter().find(|fixable| fixable.finding.rule == rule)
@@ -171,7 +171,7 @@ mod tests {
         let claim = find("storage-ephemeral", FixTrust::Suggested).unwrap();
         let gate = Gate::Severity(Severity::Medium);
         assert!(suggested(gate, false).choose_suggestion(&claim).is_none());
-        assert!(suggested(gate, true).choose_suggestion(&claim).unwrap().words.contains("PersistentVolumeClaim"));
+        assert!(suggested(gate, true).choose_suggestion(&claim).unwrap().description.contains("PersistentVolumeClaim"));
     }
 
     #[test]
@@ -192,7 +192,7 @@ mod tests {
             (Gate::Action(Action::Deny), false),
         ] {
             assert_eq!(suggested(gate, false).wants_suggestion(&fixable), expected, "{gate:?}");
-            assert!(!suggested(gate, false).wants_suggestion(&Fixable { action: None, ..fixable.clone() }));
+            assert!(!suggested(gate, false).wants_suggestion(&FixableFinding { action: None, ..fixable.clone() }));
         }
         assert!(!Selection::default().wants_suggestion(&fixable));
     }

@@ -14,7 +14,7 @@ use super::waiting::Waiting;
 use super::withheld::{Risk, Withheld};
 use crate::engine::FixTrust;
 use crate::kubernetes::printable;
-use crate::patch::stages::stage_of;
+use crate::patch::stages::stage_of_finding;
 use crate::purpose::PURPOSE;
 use crate::report::{Page, counted};
 use crate::rules::maxmemory::size;
@@ -133,7 +133,8 @@ fn write_totals(page: &mut Page<'_>, outcome: &Outcome, tense: Tense) -> io::Res
         let advice = "the values above ignore those patches, so adjust them first";
         page.wrapped(&format!("Objects that Flux or Argo CD may patch have {left} left to fix by hand: {advice}."), 0)?;
     }
-    if applied.iter().any(|one| matches!(stage_of(&one.fixable.finding), Some(Stage::Limit | Stage::Maxmemory))) {
+    if applied.iter().any(|one| matches!(stage_of_finding(&one.fixable.finding), Some(Stage::Limit | Stage::Maxmemory)))
+    {
         page.wrapped(
             "If a server already runs, compare its used_memory with the new maxmemory and limit before you apply this.",
             0,
@@ -194,11 +195,11 @@ fn write_workload(page: &mut Page<'_>, fixes: &[Applied], label: &str) -> io::Re
         };
         page.wrapped(&format!("{} ({}{trust})", finding.rule, finding.subject), 2)?;
         let elsewhere = if changed_file == file { String::new() } else { format!(", in {changed_file}") };
-        page.wrapped(&format!("{}{elsewhere}", chosen.words), 4)?;
-        if let Some(in_values) = fixable.fix_in_values()
+        page.wrapped(&format!("{}{elsewhere}", chosen.description), 4)?;
+        if let Some(in_values) = fixable.fix_as_helm_values()
             && in_values.trust == chosen.trust
         {
-            page.wrapped(&format!("or {}", in_values.words), 4)?;
+            page.wrapped(&format!("or {}", in_values.description), 4)?;
         }
         for cost in list_costs(applied, fixes) {
             page.wrapped(&format!("cost: {}", cost.word_for_file()), 4)?;

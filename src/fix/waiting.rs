@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::selection::Selection;
 use crate::kubernetes::ObjectRef;
 use crate::manifests::{ManifestSet, ManifestWorkload};
-use crate::patch::stages::stage_of;
+use crate::patch::stages::stage_of_finding;
 use crate::policy::Policies;
 use crate::rules::{self, Applicability, Finding, Stage};
 
@@ -40,7 +40,7 @@ pub(crate) fn find_waiting<'a>(
                 continue;
             };
             let (manual, despite_size) = (list_manual(&workload, policies), list_manual(&workload, &with_size));
-            for limit in manual.iter().filter(|finding| stage_of(finding) == Some(Stage::Limit)) {
+            for limit in manual.iter().filter(|finding| stage_of_finding(finding) == Some(Stage::Limit)) {
                 let of_server = manual.iter().filter(|one| one.subject == limit.subject && selection.has_rule(one));
                 let is_stuck = despite_size.iter().any(|finding| finding.is_same(limit));
                 let server = Waiting {
@@ -64,7 +64,8 @@ fn list_manual(workload: &ManifestWorkload, policies: &Policies) -> Vec<Finding>
     let mut manual = Vec::new();
     for judged in workload.judge(policies) {
         let is_manual = judged.finding.fix.as_ref().is_some_and(|fix| fix.applicability == Applicability::Display);
-        let is_of_memory = matches!(stage_of(&judged.finding), Some(Stage::Limit | Stage::Request | Stage::Maxmemory));
+        let is_of_memory =
+            matches!(stage_of_finding(&judged.finding), Some(Stage::Limit | Stage::Request | Stage::Maxmemory));
         // An eviction policy is a choice that no limit makes.
         let is_choice = rules::entry(&judged.finding.rule).is_some_and(|entry| entry.info.reported_with.is_some());
         if is_manual && is_of_memory && !is_choice && judged.suppressed_by.is_none() {

@@ -8,7 +8,7 @@ use super::growth::LargeStep;
 use super::round::Due;
 use crate::kubernetes::ObjectRef;
 use crate::manifests::is_in_kustomization;
-use crate::patch::stages::stage_of;
+use crate::patch::stages::stage_of_finding;
 use crate::rules::{Edit, Finding, SAVE, Stage};
 use crate::workload::Config;
 
@@ -65,7 +65,7 @@ pub(super) fn may_lose_snapshots(Due { workload, chosen, .. }: &Due) -> bool {
 
 /// Returns true if a fix is derived from a configuration that only a release without a table may take.
 pub(super) fn relies_on_newer_release(Due { workload, fixable, chosen, .. }: &Due) -> bool {
-    let reads_config = matches!(stage_of(&fixable.finding), Some(Stage::Limit | Stage::Maxmemory))
+    let reads_config = matches!(stage_of_finding(&fixable.finding), Some(Stage::Limit | Stage::Maxmemory))
         || chosen.edits.iter().any(|edit| matches!(edit, Edit::Directive { .. }));
     let servers = workload.workload.servers().filter(|server| server.name == fixable.finding.subject);
     reads_config && servers.filter_map(|server| server.config.as_ref()).any(Config::needs_newer_release)

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::change::Change;
 use super::memory::{Memory, NamespaceMemory, StoredWorkload};
-use crate::engine::{WeighedFinding, ask};
+use crate::engine::{DetailedFinding, simulate_admission};
 use crate::manifests::{ManifestWorkload, map_in_parallel};
 use crate::policy::{Action, Policies, Reach};
 
@@ -16,7 +16,7 @@ use crate::policy::{Action, Policies, Reach};
 pub(crate) fn measure_creation(
     policies: &Policies,
     workloads: &[ManifestWorkload],
-    decisions: &[Vec<WeighedFinding>],
+    decisions: &[Vec<DetailedFinding>],
 ) -> Vec<NamespaceMemory> {
     let pairs: Vec<_> = workloads.iter().zip(decisions).collect();
     let added = map_in_parallel(&pairs, |(workload, decisions)| added_memory(policies, workload, decisions));
@@ -34,14 +34,14 @@ pub(crate) fn measure_creation(
     namespaces
 }
 
-fn added_memory(policies: &Policies, workload: &ManifestWorkload, decisions: &[WeighedFinding]) -> Memory {
+fn added_memory(policies: &Policies, workload: &ManifestWorkload, decisions: &[DetailedFinding]) -> Memory {
     let is_excluded = Reach::default().why_excluded(policies, &workload.name().namespace).is_some();
     if is_excluded || !workload.is_first() {
         return Memory::default();
     }
     let old = Arc::clone(workload.resource());
-    let new =
-        raise_requests(workload, decisions).unwrap_or_else(|| ask(policies, &old, None, workload.manifests()).stored);
+    let new = raise_requests(workload, decisions)
+        .unwrap_or_else(|| simulate_admission(policies, &old, None, workload.manifests()).stored);
     let stored = StoredWorkload { object: workload.name().clone(), stored: Change { old, new } };
     let mut sum = Memory::default();
     for made in stored.into_workloads(workload.manifests()) {
@@ -52,7 +52,7 @@ fn added_memory(policies: &Policies, workload: &ManifestWorkload, decisions: &[W
 
 /// Applies the fixes that set a memory request, which saves simulating admission again. `None` if that is not enough: a new
 /// limit may raise a request in turn, and an operator's resource has several workloads.
-fn raise_requests(workload: &ManifestWorkload, decisions: &[WeighedFinding]) -> Option<Arc<Value>> {
+fn raise_requests(workload: &ManifestWorkload, decisions: &[DetailedFinding]) -> Option<Arc<Value>> {
     if workload.component().is_some() {
         return None;
     }

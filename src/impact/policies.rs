@@ -5,7 +5,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::fresh_namespace::FreshNamespace;
-use crate::engine::{Outcome, ask};
+use crate::engine::{Outcome, simulate_admission};
 use crate::manifests::{ManifestSet, ManifestWorkload};
 use crate::policy::{Policies, Reach, Target};
 
@@ -36,8 +36,10 @@ impl NamedPolicies {
         let surroundings = workload.manifests();
         let namespace = &workload.name().namespace;
         match self.policies.as_ref().filter(|policies| Reach::default().why_excluded(policies, namespace).is_none()) {
-            Some(policies) if old.is_none() => ask(policies, object, None, &FreshNamespace::new(surroundings, object)),
-            Some(policies) => ask(policies, object, old, surroundings),
+            Some(policies) if old.is_none() => {
+                simulate_admission(policies, object, None, &FreshNamespace::new(surroundings, object))
+            }
+            Some(policies) => simulate_admission(policies, object, old, surroundings),
             None => Outcome { stored: Arc::clone(object), ..Outcome::default() },
         }
     }

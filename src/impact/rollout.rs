@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::fresh_namespace::FreshNamespace;
 use super::side_effects::SideEffects;
-use crate::engine::{Outcome, Simulation, adopted, restart_pods};
+use crate::engine::{Outcome, Simulation, with_adopt_annotation, with_pod_restart_change};
 use crate::kubernetes::Lookup;
 use crate::kubernetes::capacity::take_out_uncounted;
 use crate::manifests::{ManifestWorkload, map_in_parallel};
@@ -36,7 +36,9 @@ pub(crate) fn deny_creation(policies: &Policies, reach: &Reach, workload: &Manif
         return BTreeSet::new();
     }
     let namespace = FreshNamespace::new(workload.manifests(), workload.resource());
-    Simulation::of_outcomes(policies, &namespace, list_references(workload)).ask(workload.resource(), None).denied
+    Simulation::without_warnings(policies, &namespace, list_references(workload))
+        .simulate_request(workload.resource(), None)
+        .denied
 }
 
 fn list_references<'a>(workload: &'a ManifestWorkload) -> &'a [Lookup] {
@@ -45,18 +47,19 @@ fn list_references<'a>(workload: &'a ManifestWorkload) -> &'a [Lookup] {
 
 fn next_rollout(policies: &Policies, reach: &Reach, workload: &ManifestWorkload) -> Option<Rollout> {
     let stored = workload.resource();
-    let restarted = Arc::new(restart_pods(stored).filter(|_| workload.is_first())?);
+    let restarted = Arc::new(with_pod_restart_change(stored).filter(|_| workload.is_first())?);
     if reach.why_excluded(policies, &workload.name().namespace).is_some() {
         let outcome = Outcome { stored: Arc::clone(stored), ..Outcome::default() };
         return Some(Rollout { outcome, adoptable: Vec::new(), side_effects: SideEffects::default() });
     }
-    let simulation = Simulation::of_outcomes(policies, workload.manifests(), list_references(workload));
-    let mut outcome = simulation.ask(&restarted, Some(stored));
+    let simulation = Simulation::without_warnings(policies, workload.manifests(), list_references(workload));
+    let mut outcome = simulation.simulate_request(&restarted, Some(stored));
     let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
-    let mut adoptable = outcome.take_adoptable(policies, policy, stored);
+    let mut adoptable = outcome.take_rules_fixable_by_adoption(policies, policy, stored);
     if outcome.keeps_request {
         // Quotas and autoscalers may withhold the raise too, which only a whole review shows.
-        let then = simulation.ask(&adopted(&restarted), Some(&adopted(stored)));
+        let then =
+            simulation.simulate_request(&with_adopt_annotation(&restarted), Some(&with_adopt_annotation(stored)));
         if then.denied.is_empty() {
             adoptable = then.patched.difference(&outcome.patched).cloned().collect();
         }

@@ -9,7 +9,7 @@ use serde_json::Value;
 use crate::kubernetes::{Kind, ObjectRef};
 use crate::patch::ownership::still_owned;
 use crate::patch::plan;
-use crate::patch::resource::Marked;
+use crate::patch::resource::FieldMark;
 
 /// The difference in Plimsoll's own values between two states of a workload.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,19 +24,19 @@ impl SideEffects {
     pub(super) fn between(before: &Arc<Value>, after: &Arc<Value>) -> Self {
         let mut effects = Self::default();
         if Kind::of(&ObjectRef::of(before)).is_some_and(Kind::is_operator_resource) {
-            let kept = Marked::of(after).owned;
-            for field in Marked::of(before).owned.keys().filter(|field| !kept.contains_key(field)) {
+            let kept = FieldMark::read(after).owned;
+            for field in FieldMark::read(before).owned.keys().filter(|field| !kept.contains_key(field)) {
                 effects.lost.insert(field.name().to_owned());
             }
             return effects;
         }
-        let before = plan::unfolded(before);
-        let after = plan::unfolded(after);
+        let before = plan::expand_plan_if_present(before);
+        let after = plan::expand_plan_if_present(after);
         let kept = still_owned(&after).entries;
         for key in still_owned(&before).entries.into_keys().filter(|key| !kept.contains_key(key)) {
             effects.lost.insert(key.path);
         }
-        effects.drifts = plan::is_unfolded(&before) && !plan::is_unfolded(&after) && !kept.is_empty();
+        effects.drifts = plan::has_expanded_plan(&before) && !plan::has_expanded_plan(&after) && !kept.is_empty();
         effects
     }
 

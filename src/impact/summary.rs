@@ -54,8 +54,8 @@ impl Summary {
             summary.drifting += usize::from(side_effects.drifts);
             summary.losing_values += usize::from(!side_effects.lost.is_empty());
             if let Some(Change { new, .. }) = &workload.rollout {
-                summary.given_maxmemory += usize::from(new.is_given("maxmemory"));
-                summary.left_without_maxmemory += usize::from(new.is_left_without("maxmemory"));
+                summary.given_maxmemory += usize::from(new.has_added_directive("maxmemory"));
+                summary.left_without_maxmemory += usize::from(new.still_lacks_directive("maxmemory"));
             }
         }
         summary

@@ -6,7 +6,7 @@ use super::change::Change;
 use super::memory::StoredWorkload;
 use super::policies::NamedPolicies;
 use super::side_effects::SideEffects;
-use crate::engine::{Outcome, changed_paths, restart_pods};
+use crate::engine::{Outcome, changed_paths, with_pod_restart_change};
 use crate::kubernetes::ObjectRef;
 use crate::manifests::ManifestWorkload;
 
@@ -30,7 +30,7 @@ impl WorkloadImpact {
         // What a cluster has stored is stored as it is; a manifest as the old policy left it.
         let is_stored = object.pointer("/metadata/uid").is_some();
         let stored = if is_stored { Arc::clone(object) } else { Arc::clone(&create.old.stored) };
-        let restarted = restart_pods(object).map(Arc::new);
+        let restarted = with_pod_restart_change(object).map(Arc::new);
         let rollout =
             restarted.map(|restarted| policies.map(|policies| policies.simulate(workload, &restarted, Some(&stored))));
         let policy = policies.map(|policies| policies.policy_for(workload));

@@ -220,7 +220,7 @@ impl Document {
     /// Reads a stored workload with the values of its plan, as its Pods run.
     pub(super) fn unfold_plan(&mut self) {
         if let Some(value) = self.value.get_mut().filter(|value| plan::has_plan(value)) {
-            *value = plan::unfolded(value);
+            *value = plan::expand_plan_if_present(value);
         }
     }
 

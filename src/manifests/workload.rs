@@ -19,8 +19,8 @@ use super::resource::{Part, has_resource, read_parts};
 use super::set::{DocumentId, ManifestSet};
 use super::subchart::RenderedChart;
 use crate::engine::{
-    self, FixTrust, Fixable, IGNORE, IGNORE_REASON, Judged, Provenance, ResourcePart, Standing, WeighedFinding,
-    as_its_maker_leaves_it,
+    self, DetailedFinding, FixTrust, FixableFinding, IGNORE, IGNORE_REASON, Judged, OwnerRelation, Provenance,
+    ResourceComponent, with_operator_settings_unknown,
 };
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Place, Pointer};
 use crate::operators::{Component, Note};
@@ -33,7 +33,7 @@ use crate::yaml::{Diagnostic, Location};
 pub(crate) struct ManifestWorkload<'a> {
     /// Boxed, since thousands of these are moved from list to list.
     pub(crate) workload: Box<Workload>,
-    pub(crate) standing: Standing,
+    pub(crate) standing: OwnerRelation,
     document: &'a Document,
     inventory: NearestFirst<'a>,
     /// `None` unless the document is an operator's resource.
@@ -98,12 +98,12 @@ fn sees_workload(workloads: &[ManifestWorkload], one: usize, other: usize) -> bo
 }
 
 /// Judges workloads, each as [`ManifestWorkload::judge`] does.
-pub(crate) fn judge_workloads(policies: &Policies, workloads: &[ManifestWorkload]) -> Vec<Vec<WeighedFinding>> {
+pub(crate) fn judge_workloads(policies: &Policies, workloads: &[ManifestWorkload]) -> Vec<Vec<DetailedFinding>> {
     let mut judged = map_in_parallel(workloads, |workload| workload.decide(policies));
     let mut start = 0;
     for of_document in workloads.chunk_by(|one, other| std::ptr::eq(one.document, other.document)) {
         let components = of_document.iter().filter(|one| one.component().is_some_and(|it| !it.is_twin)).count();
-        engine::merge_unused_ignores(judged.get_mut(start..start + components).unwrap_or_default());
+        engine::deduplicate_unused_ignore_findings(judged.get_mut(start..start + components).unwrap_or_default());
         start += of_document.len();
     }
     judged
@@ -117,7 +117,7 @@ impl<'a> ManifestWorkload<'a> {
         let surroundings = Surroundings::from(&inventory as &dyn Inventory).with_aliases(aliases);
         let new = |workload, part| Self {
             workload: Box::new(workload),
-            standing: Standing::Alone,
+            standing: OwnerRelation::NoOwner,
             document,
             inventory,
             part,
@@ -129,8 +129,8 @@ impl<'a> ManifestWorkload<'a> {
             return Vec::new();
         }
         let Some(workload) = surroundings.read_workload(object) else { return Vec::new() };
-        match Standing::of(&workload, object, &inventory) {
-            Standing::Child => Vec::new(),
+        match OwnerRelation::for_workload(&workload, object, &inventory) {
+            OwnerRelation::Child => Vec::new(),
             standing => vec![Self { standing, ..new(Arc::unwrap_or_clone(workload), None) }],
         }
     }
@@ -193,7 +193,7 @@ impl<'a> ManifestWorkload<'a> {
 
     /// The model as users see it: a component under its resource's name, a child without what only its resource tells.
     pub(crate) fn model_to_show(&self) -> Cow<'_, Workload> {
-        let mut workload = as_its_maker_leaves_it(&self.workload, self.object());
+        let mut workload = with_operator_settings_unknown(&self.workload, self.object());
         if let Some(component) = self.component() {
             component.present(workload.to_mut());
         }
@@ -283,7 +283,7 @@ impl<'a> ManifestWorkload<'a> {
         self.decide(policies).into_iter().map(|decision| decision.judged).collect()
     }
 
-    pub(crate) fn decide(&self, policies: &Policies) -> Vec<WeighedFinding> {
+    pub(crate) fn decide(&self, policies: &Policies) -> Vec<DetailedFinding> {
         self.decide_with(policies, |policies, part| engine::judge_component(policies, part, &self.inventory))
     }
 
@@ -291,21 +291,21 @@ impl<'a> ManifestWorkload<'a> {
     pub(crate) fn decide_with(
         &self,
         policies: &Policies,
-        judge: impl FnOnce(&Policies, ResourcePart) -> Vec<WeighedFinding>,
-    ) -> Vec<WeighedFinding> {
+        judge: impl FnOnce(&Policies, ResourceComponent) -> Vec<DetailedFinding>,
+    ) -> Vec<DetailedFinding> {
         let policies = &*self.add_evidence(policies);
         let ignored = self.list_ignored(policies);
         let chart = self.find_chart();
         let rendering = self.inventory.set().describe_rendering(self.document);
-        let part = ResourcePart {
+        let part = ResourceComponent {
             resource: self.resource(),
             component: self.component(),
             workload: &self.workload,
-            standing: self.standing,
+            owner_relation: self.standing,
             provenance: Provenance { rendering: Some(&rendering), ..self.provenance(&ignored, &chart) },
         };
         let mut decisions = judge(policies, part);
-        for WeighedFinding { judged, .. } in &mut decisions {
+        for DetailedFinding { judged, .. } in &mut decisions {
             if judged.suppressed_by.is_none() {
                 let ignored = self.find_ignored_at(policies, &judged.finding.rule, &judged.finding.at);
                 judged.suppressed_by = ignored.map(|ignored| ignored.by.clone());
@@ -358,12 +358,17 @@ impl<'a> ManifestWorkload<'a> {
             values: chart.values.as_ref(),
             unread_keys: &chart.unread_keys,
             rendering: None,
-            since: self.inventory.set().since,
+            minimum_ruleset: self.inventory.set().since,
         }
     }
 
     pub(crate) fn purpose(&self, policies: &Policies) -> Option<KnownPurpose> {
-        engine::purpose_at_rest(&self.add_evidence(policies), &self.workload, self.object(), self.inventory())
+        engine::find_purpose_outside_admission(
+            &self.add_evidence(policies),
+            &self.workload,
+            self.object(),
+            self.inventory(),
+        )
     }
 
     /// Adds what the repository says of this workload's purpose.
@@ -371,7 +376,7 @@ impl<'a> ManifestWorkload<'a> {
         let Some(repository) = &policies.repository else { return Cow::Borrowed(policies) };
         let mut services = Vec::new();
         if !repository.clients.is_empty() {
-            services = engine::name_all_services(&self.workload, self.object(), self.inventory());
+            services = engine::list_all_service_names(&self.workload, self.object(), self.inventory());
         }
         Cow::Owned(policies.with_evidence(gather_evidence(repository, &self.inventory, self.document, &services)))
     }
@@ -394,7 +399,8 @@ impl<'a> ManifestWorkload<'a> {
 
     /// Finds the setting that switches a rule off in the file in which a place is written.
     fn find_ignored_at<'p>(&self, policies: &'p Policies, rule: &str, place: &Place) -> Option<&'p Ignored> {
-        let is_of_rule = |ignored: &&Ignored| ignored.matches_findings && engine::names_rule(&ignored.rule, rule);
+        let is_of_rule =
+            |ignored: &&Ignored| ignored.matches_findings && engine::ignore_item_matches_rule(&ignored.rule, rule);
         let mut candidates = policies.ignored.iter().filter(is_of_rule).peekable();
         candidates.peek()?;
         let document = self.inventory.find(&place.object)?;
@@ -410,7 +416,7 @@ impl<'a> ManifestWorkload<'a> {
     }
 
     /// Lists the findings with their alternatives down to the trust `least`. The first component of a resource has those of all.
-    pub(crate) fn find_fixable(&self, policies: &Policies, least: FixTrust) -> Vec<Fixable> {
+    pub(crate) fn find_fixable(&self, policies: &Policies, least: FixTrust) -> Vec<FixableFinding> {
         if !self.is_first() {
             return Vec::new();
         }
@@ -419,11 +425,19 @@ impl<'a> ManifestWorkload<'a> {
         let chart = self.find_chart();
         let rendering = (least > FixTrust::Unsafe).then(|| self.set().describe_rendering(self.document));
         let provenance = Provenance { rendering: rendering.as_ref(), ..self.provenance(&ignored, &chart) };
-        let mut all =
-            engine::find_fixable(policies, &self.workload, self.resource(), &self.inventory, &provenance, least);
-        all.retain(|Fixable { finding, .. }| self.find_ignored_at(policies, &finding.rule, &finding.at).is_none());
+        let mut all = engine::list_fixable_findings(
+            policies,
+            &self.workload,
+            self.resource(),
+            &self.inventory,
+            &provenance,
+            least,
+        );
+        all.retain(|FixableFinding { finding, .. }| {
+            self.find_ignored_at(policies, &finding.rule, &finding.at).is_none()
+        });
         for fixable in &mut all {
-            fixable.action.take_if(|_| !self.standing.reports(&fixable.finding.rule));
+            fixable.action.take_if(|_| !self.standing.should_report_rule(&fixable.finding.rule));
         }
         all
     }

@@ -7,14 +7,14 @@ use crate::kubernetes::{Pointer, json, list, member, text};
 
 /// Returns the pointer to an object's Pod template: `/spec/template`, or the root for a Pod.
 #[must_use]
-pub(crate) fn template(object: &Value) -> Pointer {
+pub(crate) fn pod_template_pointer(object: &Value) -> Pointer {
     if text(object, "/kind") == "Pod" { Pointer::root() } else { Pointer::new("/spec/template") }
 }
 
 /// Returns the pointer to the container `name`. Init containers are searched too, because they include native sidecars.
 #[must_use]
-pub(crate) fn container(object: &Value, name: &str) -> Option<Pointer> {
-    let template = template(object);
+pub(crate) fn find_container_pointer(object: &Value, name: &str) -> Option<Pointer> {
+    let template = pod_template_pointer(object);
     let pod = template.find(object)?;
     for field in ["/spec/containers", "/spec/initContainers"] {
         let mut names = list(pod, field).iter().map(|container| member(container, "name").and_then(Value::as_str));
@@ -29,8 +29,11 @@ pub(crate) fn container(object: &Value, name: &str) -> Option<Pointer> {
 /// an empty list, and the image's tag and digest are ignored.
 #[must_use]
 pub fn starts_alike(first: &Value, second: &Value, name: &str) -> bool {
-    let (Some(first_at), Some(second_at)) = (container(first, name), container(second, name)) else { return false };
-    let image = |object, at: &Pointer| at.key("image").find(object).and_then(Value::as_str).map(without_version);
+    let (Some(first_at), Some(second_at)) = (find_container_pointer(first, name), find_container_pointer(second, name))
+    else {
+        return false;
+    };
+    let image = |object, at: &Pointer| at.key("image").find(object).and_then(Value::as_str).map(without_tag_and_digest);
     if image(first, &first_at) != image(second, &second_at) {
         return false;
     }
@@ -42,7 +45,7 @@ pub fn starts_alike(first: &Value, second: &Value, name: &str) -> bool {
 }
 
 /// Returns the image without its tag and digest.
-fn without_version(image: &str) -> &str {
+fn without_tag_and_digest(image: &str) -> &str {
     let path = image.split('@').next().unwrap_or(image);
     match path.rsplit_once(':') {
         Some((path, tag)) if !tag.contains('/') => path,
@@ -53,8 +56,8 @@ fn without_version(image: &str) -> &str {
 /// Returns the pointer to the field that a key of the mark names, even if the field is unset; `None` if the key's
 /// container is missing.
 #[must_use]
-pub(crate) fn of_key(object: &Value, key: &Key) -> Option<Pointer> {
-    let mut at = container(object, &key.container)?;
+pub(crate) fn pointer_for_mark_key(object: &Value, key: &Key) -> Option<Pointer> {
+    let mut at = find_container_pointer(object, &key.container)?;
     key.path.split('.').for_each(|segment| at.push(segment));
     Some(at)
 }
@@ -62,7 +65,7 @@ pub(crate) fn of_key(object: &Value, key: &Key) -> Option<Pointer> {
 /// Returns the mark's key for the field that `at` points to; `None` if the field is not inside a container.
 #[must_use]
 pub fn key_of(object: &Value, at: &Pointer) -> Option<Key> {
-    let template = template(object);
+    let template = pod_template_pointer(object);
     let rest = at.as_str().strip_prefix(template.as_str())?;
     let rest = rest.strip_prefix("/spec/containers/").or_else(|| rest.strip_prefix("/spec/initContainers/"))?;
     let (index, path) = rest.split_once('/')?;
@@ -98,9 +101,11 @@ mod tests {
         let at = Pointer::new("/spec/template/spec/containers/1/resources/requests/memory");
         let key = key_of(&object, &at).unwrap();
         assert_eq!((key.container.as_str(), key.path.as_str()), ("b", "resources.requests.memory"));
-        assert_eq!(of_key(&object, &key), Some(at));
+        assert_eq!(pointer_for_mark_key(&object, &key), Some(at));
         let reordered = json!({"kind": "StatefulSet", "spec": {"template": {"spec": {"containers": [{"name": "b"}, {"name": "a"}]}}}});
-        assert!(of_key(&reordered, &key).unwrap().as_str().starts_with("/spec/template/spec/containers/0/"));
+        assert!(
+            pointer_for_mark_key(&reordered, &key).unwrap().as_str().starts_with("/spec/template/spec/containers/0/")
+        );
         assert_eq!(key_of(&object, &Pointer::new("/spec/replicas")), None);
     }
 }

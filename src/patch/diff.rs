@@ -15,47 +15,47 @@ use crate::kubernetes::json;
 #[must_use]
 pub fn diff(from: &Value, to: &Value) -> Vec<PatchOperation> {
     let mut operations = Vec::new();
-    diff_values(&mut operations, Way::Root, from, to);
+    diff_values(&mut operations, LazyPointer::Root, from, to);
     operations
 }
 
 /// The path from the root to the value being compared. A JSON pointer is built from the path only if the values differ.
 #[derive(Clone, Copy)]
-enum Way<'a> {
+enum LazyPointer<'a> {
     Root,
-    Key(&'a Way<'a>, &'a str),
-    Index(&'a Way<'a>, usize),
+    Key(&'a LazyPointer<'a>, &'a str),
+    Index(&'a LazyPointer<'a>, usize),
 }
 
-impl Way<'_> {
-    fn pointer(&self) -> PointerBuf {
+impl LazyPointer<'_> {
+    fn to_pointer(&self) -> PointerBuf {
         match self {
             Self::Root => PointerBuf::root(),
-            Self::Key(parent, key) => parent.below(*key),
-            Self::Index(parent, index) => parent.below(*index),
+            Self::Key(parent, key) => parent.pointer_to_child(*key),
+            Self::Index(parent, index) => parent.pointer_to_child(*index),
         }
     }
 
-    fn below<'t>(&self, token: impl Into<Token<'t>>) -> PointerBuf {
-        let mut at = self.pointer();
+    fn pointer_to_child<'t>(&self, token: impl Into<Token<'t>>) -> PointerBuf {
+        let mut at = self.to_pointer();
         at.push_back(token);
         at
     }
 }
 
-fn add(path: PointerBuf, value: &Value) -> PatchOperation {
+fn add_operation(path: PointerBuf, value: &Value) -> PatchOperation {
     PatchOperation::Add(AddOperation { path, value: value.clone() })
 }
 
-fn replace(path: PointerBuf, value: &Value) -> PatchOperation {
+fn replace_operation(path: PointerBuf, value: &Value) -> PatchOperation {
     PatchOperation::Replace(ReplaceOperation { path, value: value.clone() })
 }
 
-fn remove(path: PointerBuf) -> PatchOperation {
+fn remove_operation(path: PointerBuf) -> PatchOperation {
     PatchOperation::Remove(RemoveOperation { path })
 }
 
-fn diff_values(operations: &mut Vec<PatchOperation>, at: Way, from: &Value, to: &Value) {
+fn diff_values(operations: &mut Vec<PatchOperation>, at: LazyPointer, from: &Value, to: &Value) {
     match (from, to) {
         (Value::Object(before), Value::Object(after)) => {
             let mut kept = 0;
@@ -63,24 +63,24 @@ fn diff_values(operations: &mut Vec<PatchOperation>, at: Way, from: &Value, to: 
                 match new_value {
                     Some(new_value) => {
                         kept += 1;
-                        diff_values(operations, Way::Key(&at, key), value, new_value);
+                        diff_values(operations, LazyPointer::Key(&at, key), value, new_value);
                     }
-                    None => operations.push(remove(at.below(key.as_str()))),
+                    None => operations.push(remove_operation(at.pointer_to_child(key.as_str()))),
                 }
             }
             if kept < after.len() {
                 for (key, value) in after.iter().filter(|(key, _)| !before.contains_key(*key)) {
-                    operations.push(add(at.below(key.as_str()), value));
+                    operations.push(add_operation(at.pointer_to_child(key.as_str()), value));
                 }
             }
         }
         (Value::Array(before), Value::Array(after)) => diff_lists(operations, at, before, after),
         _ if from == to => {}
-        _ => operations.push(replace(at.pointer(), to)),
+        _ => operations.push(replace_operation(at.to_pointer(), to)),
     }
 }
 
-fn diff_lists(operations: &mut Vec<PatchOperation>, at: Way, before: &[Value], after: &[Value]) {
+fn diff_lists(operations: &mut Vec<PatchOperation>, at: LazyPointer, before: &[Value], after: &[Value]) {
     let is_same = |(old_item, new_item): &(&Value, &Value)| json::equal(old_item, new_item);
     let prefix_len = before.iter().zip(after).take_while(is_same).count();
     let (rest_before, rest_after) =
@@ -89,15 +89,15 @@ fn diff_lists(operations: &mut Vec<PatchOperation>, at: Way, before: &[Value], a
     let (middle_before, middle_after) = (rest_before.len() - suffix_len, rest_after.len() - suffix_len);
     let common = middle_before.min(middle_after);
     for (offset, (old_item, new_item)) in rest_before.iter().zip(rest_after).take(common).enumerate() {
-        diff_values(operations, Way::Index(&at, prefix_len + offset), old_item, new_item);
+        diff_values(operations, LazyPointer::Index(&at, prefix_len + offset), old_item, new_item);
     }
     for _ in common..middle_before {
-        operations.push(remove(at.below(prefix_len + common)));
+        operations.push(remove_operation(at.pointer_to_child(prefix_len + common)));
     }
     for (offset, value) in rest_after.iter().enumerate().take(middle_after).skip(common) {
         let index = prefix_len + offset;
-        let path = if suffix_len == 0 { at.below("-") } else { at.below(index) };
-        operations.push(add(path, value));
+        let path = if suffix_len == 0 { at.pointer_to_child("-") } else { at.pointer_to_child(index) };
+        operations.push(add_operation(path, value));
     }
 }
 

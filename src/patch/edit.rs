@@ -12,7 +12,7 @@ pub struct TreeError {
     why: &'static str,
 }
 
-pub(crate) fn error(at: &Pointer, why: &'static str) -> TreeError {
+pub(crate) fn unwritable_path_error(at: &Pointer, why: &'static str) -> TreeError {
     TreeError { at: at.clone(), why }
 }
 
@@ -30,9 +30,9 @@ pub(crate) fn set(tree: &mut Value, at: &Pointer, value: Value) -> Result<Option
     };
     for segment in parents {
         current = match current {
-            Value::Array(list) => {
-                parse_index(segment).and_then(|index| list.get_mut(index)).ok_or_else(|| error(at, "no such index"))?
-            }
+            Value::Array(list) => parse_index(segment)
+                .and_then(|index| list.get_mut(index))
+                .ok_or_else(|| unwritable_path_error(at, "no such index"))?,
             other => ensure_object(other, at)?.entry(segment.as_str()).or_insert(Value::Null),
         };
     }
@@ -42,8 +42,9 @@ pub(crate) fn set(tree: &mut Value, at: &Pointer, value: Value) -> Result<Option
             Ok(None)
         }
         Value::Array(list) => {
-            let item =
-                parse_index(last).and_then(|index| list.get_mut(index)).ok_or_else(|| error(at, "no such index"))?;
+            let item = parse_index(last)
+                .and_then(|index| list.get_mut(index))
+                .ok_or_else(|| unwritable_path_error(at, "no such index"))?;
             Ok(Some(std::mem::replace(item, value)))
         }
         other => Ok(ensure_object(other, at)?.insert(last.clone(), value).filter(|before| !before.is_null())),
@@ -54,7 +55,7 @@ pub(crate) fn set(tree: &mut Value, at: &Pointer, value: Value) -> Result<Option
 ///
 /// # Errors
 /// Fails in the same cases as [`set`].
-pub(crate) fn put(tree: &mut Value, at: &Pointer, value: Value) -> Result<bool, TreeError> {
+pub(crate) fn set_and_detect_change(tree: &mut Value, at: &Pointer, value: Value) -> Result<bool, TreeError> {
     let is_unchanged = at.find(tree).is_some_and(|before| *before == value);
     set(tree, at, value).map(|_| !is_unchanged)
 }
@@ -74,7 +75,7 @@ fn ensure_object<'a>(value: &'a mut Value, at: &Pointer) -> Result<&'a mut Map<S
     if value.is_null() {
         *value = Value::Object(Map::new());
     }
-    value.as_object_mut().ok_or_else(|| error(at, "a parent field is not an object"))
+    value.as_object_mut().ok_or_else(|| unwritable_path_error(at, "a parent field is not an object"))
 }
 
 /// Parses a list index as RFC 6901 defines it: digits without a leading zero.

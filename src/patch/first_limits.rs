@@ -12,44 +12,45 @@ use crate::kubernetes::capacity::bytes;
 use crate::kubernetes::{Snapshot, json};
 use crate::operators::{CONTAINER, expand};
 
-const MEMBER: &str = "limits";
+const RECORD_KEY: &str = "limits";
 
 /// The memory limit of each component at creation, and the last generation known to have had these limits.
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct FirstLimits {
+pub(crate) struct InitialLimits {
     bytes: Vec<Option<u64>>,
     generation: u64,
 }
 
-impl FirstLimits {
-    pub(crate) fn of(mark: &MarkContent) -> Option<Self> {
-        Self::deserialize(mark.record.as_ref()?.get(MEMBER)?).ok()
+impl InitialLimits {
+    pub(crate) fn from_mark(mark: &MarkContent) -> Option<Self> {
+        Self::deserialize(mark.record.as_ref()?.get(RECORD_KEY)?).ok()
     }
 
     /// Returns the record of a resource that is being created.
-    pub(crate) fn of_new(resource: &Value) -> Self {
-        Self { bytes: list_limits(resource), generation: 1 }
+    pub(crate) fn for_new_resource(resource: &Value) -> Self {
+        Self { bytes: list_component_memory_limits(resource), generation: 1 }
     }
 
     /// Returns true if `stored` never had other limits. `stored` may be one generation ahead of the record, because no
     /// generation with other limits can lie between the two.
-    pub(crate) fn were_always_those_of(&self, stored: &Value) -> bool {
-        matches!(read_generation(stored).checked_sub(self.generation), Some(0 | 1)) && self.bytes == list_limits(stored)
+    pub(crate) fn are_unchanged_since_creation(&self, stored: &Value) -> bool {
+        matches!(read_generation(stored).checked_sub(self.generation), Some(0 | 1))
+            && self.bytes == list_component_memory_limits(stored)
     }
 
     /// Returns the record after an update of the spec; `None` if the limits change, or may have changed while Plimsoll
     /// was not called.
-    pub(crate) fn after_update(self, stored: &Value, new: &Value) -> Option<Self> {
-        let is_kept = self.were_always_those_of(stored) && self.bytes == list_limits(new);
+    pub(crate) fn advance_if_limits_unchanged(self, stored: &Value, new: &Value) -> Option<Self> {
+        let is_kept = self.are_unchanged_since_creation(stored) && self.bytes == list_component_memory_limits(new);
         is_kept.then(|| Self { generation: read_generation(stored), ..self })
     }
 }
 
 /// Writes `limits` into the record of `mark`, or removes the recorded limits if `limits` is `None`.
-pub(crate) fn write(mark: &mut MarkContent, limits: Option<&FirstLimits>) {
+pub(crate) fn write_initial_limits(mark: &mut MarkContent, limits: Option<&InitialLimits>) {
     let mut record = mark.record.as_ref().and_then(Value::as_object).cloned().unwrap_or_default();
-    record.shift_remove(MEMBER);
-    record.extend(limits.map(|limits| (MEMBER.to_owned(), json!(limits))));
+    record.shift_remove(RECORD_KEY);
+    record.extend(limits.map(|limits| (RECORD_KEY.to_owned(), json!(limits))));
     mark.record = if record.is_empty() { None } else { Some(Value::Object(record)) };
 }
 
@@ -57,7 +58,7 @@ fn read_generation(resource: &Value) -> u64 {
     json::at(resource, "/metadata/generation").and_then(Value::as_u64).unwrap_or(1)
 }
 
-fn list_limits(resource: &Value) -> Vec<Option<u64>> {
+fn list_component_memory_limits(resource: &Value) -> Vec<Option<u64>> {
     let components = expand(resource, &Snapshot::new()).map_or_else(Vec::new, |expansion| expansion.components);
     let at = format!("{CONTAINER}/resources/limits/memory");
     components.iter().map(|component| json::at(&component.object, &at).and_then(bytes)).collect()
@@ -77,18 +78,21 @@ mod tests {
 
     #[test]
     fn record_is_valid_only_up_to_the_next_generation() {
-        let first = FirstLimits::of_new(&resource("0.5Gi", 1));
-        assert!(first.were_always_those_of(&resource("512Mi", 2)));
-        assert!(!first.were_always_those_of(&resource("1Gi", 2)));
-        assert!(!first.were_always_those_of(&resource("512Mi", 3)), "the second may have had another limit");
+        let first = InitialLimits::for_new_resource(&resource("0.5Gi", 1));
+        assert!(first.are_unchanged_since_creation(&resource("512Mi", 2)));
+        assert!(!first.are_unchanged_since_creation(&resource("1Gi", 2)));
+        assert!(!first.are_unchanged_since_creation(&resource("512Mi", 3)), "the second may have had another limit");
     }
 
     #[test]
     fn an_update_extends_the_record_only_while_the_limits_stay() {
-        let after = |stored, limit| FirstLimits::of_new(&resource("1Gi", 1)).after_update(&stored, &resource(limit, 0));
+        let after = |stored, limit| {
+            InitialLimits::for_new_resource(&resource("1Gi", 1))
+                .advance_if_limits_unchanged(&stored, &resource(limit, 0))
+        };
         let extended = after(resource("1Gi", 2), "1Gi").unwrap();
-        assert!(extended.were_always_those_of(&resource("1Gi", 3)));
-        assert!(!extended.were_always_those_of(&resource("1Gi", 1)), "it is the record of a copy");
+        assert!(extended.are_unchanged_since_creation(&resource("1Gi", 3)));
+        assert!(!extended.are_unchanged_since_creation(&resource("1Gi", 1)), "it is the record of a copy");
         assert_eq!(after(resource("1Gi", 2), "2Gi"), None);
         assert_eq!(after(resource("1Gi", 3), "1Gi"), None);
     }
@@ -96,10 +100,10 @@ mod tests {
     #[test]
     fn the_other_members_of_the_record_stay() {
         let mut marked = MarkContent { record: Some(json!({"spec.config": "116mb"})), ..MarkContent::default() };
-        let (before, limits) = (marked.clone(), FirstLimits::of_new(&resource("1Gi", 1)));
-        write(&mut marked, Some(&limits));
-        assert_eq!(FirstLimits::of(&marked), Some(limits));
-        write(&mut marked, None);
+        let (before, limits) = (marked.clone(), InitialLimits::for_new_resource(&resource("1Gi", 1)));
+        write_initial_limits(&mut marked, Some(&limits));
+        assert_eq!(InitialLimits::from_mark(&marked), Some(limits));
+        write_initial_limits(&mut marked, None);
         assert_eq!(marked, before);
     }
 }

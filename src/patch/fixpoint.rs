@@ -7,12 +7,12 @@ use serde_json::Value;
 
 use super::container_path;
 use super::delivery::directive::Directive;
-use super::delivery::put::put;
+use super::delivery::put::add_directive_to_server;
 use super::edit::{self, TreeError};
-use super::ownership::LIMIT;
-use super::ownership::mark::{Entry, Key, Mark, same};
-use super::ownership::owned::{delivered, directive};
-use super::stages::{by_stage, settle, stage_of};
+use super::ownership::MEMORY_LIMIT_PATH;
+use super::ownership::mark::{Entry, Key, Mark, are_equal_values_or_quantities};
+use super::ownership::owned::{directives_with_same_delivery, entry_as_directive};
+use super::stages::{group_by_stage, repeat_until_unchanged, stage_of_finding};
 use crate::kubernetes::{ObjectRef, Pointer, Quantity};
 use crate::rules::{Derived, Edit, Finding, Stage};
 use crate::workload::Workload;
@@ -45,7 +45,7 @@ pub fn apply_to_fixpoint(
     evaluate: &mut dyn FnMut(&Value, &[Finding]) -> Evaluation,
 ) -> Fixed {
     let mut applied = Vec::new();
-    let converged = apply_until_settled(object, mark, preserved, &mut applied, &mut |object, fixed| {
+    let converged = apply_fixes_until_converged(object, mark, preserved, &mut applied, &mut |object, fixed| {
         let Evaluation { workload, findings } = evaluate(object, fixed);
         (workload, findings)
     });
@@ -57,19 +57,19 @@ type Evaluate<'a, F> = dyn FnMut(&Value, &[F]) -> (Option<Arc<Workload>>, Vec<F>
 
 /// Applies fixes as [`apply_to_fixpoint`] does, for any type that contains a [`Finding`], and appends the fixed
 /// findings to `applied`. Returns true if the fixes converge.
-pub(crate) fn apply_until_settled<F: Borrow<Finding>>(
+pub(crate) fn apply_fixes_until_converged<F: Borrow<Finding>>(
     object: &mut Value,
     mark: &mut Mark,
     preserved: &Mark,
     applied: &mut Vec<F>,
     evaluate: &mut Evaluate<F>,
 ) -> bool {
-    let mut writer = Record { mark: std::mem::take(mark), carried: preserved };
+    let mut writer = FixWriter { mark: std::mem::take(mark), preserved };
     let mut evaluated_count = applied.len();
-    let converged = settle(|_| {
+    let converged = repeat_until_unchanged(|_| {
         let (workload, findings) = evaluate(object, applied.get(evaluated_count..).unwrap_or_default());
         evaluated_count = applied.len();
-        by_stage(findings, |finding: &F| stage_of(finding.borrow())).any(|findings| {
+        group_by_stage(findings, |finding: &F| stage_of_finding(finding.borrow())).any(|findings| {
             for finding in findings {
                 if writer.apply_fix(object, workload.as_deref(), finding.borrow()) == Ok(true) {
                     applied.push(finding);
@@ -88,7 +88,7 @@ pub(crate) fn apply_until_settled<F: Borrow<Finding>>(
 /// # Errors
 /// Fails, and leaves `object` unchanged, if a field that has to be set can't be written.
 pub fn apply_fix(object: &mut Value, workload: Option<&Workload>, finding: &Finding) -> Result<bool, TreeError> {
-    Record { mark: Mark::default(), carried: &Mark::default() }.apply_fix(object, workload, finding)
+    FixWriter { mark: Mark::default(), preserved: &Mark::default() }.apply_fix(object, workload, finding)
 }
 
 /// Adds the directive that `key` names to its Redis container, and records it in `mark`. Returns true if `object`
@@ -96,34 +96,35 @@ pub fn apply_fix(object: &mut Value, workload: Option<&Workload>, finding: &Find
 ///
 /// # Errors
 /// Fails, and leaves `object` unchanged, if a field that has to be set can't be written.
-pub(crate) fn deliver_directive(
+pub(crate) fn add_and_record_directive(
     (object, mark): (&mut Value, &mut Mark),
     workload: &Workload,
     key: &Key,
     value: &str,
     derived: Option<&Derived>,
 ) -> Result<bool, TreeError> {
-    let mut writer = Record { mark: std::mem::take(mark), carried: &Mark::default() };
-    let requested = Asked { container: &key.container, directive: Directive { name: &key.path, value }, derived };
-    let is_changed = writer.deliver(object, workload, &requested);
+    let mut writer = FixWriter { mark: std::mem::take(mark), preserved: &Mark::default() };
+    let requested =
+        RequestedDirective { container: &key.container, directive: Directive { name: &key.path, value }, derived };
+    let is_changed = writer.add_or_update_directive(object, workload, &requested);
     *mark = writer.mark;
     is_changed
 }
 
 /// Applies fixes, and records each written value in `mark`. `preserved` is the mark from before this mutation.
-struct Record<'a> {
+struct FixWriter<'a> {
     mark: Mark,
-    carried: &'a Mark,
+    preserved: &'a Mark,
 }
 
 /// A directive that a fix sets for the Redis server in `container`.
-struct Asked<'a> {
+struct RequestedDirective<'a> {
     container: &'a str,
     directive: Directive<'a>,
     derived: Option<&'a Derived>,
 }
 
-impl Record<'_> {
+impl FixWriter<'_> {
     /// Applies the fix of a finding, and records the written values in the mark. Returns true if `object` changed.
     fn apply_fix(
         &mut self,
@@ -135,7 +136,7 @@ impl Record<'_> {
         // A single edit is atomic. A fix with several edits needs a backup, to undo the earlier edits if a later one
         // fails.
         let backup = (edits.len() > 1).then(|| {
-            let at = changed_by(object, edits);
+            let at = find_subtree_containing_edits(object, edits);
             (at.find(object).cloned(), at, self.mark.clone())
         });
         let mut is_changed = false;
@@ -143,12 +144,12 @@ impl Record<'_> {
             let applied = match edit {
                 Edit::Set { object: edit_target, at, value } => {
                     let target = edit_target.as_ref().unwrap_or(&finding.workload);
-                    self.set(object, target, at, value, stage_of(finding))
+                    self.set_and_record_field(object, target, at, value, stage_of_finding(finding))
                 }
                 Edit::Directive { container, name, value, derived } => {
                     let directive = Directive { name, value };
-                    let requested = Asked { container, directive, derived: derived.as_ref() };
-                    workload.map_or(Ok(false), |workload| self.deliver(object, workload, &requested))
+                    let requested = RequestedDirective { container, directive, derived: derived.as_ref() };
+                    workload.map_or(Ok(false), |workload| self.add_or_update_directive(object, workload, &requested))
                 }
             };
             match applied {
@@ -167,7 +168,7 @@ impl Record<'_> {
 
     /// Sets `value` at the pointer `at`, and records a container's field in the mark. Changes nothing unless `object`
     /// is the edit's `target`.
-    fn set(
+    fn set_and_record_field(
         &mut self,
         object: &mut Value,
         target: &ObjectRef,
@@ -183,15 +184,17 @@ impl Record<'_> {
         let is_changed = previous.as_ref() != Some(value);
         if let Some(key) = container_path::key_of(object, at) {
             // If Plimsoll already owned the previous value, the new entry preserves the user's original value.
-            let previous_entry = self.mark.entries.get(&key).or_else(|| self.carried.entries.get(&key));
+            let previous_entry = self.mark.entries.get(&key).or_else(|| self.preserved.entries.get(&key));
             let was = match (previous_entry, previous) {
-                (Some(previous_entry), Some(previous)) if same(&previous, &previous_entry.set) => {
+                (Some(previous_entry), Some(previous))
+                    if are_equal_values_or_quantities(&previous, &previous_entry.set) =>
+                {
                     previous_entry.was.clone()
                 }
                 (_, previous) => previous,
             };
-            let entry = if stage == Some(Stage::Request) && key.path == LIMIT {
-                Entry { was, ..Entry::default_limit(value.clone()) }
+            let entry = if stage == Some(Stage::Request) && key.path == MEMORY_LIMIT_PATH {
+                Entry { was, ..Entry::for_limit_from_limit_range(value.clone()) }
             } else {
                 Entry { via: None, set: value.clone(), was, limit: None, derive: None }
             };
@@ -202,32 +205,46 @@ impl Record<'_> {
 
     /// Adds a directive to its Redis container, or changes its value if it is already owned. Returns true if `object`
     /// changed.
-    fn deliver(&mut self, object: &mut Value, workload: &Workload, requested: &Asked) -> Result<bool, TreeError> {
+    fn add_or_update_directive(
+        &mut self,
+        object: &mut Value,
+        workload: &Workload,
+        requested: &RequestedDirective,
+    ) -> Result<bool, TreeError> {
         let key = Key::directive(requested.container, requested.directive.name);
-        if let Some(is_changed) = self.rewrite(object, &key, requested) {
+        if let Some(is_changed) = self.update_owned_directive(object, &key, requested) {
             return Ok(is_changed);
         }
-        let Some(added) = put(object, workload, requested.container, requested.directive)? else { return Ok(false) };
-        let via = added.path.name();
+        let Some(added) = add_directive_to_server(object, workload, requested.container, requested.directive)? else {
+            return Ok(false);
+        };
+        let via = added.path.to_mark_text();
         // If the environment variable has another owned directive, that directive's entry has the user's original
         // value.
-        let was = self.mark.beside(&key, &via).map_or(added.was, |sibling| sibling.was.clone());
-        let entry = self.entry(&key, via, requested);
+        let was =
+            self.mark.find_other_entry_with_same_delivery(&key, &via).map_or(added.was, |sibling| sibling.was.clone());
+        let entry = self.build_directive_entry(&key, via, requested);
         self.mark.entries.insert(key, Entry { was, ..entry });
-        Ok(added.is_change)
+        Ok(added.is_changed)
     }
 
     /// Changes the value of a directive that Plimsoll has already written into `object`. Returns whether the value
     /// changed; `None` if `object` has no such owned directive.
-    fn rewrite(&mut self, object: &mut Value, key: &Key, requested: &Asked) -> Option<bool> {
+    fn update_owned_directive(
+        &mut self,
+        object: &mut Value,
+        key: &Key,
+        requested: &RequestedDirective,
+    ) -> Option<bool> {
         let previous_entry = self.mark.entries.get(key)?;
-        let (delivered, old_directive) = delivered(&self.mark, key).zip(directive(key, previous_entry))?;
-        if !delivered.holds(object, old_directive) {
+        let (delivered, old_directive) =
+            directives_with_same_delivery(&self.mark, key).zip(entry_as_directive(key, previous_entry))?;
+        if !delivered.contains_directive(object, old_directive) {
             return None;
         }
         let is_changed = old_directive != requested.directive;
-        delivered.rewrite(object, old_directive, requested.directive.value);
-        let entry = self.entry(key, previous_entry.via.clone()?, requested);
+        delivered.set_directive_value(object, old_directive, requested.directive.value);
+        let entry = self.build_directive_entry(key, previous_entry.via.clone()?, requested);
         let entry = Entry { was: previous_entry.was.clone(), ..entry };
         self.mark.entries.insert(key.clone(), entry);
         Some(is_changed)
@@ -235,10 +252,10 @@ impl Record<'_> {
 
     /// Builds the mark's entry for a directive. If the value and the memory limit are unchanged, the entry keeps its
     /// previous formula (`derive`), even if the current policy has a different formula.
-    fn entry(&self, key: &Key, via: String, requested: &Asked) -> Entry {
-        let mut entry = Entry::delivered(via, requested.directive.value, requested.derived);
+    fn build_directive_entry(&self, key: &Key, via: String, requested: &RequestedDirective) -> Entry {
+        let mut entry = Entry::for_delivered_directive(via, requested.directive.value, requested.derived);
         let limit = entry.limit.as_deref().and_then(|limit| Quantity::parse(limit).ok()).and_then(Quantity::bytes);
-        let previous_entry = self.carried.entries.get(key).filter(|previous_entry| previous_entry.set == entry.set);
+        let previous_entry = self.preserved.entries.get(key).filter(|previous_entry| previous_entry.set == entry.set);
         if let Some(previous_entry) =
             previous_entry.filter(|previous| previous.limit_bytes() == limit && previous.derive.is_some())
         {
@@ -249,17 +266,17 @@ impl Record<'_> {
 }
 
 /// Returns the pointer to the innermost existing value of `object` that contains every field that `edits` may change.
-fn changed_by(object: &Value, edits: &[Edit]) -> Pointer {
+fn find_subtree_containing_edits(object: &Value, edits: &[Edit]) -> Pointer {
     let places = edits.iter().map(|edit| match edit {
         Edit::Set { at, .. } => at.clone(),
         Edit::Directive { .. } => Pointer::root(),
     });
-    let place = places.reduce(|first, second| share_place(&first, &second)).unwrap_or_default();
+    let place = places.reduce(|first, second| find_common_ancestor(&first, &second)).unwrap_or_default();
     place.ancestors().find(|at| at.find(object).is_some_and(|value| !value.is_null())).unwrap_or_default()
 }
 
 /// Returns the deepest pointer that is equal to or an ancestor of both pointers.
-fn share_place(first: &Pointer, second: &Pointer) -> Pointer {
+fn find_common_ancestor(first: &Pointer, second: &Pointer) -> Pointer {
     first.ancestors().find(|ancestor| second.is_within(ancestor)).unwrap_or_default()
 }
 
@@ -294,7 +311,7 @@ mod tests {
             let places = [first, second].map(|field| format!("{container}/{field}"));
             let finding = finding_that_sets(&object, &[&places[0], &places[1]]);
             let mut edited = object.clone();
-            let mut writer = Record { mark: Mark::default(), carried: &Mark::default() };
+            let mut writer = FixWriter { mark: Mark::default(), preserved: &Mark::default() };
             assert!(writer.apply_fix(&mut edited, None, &finding).is_err(), "{first} {second}");
             assert_eq!((&edited, &writer.mark), (&object, &Mark::default()), "{first} {second}");
         }

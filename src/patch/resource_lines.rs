@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::edit;
-use super::resource::{Draft, Marked};
+use super::resource::{FieldMark, ResourceDraft};
 use crate::kubernetes::{ObjectRef, plain};
 use crate::operators::{Field, operator_of};
 use crate::redis::holds_no_secret;
@@ -11,12 +11,12 @@ use crate::redis::holds_no_secret;
 /// Returns a partial manifest with the resource's `apiVersion`, `kind`, name and owned fields; `None` if no value is
 /// owned, or if the object is not an operator's resource. Lists in which the user may have written a password are
 /// omitted.
-pub(crate) fn extract_resource_lines(resource: &Value) -> Option<Value> {
-    let owned = Marked::of(resource).owned;
-    let original = read_original(resource).filter(|_| !owned.is_empty())?;
+pub(crate) fn extract_owned_resource_fields(resource: &Value) -> Option<Value> {
+    let owned = FieldMark::read(resource).owned;
+    let original = read_resource_without_owned_values(resource).filter(|_| !owned.is_empty())?;
     let metadata = json!({"name": resource["metadata"]["name"]});
     let mut lines = json!({"apiVersion": resource["apiVersion"], "kind": resource["kind"], "metadata": metadata});
-    for (field, entry) in owned.iter().filter(|(field, _)| !may_hold_password(field, &original)) {
+    for (field, entry) in owned.iter().filter(|(field, _)| !may_contain_password(field, &original)) {
         // A list is copied whole, because a different order of the words in `command` would restart the Pods.
         match field.list().and_then(|at| Some((at.find(resource)?.clone(), at))) {
             Some((list, at)) => drop(edit::set(&mut lines, &at, list).ok()?),
@@ -27,44 +27,46 @@ pub(crate) fn extract_resource_lines(resource: &Value) -> Option<Value> {
 }
 
 /// An owned value that is not printed, because the list that contains it may also contain a password.
-pub(crate) struct LeftOut {
+pub(crate) struct OmittedValue {
     pub(crate) name: String,
     /// The instruction for adding the value to the manifest by hand.
     pub(crate) advice: String,
 }
 
 /// Lists the owned values that [`extract_owned_resource_fields`] omits because their lists may contain a password.
-pub(crate) fn list_left_out(resource: &Value) -> Vec<LeftOut> {
-    let Some(original) = read_original(resource) else { return Vec::new() };
+pub(crate) fn list_values_omitted_for_passwords(resource: &Value) -> Vec<OmittedValue> {
+    let Some(original) = read_resource_without_owned_values(resource) else { return Vec::new() };
     let mut omitted_values = Vec::new();
-    let owned = Marked::of(resource).owned;
-    let mut sensitive_fields: Vec<_> = owned.iter().filter(|(field, _)| may_hold_password(field, &original)).collect();
-    sensitive_fields.sort_by_cached_key(|(field, _)| find_option(field.list()?.find(resource)?, field.name()));
+    let owned = FieldMark::read(resource).owned;
+    let mut sensitive_fields: Vec<_> =
+        owned.iter().filter(|(field, _)| may_contain_password(field, &original)).collect();
+    sensitive_fields
+        .sort_by_cached_key(|(field, _)| find_last_option_offset(field.list()?.find(resource)?, field.name()));
     for (field, entry) in sensitive_fields {
         let dashes = if field.is_live() { "" } else { "--" };
         let words = format!("{dashes}{} {}", field.name(), plain(&entry.set));
         let advice =
             format!("append `{words}` to {} by hand: the list may hold a password, so it is not shown", field.path());
-        omitted_values.push(LeftOut { name: field.name().to_owned(), advice });
+        omitted_values.push(OmittedValue { name: field.name().to_owned(), advice });
     }
     omitted_values
 }
 
 /// Returns the text offset of the last `--<name>` among a container's `words`. Callers sort options by this offset,
 /// because appending the options in a different order would restart the Pods.
-pub(crate) fn find_option(words: &Value, name: &str) -> Option<usize> {
+pub(crate) fn find_last_option_offset(words: &Value, name: &str) -> Option<usize> {
     words.to_string().replace("\",\"", " ").rfind(&format!("--{name} "))
 }
 
 /// Returns an operator's resource without its owned values; `None` if the object is not an operator's resource.
-fn read_original(resource: &Value) -> Option<Value> {
+fn read_resource_without_owned_values(resource: &Value) -> Option<Value> {
     Some(
-        Draft::new(operator_of(&ObjectRef::of(resource))?, resource.clone())
-            .without(&Marked::of(resource).owned)
+        ResourceDraft::new(operator_of(&ObjectRef::of(resource))?, resource.clone())
+            .with_entries_reverted(&FieldMark::read(resource).owned)
             .object,
     )
 }
 
-fn may_hold_password(field: &Field, original: &Value) -> bool {
+fn may_contain_password(field: &Field, original: &Value) -> bool {
     field.list().is_some_and(|at| at.find(original).is_some_and(|list| !holds_no_secret(list)))
 }

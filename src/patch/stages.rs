@@ -9,19 +9,22 @@ const MAX_ROUNDS: usize = 16;
 
 /// Calls `round` until it returns false, which means that it changed nothing. Returns false if [`MAX_ROUNDS`] are not
 /// enough. The argument of `round` is true in the last allowed round.
-pub(crate) fn settle(round: impl FnMut(bool) -> bool) -> bool {
-    settle_with(0, round)
+pub(crate) fn repeat_until_unchanged(round: impl FnMut(bool) -> bool) -> bool {
+    repeat_until_unchanged_with_extra_rounds(0, round)
 }
 
 /// Works like [`repeat_until_unchanged`], but allows `extra_rounds` more, for changes that each need their own round.
-pub(crate) fn settle_with(extra_rounds: usize, mut round: impl FnMut(bool) -> bool) -> bool {
+pub(crate) fn repeat_until_unchanged_with_extra_rounds(
+    extra_rounds: usize,
+    mut round: impl FnMut(bool) -> bool,
+) -> bool {
     let rounds = MAX_ROUNDS + extra_rounds;
     (1..=rounds).any(|number| !round(number == rounds))
 }
 
 /// Groups the applicable fixes by stage, in the order of the stages. A round applies the first group that changes
 /// anything. A fix without a stage is dropped.
-pub(crate) fn by_stage<T>(
+pub(crate) fn group_by_stage<T>(
     mut applicable: Vec<T>,
     stage_of: impl Fn(&T) -> Option<Stage>,
 ) -> impl Iterator<Item = Vec<T>> {
@@ -30,6 +33,6 @@ pub(crate) fn by_stage<T>(
     stages.into_iter().filter(|fixes| !fixes.is_empty())
 }
 
-pub(crate) fn stage_of(finding: &Finding) -> Option<Stage> {
+pub(crate) fn stage_of_finding(finding: &Finding) -> Option<Stage> {
     rules::entry(&finding.rule)?.info.stage
 }

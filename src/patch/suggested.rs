@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 use super::delivery::directive::Directive;
-use super::delivery::put::put;
+use super::delivery::put::add_directive_to_server;
 use super::edit;
 use crate::rules::Edit;
 use crate::workload::Workload;
@@ -16,7 +16,7 @@ pub(crate) fn apply_edit(object: &mut Value, workload: &Workload, change: &Edit)
         Edit::Set { at, value: Value::Null, .. } => edit::remove(object, at).map(drop),
         Edit::Set { at, value, .. } => edit::set(object, at, value.clone()).ok().map(drop),
         Edit::Directive { container, name, value, .. } => {
-            put(object, workload, container, Directive { name, value }).ok()?.map(drop)
+            add_directive_to_server(object, workload, container, Directive { name, value }).ok()?.map(drop)
         }
     }
 }

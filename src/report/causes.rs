@@ -6,7 +6,7 @@ use std::collections::{BTreeSet, HashMap};
 use super::numbered::Numbered;
 use super::saved::{SavedFinding, SavedReport, introduce_fix};
 use super::{CheckedFinding, CheckedWorkload};
-use crate::engine::AssumedFault;
+use crate::engine::MessageWithAssumptions;
 use crate::kubernetes::ObjectRef;
 use crate::policy::Action;
 use crate::rules::{self, Applicability, SameCause, Severity};
@@ -29,7 +29,7 @@ pub(super) struct Shown<'a> {
     rule: &'a str,
     subject: &'a str,
     message: &'a str,
-    assumed: Option<&'a AssumedFault>,
+    assumed: Option<&'a MessageWithAssumptions>,
     fix: Option<(Applicability, &'a str)>,
     severity: Severity,
     action: Action,

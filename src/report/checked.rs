@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::gate::{Counting, Gate};
-use crate::engine::WeighedFinding;
+use crate::engine::DetailedFinding;
 use crate::kubernetes::ObjectRef;
 use crate::policy::{Action, RulesetSource};
 use crate::purpose::KnownPurpose;
@@ -37,7 +37,7 @@ pub(crate) struct CheckedWorkload {
 #[derive(Debug)]
 pub(crate) struct CheckedFinding {
     /// The finding and what is done about it.
-    pub(crate) weighed: WeighedFinding,
+    pub(crate) weighed: DetailedFinding,
     /// The stronger action that it would get under a newer ruleset.
     pub(crate) newer: Option<NewerAction>,
     /// The safety that `plimsoll fix` gives its fix; `None` if that would not try it, or if no text is printed.
@@ -109,7 +109,7 @@ impl CheckedWorkload {
 
 impl CheckedFinding {
     /// Returns a finding whose places are in no file.
-    pub(crate) fn new(weighed: WeighedFinding) -> Self {
+    pub(crate) fn new(weighed: DetailedFinding) -> Self {
         let related = vec![None; weighed.judged.finding.related.len()];
         Self {
             weighed,
@@ -139,16 +139,17 @@ impl CheckedFinding {
 
     /// Returns the action that `--fail-on` counts.
     pub(super) fn gate_action(&self) -> Action {
-        self.weighed.weight.counted_action.unwrap_or(self.action())
+        self.weighed.fail_adjustments.counted_action.unwrap_or(self.action())
     }
 
     /// Returns true if it fails no run until its rule or ruleset is named.
     pub(crate) fn is_advisory(&self) -> bool {
-        self.weighed.weight.ruleset_to_count.is_some()
+        self.weighed.fail_adjustments.ruleset_to_count.is_some()
     }
 
     pub(super) fn fails(&self, gate: Gate) -> bool {
-        self.counts() && Counting::new(self.weighed.weight).fails(gate, self.finding().severity, self.action())
+        self.counts()
+            && Counting::new(self.weighed.fail_adjustments).fails(gate, self.finding().severity, self.action())
     }
 
     pub(super) fn brief_message(&self) -> &str {

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::engine::Weight;
+use crate::engine::FailAdjustments;
 use crate::policy::Action;
 use crate::rules::Severity;
 
@@ -26,7 +26,7 @@ impl Gate {
     }
 
     /// Returns the same for a finding that may count more or less than the webhook's action says.
-    pub(crate) fn fails_weighed(self, severity: Severity, action: Action, weight: Weight) -> bool {
+    pub(crate) fn fails_weighed(self, severity: Severity, action: Action, weight: FailAdjustments) -> bool {
         Counting::new(weight).fails(self, severity, action)
     }
 }
@@ -44,7 +44,7 @@ pub(super) struct Counting {
 }
 
 impl Counting {
-    pub(super) fn new(weight: Weight) -> Self {
+    pub(super) fn new(weight: FailAdjustments) -> Self {
         Self { counts_as: weight.counted_action, advisory: weight.ruleset_to_count.is_some() }
     }
 

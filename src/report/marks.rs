@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use crate::kubernetes::ObjectRef;
 use crate::patch::ownership::Record;
-use crate::patch::plan::mark_pod;
+use crate::patch::plan::with_mark_from_applied_plan;
 use crate::patch::{AppliedValue, Key, MARK_ANNOTATION, applied_values};
 use crate::redis::may_hold_secret;
 use crate::workload::{Fact, Workload};
@@ -56,7 +56,7 @@ impl MarkedWorkload {
     #[must_use]
     pub fn read(workload: &Workload, object: &Value) -> Self {
         let annotation = object.pointer("/metadata/annotations").and_then(|all| all.get(MARK_ANNOTATION));
-        let applied = applied_values(mark_pod(object).as_ref().unwrap_or(object));
+        let applied = applied_values(with_mark_from_applied_plan(object).as_ref().unwrap_or(object));
         Self {
             object: workload.object.clone(),
             is_unreadable: annotation.is_some() && applied.is_empty() && Record::of(object).is_none(),

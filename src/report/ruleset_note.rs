@@ -42,7 +42,7 @@ impl RunReport {
         let mut rules = BTreeSet::new();
         let mut ruleset = Ruleset::FIRST;
         for found in self.counted().filter(|found| gate.fails(found.finding().severity, found.gate_action())) {
-            ruleset = ruleset.max(found.weighed.weight.ruleset_to_count?);
+            ruleset = ruleset.max(found.weighed.fail_adjustments.ruleset_to_count?);
             rules.insert(found.finding().rule.as_str());
         }
         let rules = Vec::from_iter(rules).join(", ");

@@ -15,7 +15,7 @@ use super::error::SandboxError;
 use super::merge::apply_over;
 use super::registrations::{Asking, Called, Hooks, Stage, resource};
 use crate::admission::{Certificate, Config, Handle, Limits, Server};
-use crate::engine::{FIXED, usual_user};
+use crate::engine::{FIXED_RULES_ANNOTATION, usual_user};
 use crate::kubernetes::{Lookup, Lookups as _, MemoryLookups, ObjectRef};
 use crate::policy::{Labels, Policies};
 
@@ -130,7 +130,7 @@ impl Cluster {
         applied.notes.extend(note);
         let answer = self.review(stage, &asking).await?;
         applied.warnings.extend(list_warnings(&answer));
-        applied.is_fixed |= answer["auditAnnotations"].get(FIXED).is_some();
+        applied.is_fixed |= answer["auditAnnotations"].get(FIXED_RULES_ANNOTATION).is_some();
         let refusal = denial_message(&answer).map(|message| Refusal { webhook, message });
         applied.refusal = applied.refusal.take().or(refusal);
         Ok(Some(answer))

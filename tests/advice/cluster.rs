@@ -32,7 +32,7 @@ pub(super) struct Updates(BTreeMap<String, Update>);
 impl Updates {
     pub(super) fn add(&mut self, place: &str, outcome: &Outcome) {
         let precautions = outcome.alternative.precautions.clone();
-        let title = format!("{place}: {}", outcome.alternative.words);
+        let title = format!("{place}: {}", outcome.alternative.description);
         let mut update = Update { title, old: Vec::new(), new: Vec::new(), precautions };
         let mut fields = BTreeSet::new();
         for new in outcome.after.objects.iter().filter(|new| KINDS.split(' ').any(|kind| new["kind"] == kind)) {

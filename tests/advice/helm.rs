@@ -13,7 +13,7 @@ use super::keys::Reason;
 use super::left_out::left_out;
 use super::outcome::{Outcome, State};
 use super::walk::{Walk, shape_of};
-use crate::engine::{FixTrust, Provenance, find_fixable};
+use crate::engine::{FixTrust, Provenance, list_fixable_findings};
 use crate::fix::helm::apply_value_edits;
 use crate::workload::ValueEdit;
 
@@ -43,7 +43,14 @@ fn follow_release(walk: &mut Walk, helm: &Path, chart: &Path, values: &Value, se
         let place = format!("{name} under {}", setting.name);
         for workload in before.set.workloads() {
             let (model, object) = (&workload.workload, workload.object());
-            let found = find_fixable(policies, model, object, workload.inventory(), &provenance, FixTrust::Conditional);
+            let found = list_fixable_findings(
+                policies,
+                model,
+                object,
+                workload.inventory(),
+                &provenance,
+                FixTrust::Conditional,
+            );
             for advised in found.iter().filter(|it| it.action.is_some()) {
                 for alternative in advised.suggestions().filter(|alternative| !alternative.values.is_empty()) {
                     let purpose = setting.purpose.filter(|_| !alternative.precautions.is_empty());

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::inputs::write_stream;
-use crate::engine::{Alternative, Fixable, Judged, judge_change};
+use crate::engine::{Alternative, FixableFinding, Judged, judge_change};
 use crate::manifests::{ManifestSet, ManifestWorkload};
 use crate::policy::{Action, Policies};
 use crate::purpose::KnownPurpose;
@@ -42,7 +42,7 @@ impl State {
 pub(super) struct Outcome<'a> {
     pub(super) before: &'a State,
     pub(super) after: &'a State,
-    pub(super) advised: &'a Fixable,
+    pub(super) advised: &'a FixableFinding,
     pub(super) alternative: &'a Alternative,
     pub(super) policies: &'a Policies,
 }
@@ -54,7 +54,7 @@ impl Outcome<'_> {
             faults.push(format!("the finding stays: {}", judged.finding.message));
         }
         for Judged { finding, action, .. } in self.after.list_new(self.before) {
-            if !self.advised.announced.contains(&finding.rule) {
+            if !self.advised.possible_follow_up_rules.contains(&finding.rule) {
                 faults.push(format!("it brings {} unannounced: {}", finding.rule, finding.message));
             } else if *action == Action::Deny && self.before.findings.iter().all(|old| old.action != Action::Deny) {
                 faults.push(format!("the webhook then denies it for {}: {}", finding.rule, finding.message));

@@ -10,7 +10,7 @@ use super::inputs::{Input, Setting, write_stream};
 use super::keys::ProvedKeys;
 use super::outcome::{Outcome, State};
 use super::servers::Configurations;
-use crate::engine::{Alternative, FixTrust, Fixable};
+use crate::engine::{Alternative, FixTrust, FixableFinding};
 use crate::fix::apply::{self, list_new_objects};
 use crate::fix::round::{Due, Round};
 use crate::kubernetes::{ObjectRef, Quantity, plain};
@@ -36,8 +36,8 @@ pub(super) struct Walk {
 }
 
 /// Returns the words of an alternative without their numbers.
-pub(super) fn shape_of(advised: &Fixable, alternative: &Alternative) -> String {
-    format!("{}: {}", advised.finding.rule, alternative.words.replace(|letter: char| letter.is_ascii_digit(), ""))
+pub(super) fn shape_of(advised: &FixableFinding, alternative: &Alternative) -> String {
+    format!("{}: {}", advised.finding.rule, alternative.description.replace(|letter: char| letter.is_ascii_digit(), ""))
 }
 
 impl Walk {
@@ -96,10 +96,10 @@ impl Walk {
         self.configurations.add(outcome);
     }
 
-    pub(super) fn add_fault(&mut self, place: &str, advised: &Fixable, alternative: &Alternative, fault: &str) {
+    pub(super) fn add_fault(&mut self, place: &str, advised: &FixableFinding, alternative: &Alternative, fault: &str) {
         let rule = &advised.finding.rule;
         let kind = format!("{rule} {}", fault.split(':').next().unwrap_or_default());
-        self.faults.entry(kind).or_insert(format!("{rule} in {place}: {}\n    {fault}", alternative.words));
+        self.faults.entry(kind).or_insert(format!("{rule} in {place}: {}\n    {fault}", alternative.description));
     }
 
     /// Tries the results on a real API server and real servers, and fails for any fault.
@@ -120,7 +120,7 @@ impl Walk {
 fn apply(
     workloads: &[ManifestWorkload],
     workload: &ManifestWorkload,
-    advised: &Fixable,
+    advised: &FixableFinding,
     alternative: &Alternative,
     policies: &Policies,
 ) -> Option<Vec<Value>> {
@@ -133,7 +133,7 @@ fn apply(
     }];
     let edited = apply::apply(&mut Round::new(set, policies, workloads, &due), &due[0]);
     let has_directive = alternative.edits.iter().any(|edit| matches!(edit, Edit::Directive { .. }));
-    assert!(edited.is_some() || has_directive, "{} has no place for: {}", workload.name(), alternative.words);
+    assert!(edited.is_some() || has_directive, "{} has no place for: {}", workload.name(), alternative.description);
     let edited = edited?;
     let mut objects = Vec::new();
     for (name, object) in set.list_objects() {
@@ -145,7 +145,7 @@ fn apply(
 }
 
 /// Returns the alternative with a little less of the memory, storage or Pods that it asks for.
-fn take_less(workload: &ManifestWorkload, advised: &Fixable, alternative: &Alternative) -> Option<Alternative> {
+fn take_less(workload: &ManifestWorkload, advised: &FixableFinding, alternative: &Alternative) -> Option<Alternative> {
     /// The size of an empty server, which no rule on a share of the limit counts.
     const ROUNDING: u64 = 16 << 20;
     let bytes = |value: &Value| Quantity::parse(&plain(value)).ok()?.bytes();

@@ -17,12 +17,12 @@ use rustls::sign::CertifiedKey;
 use rustls::{RootCertStore, ServerConfig};
 use sha2::{Digest as _, Sha256};
 
-use super::tls::{CurrentCertificate, make_loopback_certificate, provider, server_config};
+use super::tls::{CurrentCertificate, build_server_config, crypto_provider, make_loopback_certificate};
 use super::tls_error::TlsError;
 use super::validity::Validity;
 
 /// The maximum size of a certificate or key file.
-const MAX_FILE: u64 = 4 << 20;
+const MAX_PEM_FILE_BYTES: u64 = 4 << 20;
 
 /// The source of the webhook's TLS certificate.
 #[derive(Debug, Clone)]
@@ -43,38 +43,38 @@ pub enum Certificate {
 ///
 /// # Errors
 /// Fails if the file can't be read or contains no usable CA certificate.
-pub(crate) fn trust_clients(path: &Path) -> Result<Arc<dyn ClientCertVerifier>, TlsError> {
+pub(crate) fn load_client_cert_verifier(path: &Path) -> Result<Arc<dyn ClientCertVerifier>, TlsError> {
     let no_certificate = |error| TlsError::NoCertificate { path: path.to_owned(), error };
     let mut authorities = RootCertStore::empty();
-    for authority in CertificateDer::pem_slice_iter(&read_file(path)?) {
+    for authority in CertificateDer::pem_slice_iter(&read_file_with_size_limit(path)?) {
         authorities.add(authority.map_err(no_certificate)?)?;
     }
     if authorities.is_empty() {
         return Err(no_certificate(pem::Error::NoItemsFound));
     }
-    let builder = WebPkiClientVerifier::builder_with_provider(Arc::new(authorities), provider());
+    let builder = WebPkiClientVerifier::builder_with_provider(Arc::new(authorities), crypto_provider());
     builder.build().map_err(|error| TlsError::NoClientAuthority { path: path.to_owned(), error })
 }
 
 /// The result of reloading the certificate files.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Reloaded {
+pub(crate) enum ReloadOutcome {
     /// The files contain the certificate that is already served.
     Unchanged,
     /// The files contain a new certificate, which has replaced the served certificate.
     Replaced,
     /// The certificate in the files has expired, expires soon or is not valid yet, so the better, served certificate
     /// stays.
-    Refused,
+    Rejected,
 }
 
 /// The certificate that the server presents, and the source from which it was loaded.
 #[derive(Debug)]
 pub(crate) struct ServingCertificate {
     source: Certificate,
-    current: Arc<CurrentCertificate>,
-    hash: [u8; 32],
-    authority: Option<String>,
+    current_certificate: Arc<CurrentCertificate>,
+    files_hash: [u8; 32],
+    ca_pem: Option<String>,
 }
 
 impl ServingCertificate {
@@ -82,7 +82,7 @@ impl ServingCertificate {
         let (pair, hash, authority) = match &source {
             Certificate::Files { certificate, key } => {
                 let files = PemFiles::read(certificate, key)?;
-                (files.parse_pair()?, files.hash(), None)
+                (files.parse_certificate_and_key()?, files.hash(), None)
             }
             Certificate::Loopback => {
                 let (pair, authority) = make_loopback_certificate()?;
@@ -90,50 +90,50 @@ impl ServingCertificate {
             }
         };
         let current = Arc::new(CurrentCertificate::new(pair));
-        Ok(Self { source, current, hash, authority })
+        Ok(Self { source, current_certificate: current, files_hash: hash, ca_pem: authority })
     }
 
     /// Returns the CA certificate, as PEM, if the serving certificate was generated in memory; otherwise `None`.
-    pub(crate) fn authority(&self) -> Option<&str> {
-        self.authority.as_deref()
+    pub(crate) fn ca_pem(&self) -> Option<&str> {
+        self.ca_pem.as_deref()
     }
 
     /// Returns the shared, replaceable certificate that TLS handshakes use.
-    pub(crate) fn current(&self) -> Arc<CurrentCertificate> {
-        Arc::clone(&self.current)
+    pub(crate) fn current_certificate(&self) -> Arc<CurrentCertificate> {
+        Arc::clone(&self.current_certificate)
     }
 
     /// Builds the rustls server configuration, which presents this certificate and any later replacement.
-    pub(crate) fn server_config(
+    pub(crate) fn build_server_config(
         &self,
         client_verifier: Option<Arc<dyn ClientCertVerifier>>,
     ) -> Result<ServerConfig, TlsError> {
-        server_config(Arc::clone(&self.current), client_verifier)
+        build_server_config(Arc::clone(&self.current_certificate), client_verifier)
     }
 
     /// Reads the files again with blocking I/O, and serves their certificate if it is new and no worse than the served
     /// certificate. `now` is a Unix timestamp in seconds.
-    pub(crate) fn reload(&mut self, now: i64) -> Result<Reloaded, TlsError> {
-        let Certificate::Files { certificate, key } = &self.source else { return Ok(Reloaded::Unchanged) };
+    pub(crate) fn reload(&mut self, now: i64) -> Result<ReloadOutcome, TlsError> {
+        let Certificate::Files { certificate, key } = &self.source else { return Ok(ReloadOutcome::Unchanged) };
         let files = PemFiles::read(certificate, key)?;
         let hash = files.hash();
-        if hash == self.hash {
-            return Ok(Reloaded::Unchanged);
+        if hash == self.files_hash {
+            return Ok(ReloadOutcome::Unchanged);
         }
         // The certificate and the key may not match if the kubelet swapped the files between the two reads. The next
         // reload then succeeds.
-        let pair = files.parse_pair()?;
-        if !Validity::of(&pair).replaces(self.validity(), now) {
-            return Ok(Reloaded::Refused);
+        let pair = files.parse_certificate_and_key()?;
+        if !Validity::from_leaf_certificate(&pair).should_replace(self.validity(), now) {
+            return Ok(ReloadOutcome::Rejected);
         }
-        self.current.replace(pair);
-        self.hash = hash;
-        Ok(Reloaded::Replaced)
+        self.current_certificate.replace(pair);
+        self.files_hash = hash;
+        Ok(ReloadOutcome::Replaced)
     }
 
     /// Returns the validity period of the served certificate.
     pub(crate) fn validity(&self) -> Validity {
-        Validity::of(&self.current.get())
+        Validity::from_leaf_certificate(&self.current_certificate.get())
     }
 }
 
@@ -145,7 +145,10 @@ struct PemFiles<'a> {
 
 impl<'a> PemFiles<'a> {
     fn read(certificate: &'a Path, key: &'a Path) -> Result<Self, TlsError> {
-        Ok(Self { certificate: (certificate, read_file(certificate)?), key: (key, read_file(key)?) })
+        Ok(Self {
+            certificate: (certificate, read_file_with_size_limit(certificate)?),
+            key: (key, read_file_with_size_limit(key)?),
+        })
     }
 
     fn hash(&self) -> [u8; 32] {
@@ -156,7 +159,7 @@ impl<'a> PemFiles<'a> {
         hash.finalize().into()
     }
 
-    fn parse_pair(&self) -> Result<CertifiedKey, TlsError> {
+    fn parse_certificate_and_key(&self) -> Result<CertifiedKey, TlsError> {
         let (certificate, certificate_pem) = &self.certificate;
         let (key, key_pem) = &self.key;
         let no_certificate = |error| TlsError::NoCertificate { path: certificate.to_path_buf(), error };
@@ -167,7 +170,7 @@ impl<'a> PemFiles<'a> {
         }
         let private_key = PrivateKeyDer::from_pem_slice(key_pem)
             .map_err(|error| TlsError::NoKey { path: key.to_path_buf(), error })?;
-        CertifiedKey::from_der(chain, private_key, &provider()).map_err(|error| TlsError::Unusable {
+        CertifiedKey::from_der(chain, private_key, &crypto_provider()).map_err(|error| TlsError::Unusable {
             certificate: certificate.to_path_buf(),
             key: key.to_path_buf(),
             error,
@@ -176,12 +179,12 @@ impl<'a> PemFiles<'a> {
 }
 
 /// Reads a whole file. Fails above `MAX_PEM_FILE_BYTES`, because the path may be an endless device such as `/dev/zero`.
-fn read_file(path: &Path) -> Result<Vec<u8>, TlsError> {
+fn read_file_with_size_limit(path: &Path) -> Result<Vec<u8>, TlsError> {
     let to_read_error = |error| TlsError::Read { path: path.to_owned(), error };
     let mut bytes = Vec::new();
     let file = File::open(path).map_err(to_read_error)?;
-    let bytes_read = file.take(MAX_FILE + 1).read_to_end(&mut bytes).map_err(to_read_error)?;
-    if bytes_read as u64 > MAX_FILE {
+    let bytes_read = file.take(MAX_PEM_FILE_BYTES + 1).read_to_end(&mut bytes).map_err(to_read_error)?;
+    if bytes_read as u64 > MAX_PEM_FILE_BYTES {
         return Err(to_read_error(io::Error::other("it is larger than 4 MiB")));
     }
     Ok(bytes)
@@ -204,7 +207,7 @@ mod tests {
 
     #[test]
     fn rejects_an_endless_device_file() {
-        assert!(read_file(Path::new("/dev/zero")).unwrap_err().to_string().contains("/dev/zero"));
+        assert!(read_file_with_size_limit(Path::new("/dev/zero")).unwrap_err().to_string().contains("/dev/zero"));
     }
 
     /// The current time in these tests, as a Unix timestamp in seconds.
@@ -227,14 +230,14 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let (first, second) = (valid_pem_pair(), valid_pem_pair());
         let mut serving = ServingCertificate::load(write_pem_files(folder.path(), &first)).unwrap();
-        let served = |serving: &ServingCertificate| serving.current.get().cert.clone();
+        let served = |serving: &ServingCertificate| serving.current_certificate.get().cert.clone();
         let before = served(&serving);
-        assert_eq!(serving.reload(TODAY).unwrap(), Reloaded::Unchanged);
+        assert_eq!(serving.reload(TODAY).unwrap(), ReloadOutcome::Unchanged);
         write_pem_files(folder.path(), &(second.0.clone(), first.1.clone()));
         assert!(matches!(serving.reload(TODAY), Err(TlsError::Unusable { .. })));
         assert_eq!(served(&serving), before);
         write_pem_files(folder.path(), &second);
-        assert_eq!(serving.reload(TODAY).unwrap(), Reloaded::Replaced);
+        assert_eq!(serving.reload(TODAY).unwrap(), ReloadOutcome::Replaced);
         assert_ne!(served(&serving), before);
     }
 
@@ -247,11 +250,11 @@ mod tests {
             write_pem_files(folder.path(), &pem_pair_valid_until(year));
             serving.reload(now).unwrap()
         };
-        assert_eq!(reload(2026, TODAY), Reloaded::Refused);
-        assert_eq!(reload(2028, TODAY), Reloaded::Replaced);
+        assert_eq!(reload(2026, TODAY), ReloadOutcome::Rejected);
+        assert_eq!(reload(2028, TODAY), ReloadOutcome::Replaced);
         let after_2028 = TODAY + 2 * 365 * 24 * 60 * 60;
-        assert_eq!(reload(2027, after_2028), Reloaded::Refused, "none is valid: the later one stays");
-        assert_eq!(reload(2031, after_2028), Reloaded::Replaced);
+        assert_eq!(reload(2027, after_2028), ReloadOutcome::Rejected, "none is valid: the later one stays");
+        assert_eq!(reload(2031, after_2028), ReloadOutcome::Replaced);
     }
 
     #[test]
@@ -273,6 +276,6 @@ mod tests {
     fn the_loopback_certificate_has_a_future_expiry_and_a_ca() {
         let serving = ServingCertificate::load(Certificate::Loopback).unwrap();
         assert!(serving.validity().not_after > TODAY);
-        assert!(serving.authority().unwrap().contains("BEGIN CERTIFICATE"));
+        assert!(serving.ca_pem().unwrap().contains("BEGIN CERTIFICATE"));
     }
 }

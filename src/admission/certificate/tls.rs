@@ -40,12 +40,12 @@ impl ResolvesServerCert for CurrentCertificate {
 
 /// Builds a server configuration for TLS 1.2 and 1.3 that prefers HTTP/2. If `client_verifier` is set, each client must
 /// present a certificate that the verifier accepts.
-pub(crate) fn server_config(
+pub(crate) fn build_server_config(
     certificate: Arc<CurrentCertificate>,
     client_verifier: Option<Arc<dyn ClientCertVerifier>>,
 ) -> Result<ServerConfig, TlsError> {
-    let builder =
-        ServerConfig::builder_with_provider(provider()).with_protocol_versions(&[&version::TLS13, &version::TLS12])?;
+    let builder = ServerConfig::builder_with_provider(crypto_provider())
+        .with_protocol_versions(&[&version::TLS13, &version::TLS12])?;
     let builder = match client_verifier {
         Some(verifier) => builder.with_client_cert_verifier(verifier),
         None => builder.with_no_client_auth(),
@@ -55,7 +55,7 @@ pub(crate) fn server_config(
     Ok(config)
 }
 
-pub(crate) fn provider() -> Arc<CryptoProvider> {
+pub(crate) fn crypto_provider() -> Arc<CryptoProvider> {
     Arc::new(aws_lc_rs::default_provider())
 }
 
@@ -72,5 +72,5 @@ pub(crate) fn make_loopback_certificate() -> Result<(CertifiedKey, String), TlsE
     let names = ["localhost", "127.0.0.1", "::1"].map(str::to_owned).to_vec();
     let leaf = CertificateParams::new(names)?.signed_by(&key, &issuer)?;
     let key = PrivateKeyDer::Pkcs8(key.serialize_der().into());
-    Ok((CertifiedKey::from_der(vec![leaf.der().clone()], key, &provider())?, authority))
+    Ok((CertifiedKey::from_der(vec![leaf.der().clone()], key, &crypto_provider())?, authority))
 }

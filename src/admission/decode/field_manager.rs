@@ -8,7 +8,7 @@ use crate::engine::Sender;
 use crate::kubernetes::{parse_object, tree_bytes};
 
 /// The size of the largest body that is parsed a second time to find the field manager.
-const MAX_BODY: usize = 1 << 20;
+const MAX_BODY_BYTES: usize = 1 << 20;
 
 #[derive(Deserialize)]
 struct Review<'a> {
@@ -54,9 +54,9 @@ struct Entry<'a> {
 
 /// Reads the field manager of a request for a ConfigMap, or of an update to an object that has the mark. Returns `None`
 /// for any other request, for a body above `MAX_BODY_BYTES`, and if the request names no field manager.
-pub(crate) fn read_sender(request: &AdmissionRequest<'_>, body: &[u8]) -> Option<Sender> {
-    let is_marked = || request.old_object.is_some_and(|stored| Sender::matters_to(stored.get()));
-    if body.len() > MAX_BODY || !(&*request.kind.kind == "ConfigMap" || is_marked()) {
+pub(crate) fn read_field_manager(request: &AdmissionRequest<'_>, body: &[u8]) -> Option<Sender> {
+    let is_marked = || request.old_object.is_some_and(|stored| Sender::is_needed_for_stored_json(stored.get()));
+    if body.len() > MAX_BODY_BYTES || !(&*request.kind.kind == "ConfigMap" || is_marked()) {
         return None;
     }
     let Request { options, object } = serde_json::from_slice::<Review>(body).ok()?.request;

@@ -32,22 +32,22 @@ struct Spec<'a> {
 
 impl<'a> Outline<'a> {
     /// Reads the outline of an object. An object with an unexpected structure gives an empty outline.
-    fn read(raw: &'a RawValue) -> Self {
+    fn parse_or_default(raw: &'a RawValue) -> Self {
         unquoted::from_str(raw.get()).unwrap_or_default()
     }
 }
 
 /// Returns true if the request updates an object that has a `deletionTimestamp`.
-pub(crate) fn is_deletion(request: &AdmissionRequest<'_>) -> bool {
+pub(crate) fn is_update_during_deletion(request: &AdmissionRequest<'_>) -> bool {
     let updated = request.old_object.and(request.object);
-    updated.is_some_and(|object| Outline::read(object).metadata.deletion_timestamp.is_some())
+    updated.is_some_and(|object| Outline::parse_or_default(object).metadata.deletion_timestamp.is_some())
 }
 
 /// Returns true if the request is an update that leaves the Pod template unchanged. Comparing the text is enough,
 /// because the API server serializes equal templates identically.
-pub(crate) fn leaves_pods_alone(request: &AdmissionRequest<'_>) -> bool {
+pub(crate) fn is_pod_template_unchanged(request: &AdmissionRequest<'_>) -> bool {
     let (Some(new), Some(old)) = (request.object, request.old_object) else { return false };
-    let (new, old) = (Outline::read(new), Outline::read(old));
+    let (new, old) = (Outline::parse_or_default(new), Outline::parse_or_default(old));
     new.spec.template.map(RawValue::get) == old.spec.template.map(RawValue::get)
 }
 
@@ -59,7 +59,7 @@ mod tests {
         let body = format!(
             r#"{{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","request":{{"uid":"a","object":{new},"oldObject":{old}}}}}"#
         );
-        leaves_pods_alone(&AdmissionRequest::read(body.as_bytes()).unwrap())
+        is_pod_template_unchanged(&AdmissionRequest::read(body.as_bytes()).unwrap())
     }
 
     #[test]

@@ -26,7 +26,7 @@ pub(crate) fn may_concern_redis(request: &AdmissionRequest<'_>) -> bool {
 /// Returns true if the request has the field manager of `audit --server-dry-run` in its options. The audit tests a
 /// single patch, and needs the verdict that a real request would get. A text search is enough, because a false match
 /// only makes a dry run as strict as a real apply.
-pub(crate) fn is_from_audit(body: &[u8]) -> bool {
+pub(crate) fn has_audit_field_manager(body: &[u8]) -> bool {
     memchr::memmem::find(body, format!(r#""fieldManager":"{AUDIT_MANAGER}""#).as_bytes()).is_some()
 }
 
@@ -35,7 +35,7 @@ pub(crate) fn is_from_audit(body: &[u8]) -> bool {
 ///
 /// # Errors
 /// If the received or the stored object can't be parsed.
-pub(crate) fn read_request(request: &AdmissionRequest<'_>) -> Result<Option<Request>, EnvelopeError> {
+pub(crate) fn build_engine_request(request: &AdmissionRequest<'_>) -> Result<Option<Request>, EnvelopeError> {
     let Some(operation) = read_operation(request) else { return Ok(None) };
     let (Some(object), old) = (request.parse_object()?, request.parse_old_object()?) else { return Ok(None) };
     let is_terminating = is_being_deleted(&object) || old.as_ref().is_some_and(is_being_deleted);
@@ -46,7 +46,7 @@ pub(crate) fn read_request(request: &AdmissionRequest<'_>) -> Result<Option<Requ
         "" => ObjectRef::of(&object).name,
         name => name.to_owned(),
     };
-    let version = join_api_version(&request.kind.group, &request.kind.version);
+    let version = format_api_version(&request.kind.group, &request.kind.version);
     Ok(Some(Request {
         operation,
         subresource: request.sub_resource.as_deref().filter(|name| !name.is_empty()).map(str::to_owned),
@@ -59,7 +59,7 @@ pub(crate) fn read_request(request: &AdmissionRequest<'_>) -> Result<Option<Requ
 
 /// A request to the `scale` subresource of a workload, such as a StatefulSet or a Deployment. The request has only a
 /// replica count, so the workload has to be looked up.
-pub(crate) struct Scale {
+pub(crate) struct ScaleRequest {
     /// The workload that is scaled.
     pub(crate) target: ObjectRef,
     operation: Operation,
@@ -67,12 +67,12 @@ pub(crate) struct Scale {
     user: String,
 }
 
-impl Scale {
+impl ScaleRequest {
     /// Reads a request to the `scale` subresource; `None` if the target is not a known kind of scalable workload.
     ///
     /// # Errors
     /// If the received object can't be parsed.
-    pub(crate) fn read(request: &AdmissionRequest<'_>) -> Result<Option<Self>, EnvelopeError> {
+    pub(crate) fn from_admission_request(request: &AdmissionRequest<'_>) -> Result<Option<Self>, EnvelopeError> {
         let resource = (&*request.resource.group, &*request.resource.resource);
         let mut scalable = Kind::all().iter().filter(|kind| kind.scales && kind.role == KindRole::Workload);
         let Some(kind) = scalable.find(|kind| (kind.group(), kind.plural) == resource) else {
@@ -80,7 +80,7 @@ impl Scale {
         };
         let Some(operation) = read_operation(request).filter(|_| !request.name.is_empty()) else { return Ok(None) };
         let Some(scale) = request.parse_object()? else { return Ok(None) };
-        let version = join_api_version(&request.resource.group, &request.resource.version);
+        let version = format_api_version(&request.resource.group, &request.resource.version);
         Ok(Some(Self {
             target: ObjectRef::new(&version, kind.name, &request.namespace, &request.name),
             operation,
@@ -91,7 +91,7 @@ impl Scale {
     }
 
     /// Returns the equivalent request for the workload: the `stored` object with the requested replica count.
-    pub(crate) fn into_request(self, stored: Arc<Value>) -> Request {
+    pub(crate) fn into_workload_request(self, stored: Arc<Value>) -> Request {
         let mut object = (*stored).clone();
         if let Some(spec) = object.get_mut("spec").and_then(Value::as_object_mut) {
             spec.insert("replicas".to_owned(), self.replicas.into());
@@ -109,7 +109,7 @@ impl Scale {
 
 /// Returns true if the object's name or its `spec.serviceName` is far longer than Kubernetes allows. The API server
 /// calls mutating webhooks before it validates names, and every finding contains a copy of the name.
-pub(crate) fn has_long_name(request: &Request) -> bool {
+pub(crate) fn has_oversized_name(request: &Request) -> bool {
     const MAX_BYTES: usize = 1024;
     let objects = [Some(&request.object), request.old.as_ref()].into_iter().flatten();
     let mut names = objects.map(|object| ObjectRef::of(object)).chain([request.target.clone()]);
@@ -126,6 +126,6 @@ fn read_operation(request: &AdmissionRequest<'_>) -> Option<Operation> {
     }
 }
 
-fn join_api_version(group: &str, version: &str) -> String {
+fn format_api_version(group: &str, version: &str) -> String {
     if group.is_empty() { version.to_owned() } else { format!("{group}/{version}") }
 }

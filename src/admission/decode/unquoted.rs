@@ -26,12 +26,12 @@ pub(crate) fn or_default<'de, T: Deserialize<'de> + Default, D: Deserializer<'de
 
 /// Deserializes a struct or boolean field, and returns `None` for `null`.
 pub(crate) fn optional<'de, T: Deserialize<'de>, D: Deserializer<'de>>(deserializer: D) -> Result<Option<T>, D::Error> {
-    deserializer.deserialize_any(NoString(PhantomData))
+    deserializer.deserialize_any(StringRejectingVisitor(PhantomData))
 }
 
-struct NoString<T>(PhantomData<T>);
+struct StringRejectingVisitor<T>(PhantomData<T>);
 
-impl<'de, T: Deserialize<'de>> Visitor<'de> for NoString<T> {
+impl<'de, T: Deserialize<'de>> Visitor<'de> for StringRejectingVisitor<T> {
     type Value = Option<T>;
 
     fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -20,17 +20,17 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 
-use super::lent_body::{LentBody, discard_body};
+use super::lent_body::{RecoverableBody, discard_body};
 use crate::admission::limits::connections::Connection;
-use crate::admission::limits::open_requests::{Charge, OpenRequests};
+use crate::admission::limits::open_requests::{MemoryReservation, OpenRequests};
 
 /// The progress of a server's graceful shutdown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Phase {
+pub(crate) enum ShutdownPhase {
     Serving,
     /// The server still accepts connections and answers requests, but sends `Connection: close` so that clients
     /// reconnect to another replica.
-    Leaving,
+    ShuttingDown,
     Stopped,
 }
 
@@ -40,9 +40,9 @@ pub(crate) struct ConnectionService {
     pub(crate) router: Router,
     pub(crate) connection: Arc<Connection>,
     pub(crate) requests: Arc<OpenRequests>,
-    pub(crate) phase: watch::Receiver<Phase>,
+    pub(crate) phase: watch::Receiver<ShutdownPhase>,
     /// The time at which the connection reaches its maximum age.
-    pub(crate) expiry: Instant,
+    pub(crate) expires_at: Instant,
     /// The timeout for reading and discarding the unread rest of a rejected request's body.
     pub(crate) body_timeout: Duration,
     /// The maximum number of bytes that are read and discarded from a rejected request's body.
@@ -56,25 +56,26 @@ impl Service<Request<Incoming>> for ConnectionService {
     type Future = BoxFuture<'static, Result<Response<Body>, BoxError>>;
 
     fn call(&self, request: Request<Incoming>) -> Self::Future {
-        let (service, reservation) = (self.clone(), self.requests.open(&self.connection));
+        let (service, reservation) = (self.clone(), self.requests.reserve_request_memory(&self.connection));
         if request.version() == Version::HTTP_2 {
-            return Box::pin(async move { Ok(service.route(request.map(Body::new), reservation).await) });
+            return Box::pin(async move { Ok(service.route_request(request.map(Body::new), reservation).await) });
         }
         // The request runs in a separate task, as hyper does for HTTP/2 streams, because the connection's task may have
         // locked the `SlowLane` mutex. Dropping the `JoinSet` aborts the request's task when the client disconnects.
         let mut task = JoinSet::new();
-        task.spawn(service.answer_http1(request, reservation));
+        task.spawn(service.handle_http1_request(request, reservation));
         Box::pin(async move { Ok(task.join_next().await.ok_or("the task of the request is gone")??) })
     }
 }
 
 impl ConnectionService {
-    async fn answer_http1(self, request: Request<Incoming>, reservation: Charge) -> Response<Body> {
+    async fn handle_http1_request(self, request: Request<Incoming>, reservation: MemoryReservation) -> Response<Body> {
         let (head, body) = request.into_parts();
-        let (body, mut unread_body) = LentBody::new(body);
-        let mut response = self.route(Request::from_parts(head, Body::new(body)), reservation).await;
+        let (body, mut unread_body) = RecoverableBody::new(body);
+        let mut response = self.route_request(Request::from_parts(head, Body::new(body)), reservation).await;
         let unread_body = unread_body.try_recv().ok();
-        if unread_body.is_some() || Instant::now() >= self.expiry || *self.phase.borrow() != Phase::Serving {
+        if unread_body.is_some() || Instant::now() >= self.expires_at || *self.phase.borrow() != ShutdownPhase::Serving
+        {
             response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
         }
         if let Some(unread_body) = unread_body {
@@ -83,11 +84,11 @@ impl ConnectionService {
         response
     }
 
-    async fn route(&self, mut request: Request<Body>, reservation: Charge) -> Response<Body> {
+    async fn route_request(&self, mut request: Request<Body>, reservation: MemoryReservation) -> Response<Body> {
         request.extensions_mut().insert(Arc::clone(&self.connection));
         let Ok(response) = TowerToHyperService::new(self.router.clone()).call(request).await;
         let (head, body) = response.into_parts();
-        self.connection.set_answered(head.status.is_success());
-        Response::from_parts(head, reservation.count_answer(body).await)
+        self.connection.set_last_request_succeeded(head.status.is_success());
+        Response::from_parts(head, reservation.transfer_to_response(body).await)
     }
 }

@@ -8,14 +8,14 @@ const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The longest timeout that the API server accepts in a webhook configuration.
 const MAX_TIMEOUT: Duration = Duration::from_secs(30);
 /// The maximum part of the timeout that is reserved for encoding and sending the response.
-const MAX_MARGIN: Duration = Duration::from_millis(300);
+const MAX_RESPONSE_MARGIN: Duration = Duration::from_millis(300);
 
 /// Returns the time that a review may take: the `timeout` in the URL's query string, minus a margin for the response.
 #[must_use]
-pub(crate) fn read_budget(query: Option<&str>) -> Duration {
+pub(crate) fn review_timeout_from_query(query: Option<&str>) -> Duration {
     let timeout_parameter = query.unwrap_or_default().split('&').find_map(|pair| pair.strip_prefix("timeout="));
     let timeout = timeout_parameter.and_then(parse_go_duration).unwrap_or(DEFAULT_TIMEOUT).min(MAX_TIMEOUT);
-    timeout.saturating_sub(MAX_MARGIN.min(timeout / 10))
+    timeout.saturating_sub(MAX_RESPONSE_MARGIN.min(timeout / 10))
 }
 
 /// Parses a duration in Go's format, such as `3s`, `1m30s`, `1.5s` or `300ms`. Returns `None` if the text is malformed,
@@ -61,17 +61,17 @@ mod tests {
 
     #[test]
     fn subtracts_a_margin_from_the_timeout() {
-        assert_eq!(read_budget(Some("timeout=3s")), Duration::from_millis(2700));
-        assert_eq!(read_budget(Some("x=1&timeout=1s")), Duration::from_millis(900));
-        assert_eq!(read_budget(Some("timeout=1h")), Duration::from_millis(29_700));
-        assert_eq!(read_budget(None), read_budget(Some("timeout=nonsense")));
+        assert_eq!(review_timeout_from_query(Some("timeout=3s")), Duration::from_millis(2700));
+        assert_eq!(review_timeout_from_query(Some("x=1&timeout=1s")), Duration::from_millis(900));
+        assert_eq!(review_timeout_from_query(Some("timeout=1h")), Duration::from_millis(29_700));
+        assert_eq!(review_timeout_from_query(None), review_timeout_from_query(Some("timeout=nonsense")));
     }
 
     proptest! {
         #[test]
         fn any_query_gives_at_most_the_maximum_timeout(query in ".*") {
             let query = format!("timeout={query}");
-            prop_assert!(read_budget(Some(&query)) <= MAX_TIMEOUT);
+            prop_assert!(review_timeout_from_query(Some(&query)) <= MAX_TIMEOUT);
         }
     }
 }

@@ -12,9 +12,9 @@ use tokio::sync::oneshot;
 
 /// A request body wrapper. If the wrapper is dropped before the body's end, it sends the unread rest back through a
 /// channel.
-pub(crate) struct LentBody(Option<(Incoming, oneshot::Sender<Incoming>)>);
+pub(crate) struct RecoverableBody(Option<(Incoming, oneshot::Sender<Incoming>)>);
 
-impl LentBody {
+impl RecoverableBody {
     /// Wraps `body`. The returned receiver gets the unread rest if the wrapper is dropped before the body's end.
     pub(crate) fn new(body: Incoming) -> (Self, oneshot::Receiver<Incoming>) {
         let (sender, receiver) = oneshot::channel();
@@ -22,7 +22,7 @@ impl LentBody {
     }
 }
 
-impl Body for LentBody {
+impl Body for RecoverableBody {
     type Data = Bytes;
     type Error = hyper::Error;
 
@@ -40,7 +40,7 @@ impl Body for LentBody {
     }
 }
 
-impl Drop for LentBody {
+impl Drop for RecoverableBody {
     fn drop(&mut self) {
         if let Some((body, sender)) = self.0.take().filter(|(body, _)| !body.is_end_stream()) {
             let _ = sender.send(body);

@@ -6,33 +6,33 @@ use std::sync::atomic::{AtomicBool, Ordering};
 #[derive(Debug, Default)]
 pub(crate) struct Readiness {
     is_stopping: AtomicBool,
-    has_no_certificate: AtomicBool,
-    is_untrusted: AtomicBool,
+    is_certificate_invalid: AtomicBool,
+    is_certificate_untrusted: AtomicBool,
 }
 
 impl Readiness {
     /// Marks the server as shutting down, which makes `/readyz` fail permanently.
-    pub(crate) fn stop(&self) {
+    pub(crate) fn set_stopping(&self) {
         self.is_stopping.store(true, Ordering::Release);
     }
 
     /// Records whether the serving certificate is within its validity period.
     pub(crate) fn set_certificate_valid(&self, is_valid: bool) {
-        self.has_no_certificate.store(!is_valid, Ordering::Release);
+        self.is_certificate_invalid.store(!is_valid, Ordering::Release);
     }
 
     /// Records whether the `caBundle` of the webhook configurations trusts the certificate that Plimsoll issued itself.
     pub(crate) fn set_certificate_trusted(&self, is_trusted: bool) {
-        self.is_untrusted.store(!is_trusted, Ordering::Release);
+        self.is_certificate_untrusted.store(!is_trusted, Ordering::Release);
     }
 
     /// Returns the reason why the server is not ready; `None` if the server is ready.
-    pub(crate) fn obstacle(&self) -> Option<&'static str> {
+    pub(crate) fn not_ready_reason(&self) -> Option<&'static str> {
         if self.is_stopping.load(Ordering::Acquire) {
             Some("stopping\n")
-        } else if self.has_no_certificate.load(Ordering::Acquire) {
+        } else if self.is_certificate_invalid.load(Ordering::Acquire) {
             Some("the serving certificate is not valid now\n")
-        } else if self.is_untrusted.load(Ordering::Acquire) {
+        } else if self.is_certificate_untrusted.load(Ordering::Acquire) {
             Some("there is no certificate that caBundle trusts; the log says why\n")
         } else {
             None

@@ -17,11 +17,11 @@ pub(crate) enum Refusal {
     #[error("too many reviews at once; ask again in a second")]
     Busy,
     #[error("the body is larger than {0} bytes")]
-    TooLarge(usize),
+    BodyTooLarge(usize),
     #[error("the body did not arrive in time")]
-    TooSlow,
+    BodyTimeout,
     #[error("the body broke off")]
-    BrokenOff,
+    BodyInterrupted,
     #[error(transparent)]
     Envelope(#[from] EnvelopeError),
 }
@@ -36,22 +36,22 @@ impl From<Unanswered> for Refusal {
 }
 
 impl Refusal {
-    fn status(&self) -> StatusCode {
+    fn status_code(&self) -> StatusCode {
         match self {
             Self::NotFound => StatusCode::NOT_FOUND,
             Self::NotPost => StatusCode::METHOD_NOT_ALLOWED,
             Self::Busy => StatusCode::SERVICE_UNAVAILABLE,
-            Self::TooLarge(_) => StatusCode::PAYLOAD_TOO_LARGE,
-            Self::TooSlow => StatusCode::REQUEST_TIMEOUT,
+            Self::BodyTooLarge(_) => StatusCode::PAYLOAD_TOO_LARGE,
+            Self::BodyTimeout => StatusCode::REQUEST_TIMEOUT,
             Self::Envelope(EnvelopeError::Unwritable(_)) => StatusCode::INTERNAL_SERVER_ERROR,
-            Self::BrokenOff | Self::Envelope(_) => StatusCode::BAD_REQUEST,
+            Self::BodyInterrupted | Self::Envelope(_) => StatusCode::BAD_REQUEST,
         }
     }
 }
 
 impl IntoResponse for Refusal {
     fn into_response(self) -> Response {
-        let status = self.status();
+        let status = self.status_code();
         // This logs at debug level because any client can cause thousands of rejections a second, and a full log pipe
         // would block the thread. A metric counts the rejections.
         tracing::debug!(status = status.as_u16(), refusal = %self, "request refused");

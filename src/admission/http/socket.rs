@@ -13,14 +13,14 @@ const BACKLOG: i32 = 1024;
 
 /// Listens on `address`, and returns the listener with the address that was actually bound. Must be called on a tokio
 /// runtime.
-pub(crate) fn bind(address: SocketAddr) -> Result<(TcpListener, SocketAddr), StartError> {
+pub(crate) fn bind_listener(address: SocketAddr) -> Result<(TcpListener, SocketAddr), StartError> {
     let to_start_error = |error| StartError::Listen { address, error };
-    let listener = listen_or_fall_back(address, listen).map_err(to_start_error)?;
+    let listener = listen_with_ipv4_fallback(address, open_tcp_listener).map_err(to_start_error)?;
     let bound_address = listener.local_addr().map_err(to_start_error)?;
     Ok((listener, bound_address))
 }
 
-fn listen_or_fall_back<T>(address: SocketAddr, listen: impl Fn(SocketAddr) -> io::Result<T>) -> io::Result<T> {
+fn listen_with_ipv4_fallback<T>(address: SocketAddr, listen: impl Fn(SocketAddr) -> io::Result<T>) -> io::Result<T> {
     match listen(address) {
         // Kernels and sandboxes without IPv6 return many different errors, so any error causes a retry with IPv4. The
         // exception is a port in use, which is no reason to serve only IPv4.
@@ -31,7 +31,7 @@ fn listen_or_fall_back<T>(address: SocketAddr, listen: impl Fn(SocketAddr) -> io
     }
 }
 
-fn listen(address: SocketAddr) -> io::Result<TcpListener> {
+fn open_tcp_listener(address: SocketAddr) -> io::Result<TcpListener> {
     let socket = Socket::new(Domain::for_address(address), Type::STREAM, None)?;
     if address.is_ipv6() {
         socket.set_only_v6(false)?; // The default depends on the sysctl `net.ipv6.bindv6only`.
@@ -49,7 +49,7 @@ mod tests {
 
     fn bound_address_without_ipv6(address: &str, ipv6_error: io::ErrorKind) -> Option<String> {
         let listen = |address: SocketAddr| if address.is_ipv6() { Err(ipv6_error.into()) } else { Ok(address) };
-        listen_or_fall_back(address.parse().unwrap(), listen).ok().map(|address| address.to_string())
+        listen_with_ipv4_fallback(address.parse().unwrap(), listen).ok().map(|address| address.to_string())
     }
 
     #[test]

@@ -16,22 +16,22 @@ use crate::admission::http::refusal::Refusal;
 
 /// The maximum buffer size that is allocated up front from a body's `Content-Length`, so that a body that never arrives
 /// uses little memory.
-const MAX_RESERVED: usize = 1 << 20;
+const MAX_PREALLOCATED_BYTES: usize = 1 << 20;
 
 /// The maximum size of a body that counts as small. Nearly every admission request is small.
-const MAX_SMALL: usize = 64 << 10;
+const MAX_SMALL_BODY_BYTES: usize = 64 << 10;
 /// Extra memory above the shared limit that only small bodies may use. Large bodies that have fully arrived can no
 /// longer be rejected, and could otherwise block all small bodies.
-const RESERVE: usize = 2 << 20;
+const SMALL_BODY_HEADROOM_BYTES: usize = 2 << 20;
 /// A body counts as stalled if its next `MAX_SMALL_BODY_BYTES` take longer than this to arrive.
-const PATIENCE: Duration = Duration::from_millis(250);
+const STALL_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// Reads request bodies, and tracks the memory of all bodies that are arriving or have arrived.
 #[derive(Debug)]
-pub(crate) struct Bodies {
-    held: Mutex<Held>,
+pub(crate) struct BodyReader {
+    ledger: Mutex<BodyLedger>,
     /// The memory limit for all bodies together.
-    max_bytes: usize,
+    max_total_bytes: usize,
     /// The maximum size of a single body.
     max_body_bytes: usize,
     /// The timeout for receiving one whole body.
@@ -39,63 +39,66 @@ pub(crate) struct Bodies {
 }
 
 #[derive(Debug, Default)]
-struct Held {
-    bytes: usize,
-    next: u64,
-    bodies: BTreeMap<u64, HeldBody>,
+struct BodyLedger {
+    total_bytes: usize,
+    next_id: u64,
+    bodies: BTreeMap<u64, BodyEntry>,
 }
 
 #[derive(Debug)]
-struct HeldBody {
+struct BodyEntry {
     bytes: usize,
     is_complete: bool,
     stalls_at: Instant,
-    refused: Arc<Notify>,
+    rejection_signal: Arc<Notify>,
 }
 
 /// A buffered request body, which counts towards the shared memory limit until it is dropped.
 #[derive(Debug)]
-pub(crate) struct ReadBody<'a> {
+pub(crate) struct BufferedBody<'a> {
     pub(crate) bytes: Vec<u8>,
-    part: Part<'a>,
+    reservation: BodyReservation<'a>,
 }
 
 /// One body's share of the memory limit. Dropping this value releases the share.
 #[derive(Debug)]
-struct Part<'a> {
-    bodies: &'a Bodies,
-    number: u64,
+struct BodyReservation<'a> {
+    reader: &'a BodyReader,
+    id: u64,
 }
 
-impl Held {
+impl BodyLedger {
     /// Rejects bodies that are still arriving until the total fits `max_bytes`. A rejected body is subtracted from the
     /// total at once, so that its bytes do not cause another rejection.
-    fn make_room(&mut self, max_bytes: usize) {
-        while self.bytes > max_bytes {
+    fn reject_bodies_until_within_limit(&mut self, max_bytes: usize) {
+        while self.total_bytes > max_bytes {
             let now = Instant::now();
             let arriving = self.bodies.iter().filter(|(_, body)| !body.is_complete && body.bytes > 0);
             // The first choice is a stalled body, then the newest large body, then the largest small body.
-            let body_to_reject =
-                arriving.max_by_key(|(id, body)| (body.stalls_at < now, body.bytes.min(MAX_SMALL + 1), **id));
+            let body_to_reject = arriving
+                .max_by_key(|(id, body)| (body.stalls_at < now, body.bytes.min(MAX_SMALL_BODY_BYTES + 1), **id));
             let Some((&id, body)) = body_to_reject else { return };
-            if now <= body.stalls_at && body.bytes <= MAX_SMALL && self.bytes <= max_bytes + RESERVE {
+            if now <= body.stalls_at
+                && body.bytes <= MAX_SMALL_BODY_BYTES
+                && self.total_bytes <= max_bytes + SMALL_BODY_HEADROOM_BYTES
+            {
                 return;
             }
-            body.refused.notify_one();
-            self.forget(id);
+            body.rejection_signal.notify_one();
+            self.remove_body(id);
         }
     }
 
-    fn forget(&mut self, id: u64) {
+    fn remove_body(&mut self, id: u64) {
         if let Some(body) = self.bodies.remove(&id) {
-            self.bytes -= body.bytes;
+            self.total_bytes -= body.bytes;
         }
     }
 }
 
-impl Bodies {
+impl BodyReader {
     pub(crate) fn new(max_bytes: usize, max_body_bytes: usize, timeout: Duration) -> Self {
-        Self { held: Mutex::default(), max_bytes: max_bytes.max(max_body_bytes), max_body_bytes, timeout }
+        Self { ledger: Mutex::default(), max_total_bytes: max_bytes.max(max_body_bytes), max_body_bytes, timeout }
     }
 
     /// Reads a whole request body into memory.
@@ -103,74 +106,78 @@ impl Bodies {
     /// # Errors
     /// Fails if the body is too large, arrives too slowly, is interrupted, or is rejected to free memory for other
     /// bodies.
-    pub(crate) async fn read(&self, body: Body) -> Result<ReadBody<'_>, Refusal> {
+    pub(crate) async fn read(&self, body: Body) -> Result<BufferedBody<'_>, Refusal> {
         let content_length = body.size_hint().lower();
         if content_length > self.max_body_bytes as u64 {
-            return Err(Refusal::TooLarge(self.max_body_bytes));
+            return Err(Refusal::BodyTooLarge(self.max_body_bytes));
         }
         let rejection_signal = Arc::new(Notify::new());
-        let mut buffered = ReadBody { bytes: Vec::new(), part: self.begin(Arc::clone(&rejection_signal)) };
-        buffered.bytes.reserve_exact(usize::try_from(content_length).unwrap_or(0).min(MAX_RESERVED));
-        let reading = timeout(self.timeout, buffered.take_in(Limited::new(body, self.max_body_bytes)));
+        let mut buffered =
+            BufferedBody { bytes: Vec::new(), reservation: self.register_body(Arc::clone(&rejection_signal)) };
+        buffered.bytes.reserve_exact(usize::try_from(content_length).unwrap_or(0).min(MAX_PREALLOCATED_BYTES));
+        let reading = timeout(self.timeout, buffered.read_frames(Limited::new(body, self.max_body_bytes)));
         tokio::select! {
-            result = reading => result.map_err(|_| Refusal::TooSlow)??,
+            result = reading => result.map_err(|_| Refusal::BodyTimeout)??,
             () = rejection_signal.notified() => return Err(Refusal::Busy),
         }
         // The body may have been rejected just as its last bytes arrived. Its memory is then untracked, so the read
         // must fail.
-        self.lock().bodies.get_mut(&buffered.part.number).ok_or(Refusal::Busy)?.is_complete = true;
+        self.lock().bodies.get_mut(&buffered.reservation.id).ok_or(Refusal::Busy)?.is_complete = true;
         Ok(buffered)
     }
 
-    fn begin(&self, rejection_signal: Arc<Notify>) -> Part<'_> {
+    fn register_body(&self, rejection_signal: Arc<Notify>) -> BodyReservation<'_> {
         let mut ledger = self.lock();
-        let id = ledger.next;
-        ledger.next += 1;
-        ledger.bodies.insert(
-            id,
-            HeldBody { bytes: 0, is_complete: false, stalls_at: Instant::now(), refused: rejection_signal },
-        );
-        Part { bodies: self, number: id }
+        let id = ledger.next_id;
+        ledger.next_id += 1;
+        ledger
+            .bodies
+            .insert(id, BodyEntry { bytes: 0, is_complete: false, stalls_at: Instant::now(), rejection_signal });
+        BodyReservation { reader: self, id }
     }
 
-    fn lock(&self) -> MutexGuard<'_, Held> {
-        self.held.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> MutexGuard<'_, BodyLedger> {
+        self.ledger.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl ReadBody<'_> {
-    async fn take_in(&mut self, mut body: Limited<Body>) -> Result<(), Refusal> {
+impl BufferedBody<'_> {
+    async fn read_frames(&mut self, mut body: Limited<Body>) -> Result<(), Refusal> {
         while let Some(frame) = body.frame().await {
             let frame = frame.map_err(|error| {
                 let is_too_large = error.is::<LengthLimitError>();
-                if is_too_large { Refusal::TooLarge(self.part.bodies.max_body_bytes) } else { Refusal::BrokenOff }
+                if is_too_large {
+                    Refusal::BodyTooLarge(self.reservation.reader.max_body_bytes)
+                } else {
+                    Refusal::BodyInterrupted
+                }
             })?;
             let Ok(data) = frame.into_data() else { continue };
-            self.part.grow(data.len());
+            self.reservation.add_received_bytes(data.len());
             self.bytes.extend_from_slice(&data);
         }
         Ok(())
     }
 }
 
-impl Part<'_> {
+impl BodyReservation<'_> {
     /// Adds `added_bytes` to this body's size, and rejects arriving bodies if the total then exceeds the memory limit.
-    fn grow(&self, added_bytes: usize) {
-        let mut ledger = self.bodies.lock();
+    fn add_received_bytes(&self, added_bytes: usize) {
+        let mut ledger = self.reader.lock();
         // The entry is missing if this body has just been rejected.
-        let Some(body) = ledger.bodies.get_mut(&self.number) else { return };
-        if body.bytes == 0 || body.bytes % MAX_SMALL + added_bytes >= MAX_SMALL {
-            body.stalls_at = Instant::now() + PATIENCE;
+        let Some(body) = ledger.bodies.get_mut(&self.id) else { return };
+        if body.bytes == 0 || body.bytes % MAX_SMALL_BODY_BYTES + added_bytes >= MAX_SMALL_BODY_BYTES {
+            body.stalls_at = Instant::now() + STALL_TIMEOUT;
         }
         body.bytes += added_bytes;
-        ledger.bytes += added_bytes;
-        ledger.make_room(self.bodies.max_bytes);
+        ledger.total_bytes += added_bytes;
+        ledger.reject_bodies_until_within_limit(self.reader.max_total_bytes);
     }
 }
 
-impl Drop for Part<'_> {
+impl Drop for BodyReservation<'_> {
     fn drop(&mut self) {
-        self.bodies.lock().forget(self.number);
+        self.reader.lock().remove_body(self.id);
     }
 }
 
@@ -199,19 +206,19 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn rejects_the_newest_large_body_when_over_the_limit() {
-        let bodies = Bodies::new(10 * CHUNK.len(), 10 * CHUNK.len(), Duration::from_secs(10));
+        let bodies = BodyReader::new(10 * CHUNK.len(), 10 * CHUNK.len(), Duration::from_secs(10));
         let (gate, _open) = watch::channel(false);
         let (large, late, small) = (gated_body(6, &gate), gated_body(5, &gate), gated_body(1, &gate));
         let opening = async { gate.send_replace(true) };
         let (large, late, small, _) = tokio::join!(bodies.read(large), bodies.read(late), bodies.read(small), opening);
         assert!(matches!(late, Err(Refusal::Busy)));
         assert_eq!((large.unwrap().bytes.len(), small.unwrap().bytes.len()), (6 * CHUNK.len(), CHUNK.len()));
-        assert_eq!(bodies.lock().bytes, 0, "what was dropped counts no more");
+        assert_eq!(bodies.lock().total_bytes, 0, "what was dropped counts no more");
     }
 
     #[tokio::test(start_paused = true)]
     async fn accepts_small_bodies_when_complete_large_bodies_fill_the_limit() {
-        let bodies = Bodies::new(10 * CHUNK.len(), 10 * CHUNK.len(), Duration::from_secs(10));
+        let bodies = BodyReader::new(10 * CHUNK.len(), 10 * CHUNK.len(), Duration::from_secs(10));
         let (gate, _open) = watch::channel(true);
         let _large = bodies.read(gated_body(10, &gate)).await.unwrap();
         assert!(matches!(bodies.read(gated_body(2, &gate)).await, Err(Refusal::Busy)));
@@ -220,10 +227,10 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn rejects_a_stalled_body_first() {
-        let bodies = Bodies::new(10 * CHUNK.len(), 10 * CHUNK.len(), Duration::from_secs(10));
+        let bodies = BodyReader::new(10 * CHUNK.len(), 10 * CHUNK.len(), Duration::from_secs(10));
         let (closed, open) = (watch::Sender::new(false), watch::Sender::new(true));
         let later = async {
-            tokio::time::advance(2 * PATIENCE).await;
+            tokio::time::advance(2 * STALL_TIMEOUT).await;
             bodies.read(gated_body(2, &open)).await
         };
         let (stalled, later) = tokio::join!(bodies.read(gated_body(9, &closed)), later);

@@ -7,44 +7,44 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// A fixed number of slots for concurrent reviews, with a count of the slots that each client IP address uses.
 #[derive(Debug)]
-pub(crate) struct Callers {
-    places: usize,
-    taken: Mutex<HashMap<IpAddr, usize>>,
+pub(crate) struct ReviewLimiter {
+    max_reviews: usize,
+    reviews_by_address: Mutex<HashMap<IpAddr, usize>>,
 }
 
 /// The slot of one running review. Dropping the permit releases the slot.
 #[derive(Debug)]
-pub(crate) struct UnderWay<'a> {
-    callers: &'a Callers,
+pub(crate) struct ReviewPermit<'a> {
+    limiter: &'a ReviewLimiter,
     address: IpAddr,
 }
 
-impl Callers {
+impl ReviewLimiter {
     pub(crate) fn new(max_reviews: usize) -> Self {
-        Self { places: max_reviews, taken: Mutex::default() }
+        Self { max_reviews, reviews_by_address: Mutex::default() }
     }
 
     /// Takes a slot for a review. Returns `None` if all slots are in use, or if `address` already uses three quarters
     /// of them.
-    pub(crate) fn begin(&self, address: IpAddr) -> Option<UnderWay<'_>> {
+    pub(crate) fn try_acquire(&self, address: IpAddr) -> Option<ReviewPermit<'_>> {
         let mut reviews_by_address = self.lock();
         let total_reviews: usize = reviews_by_address.values().sum();
         let address_reviews = reviews_by_address.get(&address).copied().unwrap_or_default();
-        if total_reviews >= self.places || address_reviews >= self.places.div_ceil(4) * 3 {
+        if total_reviews >= self.max_reviews || address_reviews >= self.max_reviews.div_ceil(4) * 3 {
             return None;
         }
         reviews_by_address.insert(address, address_reviews + 1);
-        Some(UnderWay { callers: self, address })
+        Some(ReviewPermit { limiter: self, address })
     }
 
     fn lock(&self) -> MutexGuard<'_, HashMap<IpAddr, usize>> {
-        self.taken.lock().unwrap_or_else(PoisonError::into_inner)
+        self.reviews_by_address.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl Drop for UnderWay<'_> {
+impl Drop for ReviewPermit<'_> {
     fn drop(&mut self) {
-        let mut reviews_by_address = self.callers.lock();
+        let mut reviews_by_address = self.limiter.lock();
         let Some(address_reviews) = reviews_by_address.get_mut(&self.address) else { return };
         *address_reviews -= 1;
         if *address_reviews == 0 {
@@ -59,13 +59,13 @@ mod tests {
 
     #[test]
     fn one_address_cannot_use_all_review_slots() {
-        let limiter = Callers::new(8);
+        let limiter = ReviewLimiter::new(8);
         let (pod, api_server) = (IpAddr::from([10, 0, 0, 7]), IpAddr::from([10, 0, 0, 1]));
-        let mut pod_permits: Vec<_> = (0..100).filter_map(|_| limiter.begin(pod)).collect();
-        let api_server_permits: Vec<_> = (0..100).filter_map(|_| limiter.begin(api_server)).collect();
+        let mut pod_permits: Vec<_> = (0..100).filter_map(|_| limiter.try_acquire(pod)).collect();
+        let api_server_permits: Vec<_> = (0..100).filter_map(|_| limiter.try_acquire(api_server)).collect();
         assert_eq!((pod_permits.len(), api_server_permits.len()), (6, 2));
         pod_permits.pop();
-        assert!(limiter.begin(api_server).is_some());
+        assert!(limiter.try_acquire(api_server).is_some());
         drop((pod_permits, api_server_permits));
         assert!(limiter.lock().is_empty());
     }

@@ -12,35 +12,35 @@ use tokio::time::{Instant, timeout_at};
 use crate::budget::Budget;
 use crate::cluster::FairSemaphore;
 
-use crate::admission::review::no_verdict::{NoVerdict, Spent, Unanswered};
+use crate::admission::review::no_verdict::{ExhaustedResource, NoVerdict, Unanswered};
 
 /// The maximum number of concurrent computations for one namespace, even with more CPUs, because each thread uses
 /// memory.
-const MAX_OF_NAMESPACE: usize = 4;
+const MAX_COMPUTATIONS_PER_NAMESPACE: usize = 4;
 /// The number of extra computation slots that stay free for other namespaces when one namespace is at its limit.
-const SPARE: usize = 2;
+const SPARE_COMPUTATIONS: usize = 2;
 /// The maximum size of JSON that is parsed directly on the async worker thread. Up to this size, parsing is faster than
 /// handing the worker's tasks to another thread.
-const MAX_PARSED_IN_PLACE: usize = 64 << 10;
+const MAX_INLINE_PARSE_BYTES: usize = 64 << 10;
 
 /// The minimum run time after which a timeout is blamed on the reviewed object, so that the policy's `onBudget` setting
 /// decides. A computation that got less time was delayed by other reviews, and gets HTTP 503. Its object must not be
 /// admitted unchecked, because the same client may have sent those other reviews.
-const AMPLE: Duration = Duration::from_millis(500);
+const MIN_TIME_FOR_OVER_BUDGET: Duration = Duration::from_millis(500);
 
 /// The work budget for parsing the workloads of one review. Dropping this guard marks the budget as spent, which soon
 /// stops any computation that still runs for an answered or abandoned review.
 #[derive(Debug, Default)]
-pub(crate) struct EndingBudget(Budget);
+pub(crate) struct BudgetGuard(Budget);
 
-impl EndingBudget {
+impl BudgetGuard {
     /// Returns a handle to the same budget, for use by an `Inventory`.
-    pub(crate) fn share(&self) -> Budget {
+    pub(crate) fn shared_budget(&self) -> Budget {
         self.0.clone()
     }
 }
 
-impl Drop for EndingBudget {
+impl Drop for BudgetGuard {
     fn drop(&mut self) {
         self.0.end();
     }
@@ -51,18 +51,18 @@ impl Drop for EndingBudget {
 pub(crate) struct ComputePool {
     permits: FairSemaphore,
     /// A single permit, so that only one large request body is parsed at a time.
-    parser: Semaphore,
-    ample: Duration,
+    large_parse_permit: Semaphore,
+    min_time_for_over_budget: Duration,
 }
 
 impl Default for ComputePool {
     fn default() -> Self {
         let processors = available_parallelism().map_or(1, std::num::NonZero::get);
-        let permits_per_namespace = processors.min(MAX_OF_NAMESPACE);
+        let permits_per_namespace = processors.min(MAX_COMPUTATIONS_PER_NAMESPACE);
         Self {
-            permits: FairSemaphore::new(permits_per_namespace + SPARE, permits_per_namespace),
-            parser: Semaphore::new(1),
-            ample: AMPLE,
+            permits: FairSemaphore::new(permits_per_namespace + SPARE_COMPUTATIONS, permits_per_namespace),
+            large_parse_permit: Semaphore::new(1),
+            min_time_for_over_budget: MIN_TIME_FOR_OVER_BUDGET,
         }
     }
 }
@@ -70,11 +70,11 @@ impl Default for ComputePool {
 impl ComputePool {
     /// Runs `parse`, which parses `json_bytes` bytes of JSON. For a large input, another thread takes over the tasks of
     /// the current worker thread in the meantime.
-    pub(crate) async fn parse<T>(&self, json_bytes: usize, parse: impl FnOnce() -> T) -> T {
-        if json_bytes <= MAX_PARSED_IN_PLACE || Handle::current().runtime_flavor() != RuntimeFlavor::MultiThread {
+    pub(crate) async fn run_json_parser<T>(&self, json_bytes: usize, parse: impl FnOnce() -> T) -> T {
+        if json_bytes <= MAX_INLINE_PARSE_BYTES || Handle::current().runtime_flavor() != RuntimeFlavor::MultiThread {
             return parse();
         }
-        let _permit = self.parser.acquire().await;
+        let _permit = self.large_parse_permit.acquire().await;
         tokio::task::block_in_place(parse)
     }
 
@@ -82,7 +82,7 @@ impl ComputePool {
     ///
     /// # Errors
     /// Fails if `work` panics, or does not start or finish before `deadline`.
-    pub(crate) async fn run<T: Send + 'static>(
+    pub(crate) async fn run_on_blocking_thread<T: Send + 'static>(
         &self,
         namespace: &str,
         deadline: Instant,
@@ -100,8 +100,8 @@ impl ComputePool {
         match timeout_at(deadline, task).await {
             Ok(Ok(Ok(result))) => Ok(result),
             Ok(_) => Err(NoVerdict::Panic),
-            Err(_) if started_at.elapsed() < self.ample => Err(Unanswered::Busy.into()),
-            Err(_) => Err(NoVerdict::OverBudget(Spent::Time)),
+            Err(_) if started_at.elapsed() < self.min_time_for_over_budget => Err(Unanswered::Busy.into()),
+            Err(_) => Err(NoVerdict::OverBudget(ExhaustedResource::Time)),
         }
     }
 }
@@ -117,29 +117,40 @@ mod tests {
     async fn a_panic_fails_only_its_own_computation() {
         let pool = ComputePool::default();
         let deadline = Instant::now() + LONG_TIMEOUT;
-        let result = pool.run("a", deadline, || panic!("an error in a rule")).await;
+        let result = pool.run_on_blocking_thread("a", deadline, || panic!("an error in a rule")).await;
         assert!(matches!(result, Err::<(), _>(NoVerdict::Panic)));
-        assert_eq!(pool.run("a", deadline, || 7).await.unwrap(), 7);
+        assert_eq!(pool.run_on_blocking_thread("a", deadline, || 7).await.unwrap(), 7);
     }
 
     #[tokio::test]
     async fn a_timed_out_computation_keeps_its_permit_until_it_ends() {
-        let pool = ComputePool { permits: FairSemaphore::new(2, 1), parser: Semaphore::new(1), ample: Duration::ZERO };
+        let pool = ComputePool {
+            permits: FairSemaphore::new(2, 1),
+            large_parse_permit: Semaphore::new(1),
+            min_time_for_over_budget: Duration::ZERO,
+        };
         let soon = || Instant::now() + Duration::from_millis(10);
         let (release, receiver) = std::sync::mpsc::channel::<()>();
-        let result = pool.run("a", soon(), move || receiver.recv()).await;
-        assert!(matches!(result, Err(NoVerdict::OverBudget(Spent::Time))));
-        assert!(matches!(pool.run("a", soon(), || ()).await, Err(NoVerdict::Unanswered(Unanswered::Busy))));
-        pool.run("b", Instant::now() + LONG_TIMEOUT, || ()).await.unwrap();
+        let result = pool.run_on_blocking_thread("a", soon(), move || receiver.recv()).await;
+        assert!(matches!(result, Err(NoVerdict::OverBudget(ExhaustedResource::Time))));
+        assert!(matches!(
+            pool.run_on_blocking_thread("a", soon(), || ()).await,
+            Err(NoVerdict::Unanswered(Unanswered::Busy))
+        ));
+        pool.run_on_blocking_thread("b", Instant::now() + LONG_TIMEOUT, || ()).await.unwrap();
         release.send(()).unwrap();
-        pool.run("a", Instant::now() + LONG_TIMEOUT, || ()).await.unwrap();
+        pool.run_on_blocking_thread("a", Instant::now() + LONG_TIMEOUT, || ()).await.unwrap();
     }
 
     #[tokio::test]
     async fn a_computation_with_too_little_time_fails_as_busy() {
         let (release, receiver) = std::sync::mpsc::channel::<()>();
-        let pool = ComputePool { permits: FairSemaphore::new(2, 1), parser: Semaphore::new(1), ample: LONG_TIMEOUT };
-        let result = pool.run("a", Instant::now(), move || receiver.recv()).await;
+        let pool = ComputePool {
+            permits: FairSemaphore::new(2, 1),
+            large_parse_permit: Semaphore::new(1),
+            min_time_for_over_budget: LONG_TIMEOUT,
+        };
+        let result = pool.run_on_blocking_thread("a", Instant::now(), move || receiver.recv()).await;
         assert!(matches!(result, Err(NoVerdict::Unanswered(Unanswered::Busy))));
         drop(release);
     }
@@ -152,7 +163,7 @@ mod tests {
                 tokio::spawn(async move { release.send(()) });
                 receiver.recv_timeout(LONG_TIMEOUT)
             };
-            ComputePool::default().parse(1 << 20, parse).await
+            ComputePool::default().run_json_parser(1 << 20, parse).await
         });
         parsing.await.unwrap().unwrap();
     }

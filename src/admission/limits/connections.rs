@@ -10,24 +10,24 @@ use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 /// The connection slots of one port, and the idle connections that may be evicted to free a slot.
 #[derive(Debug)]
 pub(crate) struct Connections {
-    places: Arc<Semaphore>,
-    count: u32,
-    idle: Mutex<Idle>,
+    slots: Arc<Semaphore>,
+    max_connections: u32,
+    idle: Mutex<IdleConnections>,
 }
 
 /// The idle connections, in the order in which they became idle. A connection is idle unless the server is answering
 /// one of its requests, which starts once the request body has arrived.
 #[derive(Debug, Default)]
-struct Idle {
-    next: u64,
-    waiting: BTreeMap<u64, (Group, Arc<Notify>)>,
+struct IdleConnections {
+    next_id: u64,
+    by_id: BTreeMap<u64, (EvictionGroup, Arc<Notify>)>,
 }
 
 /// The key by which idle connections are grouped. Eviction picks from the largest group, so that a flood evicts its own
 /// connections. Behind NAT, a flood may share the API server's IP address. `was_used` then still separates connections
 /// that never sent a complete request from the API server's keep-alive connections.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Group {
+struct EvictionGroup {
     address: IpAddr,
     was_used: bool,
 }
@@ -38,33 +38,33 @@ pub(crate) struct Connection {
     /// The IP address of the client.
     pub(crate) address: IpAddr,
     connections: Arc<Connections>,
-    _place: OwnedSemaphorePermit,
-    ended: Arc<Notify>,
-    state: Mutex<State>,
+    _slot: OwnedSemaphorePermit,
+    eviction_signal: Arc<Notify>,
+    state: Mutex<ConnectionState>,
 }
 
 #[derive(Debug)]
-struct State {
-    requests: usize,
+struct ConnectionState {
+    active_requests: usize,
     /// True if the last request on the connection got a 2xx response.
-    was_answered: bool,
+    last_request_succeeded: bool,
     /// The connection's key in `IdleConnections`; `None` while the connection is busy.
-    idle: Option<u64>,
+    idle_id: Option<u64>,
 }
 
 /// A guard that marks a connection as busy, and so not idle, while the server answers a request on it.
 #[derive(Debug)]
-pub(crate) struct Answering(Arc<Connection>);
+pub(crate) struct ActiveRequest(Arc<Connection>);
 
-impl Idle {
+impl IdleConnections {
     /// Returns the ID of the connection that has been idle the longest in the largest group.
-    fn find_dispensable(&self) -> Option<u64> {
-        let mut group_sizes: BTreeMap<Group, usize> = BTreeMap::new();
-        for (group, _) in self.waiting.values() {
+    fn find_connection_to_evict(&self) -> Option<u64> {
+        let mut group_sizes: BTreeMap<EvictionGroup, usize> = BTreeMap::new();
+        for (group, _) in self.by_id.values() {
             *group_sizes.entry(*group).or_default() += 1;
         }
         let largest_size = group_sizes.values().max();
-        self.waiting.iter().find(|(_, (group, _))| group_sizes.get(group) == largest_size).map(|(id, _)| *id)
+        self.by_id.iter().find(|(_, (group, _))| group_sizes.get(group) == largest_size).map(|(id, _)| *id)
     }
 }
 
@@ -72,109 +72,103 @@ impl Connections {
     pub(crate) fn new(max_connections: usize) -> Arc<Self> {
         let max_connections = u32::try_from(max_connections).unwrap_or(u32::MAX);
         Arc::new(Self {
-            places: Arc::new(Semaphore::new(max_connections as usize)),
-            count: max_connections,
+            slots: Arc::new(Semaphore::new(max_connections as usize)),
+            max_connections,
             idle: Mutex::default(),
         })
     }
 
     /// Takes a slot for a new connection. If no slot is free, evicts an idle connection, if there is any, and waits for
     /// a slot.
-    pub(crate) async fn admit(self: &Arc<Self>, address: IpAddr) -> Option<Arc<Connection>> {
-        let permit = if let Ok(permit) = Arc::clone(&self.places).try_acquire_owned() {
+    pub(crate) async fn acquire_slot(self: &Arc<Self>, address: IpAddr) -> Option<Arc<Connection>> {
+        let permit = if let Ok(permit) = Arc::clone(&self.slots).try_acquire_owned() {
             permit
         } else {
-            self.end_idle_connection();
-            Arc::clone(&self.places).acquire_owned().await.ok()?
+            self.evict_idle_connection();
+            Arc::clone(&self.slots).acquire_owned().await.ok()?
         };
         let eviction_signal = Arc::new(Notify::new());
-        let idle_id = Some(self.begin_idling(Group { address, was_used: false }, &eviction_signal));
-        let state = Mutex::new(State { requests: 0, was_answered: false, idle: idle_id });
-        Some(Arc::new(Connection {
-            address,
-            connections: Arc::clone(self),
-            _place: permit,
-            ended: eviction_signal,
-            state,
-        }))
+        let idle_id = Some(self.register_idle_connection(EvictionGroup { address, was_used: false }, &eviction_signal));
+        let state = Mutex::new(ConnectionState { active_requests: 0, last_request_succeeded: false, idle_id });
+        Some(Arc::new(Connection { address, connections: Arc::clone(self), _slot: permit, eviction_signal, state }))
     }
 
     /// Waits until all connections are closed.
-    pub(crate) async fn wait_until_closed(&self) {
-        let _ = self.places.acquire_many(self.count).await;
+    pub(crate) async fn wait_until_all_closed(&self) {
+        let _ = self.slots.acquire_many(self.max_connections).await;
     }
 
-    fn end_idle_connection(&self) {
-        let mut idle = self.lock();
-        if let Some((_, eviction_signal)) = idle.find_dispensable().and_then(|id| idle.waiting.remove(&id)) {
+    fn evict_idle_connection(&self) {
+        let mut idle = self.lock_idle_connections();
+        if let Some((_, eviction_signal)) = idle.find_connection_to_evict().and_then(|id| idle.by_id.remove(&id)) {
             eviction_signal.notify_one();
         }
     }
 
-    fn begin_idling(&self, group: Group, eviction_signal: &Arc<Notify>) -> u64 {
-        let mut idle = self.lock();
-        let id = idle.next;
-        idle.next += 1;
-        idle.waiting.insert(id, (group, Arc::clone(eviction_signal)));
+    fn register_idle_connection(&self, group: EvictionGroup, eviction_signal: &Arc<Notify>) -> u64 {
+        let mut idle = self.lock_idle_connections();
+        let id = idle.next_id;
+        idle.next_id += 1;
+        idle.by_id.insert(id, (group, Arc::clone(eviction_signal)));
         id
     }
 
-    fn lock(&self) -> MutexGuard<'_, Idle> {
+    fn lock_idle_connections(&self) -> MutexGuard<'_, IdleConnections> {
         self.idle.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl Connection {
     /// Waits until this connection is evicted, after which the caller must close the connection.
-    pub(crate) async fn has_to_end(&self) {
-        self.ended.notified().await;
+    pub(crate) async fn wait_until_evicted(&self) {
+        self.eviction_signal.notified().await;
     }
 
     /// Returns true if the last request on this connection got a 2xx response.
-    pub(crate) fn was_answered(&self) -> bool {
-        self.lock().was_answered
+    pub(crate) fn last_request_succeeded(&self) -> bool {
+        self.lock().last_request_succeeded
     }
 
     /// Records whether the last request on this connection got a 2xx response.
-    pub(crate) fn set_answered(&self, has_succeeded: bool) {
-        self.lock().was_answered = has_succeeded;
+    pub(crate) fn set_last_request_succeeded(&self, has_succeeded: bool) {
+        self.lock().last_request_succeeded = has_succeeded;
     }
 
     /// Signals the task that serves this connection to close the connection.
-    pub(crate) fn end(&self) {
-        self.ended.notify_one();
+    pub(crate) fn evict(&self) {
+        self.eviction_signal.notify_one();
     }
 
     /// Marks the connection as busy until the returned guard is dropped. Call this once the request body has arrived.
-    pub(crate) fn answer(self: &Arc<Self>) -> Answering {
+    pub(crate) fn begin_request(self: &Arc<Self>) -> ActiveRequest {
         let mut state = self.lock();
-        state.requests += 1;
-        if let Some(id) = state.idle.take() {
-            self.connections.lock().waiting.remove(&id);
+        state.active_requests += 1;
+        if let Some(id) = state.idle_id.take() {
+            self.connections.lock_idle_connections().by_id.remove(&id);
         }
-        Answering(Arc::clone(self))
+        ActiveRequest(Arc::clone(self))
     }
 
-    fn lock(&self) -> MutexGuard<'_, State> {
+    fn lock(&self) -> MutexGuard<'_, ConnectionState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl Drop for Connection {
     fn drop(&mut self) {
-        if let Some(id) = self.lock().idle {
-            self.connections.lock().waiting.remove(&id);
+        if let Some(id) = self.lock().idle_id {
+            self.connections.lock_idle_connections().by_id.remove(&id);
         }
     }
 }
 
-impl Drop for Answering {
+impl Drop for ActiveRequest {
     fn drop(&mut self) {
         let mut state = self.0.lock();
-        state.requests -= 1;
-        if state.requests == 0 {
-            let group = Group { address: self.0.address, was_used: true };
-            state.idle = Some(self.0.connections.begin_idling(group, &self.0.ended));
+        state.active_requests -= 1;
+        if state.active_requests == 0 {
+            let group = EvictionGroup { address: self.0.address, was_used: true };
+            state.idle_id = Some(self.0.connections.register_idle_connection(group, &self.0.eviction_signal));
         }
     }
 }
@@ -190,7 +184,7 @@ mod tests {
     const LOCALHOST: IpAddr = IpAddr::V4(std::net::Ipv4Addr::LOCALHOST);
 
     async fn is_evicted(connection: &Connection) -> bool {
-        timeout(Duration::from_millis(1), connection.has_to_end()).await.is_ok()
+        timeout(Duration::from_millis(1), connection.wait_until_evicted()).await.is_ok()
     }
 
     /// Opens a connection for each letter of `states`, and returns the indices of the connections that one more
@@ -201,15 +195,15 @@ mod tests {
         let (mut open, mut active_requests) = (Vec::new(), Vec::new());
         for state in states.chars() {
             let address = if state.is_uppercase() { [10, 0, 0, 1].into() } else { LOCALHOST };
-            let connection = connections.admit(address).await.unwrap();
+            let connection = connections.acquire_slot(address).await.unwrap();
             match state.to_ascii_lowercase() {
-                'b' => active_requests.push(connection.answer()),
-                'u' => drop(connection.answer()),
+                'b' => active_requests.push(connection.begin_request()),
+                'u' => drop(connection.begin_request()),
                 _ => {}
             }
             open.push(connection);
         }
-        let next = tokio::spawn(async move { connections.admit(LOCALHOST).await });
+        let next = tokio::spawn(async move { connections.acquire_slot(LOCALHOST).await });
         let mut evicted = Vec::new();
         for (index, connection) in open.iter().enumerate() {
             evicted.extend(is_evicted(connection).await.then_some(index));
@@ -229,11 +223,11 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_closed_connection_releases_its_slot() {
         let connections = Connections::new(1);
-        drop(connections.admit(LOCALHOST).await);
-        assert!(connections.lock().waiting.is_empty());
-        let open = connections.admit(LOCALHOST).await;
-        assert!(timeout(Duration::from_secs(1), connections.wait_until_closed()).await.is_err());
+        drop(connections.acquire_slot(LOCALHOST).await);
+        assert!(connections.lock_idle_connections().by_id.is_empty());
+        let open = connections.acquire_slot(LOCALHOST).await;
+        assert!(timeout(Duration::from_secs(1), connections.wait_until_all_closed()).await.is_err());
         drop(open);
-        connections.wait_until_closed().await;
+        connections.wait_until_all_closed().await;
     }
 }

@@ -5,45 +5,45 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::memory::{Claim, MemoryBudget};
+use super::memory::{MemoryBudget, MemoryPermit};
 use crate::kubernetes::{Seen, json};
 
 /// The bytes of looked-up objects that each review may keep without reserving from the shared `MemoryBudget`. Most
 /// Redis configurations are smaller.
-const FREE: usize = 64 << 10;
+const UNRESERVED_BYTES_PER_REVIEW: usize = 64 << 10;
 /// The maximum total size of the looked-up objects that one review may keep.
-const MAX: usize = 16 << 20;
+const MAX_BYTES_PER_REVIEW: usize = 16 << 20;
 
 /// Tracks the memory used by the objects that one review has looked up by name.
 pub(crate) struct LookupMemory<'a> {
     memory: &'a MemoryBudget,
     namespace: &'a str,
-    bytes: usize,
+    used_bytes: usize,
     /// The memory reserved from the shared budget, which is released when the review ends.
-    claims: Vec<Claim>,
+    permits: Vec<MemoryPermit>,
 }
 
 impl<'a> LookupMemory<'a> {
     pub(crate) fn new(memory: &'a MemoryBudget, namespace: &'a str) -> Self {
-        Self { memory, namespace, bytes: 0, claims: Vec::new() }
+        Self { memory, namespace, used_bytes: 0, permits: Vec::new() }
     }
 
     /// Reserves memory for the objects in `seen`, and returns `seen`. Returns `Seen::Unknown` instead if the objects do
     /// not fit.
-    pub(crate) fn keep(&mut self, seen: Seen<Vec<Arc<Value>>>) -> Seen<Vec<Arc<Value>>> {
+    pub(crate) fn keep_if_within_budget(&mut self, seen: Seen<Vec<Arc<Value>>>) -> Seen<Vec<Arc<Value>>> {
         let Seen::Found(objects) = &seen else { return seen };
-        let capacity = MAX - self.bytes;
+        let capacity = MAX_BYTES_PER_REVIEW - self.used_bytes;
         let remaining = objects.iter().try_fold(capacity, |remaining, object| json::left_after(object, remaining));
         let bytes = remaining.map_or(usize::MAX, |remaining| capacity - remaining);
-        if self.bytes.saturating_add(bytes) > FREE {
+        if self.used_bytes.saturating_add(bytes) > UNRESERVED_BYTES_PER_REVIEW {
             // Twice the size is reserved, because the buffers of parsed JSON can have as much spare capacity as
             // content.
-            let Ok(permit) = self.memory.try_claim(self.namespace, bytes.saturating_mul(2)) else {
+            let Ok(permit) = self.memory.try_reserve(self.namespace, bytes.saturating_mul(2)) else {
                 return Seen::Unknown("less text in the objects that the workload names".to_owned());
             };
-            self.claims.push(permit);
+            self.permits.push(permit);
         }
-        self.bytes += bytes;
+        self.used_bytes += bytes;
         seen
     }
 }
@@ -60,10 +60,13 @@ mod tests {
         let large = || Seen::Found(vec![Arc::new(json!({"data": {"a": "x".repeat(1 << 20)}}))]);
         let small = || Seen::Found(vec![Arc::new(json!({"data": {"a": "x"}}))]);
         let mut lookup_memory = LookupMemory::new(&memory, "a");
-        let kept = (0..100).filter(|_| lookup_memory.keep(large()).found().is_some()).count();
+        let kept = (0..100).filter(|_| lookup_memory.keep_if_within_budget(large()).found().is_some()).count();
         assert_eq!(kept, 2);
-        assert!(LookupMemory::new(&memory, "a").keep(small()).found().is_some(), "another review has its own");
+        assert!(
+            LookupMemory::new(&memory, "a").keep_if_within_budget(small()).found().is_some(),
+            "another review has its own"
+        );
         drop(lookup_memory);
-        assert!(LookupMemory::new(&memory, "a").keep(large()).found().is_some());
+        assert!(LookupMemory::new(&memory, "a").keep_if_within_budget(large()).found().is_some());
     }
 }

@@ -19,10 +19,14 @@ pub(crate) struct SlowLane(Mutex<()>);
 impl SlowLane {
     /// Runs the future `work` to completion. Unless the last request on `connection` succeeded, each poll first locks
     /// the mutex. The mutex is released between polls, so a connection that waits for bytes blocks no other connection.
-    pub(crate) async fn drive<T>(&self, connection: &Connection, work: impl Future<Output = T>) -> T {
+    pub(crate) async fn run_throttled_unless_last_request_succeeded<T>(
+        &self,
+        connection: &Connection,
+        work: impl Future<Output = T>,
+    ) -> T {
         let mut work = pin!(work);
         loop {
-            let guard = if connection.was_answered() { None } else { Some(self.0.lock().await) };
+            let guard = if connection.last_request_succeeded() { None } else { Some(self.0.lock().await) };
             if let Poll::Ready(result) = poll!(&mut work) {
                 return result;
             }
@@ -43,14 +47,17 @@ mod tests {
 
     #[tokio::test]
     async fn only_new_and_rejected_connections_are_throttled() {
-        let (lane, connection) = (SlowLane::default(), Connections::new(1).admit([10, 0, 0, 1].into()).await.unwrap());
-        let is_served = || lane.drive(&connection, future::ready(())).now_or_never().is_some();
-        let mut idle = pin!(lane.drive(&connection, future::pending::<()>()));
+        let (lane, connection) =
+            (SlowLane::default(), Connections::new(1).acquire_slot([10, 0, 0, 1].into()).await.unwrap());
+        let is_served = || {
+            lane.run_throttled_unless_last_request_succeeded(&connection, future::ready(())).now_or_never().is_some()
+        };
+        let mut idle = pin!(lane.run_throttled_unless_last_request_succeeded(&connection, future::pending::<()>()));
         assert!(poll!(&mut idle).is_pending() && is_served());
         let _guard = lane.0.lock().await;
         assert!(!is_served());
         for has_succeeded in [true, false] {
-            connection.set_answered(has_succeeded);
+            connection.set_last_request_succeeded(has_succeeded);
             assert_eq!(is_served(), has_succeeded);
         }
     }

@@ -7,18 +7,19 @@ use serde_json::Value;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout_at};
 
-use super::fallback_answer::{Fallback, TREES_PER_OBJECT, review_bytes};
+use super::fallback_answer::{OBJECT_MEMORY_FACTOR, UncheckedRequest, estimate_review_memory};
 use super::lookup_handover::{LookupHandover, RequestKey};
 use super::no_verdict::{NoVerdict, Unanswered};
 use super::policy_review::{
-    decide_unparsed, is_policy_object, policy_review_verdict, read_changed_policy, refuse_large_exception,
+    decide_without_parsing, deny_oversized_exception, is_policy_object, parse_policy_if_changed,
+    verdict_from_policy_review,
 };
-use super::related_workloads::{forget_indexed, name_in_workloads};
-use crate::admission::decode::request::{Scale, has_long_name, may_concern_redis, read_request};
+use super::related_workloads::{name_to_filter_workloads_by, remove_lists_served_by_index};
+use crate::admission::decode::request::{ScaleRequest, build_engine_request, has_oversized_name, may_concern_redis};
 use crate::admission::envelope::AdmissionRequest;
-use crate::admission::limits::compute_pool::{ComputePool, EndingBudget};
+use crate::admission::limits::compute_pool::{BudgetGuard, ComputePool};
 use crate::admission::limits::lookup_memory::LookupMemory;
-use crate::admission::limits::memory::{Claim, MemoryBudget, NoRoom};
+use crate::admission::limits::memory::{MemoryBudget, MemoryPermit, ReserveError};
 use crate::admission::limits::queue::NamespaceQueues;
 use crate::admission::telemetry::events::EventQueue;
 use crate::admission::telemetry::metrics::Metrics;
@@ -29,14 +30,14 @@ use crate::kubernetes::{Kind, KindRole, Lookup, Lookups, Seen, Snapshot, json};
 use crate::policy::Policies;
 
 /// The maximum number of look-ups in one round, so that one workload can't cause thousands of API requests.
-const MAX_LOOKUPS: usize = 200;
+const MAX_LOOKUPS_PER_ROUND: usize = 200;
 /// The maximum number of concurrent look-ups of one review. The limit is low because a result is already in memory
 /// before it is counted against the memory budget.
-const AT_ONCE: usize = 8;
-const TOO_MANY: &str = "a workload that names fewer objects";
+const MAX_CONCURRENT_LOOKUPS: usize = 8;
+const NEEDS_FEWER_LOOKUPS: &str = "a workload that names fewer objects";
 
 /// The state that all webhook calls share.
-pub(crate) struct Resources {
+pub(crate) struct SharedResources {
     pub(crate) metrics: Arc<Metrics>,
     pub(crate) compute_pool: ComputePool,
     /// The queue for Kubernetes Events; unset if the webhook writes no Events.
@@ -50,7 +51,7 @@ pub(crate) struct Resources {
     pub(crate) index: OnceLock<Arc<WorkloadIndex>>,
 }
 
-impl Resources {
+impl SharedResources {
     /// Creates the shared state. All concurrent reviews together use at most `memory_budget` bytes.
     pub(crate) fn new(lookups: Arc<dyn Lookups>, metrics: Arc<Metrics>, memory_budget: usize) -> Self {
         Self {
@@ -68,8 +69,8 @@ impl Resources {
 }
 
 /// A webhook call that is being answered.
-pub(crate) struct Call<'a> {
-    pub(crate) resources: &'a Resources,
+pub(crate) struct WebhookCall<'a> {
+    pub(crate) resources: &'a SharedResources,
     pub(crate) hook: Hook,
     pub(crate) request: &'a AdmissionRequest<'a>,
     pub(crate) body_bytes: usize,
@@ -80,127 +81,135 @@ pub(crate) struct Call<'a> {
     /// The time from the start of the call to `deadline`.
     pub(crate) timeout: Duration,
     pub(crate) policies: Policies,
-    pub(crate) budget: EndingBudget,
+    pub(crate) budget: BudgetGuard,
 }
 
-impl Call<'_> {
+impl WebhookCall<'_> {
     /// Computes the verdict; `None` if the request is allowed without running the engine.
-    pub(crate) async fn verdict(&self) -> Result<Option<VerdictWithPreview>, NoVerdict> {
+    pub(crate) async fn compute_verdict(&self) -> Result<Option<VerdictWithPreview>, NoVerdict> {
         let Self { request, resources, .. } = *self;
         let is_policy = is_policy_object(request);
-        if is_policy && let Some(verdict) = decide_unparsed(self.hook, request) {
+        if is_policy && let Some(verdict) = decide_without_parsing(self.hook, request) {
             return Ok(Some(verdict.into()));
         }
-        let memory_bytes =
-            self.parse(|| (is_policy || may_concern_redis(request)).then(|| review_bytes(request))).await;
+        let memory_bytes = self
+            .run_body_parser(|| (is_policy || may_concern_redis(request)).then(|| estimate_review_memory(request)))
+            .await;
         let Some(memory_bytes) = memory_bytes else { return Ok(None) };
-        if !resources.memory.holds(memory_bytes) {
-            return Err(NoRoom::Ever.into());
+        if !resources.memory.fits_namespace_limit(memory_bytes) {
+            return Err(ReserveError::TooLarge.into());
         }
-        let _queue_permit = resources.queues.enter(&request.namespace, self.body_bytes).ok_or(Unanswered::Busy)?;
+        let _queue_permit =
+            resources.queues.try_acquire(&request.namespace, self.body_bytes).ok_or(Unanswered::Busy)?;
         // The memory is reserved before any object is parsed, whatever its kind.
-        let claim = resources.memory.claim(&request.namespace, memory_bytes, self.deadline).await?;
+        let claim = resources.memory.reserve(&request.namespace, memory_bytes, self.deadline).await?;
         if is_policy {
             return Ok(Some(self.review_policy_object().await?.into()));
         }
         if request.sub_resource.as_deref() == Some("scale") {
-            return self.review_scale(claim).await;
+            return self.review_scale_request(claim).await;
         }
-        let Some(request) = self.parse(|| read_request(request)).await? else { return Ok(None) };
-        if has_long_name(&request) {
-            return Err(NoRoom::Ever.into());
+        let Some(request) = self.run_body_parser(|| build_engine_request(request)).await? else { return Ok(None) };
+        if has_oversized_name(&request) {
+            return Err(ReserveError::TooLarge.into());
         }
-        self.decide(request).await.map(Some)
+        self.evaluate_request(request).await.map(Some)
     }
 
     /// Serializes the response that `onError` or `onBudget` prescribes for a call without a verdict.
-    pub(crate) async fn answer_unchecked(&self, error: &NoVerdict) -> Result<Vec<u8>, serde_json::Error> {
+    pub(crate) async fn write_fallback_response(&self, error: &NoVerdict) -> Result<Vec<u8>, serde_json::Error> {
         let Self { hook, request, resources, .. } = *self;
-        let fallback = Fallback { hook, request, policies: &self.policies, memory: &resources.memory };
-        self.parse(|| fallback.answer(error)).await
+        let fallback = UncheckedRequest { hook, request, policies: &self.policies, memory: &resources.memory };
+        self.run_body_parser(|| fallback.write_fallback_response(error)).await
     }
 
     /// Returns the verdict on a `RedisPolicy` or a `RedisPolicyException`.
     async fn review_policy_object(&self) -> Result<Verdict, NoVerdict> {
-        let Some(object) = self.parse(|| read_changed_policy(self.request)).await? else {
+        let Some(object) = self.run_body_parser(|| parse_policy_if_changed(self.request)).await? else {
             return Ok(Verdict::default());
         };
-        if let Some(verdict) = refuse_large_exception(&object) {
+        if let Some(verdict) = deny_oversized_exception(&object) {
             return Ok(verdict);
         }
         let policies = self.policies.clone();
-        self.compute(move || policies.review(&object)).await.map(policy_review_verdict)
+        self.run_in_compute_pool(move || policies.review(&object)).await.map(verdict_from_policy_review)
     }
 
     /// Returns the verdict on a request to the `scale` subresource. The memory `claim` for the `Scale` object is
     /// replaced by a claim for the workload, which may be far larger.
-    async fn review_scale(&self, claim: Claim) -> Result<Option<VerdictWithPreview>, NoVerdict> {
+    async fn review_scale_request(&self, claim: MemoryPermit) -> Result<Option<VerdictWithPreview>, NoVerdict> {
         if self.hook == Hook::Mutate {
             return Ok(None); // The webhook never patches a `Scale`.
         }
-        let Some(scale) = self.parse(|| Scale::read(self.request)).await? else { return Ok(None) };
+        let Some(scale) = self.run_body_parser(|| ScaleRequest::from_admission_request(self.request)).await? else {
+            return Ok(None);
+        };
         let target = vec![Lookup::Object(scale.target.clone())];
-        let answers = self.look_up(&self.resources.lookups, target, "", &mut self.begin_lookups()).await;
+        let answers =
+            self.look_up_concurrently(&self.resources.lookups, target, "", &mut self.new_lookup_memory()).await;
         let Some(stored) = answers.into_iter().find_map(|(_, seen)| seen.found()?.pop()) else { return Ok(None) };
         drop(claim);
-        let memory_bytes = json::size(&stored).saturating_mul(TREES_PER_OBJECT);
+        let memory_bytes = json::size(&stored).saturating_mul(OBJECT_MEMORY_FACTOR);
         // `try_claim` does not wait, because the workload is already in memory and would be uncounted during the wait.
-        let _claim = self.resources.memory.try_claim(&self.request.namespace, memory_bytes)?;
-        self.decide(scale.into_request(stored)).await.map(Some)
+        let _claim = self.resources.memory.try_reserve(&self.request.namespace, memory_bytes)?;
+        self.evaluate_request(scale.into_workload_request(stored)).await.map(Some)
     }
 
     /// Runs the engine on a request, and adds the `enforce` preview if needed. The validating webhook reuses the
     /// look-up results of the mutating webhook for the same request.
-    async fn decide(&self, request: Request) -> Result<VerdictWithPreview, NoVerdict> {
+    async fn evaluate_request(&self, request: Request) -> Result<VerdictWithPreview, NoVerdict> {
         let is_dry_run = self.request.dry_run.unwrap_or(false);
         let key = RequestKey::new(&request, is_dry_run);
         let handover = &self.resources.handover;
         let seen = match (self.hook, &key) {
-            (Hook::Validate, Some(key)) => handover.take(key, Instant::now()).unwrap_or_default(),
+            (Hook::Validate, Some(key)) => handover.take_results(key, Instant::now()).unwrap_or_default(),
             _ => Snapshot::new(),
         };
-        let mut lookup_memory = self.begin_lookups();
-        let (mut answer, mut seen) = self.resolve(self.hook, request.clone(), seen, &mut lookup_memory).await?;
+        let mut lookup_memory = self.new_lookup_memory();
+        let (mut answer, mut seen) = self.run_engine(self.hook, request.clone(), seen, &mut lookup_memory).await?;
         if answer.verdict.denial.is_some()
             && self.resources.index.get().is_some()
-            && forget_indexed(&mut seen, &request)
+            && remove_lists_served_by_index(&mut seen, &request)
         {
             // The index may have missed an object that lifts the denial, so the engine runs again on lists from the API
             // server.
-            let call = Call { policies: self.policies.clone(), budget: EndingBudget::default(), ..*self };
+            let call = WebhookCall { policies: self.policies.clone(), budget: BudgetGuard::default(), ..*self };
             let direct_lookups = &self.resources.lookups;
-            (answer, seen) =
-                call.resolve_with(direct_lookups, self.hook, request.clone(), seen, &mut lookup_memory).await?;
+            (answer, seen) = call
+                .run_engine_with_lookup_source(direct_lookups, self.hook, request.clone(), seen, &mut lookup_memory)
+                .await?;
         }
         if self.hook == Hook::Validate && !is_dry_run {
-            self.parse(|| self.announce(&request, &answer)).await;
+            self.run_body_parser(|| self.queue_events_and_update_index(&request, &answer)).await;
         }
         let verdict = answer.verdict;
         let mut preview = None;
         if self.hook == Hook::Mutate {
             if let Some(key) = key {
-                handover.put(key, seen, Instant::now());
+                handover.store_results(key, seen, Instant::now());
             }
         } else if !is_dry_run
-            && Preview::is_wanted(&request, &verdict)
+            && Preview::is_needed_for_request(&request, &verdict)
             && let Some(policies) = self.policies.to_preview(&self.request.namespace)
         {
             // The preview gets its own deadline and budget, so that the verdict is sent in time even if the preview
             // fails.
             let timeout = (self.timeout / 3).min(self.lookup_deadline().saturating_duration_since(Instant::now()));
-            let (deadline, budget) = (Instant::now() + timeout, EndingBudget::default());
-            let call = Call { deadline, timeout, policies, budget, ..*self };
+            let (deadline, budget) = (Instant::now() + timeout, BudgetGuard::default());
+            let call = WebhookCall { deadline, timeout, policies, budget, ..*self };
             preview = Some(
-                call.ask_both_hooks(request, seen, &mut lookup_memory).await.unwrap_or_else(|_| Preview::failed()),
+                call.preview_mutation_and_validation(request, seen, &mut lookup_memory)
+                    .await
+                    .unwrap_or_else(|_| Preview::failed()),
             );
         }
         Ok(VerdictWithPreview { verdict, preview })
     }
 
     /// Queues the Kubernetes Events for a request that is not a dry run, and adds an allowed object to the index.
-    fn announce(&self, request: &Request, answer: &Answer) {
+    fn queue_events_and_update_index(&self, request: &Request, answer: &Answer) {
         if let Some(events) = self.resources.events.get() {
-            events.offer(request, answer);
+            events.try_queue_events(request, answer);
         }
         if let (Some(index), None) = (self.resources.index.get(), &answer.verdict.denial) {
             index.note_admitted(&request.object);
@@ -208,29 +217,29 @@ impl Call<'_> {
     }
 
     /// Mutates the object and validates the result, as the API server would.
-    async fn ask_both_hooks(
+    async fn preview_mutation_and_validation(
         &self,
         mut request: Request,
         seen: Snapshot,
         lookup_memory: &mut LookupMemory<'_>,
     ) -> Result<Preview, NoVerdict> {
         let (Answer { verdict: mutated, .. }, seen) = match request.subresource {
-            None => self.resolve(Hook::Mutate, request.clone(), seen, lookup_memory).await?,
+            None => self.run_engine(Hook::Mutate, request.clone(), seen, lookup_memory).await?,
             Some(_) => (Answer::default(), seen),
         };
         if !mutated.patch.is_empty() {
             let (mut object, patch) = (request.object, mutated.patch.clone());
             let apply_patch = move || json_patch::patch(Arc::make_mut(&mut object), &patch).map(|()| object);
-            let Ok(patched) = self.compute(apply_patch).await? else { return Ok(Preview::failed()) };
+            let Ok(patched) = self.run_in_compute_pool(apply_patch).await? else { return Ok(Preview::failed()) };
             request.object = patched;
         }
-        let (validated, _) = self.resolve(Hook::Validate, request, seen, lookup_memory).await?;
+        let (validated, _) = self.run_engine(Hook::Validate, request, seen, lookup_memory).await?;
         Ok(Preview::new(&mutated, &validated.verdict))
     }
 
     /// Runs the engine, and performs the look-ups that it asks for, through the workload index if there is one. Returns
     /// the answer and all look-up results.
-    async fn resolve(
+    async fn run_engine(
         &self,
         hook: Hook,
         request: Request,
@@ -241,10 +250,10 @@ impl Call<'_> {
         if let Some(index) = self.resources.index.get() {
             lookups = Arc::new(IndexedLookups::new(Arc::clone(index), lookups, Arc::clone(&request.object)));
         }
-        self.resolve_with(&lookups, hook, request, seen, lookup_memory).await
+        self.run_engine_with_lookup_source(&lookups, hook, request, seen, lookup_memory).await
     }
 
-    async fn resolve_with(
+    async fn run_engine_with_lookup_source(
         &self,
         source: &Arc<dyn Lookups>,
         hook: Hook,
@@ -252,20 +261,22 @@ impl Call<'_> {
         mut seen: Snapshot,
         lookup_memory: &mut LookupMemory<'_>,
     ) -> Result<(Answer, Snapshot), NoVerdict> {
-        seen.draw_on(self.budget.share());
-        let name_filter = name_in_workloads(&request).to_owned();
+        seen.draw_on(self.budget.shared_budget());
+        let name_filter = name_to_filter_workloads_by(&request).to_owned();
         let mut resolution = Resolution::new(self.policies.clone(), hook, request, seen)
             .with_cache(self.resources.cache.clone())
             .with_sender(self.sender.cloned())
             .with_dry_run(self.is_dry_run_of_apply);
         let mut time_in_lookups = Duration::ZERO;
         loop {
-            let (progress, advanced) = self.compute(move || (resolution.progress(), resolution)).await?;
+            let (progress, advanced) =
+                self.run_in_compute_pool(move || (resolution.advance_with_full_answer(), resolution)).await?;
             resolution = advanced;
             match progress {
                 Progress::LookUp(lookups) => {
                     let started_at = Instant::now();
-                    for (lookup, seen) in self.look_up(source, lookups, &name_filter, lookup_memory).await {
+                    for (lookup, seen) in self.look_up_concurrently(source, lookups, &name_filter, lookup_memory).await
+                    {
                         resolution.record(lookup, seen);
                     }
                     time_in_lookups += started_at.elapsed();
@@ -282,12 +293,16 @@ impl Call<'_> {
     }
 
     /// Runs a closure that scans the request body, so that a large body does not block other connections.
-    async fn parse<T>(&self, parse: impl FnOnce() -> T) -> T {
-        self.resources.compute_pool.parse(self.body_bytes, parse).await
+    async fn run_body_parser<T>(&self, parse: impl FnOnce() -> T) -> T {
+        self.resources.compute_pool.run_json_parser(self.body_bytes, parse).await
     }
 
-    async fn compute<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> Result<T, NoVerdict> {
-        let result = self.resources.compute_pool.run(&self.request.namespace, self.deadline, work).await;
+    async fn run_in_compute_pool<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, NoVerdict> {
+        let result =
+            self.resources.compute_pool.run_on_blocking_thread(&self.request.namespace, self.deadline, work).await;
         match &result {
             Err(NoVerdict::Panic) => self.resources.metrics.count_panic(),
             Err(NoVerdict::OverBudget(_) | NoVerdict::Unanswered(_)) if !self.policies.is_preview() => {
@@ -304,13 +319,13 @@ impl Call<'_> {
         self.deadline - self.timeout / 6
     }
 
-    fn begin_lookups(&self) -> LookupMemory<'_> {
+    fn new_lookup_memory(&self) -> LookupMemory<'_> {
         LookupMemory::new(&self.resources.memory, &self.request.namespace)
     }
 
     /// Performs the `wanted` look-ups concurrently. A result is unknown if it arrives too late, or if the look-up is
     /// beyond `MAX_LOOKUPS_PER_ROUND`. A list of workloads may omit the items that don't mention `name_filter`.
-    async fn look_up(
+    async fn look_up_concurrently(
         &self,
         source: &Arc<dyn Lookups>,
         mut wanted: Vec<Lookup>,
@@ -322,11 +337,12 @@ impl Call<'_> {
         // ConfigMaps go last. A workload can refer to any number of them, and they must not push the look-ups of its
         // Pods and volume claims over the limit.
         wanted.sort_by_key(|lookup| lookup.kind().is_some_and(|kind| kind.role == KindRole::Configuration));
-        let excess_lookups = wanted.split_off(wanted.len().min(MAX_LOOKUPS));
-        answers.extend(excess_lookups.into_iter().map(|lookup| (lookup, Seen::Unknown(TOO_MANY.to_owned()))));
+        let excess_lookups = wanted.split_off(wanted.len().min(MAX_LOOKUPS_PER_ROUND));
+        answers
+            .extend(excess_lookups.into_iter().map(|lookup| (lookup, Seen::Unknown(NEEDS_FEWER_LOOKUPS.to_owned()))));
         let mut unstarted = wanted.iter();
         loop {
-            for lookup in unstarted.by_ref().take(AT_ONCE - running_lookups.len()) {
+            for lookup in unstarted.by_ref().take(MAX_CONCURRENT_LOOKUPS - running_lookups.len()) {
                 let (lookups, lookup, name_filter) = (Arc::clone(source), lookup.clone(), name_filter.to_owned());
                 running_lookups.spawn(async move {
                     let seen = lookups.look_naming(lookup.clone(), &name_filter).await;
@@ -339,7 +355,7 @@ impl Call<'_> {
             let Ok((lookup, mut seen)) = finished else { continue };
             // Nodes come from a watch that all reviews share, so they don't count against the memory of this review.
             if lookup.kind() != Some(&Kind::NODE) {
-                seen = lookup_memory.keep(seen);
+                seen = lookup_memory.keep_if_within_budget(seen);
             }
             self.resources.metrics.count_lookup(match &seen {
                 Seen::Found(_) => "found",
@@ -364,13 +380,13 @@ mod tests {
     use super::*;
     use crate::kubernetes::MemoryLookups;
 
-    fn test_resources() -> Resources {
-        Resources::new(Arc::new(MemoryLookups::default()), Arc::new(Metrics::new()), 1 << 20)
+    fn test_resources() -> SharedResources {
+        SharedResources::new(Arc::new(MemoryLookups::default()), Arc::new(Metrics::new()), 1 << 20)
     }
 
     /// Returns a call of the validating webhook whose deadline is a minute away.
-    fn validation_call<'a>(resources: &'a Resources, request: &'a AdmissionRequest<'a>) -> Call<'a> {
-        Call {
+    fn validation_call<'a>(resources: &'a SharedResources, request: &'a AdmissionRequest<'a>) -> WebhookCall<'a> {
+        WebhookCall {
             resources,
             hook: Hook::Validate,
             request,
@@ -380,7 +396,7 @@ mod tests {
             timeout: Duration::from_mins(1),
             deadline: Instant::now() + Duration::from_mins(1),
             policies: Policies::profile("baseline").unwrap(),
-            budget: EndingBudget::default(),
+            budget: BudgetGuard::default(),
         }
     }
 
@@ -388,10 +404,13 @@ mod tests {
     async fn counts_panics_and_timeouts_in_the_metrics() {
         let (resources, request) = (test_resources(), serde_json::from_str("{}").unwrap());
         let call = validation_call(&resources, &request);
-        assert!(matches!(call.compute(|| panic!("an error in a rule")).await, Err::<(), _>(NoVerdict::Panic)));
+        assert!(matches!(
+            call.run_in_compute_pool(|| panic!("an error in a rule")).await,
+            Err::<(), _>(NoVerdict::Panic)
+        ));
         let (release, release_receiver) = std::sync::mpsc::channel::<()>();
-        let short_call = Call { deadline: Instant::now() + Duration::from_millis(10), ..call };
-        let computed = short_call.compute(move || release_receiver.recv()).await;
+        let short_call = WebhookCall { deadline: Instant::now() + Duration::from_millis(10), ..call };
+        let computed = short_call.run_in_compute_pool(move || release_receiver.recv()).await;
         assert!(matches!(computed, Err(NoVerdict::Unanswered(_) | NoVerdict::OverBudget(_))));
         release.send(()).unwrap();
         let metrics = resources.metrics.render();
@@ -408,8 +427,8 @@ mod tests {
             }
         }"#;
         let (resources, request) = (test_resources(), serde_json::from_str(request).unwrap());
-        assert!(matches!(validation_call(&resources, &request).verdict().await, Ok(Some(_))));
-        let late_call = Call { timeout: Duration::from_mins(7), ..validation_call(&resources, &request) };
-        assert!(matches!(late_call.verdict().await, Err(NoVerdict::Unanswered(Unanswered::Busy))));
+        assert!(matches!(validation_call(&resources, &request).compute_verdict().await, Ok(Some(_))));
+        let late_call = WebhookCall { timeout: Duration::from_mins(7), ..validation_call(&resources, &request) };
+        assert!(matches!(late_call.compute_verdict().await, Err(NoVerdict::Unanswered(Unanswered::Busy))));
     }
 }

@@ -4,7 +4,7 @@ use serde_json::value::RawValue;
 
 use super::no_verdict::NoVerdict;
 use super::policy_review::is_policy_object;
-use crate::admission::decode::outline::{is_deletion, leaves_pods_alone};
+use crate::admission::decode::outline::{is_pod_template_unchanged, is_update_during_deletion};
 use crate::admission::envelope::{self, AdmissionRequest};
 use crate::admission::limits::memory::MemoryBudget;
 use crate::engine::{Hook, Verdict};
@@ -13,13 +13,13 @@ use crate::policy::{OnBudget, OnError, Policies};
 
 /// The measured memory of a review, as a multiple of the size of the parsed object. A review keeps the received object,
 /// the patched object and the model.
-pub(crate) const TREES_PER_OBJECT: usize = 12;
+pub(crate) const OBJECT_MEMORY_FACTOR: usize = 12;
 /// The memory of a policy's review, as a multiple of the size of the parsed policy. The factor is lower than for other
 /// objects, because a policy is never patched and has no model.
-const TREES_PER_POLICY: usize = 3;
+const POLICY_MEMORY_FACTOR: usize = 3;
 
 /// A request that could not be checked.
-pub(crate) struct Fallback<'a> {
+pub(crate) struct UncheckedRequest<'a> {
     pub(crate) hook: Hook,
     pub(crate) request: &'a AdmissionRequest<'a>,
     pub(crate) policies: &'a Policies,
@@ -27,19 +27,19 @@ pub(crate) struct Fallback<'a> {
 }
 
 /// Estimates the bytes of memory that a review needs for the received and the stored object.
-pub(crate) fn review_bytes(request: &AdmissionRequest<'_>) -> usize {
+pub(crate) fn estimate_review_memory(request: &AdmissionRequest<'_>) -> usize {
     let objects = [request.object, request.old_object].into_iter().flatten();
-    let factor = if is_policy_object(request) { TREES_PER_POLICY } else { TREES_PER_OBJECT };
+    let factor = if is_policy_object(request) { POLICY_MEMORY_FACTOR } else { OBJECT_MEMORY_FACTOR };
     objects.map(|raw| tree_bytes(raw.get())).sum::<usize>().saturating_mul(factor)
 }
 
-impl Fallback<'_> {
+impl UncheckedRequest<'_> {
     /// Serializes the response for a request without a verdict. The mutating webhook always allows such a request,
     /// because the validating webhook runs afterwards and can still deny it.
-    pub(crate) fn answer(&self, error: &NoVerdict) -> Result<Vec<u8>, serde_json::Error> {
+    pub(crate) fn write_fallback_response(&self, error: &NoVerdict) -> Result<Vec<u8>, serde_json::Error> {
         let uid = &self.request.uid;
         let is_denied = match error {
-            NoVerdict::OverBudget(_) => self.is_denied_over_budget(),
+            NoVerdict::OverBudget(_) => self.should_deny_over_budget(),
             _ => self.policies.on_error(&self.request.namespace) == OnError::Deny,
         };
         if self.hook == Hook::Mutate || !is_denied {
@@ -60,15 +60,17 @@ impl Fallback<'_> {
     /// A request that is not at fault is allowed: the stored object is already too large, the object is being deleted,
     /// or the Pod template is unchanged. The last case requires that the received object fits the budget, so that an
     /// object can't grow to a size at which it is never checked again.
-    fn is_denied_over_budget(&self) -> bool {
+    fn should_deny_over_budget(&self) -> bool {
         self.policies.on_budget(&self.request.namespace) == OnBudget::Deny
-            && self.fits_alone(self.request.old_object)
-            && !is_deletion(self.request)
-            && !(leaves_pods_alone(self.request) && self.fits_alone(self.request.object))
+            && self.fits_memory_budget(self.request.old_object)
+            && !is_update_during_deletion(self.request)
+            && !(is_pod_template_unchanged(self.request) && self.fits_memory_budget(self.request.object))
     }
 
-    fn fits_alone(&self, object: Option<&RawValue>) -> bool {
-        object.is_none_or(|object| self.memory.holds(tree_bytes(object.get()).saturating_mul(TREES_PER_OBJECT)))
+    fn fits_memory_budget(&self, object: Option<&RawValue>) -> bool {
+        object.is_none_or(|object| {
+            self.memory.fits_namespace_limit(tree_bytes(object.get()).saturating_mul(OBJECT_MEMORY_FACTOR))
+        })
     }
 }
 
@@ -77,7 +79,7 @@ mod tests {
     use serde_json::Value;
 
     use super::*;
-    use crate::admission::review::no_verdict::Spent;
+    use crate::admission::review::no_verdict::ExhaustedResource;
 
     /// Returns the response of `hook` to a request that failed with `error`, under a policy with `spec`.
     fn fallback_response(error: &NoVerdict, spec: &str, hook: Hook, body: &str) -> Value {
@@ -86,8 +88,8 @@ mod tests {
         let policies = Policies::parse(&[("mine.yaml".to_owned(), policy)]).unwrap();
         let request = AdmissionRequest::read(body.as_bytes()).unwrap();
         let memory = MemoryBudget::new(64 << 20);
-        let unchecked = Fallback { hook, request: &request, policies: &policies, memory: &memory };
-        serde_json::from_slice::<Value>(&unchecked.answer(error).unwrap()).unwrap()["response"].clone()
+        let unchecked = UncheckedRequest { hook, request: &request, policies: &policies, memory: &memory };
+        serde_json::from_slice::<Value>(&unchecked.write_fallback_response(error).unwrap()).unwrap()["response"].clone()
     }
 
     /// Returns the AdmissionReview of an update from `old` to `object`.
@@ -111,8 +113,12 @@ mod tests {
     #[test]
     fn denies_an_over_budget_request_only_if_its_change_is_at_fault() {
         let denies = |policy, hook, object: &str, old: &str| {
-            let answer =
-                fallback_response(&NoVerdict::OverBudget(Spent::Memory), policy, hook, &update_body(object, old));
+            let answer = fallback_response(
+                &NoVerdict::OverBudget(ExhaustedResource::Memory),
+                policy,
+                hook,
+                &update_body(object, old),
+            );
             answer["allowed"] == false && answer["status"]["code"] == 403
         };
         let (small, other) = (r#"{"spec":{"template":{}}}"#, r#"{"spec":{"template":{"spec":{}}}}"#);

@@ -33,7 +33,7 @@ pub(crate) struct RequestKey {
     user: String,
     is_dry_run: bool,
     /// The `resourceVersion` of the stored object; empty on a create.
-    old_version: String,
+    old_resource_version: String,
 }
 
 impl RequestKey {
@@ -41,9 +41,10 @@ impl RequestKey {
     /// key. The latter applies to `generateName`, because the name is generated after mutation, and to subresources,
     /// because one user may send several scale requests at once.
     pub(crate) fn new(request: &Request, is_dry_run: bool) -> Option<Self> {
-        let is_named = !read_text(&request.object, "/metadata/name").is_empty();
-        let is_generated = !read_text(&request.object, "/metadata/generateName").is_empty();
-        let old_version = request.old.as_deref().map_or("", |old| read_text(old, "/metadata/resourceVersion"));
+        let is_named = !read_string_at_pointer(&request.object, "/metadata/name").is_empty();
+        let is_generated = !read_string_at_pointer(&request.object, "/metadata/generateName").is_empty();
+        let old_version =
+            request.old.as_deref().map_or("", |old| read_string_at_pointer(old, "/metadata/resourceVersion"));
         let is_too_long = request.target.name.len() + old_version.len() > MAX_KEY_BYTES;
         if request.subresource.is_some() || !is_named || is_generated || is_too_long {
             return None;
@@ -53,12 +54,12 @@ impl RequestKey {
             target: request.target.clone(),
             user: request.user.clone(),
             is_dry_run,
-            old_version: old_version.to_owned(),
+            old_resource_version: old_version.to_owned(),
         })
     }
 }
 
-fn read_text<'a>(object: &'a Value, pointer: &str) -> &'a str {
+fn read_string_at_pointer<'a>(object: &'a Value, pointer: &str) -> &'a str {
     json::at(object, pointer).and_then(Value::as_str).unwrap_or_default()
 }
 
@@ -72,32 +73,32 @@ pub(crate) struct LookupHandover {
 struct Entry {
     seen: Snapshot,
     bytes: usize,
-    since: Instant,
+    stored_at: Instant,
 }
 
 impl LookupHandover {
     /// Stores the look-up results of a mutation, replacing any earlier entry for `key`. Unknown results are omitted,
     /// and an oversized snapshot is not stored. The oldest entries are evicted to stay within the limits.
-    pub(crate) fn put(&self, key: RequestKey, mut seen: Snapshot, now: Instant) {
+    pub(crate) fn store_results(&self, key: RequestKey, mut seen: Snapshot, now: Instant) {
         seen.forget_unknown();
         // The list of nodes comes from a watch, and may have thousands of items.
         seen.forget(&Lookup::All(&Kind::NODE, String::new()));
-        let bytes = bytes_of(&seen);
+        let bytes = estimate_bytes_within_limit(&seen);
         let mut entries = self.lock();
-        entries.retain(|_, entry| now.duration_since(entry.since) <= MAX_AGE);
+        entries.retain(|_, entry| now.duration_since(entry.stored_at) <= MAX_AGE);
         entries.remove(&key);
         let Some(bytes) = bytes.filter(|bytes| *bytes > 0) else { return };
         while entries.len() >= MAX_ENTRIES || sum_bytes(&entries) + bytes > MAX_BYTES {
-            let Some(oldest) = find_oldest(&entries) else { break };
+            let Some(oldest) = find_oldest_key(&entries) else { break };
             entries.remove(&oldest);
         }
-        entries.insert(key, Entry { seen, bytes, since: now });
+        entries.insert(key, Entry { seen, bytes, stored_at: now });
     }
 
     /// Removes and returns the look-up results stored for `key`; `None` if there are none or they have expired.
-    pub(crate) fn take(&self, key: &RequestKey, now: Instant) -> Option<Snapshot> {
+    pub(crate) fn take_results(&self, key: &RequestKey, now: Instant) -> Option<Snapshot> {
         let entry = self.lock().remove(key)?;
-        (now.duration_since(entry.since) <= MAX_AGE).then_some(entry.seen)
+        (now.duration_since(entry.stored_at) <= MAX_AGE).then_some(entry.seen)
     }
 
     fn lock(&self) -> MutexGuard<'_, HashMap<RequestKey, Entry>> {
@@ -109,12 +110,12 @@ fn sum_bytes(entries: &HashMap<RequestKey, Entry>) -> usize {
     entries.values().map(|entry| entry.bytes).sum()
 }
 
-fn find_oldest(entries: &HashMap<RequestKey, Entry>) -> Option<RequestKey> {
-    entries.iter().min_by_key(|(_, entry)| entry.since).map(|(key, _)| key.clone())
+fn find_oldest_key(entries: &HashMap<RequestKey, Entry>) -> Option<RequestKey> {
+    entries.iter().min_by_key(|(_, entry)| entry.stored_at).map(|(key, _)| key.clone())
 }
 
 /// Estimates the size of a snapshot in bytes; `None` if it exceeds `MAX_ENTRY_BYTES`.
-fn bytes_of(seen: &Snapshot) -> Option<usize> {
+fn estimate_bytes_within_limit(seen: &Snapshot) -> Option<usize> {
     let mut remaining_bytes = MAX_ENTRY_BYTES.checked_sub(seen.len().checked_mul(json::NODE_BYTES)?)?;
     for object in seen.objects() {
         remaining_bytes = json::left_after(object, remaining_bytes)?;
@@ -164,13 +165,13 @@ mod tests {
     #[test]
     fn an_entry_can_be_taken_once_within_three_seconds() {
         let (handover, now) = (LookupHandover::default(), Instant::now());
-        handover.put(key_for_name("a"), snapshot_with_config_map(1), now);
-        assert!(handover.take(&key_for_name("b"), now).is_none());
-        let seen = handover.take(&key_for_name("a"), now + MAX_AGE).unwrap();
+        handover.store_results(key_for_name("a"), snapshot_with_config_map(1), now);
+        assert!(handover.take_results(&key_for_name("b"), now).is_none());
+        let seen = handover.take_results(&key_for_name("a"), now + MAX_AGE).unwrap();
         assert!(seen.config_map("shop", "conf").found().is_some());
-        assert!(handover.take(&key_for_name("a"), now).is_none(), "once");
-        handover.put(key_for_name("a"), snapshot_with_config_map(1), now);
-        assert!(handover.take(&key_for_name("a"), now + MAX_AGE + Duration::from_millis(1)).is_none(), "late");
+        assert!(handover.take_results(&key_for_name("a"), now).is_none(), "once");
+        handover.store_results(key_for_name("a"), snapshot_with_config_map(1), now);
+        assert!(handover.take_results(&key_for_name("a"), now + MAX_AGE + Duration::from_millis(1)).is_none(), "late");
     }
 
     #[test]
@@ -210,8 +211,8 @@ mod tests {
         let mut seen = snapshot_with_config_map(1);
         seen.insert(absent.clone(), Seen::Absent);
         seen.insert(unseen.clone(), Seen::Unknown("an answer".to_owned()));
-        handover.put(key_for_name("a"), seen, now);
-        let kept = handover.take(&key_for_name("a"), now).unwrap();
+        handover.store_results(key_for_name("a"), seen, now);
+        let kept = handover.take_results(&key_for_name("a"), now).unwrap();
         assert_eq!((kept.holds(&absent), kept.holds(&unseen)), (true, false));
     }
 
@@ -219,22 +220,26 @@ mod tests {
     fn memory_is_bounded_by_entries_and_bytes() {
         let (handover, now) = (LookupHandover::default(), Instant::now());
         for number in 0..2 * MAX_ENTRIES {
-            handover.put(key_for_name(&number.to_string()), snapshot_with_config_map(100), now);
+            handover.store_results(key_for_name(&number.to_string()), snapshot_with_config_map(100), now);
         }
         assert_eq!(handover.lock().len(), MAX_ENTRIES);
-        handover.put(key_for_name("large"), snapshot_with_config_map(MAX_ENTRY_BYTES), now);
-        assert!(handover.take(&key_for_name("large"), now).is_none());
+        handover.store_results(key_for_name("large"), snapshot_with_config_map(MAX_ENTRY_BYTES), now);
+        assert!(handover.take_results(&key_for_name("large"), now).is_none());
         for number in 0..64 {
             let later = now + Duration::from_millis(number);
-            handover.put(key_for_name(&format!("mid-{number}")), snapshot_with_config_map(MAX_ENTRY_BYTES / 2), later);
+            handover.store_results(
+                key_for_name(&format!("mid-{number}")),
+                snapshot_with_config_map(MAX_ENTRY_BYTES / 2),
+                later,
+            );
         }
         let bytes = sum_bytes(&handover.lock());
         assert!(bytes <= MAX_BYTES && bytes > MAX_BYTES / 2, "{bytes} bytes");
         assert!(
-            handover.take(&key_for_name("mid-63"), now).is_some()
-                && handover.take(&key_for_name("mid-0"), now).is_none()
+            handover.take_results(&key_for_name("mid-63"), now).is_some()
+                && handover.take_results(&key_for_name("mid-0"), now).is_none()
         );
-        handover.put(key_for_name("next"), snapshot_with_config_map(1), now + MAX_AGE * 2);
+        handover.store_results(key_for_name("next"), snapshot_with_config_map(1), now + MAX_AGE * 2);
         assert_eq!(handover.lock().len(), 1, "what is too old goes");
     }
 

@@ -1,7 +1,7 @@
 //! The errors that leave a webhook call without a verdict, or without any AdmissionReview response.
 
 use crate::admission::decode::envelope_error::EnvelopeError;
-use crate::admission::limits::memory::NoRoom;
+use crate::admission::limits::memory::ReserveError;
 
 /// The reason why a webhook call gets no AdmissionReview response.
 #[derive(Debug, thiserror::Error)]
@@ -26,12 +26,12 @@ pub(crate) enum NoVerdict {
     /// The object needs more memory or time than one review may use. The policy's `onBudget` decides if the request is
     /// allowed.
     #[error("the object takes more {0} than one review may")]
-    OverBudget(Spent),
+    OverBudget(ExhaustedResource),
 }
 
 /// The resource that a review ran out of.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Spent {
+pub(crate) enum ExhaustedResource {
     /// The parsed object would not fit into the memory budget for reviews.
     Memory,
     /// The engine did not finish before the API server's timeout.
@@ -44,16 +44,16 @@ impl From<EnvelopeError> for NoVerdict {
     }
 }
 
-impl From<NoRoom> for NoVerdict {
-    fn from(error: NoRoom) -> Self {
+impl From<ReserveError> for NoVerdict {
+    fn from(error: ReserveError) -> Self {
         match error {
-            NoRoom::Now => Unanswered::Busy.into(),
-            NoRoom::Ever => Self::OverBudget(Spent::Memory),
+            ReserveError::Busy => Unanswered::Busy.into(),
+            ReserveError::TooLarge => Self::OverBudget(ExhaustedResource::Memory),
         }
     }
 }
 
-impl std::fmt::Display for Spent {
+impl std::fmt::Display for ExhaustedResource {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         formatter.write_str(match self {
             Self::Memory => "memory",

@@ -9,7 +9,7 @@ use crate::kubernetes::is_being_deleted;
 use crate::policy::{GROUP, Reviewed};
 
 /// The maximum number of policy errors that a denial lists. Longer lists mostly repeat a single error.
-const MAX_LISTED: usize = 50;
+const MAX_LISTED_ERRORS: usize = 50;
 /// The maximum size of a `RedisPolicy` or a `RedisPolicyException`, as JSON.
 const MAX_POLICY_BYTES: usize = 256 * 1024;
 /// The maximum size of an exception's `spec`. Tenants may write exceptions, and each misspelled name in the `spec`
@@ -21,7 +21,7 @@ pub(crate) fn is_policy_object(request: &AdmissionRequest<'_>) -> bool {
 }
 
 /// Returns the verdict on a policy or an exception; `None` if the object has to be parsed first.
-pub(crate) fn decide_unparsed(hook: Hook, request: &AdmissionRequest<'_>) -> Option<Verdict> {
+pub(crate) fn decide_without_parsing(hook: Hook, request: &AdmissionRequest<'_>) -> Option<Verdict> {
     let is_create_or_update = ["CREATE", "UPDATE"].contains(&&*request.operation);
     let is_subresource = request.sub_resource.as_deref().is_some_and(|name| !name.is_empty());
     if hook == Hook::Mutate || !is_create_or_update || is_subresource {
@@ -35,7 +35,7 @@ pub(crate) fn decide_unparsed(hook: Hook, request: &AdmissionRequest<'_>) -> Opt
 }
 
 /// Parses the received policy or exception; `None` if its `spec` is unchanged or it is being deleted.
-pub(crate) fn read_changed_policy(request: &AdmissionRequest<'_>) -> Result<Option<Value>, EnvelopeError> {
+pub(crate) fn parse_policy_if_changed(request: &AdmissionRequest<'_>) -> Result<Option<Value>, EnvelopeError> {
     let (Some(object), old) = (request.parse_object()?, request.parse_old_object()?) else { return Ok(None) };
     // Users must be able to label or delete a stored policy, even if the policy is invalid.
     let is_spec_unchanged = old.is_some_and(|old| old.get("spec") == object.get("spec"));
@@ -43,7 +43,7 @@ pub(crate) fn read_changed_policy(request: &AdmissionRequest<'_>) -> Result<Opti
 }
 
 /// Returns a denial if `object` is an exception whose `spec` is too large to review; `None` otherwise.
-pub(crate) fn refuse_large_exception(object: &Value) -> Option<Verdict> {
+pub(crate) fn deny_oversized_exception(object: &Value) -> Option<Verdict> {
     if object["kind"] != "RedisPolicyException" || object["spec"].to_string().len() <= MAX_EXCEPTION_BYTES {
         return None;
     }
@@ -52,10 +52,10 @@ pub(crate) fn refuse_large_exception(object: &Value) -> Option<Verdict> {
 }
 
 /// Returns a denial with a line for each error in the policy, or an allowing verdict if there are no errors.
-pub(crate) fn policy_review_verdict(reviewed: Reviewed) -> Verdict {
+pub(crate) fn verdict_from_policy_review(reviewed: Reviewed) -> Verdict {
     let Reviewed { diagnostics, warnings } = reviewed;
-    let lines: Vec<String> = diagnostics.iter().take(MAX_LISTED).map(ToString::to_string).collect();
-    let omitted_count = diagnostics.len().saturating_sub(MAX_LISTED);
+    let lines: Vec<String> = diagnostics.iter().take(MAX_LISTED_ERRORS).map(ToString::to_string).collect();
+    let omitted_count = diagnostics.len().saturating_sub(MAX_LISTED_ERRORS);
     let denial = match lines.as_slice() {
         [] => None,
         [line] => Some(line.clone()),

@@ -8,7 +8,7 @@ use crate::kubernetes::{Kind, Lookup, Snapshot};
 ///
 /// The review of a ConfigMap or a `PersistentVolumeClaim` keeps its lists, because such an object is denied only on
 /// account of a workload that was actually read.
-pub(crate) fn forget_indexed(seen: &mut Snapshot, request: &Request) -> bool {
+pub(crate) fn remove_lists_served_by_index(seen: &mut Snapshot, request: &Request) -> bool {
     if matches!(request.target.kind.as_str(), "ConfigMap" | "PersistentVolumeClaim") {
         return false;
     }
@@ -23,7 +23,7 @@ pub(crate) fn forget_indexed(seen: &mut Snapshot, request: &Request) -> bool {
 
 /// Returns the name of the reviewed ConfigMap or Service, which a workload must mention to be related to it. Returns an
 /// empty string, meaning no filter, for an external Service and for any other kind.
-pub(crate) fn name_in_workloads(request: &Request) -> &str {
+pub(crate) fn name_to_filter_workloads_by(request: &Request) -> &str {
     let is_referenced_by_name = matches!(request.target.kind.as_str(), "ConfigMap" | "Service");
     if is_referenced_by_name && !is_external_service(request) { &request.target.name } else { "" }
 }

@@ -11,17 +11,17 @@ use arc_swap::ArcSwap;
 use jiff::Timestamp;
 use tokio::time::Instant;
 
-use super::call::{Call, Resources};
+use super::call::{SharedResources, WebhookCall};
 use super::no_verdict::{NoVerdict, Unanswered};
 use crate::admission::config::Limits;
 use crate::admission::decode::envelope_error::EnvelopeError;
-use crate::admission::decode::field_manager::read_sender;
-use crate::admission::decode::request::is_from_audit;
+use crate::admission::decode::field_manager::read_field_manager;
+use crate::admission::decode::request::has_audit_field_manager;
 use crate::admission::envelope::{self, AdmissionRequest};
-use crate::admission::limits::compute_pool::EndingBudget;
+use crate::admission::limits::compute_pool::BudgetGuard;
 use crate::admission::telemetry::events::EventQueue;
 use crate::admission::telemetry::findings::RuleActions;
-use crate::admission::telemetry::metrics::{Metrics, ReviewCount, hook_name};
+use crate::admission::telemetry::metrics::{CompletedReview, Metrics, hook_name};
 use crate::admission::telemetry::outcome::Outcome;
 use crate::admission::telemetry::preview::{Preview, VerdictWithPreview};
 use crate::cluster::WorkloadIndex;
@@ -30,13 +30,13 @@ use crate::kubernetes::Lookups;
 use crate::policy::Policies;
 
 /// The interval at which a review checks if the namespace watch has reported the namespace of the request.
-const NAMESPACE_POLL: Duration = Duration::from_millis(10);
+const NAMESPACE_POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Answers reviews from policies and look-ups. This is all the work of a [`Server`](crate::admission::Server) except
 /// HTTP.
 pub struct Reviewer {
     policies: Arc<ArcSwap<Policies>>,
-    resources: Resources,
+    resources: SharedResources,
 }
 
 impl Reviewer {
@@ -55,16 +55,16 @@ impl Reviewer {
     ) -> Self {
         Self {
             policies: Arc::new(ArcSwap::from_pointee(policies)),
-            resources: Resources::new(lookups, metrics, memory_budget),
+            resources: SharedResources::new(lookups, metrics, memory_budget),
         }
     }
 
     /// Sets the workload index for later reviews. Only the first call has an effect.
-    pub(crate) fn use_index(&self, index: WorkloadIndex) {
+    pub(crate) fn set_workload_index(&self, index: WorkloadIndex) {
         self.resources.index.get_or_init(|| Arc::new(index));
     }
 
-    pub(crate) fn count_indexed(&self) -> Option<usize> {
+    pub(crate) fn count_indexed_objects(&self) -> Option<usize> {
         self.resources.index.get()?.count_objects()
     }
 
@@ -74,7 +74,7 @@ impl Reviewer {
     }
 
     /// Sets the queue for the Kubernetes Events of later reviews. Only the first call has an effect.
-    pub(crate) fn queue_events(&self, queue: EventQueue) {
+    pub(crate) fn set_event_queue(&self, queue: EventQueue) {
         self.resources.events.get_or_init(|| queue);
     }
 
@@ -83,7 +83,7 @@ impl Reviewer {
     /// A single apply can create a namespace with the enforce label, and a Redis in it, before the watch reports the
     /// label. So if the namespace is unknown, this waits until `deadline`, and then treats the namespace as unlabelled,
     /// which gives the lower mode.
-    async fn policies_for(&self, namespace: &str, deadline: Instant) -> Policies {
+    async fn wait_for_namespace_policies(&self, namespace: &str, deadline: Instant) -> Policies {
         loop {
             let policies = Policies::clone(&self.policies.load());
             let is_mode_known = policies.enforce_label.is_none()
@@ -92,7 +92,7 @@ impl Reviewer {
             if is_mode_known || Instant::now() >= deadline {
                 return policies.for_namespace(namespace).at(Timestamp::now());
             }
-            tokio::time::sleep(NAMESPACE_POLL).await;
+            tokio::time::sleep(NAMESPACE_POLL_INTERVAL).await;
         }
     }
 
@@ -105,49 +105,53 @@ impl Reviewer {
         let started_at = Instant::now();
         let resources = &self.resources;
         let metrics = &resources.metrics;
-        let _in_flight = metrics.begin_review();
-        let request = resources.compute_pool.parse(body.len(), || AdmissionRequest::read(body)).await?;
-        let policies = self.policies_for(&request.namespace, started_at + timeout / 6).await;
-        let sender = resources.compute_pool.parse(body.len(), || read_sender(&request, body)).await.map(Arc::new);
-        let call = Call {
+        let _in_flight = metrics.track_review_in_flight();
+        let request = resources.compute_pool.run_json_parser(body.len(), || AdmissionRequest::read(body)).await?;
+        let policies = self.wait_for_namespace_policies(&request.namespace, started_at + timeout / 6).await;
+        let sender = resources
+            .compute_pool
+            .run_json_parser(body.len(), || read_field_manager(&request, body))
+            .await
+            .map(Arc::new);
+        let call = WebhookCall {
             resources,
             hook,
             request: &request,
             body_bytes: body.len(),
-            is_dry_run_of_apply: request.dry_run == Some(true) && !is_from_audit(body),
+            is_dry_run_of_apply: request.dry_run == Some(true) && !has_audit_field_manager(body),
             sender: sender.as_ref(),
             deadline: started_at + timeout,
             timeout,
             policies,
-            budget: EndingBudget::default(),
+            budget: BudgetGuard::default(),
         };
         let (mut rule_actions, mut enforce_preview) = (RuleActions::default(), None);
-        let (outcome, answer) = match call.verdict().await {
+        let (outcome, answer) = match call.compute_verdict().await {
             Ok(None) => (Outcome::Skipped, envelope::write_verdict(&request.uid, &Verdict::default())),
             Ok(Some(VerdictWithPreview { verdict, preview })) => {
                 enforce_preview = preview;
                 if verdict.unsettled {
-                    metrics.count_unsettled();
+                    metrics.count_review_with_unconverged_fixes();
                 }
-                rule_actions = RuleActions::of(&verdict);
+                rule_actions = RuleActions::from_verdict(&verdict);
                 let outcome = Outcome::from_verdict(&verdict);
                 if let (Hook::Validate, Some(maker)) = (hook, verdict.made_by) {
-                    metrics.count_child(maker, outcome);
+                    metrics.count_controller_created_workload(maker, outcome);
                 }
                 (outcome, envelope::write_verdict(&request.uid, &verdict))
             }
             Err(NoVerdict::Unanswered(error)) => return Err(error),
-            Err(error) => (Outcome::Failed, call.answer_unchecked(&error).await),
+            Err(error) => (Outcome::Failed, call.write_fallback_response(&error).await),
         };
         let duration = started_at.elapsed();
         let review =
-            ReviewCount { hook, kind: &request.kind.kind, operation: &request.operation, outcome, took: duration };
+            CompletedReview { hook, kind: &request.kind.kind, operation: &request.operation, outcome, duration };
         metrics.count_review(&review);
         if !request.dry_run.unwrap_or(false) {
             metrics.count_findings(&rule_actions, &request.namespace);
         }
         if let Some(preview) = &enforce_preview {
-            metrics.count_preview(preview, &request.namespace);
+            metrics.count_enforce_preview(preview, &request.namespace);
         }
         log_review(&request, &review, &rule_actions, enforce_preview.as_ref());
         answer.map_err(|error| EnvelopeError::Unwritable(error).into())
@@ -158,17 +162,17 @@ impl Reviewer {
 /// simply allowed. Allowed dry runs are logged at `debug` level, because diff tools send them every few minutes.
 fn log_review(
     request: &AdmissionRequest<'_>,
-    review: &ReviewCount<'_>,
+    review: &CompletedReview<'_>,
     rule_actions: &RuleActions,
     preview: Option<&Preview>,
 ) {
-    let micros = u64::try_from(review.took.as_micros()).unwrap_or(u64::MAX);
+    let micros = u64::try_from(review.duration.as_micros()).unwrap_or(u64::MAX);
     let (uid, kind, operation) = (&*request.uid, review.kind, review.operation);
     let (namespace, name, dry_run) = (&*request.namespace, &*request.name, request.dry_run.unwrap_or(false));
     let (hook, result) = (hook_name(review.hook), review.outcome.name());
-    let findings = rule_actions.to_text();
+    let findings = rule_actions.format_for_log();
     let preview_result = preview.map(|preview| preview.outcome.name());
-    let preview_findings = preview.map(|preview| preview.found.to_text());
+    let preview_findings = preview.map(|preview| preview.rule_actions.format_for_log());
     match review.outcome {
         Outcome::Skipped | Outcome::Allowed if rule_actions.is_empty() || dry_run => {
             tracing::debug!(uid, hook, kind, namespace, name, operation, dry_run, result, findings, micros, "review");

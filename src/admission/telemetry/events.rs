@@ -14,24 +14,24 @@ use crate::cluster::{ApiError, EventKind, NewEvent, answer_within};
 use crate::engine::{Answer, Notices, Request};
 use crate::kubernetes::{is_label, text};
 
-const FIXED: EventKind = EventKind {
+const FIXED_EVENT: EventKind = EventKind {
     controller: "plimsoll.dev/webhook",
     instance: "plimsoll",
     action: "Admit",
     reason: "RedisFixed",
     event_type: "Normal",
 };
-const WARNED: EventKind = EventKind { reason: "RedisWarning", event_type: "Warning", ..FIXED };
+const WARNING_EVENT: EventKind = EventKind { reason: "RedisWarning", event_type: "Warning", ..FIXED_EVENT };
 
 /// The capacity of the queue. An Event takes about 1 KiB, and the capacity is enough for the first sync of a hundred
 /// Redis servers.
-const MAX_QUEUED: usize = 512;
+const MAX_QUEUED_EVENTS: usize = 512;
 /// The maximum number of warning Events for one request. The most severe warnings come first.
-const MAX_WARNINGS: usize = 24;
+const MAX_WARNING_EVENTS: usize = 24;
 /// The maximum length of an object's uid. An API server never generates a longer uid.
-const MAX_UID: usize = 64;
+const MAX_UID_BYTES: usize = 64;
 /// The pause after each write, which bounds the load on the API server.
-const PAUSE: Duration = Duration::from_millis(200);
+const PAUSE_BETWEEN_WRITES: Duration = Duration::from_millis(200);
 const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The sending end of the Event queue, which reviews use.
@@ -47,25 +47,26 @@ pub(crate) struct EventWriter {
 }
 
 pub(crate) fn event_channel(metrics: &Arc<Metrics>) -> (EventQueue, EventWriter) {
-    let (sender, receiver) = channel(MAX_QUEUED);
+    let (sender, receiver) = channel(MAX_QUEUED_EVENTS);
     (EventQueue { sender, metrics: Arc::clone(metrics) }, EventWriter { receiver, metrics: Arc::clone(metrics) })
 }
 
 impl EventQueue {
     /// Queues the Events for a validation that is not a dry run. This never blocks: if the queue is full, the Event is
     /// dropped.
-    pub(crate) fn offer(&self, request: &Request, answer: &Answer) {
-        let notices = Notices::of(request, answer);
+    pub(crate) fn try_queue_events(&self, request: &Request, answer: &Answer) {
+        let notices = Notices::from_validation(request, answer);
         // `kubectl describe` finds Events by the object's uid, which a new object gets between mutation and validation.
         let uid = text(&request.object, "/metadata/uid");
         // The namespace is validated because any client of the webhook can forge it, and it becomes part of a URL path.
-        if notices.is_empty() || uid.is_empty() || uid.len() > MAX_UID || !is_label(&request.target.namespace) {
+        if notices.is_empty() || uid.is_empty() || uid.len() > MAX_UID_BYTES || !is_label(&request.target.namespace) {
             return;
         }
-        let revision = Sha256::digest(Notices::revision(&request.object).map(ToString::to_string).unwrap_or_default());
+        let revision =
+            Sha256::digest(Notices::revision_content(&request.object).map(ToString::to_string).unwrap_or_default());
         let revision: String = revision.iter().map(|byte| format!("{byte:02x}")).collect();
-        let fixed = notices.fixed.iter().map(|note| (&FIXED, note));
-        let warned = notices.warnings.iter().take(MAX_WARNINGS).map(|note| (&WARNED, note));
+        let fixed = notices.fixed.iter().map(|note| (&FIXED_EVENT, note));
+        let warned = notices.warnings.iter().take(MAX_WARNING_EVENTS).map(|note| (&WARNING_EVENT, note));
         for (kind, note) in fixed.chain(warned) {
             let event = kind.on(request.target.clone(), uid, &format!("{revision} {note}"), note);
             if self.sender.try_send(event).is_err() {
@@ -78,23 +79,23 @@ impl EventQueue {
 impl EventWriter {
     /// Writes the queued Events one at a time, without retries. A repeated error is logged only once, until a write
     /// succeeds or the error changes.
-    pub(crate) async fn run(mut self, client: Client) {
+    pub(crate) async fn write_queued_events(mut self, client: Client) {
         let mut last_error = None;
         while let Some(event) = self.receiver.recv().await {
             let error = answer_within(WRITE_TIMEOUT, event.write(&client)).await.err();
             if let Some(error) = error
                 && last_error != Some(error)
             {
-                log_error(error);
+                log_write_error(error);
             }
             self.metrics.count_event(if error.is_some() { "failed" } else { "written" });
             last_error = error;
-            sleep(PAUSE).await;
+            sleep(PAUSE_BETWEEN_WRITES).await;
         }
     }
 }
 
-fn log_error(error: ApiError) {
+fn log_write_error(error: ApiError) {
     let advice = match error {
         ApiError::Answered(403) => ": allow `create` on events.events.k8s.io, or serve with --no-events",
         _ => "",
@@ -129,17 +130,17 @@ mod tests {
     fn a_full_queue_drops_events_and_counts_them() {
         let metrics = Arc::new(Metrics::new());
         let (queue, writer) = event_channel(&metrics);
-        for _ in 0..MAX_QUEUED + 3 {
-            queue.offer(&request_in_namespace("shop"), &answer_with_warning());
+        for _ in 0..MAX_QUEUED_EVENTS + 3 {
+            queue.try_queue_events(&request_in_namespace("shop"), &answer_with_warning());
         }
-        assert_eq!(writer.receiver.len(), MAX_QUEUED);
+        assert_eq!(writer.receiver.len(), MAX_QUEUED_EVENTS);
         assert!(metrics.render().contains(r#"plimsoll_events_total{result="dropped"} 3"#));
     }
 
     #[test]
     fn a_forged_namespace_gets_no_event() {
         let (queue, writer) = event_channel(&Arc::new(Metrics::new()));
-        queue.offer(&request_in_namespace("shop/../other"), &answer_with_warning());
+        queue.try_queue_events(&request_in_namespace("shop/../other"), &answer_with_warning());
         assert!(writer.receiver.is_empty());
     }
 }

@@ -9,7 +9,7 @@ use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 
 use crate::cluster::{MAX_SERIES, others_of};
-use crate::engine::{FIXED, Verdict};
+use crate::engine::{FIXED_RULES_ANNOTATION, Verdict};
 use crate::kubernetes::is_label;
 use crate::policy::Action;
 
@@ -18,12 +18,12 @@ use crate::policy::Action;
 pub(crate) struct RuleActions(BTreeSet<(String, &'static str)>);
 
 impl RuleActions {
-    pub(crate) fn of(verdict: &Verdict) -> Self {
+    pub(crate) fn from_verdict(verdict: &Verdict) -> Self {
         let mut rule_actions = BTreeSet::new();
         for judged in verdict.judged.iter().filter(|judged| judged.suppressed_by.is_none()) {
             rule_actions.insert((judged.finding.rule.to_string(), judged.action.name()));
         }
-        let fixed = verdict.audit_annotations.get(FIXED).map(String::as_str).unwrap_or_default();
+        let fixed = verdict.audit_annotations.get(FIXED_RULES_ANNOTATION).map(String::as_str).unwrap_or_default();
         for rule in fixed.split(',').filter(|rule| !rule.is_empty()) {
             rule_actions.insert((rule.to_owned(), Action::Mutate.name()));
         }
@@ -31,7 +31,7 @@ impl RuleActions {
     }
 
     /// Returns the union of `self` and `other`.
-    pub(crate) fn with(mut self, other: Self) -> Self {
+    pub(crate) fn merged_with(mut self, other: Self) -> Self {
         self.0.extend(other.0);
         self
     }
@@ -41,7 +41,7 @@ impl RuleActions {
     }
 
     /// Formats the pairs for the log, such as `maxmemory-missing=audit,…`.
-    pub(crate) fn to_text(&self) -> String {
+    pub(crate) fn format_for_log(&self) -> String {
         let pairs: Vec<String> = self.0.iter().map(|(rule, action)| format!("{rule}={action}")).collect();
         pairs.join(",")
     }
@@ -62,14 +62,14 @@ pub(crate) struct FindingCounts {
 }
 
 impl FindingCounts {
-    pub(crate) fn count(&self, rule_actions: &RuleActions, namespace: &str) {
+    pub(crate) fn count_findings(&self, rule_actions: &RuleActions, namespace: &str) {
         for (rule, action) in &rule_actions.0 {
             let labels = FindingLabels { rule: rule.clone(), action, namespace: namespace.to_owned() };
-            self.family.get_or_create(&self.bounded(labels)).inc();
+            self.family.get_or_create(&self.limit_label_cardinality(labels)).inc();
         }
     }
 
-    fn bounded(&self, labels: FindingLabels) -> FindingLabels {
+    fn limit_label_cardinality(&self, labels: FindingLabels) -> FindingLabels {
         let mut series = self.series.lock().unwrap_or_else(PoisonError::into_inner);
         if series.contains(&labels) {
             return labels;
@@ -101,10 +101,10 @@ mod tests {
     fn bounds_the_number_of_series_for_many_namespaces() {
         let counts = FindingCounts::default();
         for number in 0..MAX_SERIES + 10 {
-            counts.count(&audited_rule("maxmemory-missing"), &format!("shop-{number}"));
+            counts.count_findings(&audited_rule("maxmemory-missing"), &format!("shop-{number}"));
         }
-        counts.count(&audited_rule("maxmemory-missing"), "shop-0");
-        counts.count(&audited_rule("custom/mine/a"), "late");
+        counts.count_findings(&audited_rule("maxmemory-missing"), "shop-0");
+        counts.count_findings(&audited_rule("custom/mine/a"), "late");
         assert_eq!(read_counter(&counts, "maxmemory-missing", "shop-0"), 2, "what was counted apart stays so");
         assert_eq!(read_counter(&counts, "maxmemory-missing", "_others"), 10);
         assert_eq!(read_counter(&counts, "custom", "_others"), 1);
@@ -114,6 +114,6 @@ mod tests {
     #[test]
     fn an_invalid_namespace_is_counted_under_others() {
         let forged = FindingLabels { rule: "a".to_owned(), action: "warn", namespace: "x\"} 1\nforged".to_owned() };
-        assert_eq!(FindingCounts::default().bounded(forged).namespace, "_others");
+        assert_eq!(FindingCounts::default().limit_label_cardinality(forged).namespace, "_others");
     }
 }

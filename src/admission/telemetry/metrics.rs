@@ -25,11 +25,11 @@ pub(crate) const METRICS_CONTENT_TYPE: &str = "application/openmetrics-text; ver
 
 /// The histogram buckets for the duration of a review. A review aims at 50 µs, look-ups take milliseconds, and the API
 /// server waits 30 s at most.
-const BUCKETS: [f64; 14] =
+const DURATION_BUCKETS_SECONDS: [f64; 14] =
     [0.000_05, 0.000_1, 0.000_25, 0.000_5, 0.001, 0.002_5, 0.005, 0.01, 0.025, 0.1, 0.5, 1.0, 3.0, 10.0];
 
 /// The values of the label `kind`, besides the kinds of operators' resources. Any other kind is counted as `other`.
-const KINDS: [&str; 13] = [
+const KIND_LABELS: [&str; 13] = [
     "StatefulSet",
     "Deployment",
     "DaemonSet",
@@ -45,7 +45,7 @@ const KINDS: [&str; 13] = [
     "RedisPolicyException",
 ];
 /// The values of the label `operation`. Any other operation is counted as `other`.
-const OPERATIONS: [&str; 3] = ["CREATE", "UPDATE", "DELETE"];
+const OPERATION_LABELS: [&str; 3] = ["CREATE", "UPDATE", "DELETE"];
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct ReviewLabels {
@@ -109,7 +109,7 @@ pub(crate) struct Metrics {
 pub(crate) struct GaugeGuard(Gauge);
 
 impl GaugeGuard {
-    fn raise(gauge: &Gauge) -> Self {
+    fn increment(gauge: &Gauge) -> Self {
         gauge.inc();
         Self(gauge.clone())
     }
@@ -127,7 +127,7 @@ impl Metrics {
             registry: Registry::with_prefix("plimsoll"),
             reviews: Family::default(),
             children: Family::default(),
-            review_duration: Family::new_with_constructor(|| Histogram::new(BUCKETS)),
+            review_duration: Family::new_with_constructor(|| Histogram::new(DURATION_BUCKETS_SECONDS)),
             findings: FindingCounts::default(),
             previews: Family::default(),
             preview_findings: FindingCounts::default(),
@@ -154,12 +154,12 @@ impl Metrics {
         for outcome in Preview::OUTCOMES {
             metrics.previews.get_or_create(&ResultLabels { result: outcome.name() }).inc_by(0);
         }
-        metrics.registered()
+        metrics.register_all_metrics()
     }
 
     /// Registers each metric with its name and help text. The encoder appends the unit to a name, `_total` to the name
     /// of a counter, and a full stop to the help text.
-    fn registered(mut self) -> Self {
+    fn register_all_metrics(mut self) -> Self {
         let registry = &mut self.registry;
         let help = "Reviews answered, by hook, kind, operation and result";
         registry.register("reviews", help, self.reviews.clone());
@@ -207,33 +207,33 @@ impl Metrics {
         self
     }
 
-    pub(crate) fn count_review(&self, review: &ReviewCount<'_>) {
+    pub(crate) fn count_review(&self, review: &CompletedReview<'_>) {
         let hook = hook_name(review.hook);
         let labels = ReviewLabels {
             hook,
             kind: kind_label(review.kind),
-            operation: known_or_other(&OPERATIONS, review.operation),
+            operation: known_label_or_other(&OPERATION_LABELS, review.operation),
             result: review.outcome.name(),
         };
         self.reviews.get_or_create(&labels).inc();
-        self.review_duration.get_or_create(&HookLabels { hook }).observe(review.took.as_secs_f64());
+        self.review_duration.get_or_create(&HookLabels { hook }).observe(review.duration.as_secs_f64());
     }
 
     /// Counts the review of a workload that a controller or an operator created from another object.
-    pub(crate) fn count_child(&self, maker: Maker, outcome: Outcome) {
+    pub(crate) fn count_controller_created_workload(&self, maker: Maker, outcome: Outcome) {
         self.children.get_or_create(&ChildLabels { maker: maker.name(), result: outcome.name() }).inc();
     }
 
     pub(crate) fn count_findings(&self, rule_actions: &RuleActions, namespace: &str) {
-        self.findings.count(rule_actions, namespace);
+        self.findings.count_findings(rule_actions, namespace);
     }
 
-    pub(crate) fn count_preview(&self, preview: &Preview, namespace: &str) {
+    pub(crate) fn count_enforce_preview(&self, preview: &Preview, namespace: &str) {
         self.previews.get_or_create(&ResultLabels { result: preview.outcome.name() }).inc();
-        self.preview_findings.count(&preview.found, namespace);
+        self.preview_findings.count_findings(&preview.rule_actions, namespace);
     }
 
-    pub(crate) fn count_refusal(&self, code: u16) {
+    pub(crate) fn count_http_error_response(&self, code: u16) {
         self.refusals.get_or_create(&RefusalLabels { code }).inc();
     }
 
@@ -253,19 +253,19 @@ impl Metrics {
         self.timeouts.inc();
     }
 
-    pub(crate) fn count_unsettled(&self) {
+    pub(crate) fn count_review_with_unconverged_fixes(&self) {
         self.unsettled.inc();
     }
 
-    pub(crate) fn count_handshake_failure(&self) {
+    pub(crate) fn count_tls_handshake_failure(&self) {
         self.handshake_failures.inc();
     }
 
-    pub(crate) fn count_reload_failure(&self) {
+    pub(crate) fn count_certificate_reload_failure(&self) {
         self.reload_failures.inc();
     }
 
-    pub(crate) fn set_policies(&self, counts: PolicyCounts) {
+    pub(crate) fn set_policy_counts(&self, counts: PolicyCounts) {
         set_gauge(&self.policies_in_force, counts.active);
         set_gauge(&self.policies_refused, counts.refused);
         set_gauge(&self.watches_failing, counts.failing_watches);
@@ -285,19 +285,19 @@ impl Metrics {
     }
 
     /// Sets the number of objects in the workload index. `None` means that the index is not ready.
-    pub(crate) fn set_indexed(&self, objects: Option<usize>) {
+    pub(crate) fn set_index_size(&self, objects: Option<usize>) {
         self.index_ready.set(objects.is_some().into());
         self.index_objects.set(i64::try_from(objects.unwrap_or(0)).unwrap_or(i64::MAX));
     }
 
     /// Counts a review in flight until the guard is dropped.
-    pub(crate) fn begin_review(&self) -> GaugeGuard {
-        GaugeGuard::raise(&self.reviews_in_flight)
+    pub(crate) fn track_review_in_flight(&self) -> GaugeGuard {
+        GaugeGuard::increment(&self.reviews_in_flight)
     }
 
     /// Counts an open connection until the guard is dropped.
-    pub(crate) fn open_connection(&self) -> GaugeGuard {
-        GaugeGuard::raise(&self.connections)
+    pub(crate) fn track_open_connection(&self) -> GaugeGuard {
+        GaugeGuard::increment(&self.connections)
     }
 
     /// Renders all metrics as OpenMetrics text.
@@ -311,25 +311,25 @@ impl Metrics {
 
 /// The facts about an answered review that go into the metrics and the log. `kind` and `operation` are copied unchecked
 /// from the request.
-pub(crate) struct ReviewCount<'a> {
+pub(crate) struct CompletedReview<'a> {
     pub(crate) hook: Hook,
     pub(crate) kind: &'a str,
     pub(crate) operation: &'a str,
     pub(crate) outcome: Outcome,
-    pub(crate) took: Duration,
+    pub(crate) duration: Duration,
 }
 
 fn set_gauge(gauge: &Gauge, count: usize) {
     gauge.set(i64::try_from(count).unwrap_or(i64::MAX));
 }
 
-fn known_or_other(known_labels: &[&'static str], value: &str) -> &'static str {
+fn known_label_or_other(known_labels: &[&'static str], value: &str) -> &'static str {
     known_labels.iter().find(|label| **label == value).copied().unwrap_or("other")
 }
 
 fn kind_label(name: &str) -> &'static str {
     let resource = Kind::all().iter().find(|kind| kind.is_operator_resource() && kind.name == name);
-    resource.map_or_else(|| known_or_other(&KINDS, name), |kind| kind.name)
+    resource.map_or_else(|| known_label_or_other(&KIND_LABELS, name), |kind| kind.name)
 }
 
 pub(crate) fn hook_name(hook: Hook) -> &'static str {
@@ -345,12 +345,12 @@ mod tests {
 
     fn count_patched_review(metrics: &Metrics, kind: &str, operation: &str) {
         let duration = Duration::from_micros(70);
-        metrics.count_review(&ReviewCount {
+        metrics.count_review(&CompletedReview {
             hook: Hook::Mutate,
             kind,
             operation,
             outcome: Outcome::Patched,
-            took: duration,
+            duration,
         });
     }
 
@@ -359,7 +359,7 @@ mod tests {
         let metrics = Metrics::new();
         count_patched_review(&metrics, "StatefulSet", "CREATE");
         count_patched_review(&metrics, "Evil\"kind", "EXPLODE");
-        let guard = metrics.begin_review();
+        let guard = metrics.track_review_in_flight();
         let text = metrics.render();
         let patched =
             r#"plimsoll_reviews_total{hook="mutate",kind="StatefulSet",operation="CREATE",result="patched"} 1"#;
@@ -374,7 +374,7 @@ mod tests {
     #[test]
     fn renders_valid_openmetrics_text() {
         let metrics = Metrics::new();
-        metrics.count_refusal(413);
+        metrics.count_http_error_response(413);
         metrics.set_certificate_expiry(1_800_000_000);
         let text = metrics.render();
         for line in [

@@ -21,7 +21,7 @@ impl From<Verdict> for VerdictWithPreview {
 #[derive(Debug)]
 pub(crate) struct Preview {
     pub(crate) outcome: Outcome,
-    pub(crate) found: RuleActions,
+    pub(crate) rule_actions: RuleActions,
 }
 
 impl Preview {
@@ -36,18 +36,21 @@ impl Preview {
             _ if !mutated.patch.is_empty() => Outcome::Patched,
             outcome => outcome,
         };
-        Self { outcome, found: RuleActions::of(mutated).with(RuleActions::of(validated)) }
+        Self {
+            outcome,
+            rule_actions: RuleActions::from_verdict(mutated).merged_with(RuleActions::from_verdict(validated)),
+        }
     }
 
     /// Returns the result of a preview that timed out or failed.
     pub(crate) fn failed() -> Self {
-        Self { outcome: Outcome::Failed, found: RuleActions::default() }
+        Self { outcome: Outcome::Failed, rule_actions: RuleActions::default() }
     }
 
     /// Returns true if a request needs a preview: it was allowed, and has findings of its own. The Pods and volume
     /// claims that a controller creates only repeat their workload's findings, and `enforce` would neither patch nor
     /// deny them.
-    pub(crate) fn is_wanted(request: &Request, verdict: &Verdict) -> bool {
+    pub(crate) fn is_needed_for_request(request: &Request, verdict: &Verdict) -> bool {
         let is_derived = verdict.made_by.is_some() || request.target.kind == "PersistentVolumeClaim";
         !is_derived && !verdict.judged.is_empty() && verdict.denial.is_none()
     }

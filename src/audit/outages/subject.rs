@@ -5,7 +5,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::readiness::met_condition;
-use crate::engine::Standing;
+use crate::engine::OwnerRelation;
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, is_being_deleted, json, referencing_rollout, text};
 use crate::manifests::ManifestWorkload;
 
@@ -23,7 +23,7 @@ pub(crate) struct Subject {
 
 impl Subject {
     pub(crate) fn of(workload: &ManifestWorkload) -> Option<Self> {
-        if workload.standing == Standing::Shrunk {
+        if workload.standing == OwnerRelation::ShrunkPod {
             return None; // Its owner is audited too.
         }
         Self::new(workload.resource(), workload.object(), workload.manifests())

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
-use crate::engine::{Outcome, Standing};
+use crate::engine::{Outcome, OwnerRelation};
 use crate::impact::{
     Change, NamespaceMemory, NamespaceMode, Rollout, SideEffects, StoredWorkload, deny_creation, next_rollouts,
 };
@@ -29,7 +29,7 @@ pub(super) fn predict_rollouts(policies: &Policies, reach: &Reach, workloads: &[
     let mut all_side_effects = BTreeMap::new();
     let mut all_adoptable = BTreeMap::new();
     for (workload, rollout) in workloads.iter().zip(next_rollouts(policies, reach, workloads)) {
-        if !workload.is_first() || workload.standing == Standing::Shrunk {
+        if !workload.is_first() || workload.standing == OwnerRelation::ShrunkPod {
             continue; // Its Pods are counted with another entry.
         }
         let (object, old) = (workload.name().clone(), Arc::clone(workload.resource()));
@@ -37,7 +37,7 @@ pub(super) fn predict_rollouts(policies: &Policies, reach: &Reach, workloads: &[
             all_stored.push(StoredWorkload { object, stored: Change { new: Arc::clone(&old), old } });
             continue;
         };
-        let stays_without_maxmemory = outcome.is_left_without("maxmemory");
+        let stays_without_maxmemory = outcome.still_lacks_directive("maxmemory");
         let Outcome { denied, patched, stored, .. } = outcome;
         if !adoptable.is_empty() {
             all_adoptable.insert(object.clone(), adoptable);
@@ -73,7 +73,7 @@ pub(super) fn predict_refusals(policies: &Policies, reach: &Reach, workloads: &[
     let denied = map_in_parallel(workloads, |workload| deny_creation(policies, reach, workload));
     let mut refusals = Vec::new();
     for (workload, rules) in workloads.iter().zip(denied) {
-        if !rules.is_empty() && workload.standing != Standing::Shrunk {
+        if !rules.is_empty() && workload.standing != OwnerRelation::ShrunkPod {
             refusals.push(Refusal { workload: workload.name().clone(), rules });
         }
     }

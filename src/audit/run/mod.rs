@@ -64,7 +64,7 @@ impl AuditRun<'_> {
         for checked in &mut report.workloads {
             if report.excluded.contains_key(&checked.workload.object.namespace) {
                 for found in &mut checked.findings {
-                    found.weighed.pass_unreviewed();
+                    found.weighed.lower_action_to_audit();
                 }
             }
         }

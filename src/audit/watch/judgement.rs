@@ -10,7 +10,7 @@ use super::changes::{Changes, Ground, grounds_of};
 use super::live_findings::LiveFindings;
 use super::live_rounds::Round;
 use super::report_object::ReportObject;
-use crate::engine::{self, Judged, Provenance, Quotes, ResourcePart, Standing};
+use crate::engine::{self, Judged, OwnerRelation, Provenance, Redactor, ResourceComponent};
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Recorder, text};
 use crate::live::WorkloadQuery;
 use crate::manifests::has_resource;
@@ -80,7 +80,7 @@ impl Judgement {
         let name = ObjectRef::of(object);
         if reach.why_excluded(policies, &name.namespace).is_some() {
             for judged in &mut found.judged {
-                judged.pass_unreviewed();
+                judged.cap_action_at_audit();
             }
         }
         let policy_of = |workload| policies.of(&Target::workload(workload, object));
@@ -112,8 +112,8 @@ fn judge_workload(
     round: Option<&Round>,
 ) -> Option<Found> {
     let mut workload = policies.read_workload(object, cluster)?;
-    let standing = Standing::of(&workload, object, cluster);
-    if standing == Standing::Child || has_resource(object, cluster) {
+    let standing = OwnerRelation::for_workload(&workload, object, cluster);
+    if standing == OwnerRelation::Child || has_resource(object, cluster) {
         return None;
     }
     let peers = vec![(workload.peer(), Arc::clone(object))];
@@ -123,11 +123,11 @@ fn judge_workload(
         queries.push(WorkloadQuery::new(&workload, object, cluster));
         round.add_answers(&mut workload);
     }
-    let part = ResourcePart {
+    let part = ResourceComponent {
         resource: object,
         component: None,
         workload: &workload,
-        standing,
+        owner_relation: standing,
         provenance: Provenance::default(),
     };
     let decisions = engine::judge_component(policies, part, cluster);
@@ -155,12 +155,12 @@ fn judge_resource(
             found.queries.push(query.in_resource(&component.resource, found.peers.len() == 1));
             round.add_answers(&mut workload);
         }
-        let standing = Standing::Alone;
-        let part = ResourcePart {
+        let standing = OwnerRelation::NoOwner;
+        let part = ResourceComponent {
             resource,
             component: Some(&component),
             workload: &workload,
-            standing,
+            owner_relation: standing,
             provenance: Provenance::default(),
         };
         let own = engine::judge_component(policies, part, cluster);
@@ -172,7 +172,7 @@ fn judge_resource(
             found.workloads.push(workload);
         }
     }
-    engine::merge_unused_ignores(&mut judged);
+    engine::deduplicate_unused_ignore_findings(&mut judged);
     found.judged.extend(judged.into_iter().flatten().map(|decision| decision.judged));
     found
 }
@@ -190,9 +190,9 @@ fn report_on(found: Found, ties: &[Ties], object: &Value, cluster: &dyn Inventor
     let uid = object.pointer("/metadata/uid").and_then(Value::as_str).filter(|_| !judged.is_empty());
     let report = uid.map(|uid| {
         // Who may read reports may not always read what a workload names.
-        let quotes = Quotes::of_surroundings(object, &workloads, cluster);
+        let quotes = Redactor::for_object(object, &workloads, cluster);
         for judged in &mut judged {
-            quotes.hide_with_subject(&mut judged.finding);
+            quotes.redact_finding_and_subject(&mut judged.finding);
         }
         let name = ObjectRef::of(object);
         Arc::new(ReportObject::new(&name, uid, &ObjectReport::new(&name, uid, policy, &judged)))

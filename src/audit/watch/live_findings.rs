@@ -4,7 +4,7 @@
 
 use super::findings::{ROUNDS_TO_CLEAR, ROUNDS_TO_CONFIRM};
 use super::live_rounds::Round;
-use crate::engine::{Judged, is_of_running_server};
+use crate::engine::{Judged, is_from_live_server_query};
 use crate::rules::{self, Finding, IGNORE_UNUSED};
 
 /// The text of a finding whose numbers change each round is updated this often.
@@ -98,7 +98,7 @@ impl Tracked {
 /// Includes the notice that an ignored live rule has nothing to suppress, which comes and goes with that rule's finding.
 fn is_live(finding: &Finding) -> bool {
     let names_live_rule = rules::entry(&finding.subject).is_some_and(|entry| entry.info.group == "live");
-    is_of_running_server(finding) || (finding.rule == IGNORE_UNUSED && names_live_rule)
+    is_from_live_server_query(finding) || (finding.rule == IGNORE_UNUSED && names_live_rule)
 }
 
 #[cfg(test)]

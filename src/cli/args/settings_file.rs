@@ -274,7 +274,7 @@ fn check_default_memory(written: Option<Spanned<String>>) -> Result<Option<Memor
 
 fn check_ignore(written: &WrittenIgnore, reach: &Reach) -> Result<Ignored, Mistake> {
     let (span, rule) = (written.rule.span(), rules::resolve_alias(written.rule.get_ref()));
-    if !engine::is_rule_id(rule) {
+    if !engine::is_ignorable_rule_id(rule) {
         return Err((span, format!("`{rule}` is not a rule; `plimsoll rules` lists them")));
     }
     let reason = engine::shorten_reason(&written.reason);

@@ -87,7 +87,7 @@ impl WorkloadArgs {
         let cluster = self.cluster.connect().await?;
         let namespace = self.namespace.as_ref().unwrap_or(&cluster.namespace);
         let object = match cluster.reader.get(name.kind, namespace, &name.name).await {
-            Ok(object) => plan::unfolded(&Arc::new(object)),
+            Ok(object) => plan::expand_plan_if_present(&Arc::new(object)),
             Err(ReadError::NotFound) => return Ok(None),
             Err(error) => {
                 let object = ObjectRef::new(name.kind.api_version, name.kind.name, namespace, &name.name);
@@ -153,7 +153,14 @@ impl GivenObjects {
         for diagnostic in manifests.take_notes().iter().chain(&manifests.diagnostics) {
             let _ = writeln!(io::stderr().lock(), "plimsoll: {diagnostic}");
         }
-        Self(manifests.documents.into_iter().map(Document::into_value).map(|object| plan::unfolded(&object)).collect())
+        Self(
+            manifests
+                .documents
+                .into_iter()
+                .map(Document::into_value)
+                .map(|object| plan::expand_plan_if_present(&object))
+                .collect(),
+        )
     }
 }
 

@@ -16,7 +16,7 @@ use serde_json::Value;
 use super::files::{list_yaml_files, usage_of_all};
 use crate::cli::args::text_file;
 use crate::cli::failure::Failure;
-use crate::engine::{Outcome, ask};
+use crate::engine::{Outcome, simulate_admission};
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Seen, Snapshot};
 use crate::manifests::{self, Document, Manifests};
 use crate::policy::{Labels, Policies, Typed};
@@ -155,7 +155,7 @@ impl Case {
     fn outcome(&self, policies: &Policies, object: &Arc<Value>) -> Outcome {
         let target = ObjectRef::of(object);
         let old = self.before.iter().find(|before| ObjectRef::of(before) == target);
-        ask(policies, object, old, self)
+        simulate_admission(policies, object, old, self)
     }
 }
 

@@ -15,7 +15,7 @@ use crate::cli::args::live::{LiveObjects, LiveScope, add_policies_of};
 use crate::cli::args::manifests::ManifestArgs;
 use crate::cli::failure::Failure;
 use crate::cli::output::print_report;
-use crate::engine::Standing;
+use crate::engine::OwnerRelation;
 use crate::impact::{Change, Impact, NO_POLICY, NamedPolicies, ReadScope};
 use crate::manifests::{ManifestSet, find_labels_to_give};
 use crate::policy::{ALL_PROFILE_NAMES, Defaults, Policies};
@@ -128,7 +128,7 @@ fn print_impact(
     let policies = Change { old: old.with_namespaces_of(objects), new: new.with_namespaces_of(objects) };
     let mut both = [&policies.new, &policies.old].into_iter().filter_map(|named| named.policies.as_ref());
     let mut workloads = objects.workloads_under(both.find(|policies| policies.image_aliases().is_some()));
-    workloads.retain(|workload| workload.standing == Standing::Alone && workload.is_first());
+    workloads.retain(|workload| workload.standing == OwnerRelation::NoOwner && workload.is_first());
     for named in [&policies.old, &policies.new] {
         if let Some(policies) = &named.policies {
             print_diagnostics(&find_labels_to_give(policies, &workloads));

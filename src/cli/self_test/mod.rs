@@ -138,7 +138,7 @@ async fn dry_run(client: &Client, path: &str, manifest: &str) -> Result<Answer, 
     Ok(Answer {
         status: head.status,
         warnings: warnings.map(|warning| String::from_utf8_lossy(warning.as_bytes()).into_owned()).collect(),
-        body: plan::unfolded(&Arc::new(serde_json::from_slice(&body).unwrap_or_default())),
+        body: plan::expand_plan_if_present(&Arc::new(serde_json::from_slice(&body).unwrap_or_default())),
     })
 }
 

@@ -4,15 +4,15 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use crate::engine::findings::derivation::derivation_for;
+use crate::engine::findings::derivation::maxmemory_derivation_for;
 use crate::engine::findings::evaluate::Scope;
-use crate::engine::mutate::bounds::Bounds;
-use crate::engine::resource::{Part, Resource, find_part};
+use crate::engine::mutate::bounds::PriorMaxmemory;
+use crate::engine::resource::{ComponentModel, Resource, find_component};
 use crate::kubernetes::json;
-use crate::patch::first_limits::FirstLimits;
-use crate::patch::ownership::owned::list_values;
-use crate::patch::ownership::{self, MarkContent, MarkedObject, ParsedMark, PastRevision, Record};
-use crate::patch::resource::{Entries, Marked};
+use crate::patch::first_limits::InitialLimits;
+use crate::patch::ownership::owned::build_owned_values;
+use crate::patch::ownership::{self, EarlierRevision, MarkContent, MarkedObject, ParsedMark, Record};
+use crate::patch::resource::{FieldEntries, FieldMark};
 use crate::patch::{Key, Mark};
 use crate::policy::{Policies, Policy};
 use crate::rules::{Before, Context, Door, Lifecycle, OwnedValues, ruleset};
@@ -34,22 +34,22 @@ pub(crate) struct Assessor<'p, 'a> {
     /// The prior object: the stored object, or on a create the deleted workload whose Pods still run.
     pub(crate) stored: Option<MarkedObject<'a>>,
     /// The components of `stored`.
-    pub(crate) old: &'a [Part],
+    pub(crate) old_components: &'a [ComponentModel],
     /// The prior state for the rules that check a change.
-    pub(crate) compared: Compared<'a>,
+    pub(crate) comparison_base: ComparisonBase<'a>,
     /// The earlier revision that an update rolls back to.
-    pub(crate) revision: Option<&'a PastRevision>,
+    pub(crate) rollback_revision: Option<&'a EarlierRevision>,
     /// The values that count as owned.
-    pub(crate) owned: Owned<'a>,
+    pub(crate) owned: OwnedValueSource<'a>,
     /// True if the memory requests of `stored` stay unless they are owned or adopted.
-    pub(crate) keeps_requests: bool,
+    pub(crate) keeps_stored_memory_requests: bool,
     /// True if the user lowers a memory request while a Pod is waiting for a node.
-    pub(crate) obeys_request: bool,
+    pub(crate) accepts_lowered_memory_request: bool,
     /// The models of the Pods or revisions that remain from a deleted workload, each with its component's name.
-    pub(crate) last_runs: &'a [LastRun],
+    pub(crate) leftover_models: &'a [LeftoverModel],
     /// The prior maxmemory values, which a rollout must not lose.
-    pub(crate) bounds: Option<&'a Bounds<'a>>,
-    pub(crate) room: Room,
+    pub(crate) prior_maxmemory: Option<&'a PriorMaxmemory<'a>>,
+    pub(crate) capacity_check: CapacityCheck,
     pub(crate) rendering: Option<&'a RenderingFacts>,
     /// True if the governing Service can still be made headless.
     pub(crate) service_is_new: bool,
@@ -60,7 +60,7 @@ pub(crate) struct Assessor<'p, 'a> {
 
 /// The state that a change starts from.
 #[derive(Clone, Copy)]
-pub(crate) enum Compared<'a> {
+pub(crate) enum ComparisonBase<'a> {
     Nothing,
     /// The stored object, which a request updates.
     Stored,
@@ -69,28 +69,28 @@ pub(crate) enum Compared<'a> {
 }
 
 /// The model of a Pod or revision that remains after its workload was deleted.
-pub(crate) struct LastRun {
+pub(crate) struct LeftoverModel {
     /// The name of the component.
-    pub(crate) part: String,
+    pub(crate) component: String,
     pub(crate) model: Arc<Workload>,
 }
 
 /// The source of the owned values.
 #[derive(Clone, Copy)]
-pub(crate) enum Owned<'a> {
+pub(crate) enum OwnedValueSource<'a> {
     /// The owned values are read from the object's mark.
-    AsMarked,
+    ObjectMark,
     /// The entries of the object's mark, already parsed.
-    Listed(&'a Mark),
+    ParsedEntries(&'a Mark),
     /// The owned values of a Pod template that is being patched.
     InTemplate(&'a OwnedValues),
     /// The owned fields of an operator's resource that is being patched.
-    InFields(&'a Marked),
+    InFields(&'a FieldMark),
 }
 
 /// The method of checking a fix that raises memory against the namespace's quotas.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Room {
+pub(crate) enum CapacityCheck {
     Unchecked,
     /// All Pods are new, and add to the quotas' current usage.
     ForNewPods,
@@ -110,15 +110,15 @@ impl<'p, 'a> Assessor<'p, 'a> {
             lifecycle: Lifecycle::Creating,
             leftover: None,
             stored: None,
-            old: &[],
-            compared: Compared::Nothing,
-            revision: None,
-            owned: Owned::AsMarked,
-            keeps_requests: false,
-            obeys_request: false,
-            last_runs: &[],
-            bounds: None,
-            room: Room::Unchecked,
+            old_components: &[],
+            comparison_base: ComparisonBase::Nothing,
+            rollback_revision: None,
+            owned: OwnedValueSource::ObjectMark,
+            keeps_stored_memory_requests: false,
+            accepts_lowered_memory_request: false,
+            leftover_models: &[],
+            prior_maxmemory: None,
+            capacity_check: CapacityCheck::Unchecked,
             rendering: None,
             service_is_new: false,
             purpose_from: None,
@@ -126,55 +126,59 @@ impl<'p, 'a> Assessor<'p, 'a> {
     }
 
     /// Returns the prior object without its parsed mark.
-    pub(crate) fn stored_value(&self) -> Option<&'a Value> {
+    pub(crate) fn stored_json(&self) -> Option<&'a Value> {
         Some(self.stored?.object)
     }
 
-    pub(crate) fn is_new(&self) -> bool {
+    pub(crate) fn is_new_workload(&self) -> bool {
         self.lifecycle == Lifecycle::Creating
     }
 
     /// Returns true if a request may restore an earlier state: the request rolls back to a revision or creates the
     /// object again, or the object has earlier changes that the mark doesn't record.
-    pub(crate) fn may_go_back(&self, policy: &Policy) -> bool {
+    pub(crate) fn may_restore_earlier_state(&self, policy: &Policy) -> bool {
         let Some(stored) = self.stored else { return false };
         let was_changed = json::at(stored.object, "/metadata/generation").and_then(Value::as_u64) > Some(1);
         let has_first_limits = || {
             ruleset::records_first_limits(policy.ruleset)
-                && FirstLimits::of(&stored.mark.content)
-                    .is_some_and(|limits| limits.were_always_those_of(stored.object))
+                && InitialLimits::from_mark(&stored.mark.content)
+                    .is_some_and(|limits| limits.are_unchanged_since_creation(stored.object))
         };
-        self.revision.is_some()
-            || self.room == Room::ForNewPods
+        self.rollback_revision.is_some()
+            || self.capacity_check == CapacityCheck::ForNewPods
             || (was_changed && Record::from_mark(&stored.mark.content).is_none() && !has_first_limits())
     }
 
-    pub(crate) fn policy_of(&self, resource: &Value, component: &Part) -> &'p Policy {
+    pub(crate) fn policy_for_component(&self, resource: &Value, component: &ComponentModel) -> &'p Policy {
         self.policy.unwrap_or_else(|| component.policy(self.policies, resource))
     }
 
     /// Finds a component as it was before the change.
-    pub(super) fn before(&self, component: &Part) -> Option<Before<'a>> {
-        match self.compared {
-            Compared::Nothing => None,
-            Compared::Files(before) => Some(before),
-            Compared::Stored => {
-                let old = find_part(self.old, component.name())?;
-                Some(Before::new(&old.model, old.object(self.stored_value()?), self.surroundings.inventory))
+    pub(super) fn find_component_before_change(&self, component: &ComponentModel) -> Option<Before<'a>> {
+        match self.comparison_base {
+            ComparisonBase::Nothing => None,
+            ComparisonBase::Files(before) => Some(before),
+            ComparisonBase::Stored => {
+                let old = find_component(self.old_components, component.name())?;
+                Some(Before::new(&old.model, old.object(self.stored_json()?), self.surroundings.inventory))
             }
         }
     }
 
     /// Finds a component as it ran before its workload was deleted.
-    pub(super) fn last_model(&self, component: &Part) -> Option<&'a Workload> {
-        self.last_runs.iter().find(|run| run.part == component.name()).map(|run| &*run.model)
+    pub(super) fn find_model_before_deletion(&self, component: &ComponentModel) -> Option<&'a Workload> {
+        self.leftover_models.iter().find(|run| run.component == component.name()).map(|run| &*run.model)
     }
 
     /// Finds a container as it ran before its workload was deleted. An operator names its container differently from
     /// the model, so that container is matched by role.
-    pub(crate) fn find_last_run(&self, component: &Part, container: &str) -> Option<&'a Container> {
-        let previous = self.last_model(component)?;
-        match component.container() {
+    pub(crate) fn find_container_before_deletion(
+        &self,
+        component: &ComponentModel,
+        container: &str,
+    ) -> Option<&'a Container> {
+        let previous = self.find_model_before_deletion(component)?;
+        match component.operator_container() {
             Some(modelled) => previous
                 .redis_containers()
                 .find(|previous| previous.role == modelled.role && modelled.name == container),
@@ -183,46 +187,58 @@ impl<'p, 'a> Assessor<'p, 'a> {
     }
 
     /// Builds the `Context` in which the rules run on a component.
-    pub(crate) fn context(&self, resource: &Value, component: &Part) -> Context<'a> {
+    pub(crate) fn build_rule_context(&self, resource: &Value, component: &ComponentModel) -> Context<'a> {
         let owned = match (self.owned, &component.expanded) {
-            (Owned::InTemplate(owned), _) => owned.clone(),
-            (Owned::Listed(listed), None) => {
-                ParsedMark::new(resource, MarkContent { listed: listed.clone(), ..MarkContent::default() })
+            (OwnedValueSource::InTemplate(owned), _) => owned.clone(),
+            (OwnedValueSource::ParsedEntries(listed), None) => {
+                ParsedMark::from_content(resource, MarkContent { listed: listed.clone(), ..MarkContent::default() })
                     .owned_values()
             }
             (_, None) => ownership::owned_values(resource),
             (_, Some(_)) => {
-                let Marked { owned, waiting } = self.marked(resource);
-                list_values(&self.mark_of(resource, component, &owned), &self.mark_of(resource, component, &waiting))
+                let FieldMark { owned, waiting } = self.read_owned_operator_fields(resource);
+                build_owned_values(
+                    &self.build_component_mark(resource, component, &owned),
+                    &self.build_component_mark(resource, component, &waiting),
+                )
             }
         };
-        let old = match self.compared {
-            Compared::Files(before) if !before.is_removed => Some(before.workload),
-            _ => find_part(self.old, component.name()).map(|old| &*old.model),
+        let old = match self.comparison_base {
+            ComparisonBase::Files(before) if !before.is_removed => Some(before.workload),
+            _ => find_component(self.old_components, component.name()).map(|old| &*old.model),
         };
-        Context::new(self.door, self.lifecycle, derivation_for(self.policy_of(resource, component), resource))
-            .owned(owned)
-            .old(old)
-            .data_holder(self.leftover.map(str::to_owned))
-            .service_is_new(self.service_is_new)
+        Context::new(
+            self.door,
+            self.lifecycle,
+            maxmemory_derivation_for(self.policy_for_component(resource, component), resource),
+        )
+        .owned(owned)
+        .old(old)
+        .data_holder(self.leftover.map(str::to_owned))
+        .service_is_new(self.service_is_new)
     }
 
     /// Returns the owned fields of an operator's resource.
-    pub(crate) fn marked(&self, resource: &Value) -> Marked {
+    pub(crate) fn read_owned_operator_fields(&self, resource: &Value) -> FieldMark {
         match self.owned {
-            Owned::InFields(marked) => marked.clone(),
-            Owned::Listed(listed) => Marked::new(resource, listed),
-            Owned::AsMarked | Owned::InTemplate(_) => Marked::of(resource),
+            OwnedValueSource::InFields(marked) => marked.clone(),
+            OwnedValueSource::ParsedEntries(listed) => FieldMark::from_listed_entries(resource, listed),
+            OwnedValueSource::ObjectMark | OwnedValueSource::InTemplate(_) => FieldMark::read(resource),
         }
     }
 
     /// Builds a mark for one component from the entries of an operator's resource. Each field that the component reads,
     /// in the stored or the new resource, becomes a key of the component's container.
-    pub(crate) fn mark_of(&self, resource: &Value, component: &Part, entries: &Entries) -> Mark {
+    pub(crate) fn build_component_mark(
+        &self,
+        resource: &Value,
+        component: &ComponentModel,
+        entries: &FieldEntries,
+    ) -> Mark {
         let mut mark = Mark::default();
-        let Some(container) = component.container() else { return mark };
+        let Some(container) = component.operator_container() else { return mark };
         for (field, entry) in entries {
-            if self.stored_value().into_iter().chain([resource]).any(|state| component.reads(state, field)) {
+            if self.stored_json().into_iter().chain([resource]).any(|state| component.reads_field(state, field)) {
                 let key = Key { container: container.name.clone(), path: field.container_path() };
                 mark.entries.insert(key, entry.clone());
             }

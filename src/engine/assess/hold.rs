@@ -6,76 +6,78 @@ use crate::rules::Withheld;
 
 /// A reason to withhold a fix, to reduce it, or not to deny a workload that lacks it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Hold {
+pub(crate) enum WithholdReason {
     /// The fix could harm a server or its data.
     Risk(Withheld),
     /// The workload opts out.
     OptedOut,
     /// The fix changes a memory request that the container reads through a `resourceFieldRef`.
-    RequestRead,
+    ContainerReadsRequest,
     /// The policy's `delivery` setting forbids writing the directive into the object.
-    NotDelivered,
+    DeliveryForbidden,
     /// A quota or a LimitRange would refuse the Pods.
-    NoRoom(String),
+    NoCapacity(String),
     /// The Pods would fit on no node, or an autoscaler sets their memory. A value that this fix wrote earlier is not
     /// preserved either.
     Unschedulable(String),
     /// The fix can't be written to the operator's resource.
-    Obstacle(Obstacle),
+    FieldBlocked(FieldBlocker),
     /// The object missed the mutating webhook, which would have applied the fix.
-    NotMutated(Withheld),
+    MissedMutation(Withheld),
     /// The workload has already run with this memory request. The finding is not denied, unless the prior state can be
     /// forged.
-    RanAsItIs,
+    RanWithSameRequest,
     /// The fix is not required, because the server may have existing data. The finding is not denied, even if the
     /// evidence of that data can be forged.
-    OldData,
+    ExistingData,
     /// The fix is applied with a lower maxmemory than the limit allows. The string is the warning for the user.
-    KeptLower(String),
+    MaxmemoryKeptLower(String),
 }
 
 /// The reason why a fix is not written to a field of an operator's resource.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Obstacle {
+pub(crate) enum FieldBlocker {
     /// The server rejects this configuration line, and the operator sends no later line.
     RefusedLine(Pointer),
     /// Any other reason, as a message that includes the workaround.
     Other(String),
 }
 
-impl Hold {
+impl WithholdReason {
     /// Returns true if this reason prevents a mutation from applying the fix.
     pub(super) fn stops_mutation(&self) -> bool {
         match self {
             Self::Risk(_)
             | Self::OptedOut
-            | Self::RequestRead
-            | Self::NotDelivered
-            | Self::NoRoom(_)
+            | Self::ContainerReadsRequest
+            | Self::DeliveryForbidden
+            | Self::NoCapacity(_)
             | Self::Unschedulable(_)
-            | Self::Obstacle(_) => true,
-            Self::NotMutated(_) | Self::RanAsItIs | Self::OldData | Self::KeptLower(_) => false,
+            | Self::FieldBlocked(_) => true,
+            Self::MissedMutation(_) | Self::RanWithSameRequest | Self::ExistingData | Self::MaxmemoryKeptLower(_) => {
+                false
+            }
         }
     }
 
     /// Returns true if this reason makes the fix unsafe, so that it needs the user's consent.
-    pub(super) fn makes_unsafe(&self) -> bool {
-        matches!(self, Self::Risk(_) | Self::OptedOut | Self::RequestRead)
+    pub(super) fn makes_fix_unsafe(&self) -> bool {
+        matches!(self, Self::Risk(_) | Self::OptedOut | Self::ContainerReadsRequest)
     }
 
     /// Returns the value for the public field `Fix::withheld`, if this reason has one.
     pub(crate) fn to_withheld(&self) -> Option<Withheld> {
         match self {
-            Self::Risk(withheld) | Self::NotMutated(withheld) => Some(withheld.clone()),
+            Self::Risk(withheld) | Self::MissedMutation(withheld) => Some(withheld.clone()),
             Self::OptedOut => Some(Withheld { why: format!("it is annotated {OPT_OUT}"), is_adoptable: false }),
             _ => None,
         }
     }
 
     /// Returns the message for the public field `Fix::no_room`, if this reason is a lack of capacity.
-    pub(super) fn no_room(&self) -> Option<&str> {
+    pub(super) fn capacity_shortage_reason(&self) -> Option<&str> {
         match self {
-            Self::NoRoom(why) | Self::Unschedulable(why) => Some(why),
+            Self::NoCapacity(why) | Self::Unschedulable(why) => Some(why),
             _ => None,
         }
     }

@@ -4,8 +4,8 @@ use serde_json::Value;
 
 use super::assessment::Assessment;
 use super::assessor::Assessor;
-use crate::engine::mutate::bounds::bound_of;
-use crate::engine::resource::{Part, find_part};
+use crate::engine::mutate::bounds::find_maxmemory_and_limit;
+use crate::engine::resource::{ComponentModel, find_component};
 use crate::kubernetes::{field, shell_word};
 use crate::patch::ownership;
 use crate::policy::Mode;
@@ -14,8 +14,15 @@ use crate::rules::{ADOPT, Edit, Finding, Measurement, Violation, is_unbounded};
 
 impl Assessor<'_, '_> {
     /// Withholds a first maxmemory that is below the measured data size.
-    pub(super) fn keep_measured_data(&self, assessment: &mut Assessment, resource: &Value, component: &Part) {
-        let Some((container, bytes)) = self.find_first_bound(&assessment.violation, component) else { return };
+    pub(super) fn withhold_maxmemory_below_measured_data(
+        &self,
+        assessment: &mut Assessment,
+        resource: &Value,
+        component: &ComponentModel,
+    ) {
+        let Some((container, bytes)) = self.find_first_maxmemory_in_fix(&assessment.violation, component) else {
+            return;
+        };
         let Some(measurement) = self.find_measurement(resource) else { return };
         let Some(data) = measurement.data.get(container).filter(|data| **data > bytes) else { return };
         let why = format!(
@@ -24,18 +31,20 @@ impl Assessor<'_, '_> {
             measurement.time.strftime("%Y-%m-%d"),
             shell_word(&component.model.object.namespace)
         );
-        assessment.withhold(&why, false);
+        assessment.withhold_fix_as_risky(&why, false);
     }
 
     /// Warns of each first maxmemory that an adopted workload gets without a recent measurement.
-    pub(crate) fn warn_of_unmeasured(&self, fixed: &[Violation], resource: &Value) -> Vec<String> {
-        let (Some(old), true) = (self.old.first(), is_adopted(resource) && self.revision.is_none()) else {
+    pub(crate) fn warn_of_unmeasured_first_maxmemory(&self, fixed: &[Violation], resource: &Value) -> Vec<String> {
+        let (Some(old), true) =
+            (self.old_components.first(), has_adopt_annotation(resource) && self.rollback_revision.is_none())
+        else {
             return Vec::new();
         };
         let measurement = self.find_measurement(resource);
         let namespace = shell_word(&old.model.object.namespace);
         let mut warnings = Vec::new();
-        for (container, bytes) in fixed.iter().filter_map(|finding| self.find_first_bound(finding, old)) {
+        for (container, bytes) in fixed.iter().filter_map(|finding| self.find_first_maxmemory_in_fix(finding, old)) {
             let caveat = match measurement.as_ref().filter(|measurement| measurement.data.contains_key(container)) {
                 Some(measurement) => match self.policies.now.and_then(|now| measurement.days_if_old(now)) {
                     Some(days) => format!("its data was measured {days} days ago"),
@@ -54,14 +63,14 @@ impl Assessor<'_, '_> {
 
     /// Warns of an update that adds the adopt annotation without a measurement, while the user can still measure the
     /// data before the next rollout.
-    pub(crate) fn warn_of_adoption(&self, resource: &Value) -> Option<String> {
-        let (stored, old) = (self.stored_value()?, self.old.first().filter(|old| old.expanded.is_none())?);
-        let is_adopted_without_measurement = is_adopted(resource)
-            && !is_adopted(stored)
+    pub(crate) fn warn_of_adoption_without_measurement(&self, resource: &Value) -> Option<String> {
+        let (stored, old) = (self.stored_json()?, self.old_components.first().filter(|old| old.expanded.is_none())?);
+        let is_adopted_without_measurement = has_adopt_annotation(resource)
+            && !has_adopt_annotation(stored)
             && Measurement::of(resource).is_none()
             && old.model.servers().any(is_unbounded)
-            && ownership::same_template(stored, resource)
-            && self.policies.mode(self.policy_of(resource, old)) != Mode::Observe;
+            && ownership::have_same_pod_template(stored, resource)
+            && self.policies.mode(self.policy_for_component(resource, old)) != Mode::Observe;
         is_adopted_without_measurement.then(|| {
             format!(
                 "{ADOPT} takes effect at the next change of the Pod template, not when a Pod restarts. The data was not \
@@ -72,25 +81,30 @@ impl Assessor<'_, '_> {
     }
 
     /// Returns the container's name and the maxmemory in bytes, if the fix gives a running server its first maxmemory.
-    fn find_first_bound<'f>(&self, finding: &'f Finding, component: &Part) -> Option<(&'f str, u64)> {
+    fn find_first_maxmemory_in_fix<'f>(
+        &self,
+        finding: &'f Finding,
+        component: &ComponentModel,
+    ) -> Option<(&'f str, u64)> {
         let (container, bytes) = finding.fix.as_ref()?.edits.iter().find_map(|edit| match edit {
             Edit::Directive { container, name, value, .. } if name == MAXMEMORY => {
                 Some((container.as_str(), size::of_directive(value)?))
             }
             _ => None,
         })?;
-        let old = find_part(self.old, component.name()).map(|old| &*old.model);
+        let old = find_component(self.old_components, component.name()).map(|old| &*old.model);
         let is_owned = self.stored.is_some_and(|stored| stored.mark.owned_values().contains(container, MAXMEMORY));
-        (!self.is_new() && !is_owned && bound_of(old, container).is_none()).then_some((container, bytes))
+        (!self.is_new_workload() && !is_owned && find_maxmemory_and_limit(old, container).is_none())
+            .then_some((container, bytes))
     }
 
     /// Reads the measurement from `resource`, or else from the stored object, because `kubectl replace` drops the
     /// annotation.
     fn find_measurement(&self, resource: &Value) -> Option<Measurement> {
-        Measurement::of(resource).or_else(|| Measurement::of(self.stored_value()?))
+        Measurement::of(resource).or_else(|| Measurement::of(self.stored_json()?))
     }
 }
 
-fn is_adopted(object: &Value) -> bool {
+fn has_adopt_annotation(object: &Value) -> bool {
     field(object, "/metadata/annotations", ADOPT) == Some("true")
 }

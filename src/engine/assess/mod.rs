@@ -15,20 +15,23 @@ use serde_json::Value;
 
 use self::assessment::Assessment;
 use self::assessor::Assessor;
-use self::next_findings::announce_next_findings;
-use self::purpose::{drop_unless_cache, drop_waived, keep_data_if_misspelt, name_eviction_risk};
-use super::findings::evaluate::{Scope, evaluate};
-use super::resource::{Part, Resource};
-use crate::engine::request::maker::maker_kind;
+use self::next_findings::add_follow_up_finding_remarks;
+use self::purpose::{
+    add_eviction_risk_to_costs, drop_findings_waived_by_purpose, drop_inapplicable_cache_only_findings,
+    withhold_data_loss_if_purpose_misspelt,
+};
+use super::findings::evaluate::{Scope, evaluate_rules};
+use super::resource::{ComponentModel, Resource};
+use crate::engine::request::maker::find_managing_owner_kind;
 use crate::policy::Policy;
 use crate::purpose::KnownPurpose;
 use crate::rules::{Context, Door, Scene};
 use crate::workload::Workload;
 
 /// A component with the facts that the steps of its assessment share.
-struct AssessedPart<'p, 'a> {
+struct AssessedComponent<'p, 'a> {
     resource: &'a Value,
-    part: &'a Part,
+    component: &'a ComponentModel,
     policy: &'p Policy,
     context: Context<'a>,
     purpose: Option<KnownPurpose>,
@@ -38,50 +41,52 @@ impl<'p> Assessor<'p, '_> {
     /// Lists the findings on all components. Their places and fixes refer to the fields of the resource itself.
     pub(crate) fn assess(&self, resource: Resource) -> Vec<Assessment<'p>> {
         let mut assessments = Vec::new();
-        for (index, component) in resource.parts.iter().enumerate() {
-            for assessment in self.assess_part(resource, component) {
-                assessments.push(Assessment { part: index, ..assessment });
+        for (index, component) in resource.components.iter().enumerate() {
+            for assessment in self.assess_component(resource, component) {
+                assessments.push(Assessment { component_index: index, ..assessment });
             }
         }
         // Components share quotas and an operator's fields, so these checks need the fixes of all components together.
-        match resource.parts {
-            [Part { model, expanded: None }] => self.fit_to_template(&mut assessments, resource.object, model),
-            _ => self.fit_to_fields(&mut assessments, resource),
+        match resource.components {
+            [ComponentModel { model, expanded: None }] => {
+                self.adapt_fixes_to_plain_workload(&mut assessments, resource.object, model)
+            }
+            _ => self.map_fixes_to_resource_fields(&mut assessments, resource),
         }
         assessments
     }
 
     /// Lists the findings on a plain workload.
     pub(crate) fn assess_workload(&self, object: &Value, model: &Arc<Workload>) -> Vec<Assessment<'p>> {
-        self.assess(Resource { object, parts: &[Part::plain(Arc::clone(model))] })
+        self.assess(Resource { object, components: &[ComponentModel::from_plain_workload(Arc::clone(model))] })
     }
 
     /// Lists the findings on one component. Each step may override the earlier steps.
-    fn assess_part(&self, resource: Resource, component: &Part) -> Vec<Assessment<'p>> {
-        let policy = self.policy_of(resource.object, component);
-        let context = self.context(resource.object, component);
-        let purpose = self.purpose_of(policy, &context, resource.object, component);
-        let assessed = AssessedPart { resource: resource.object, part: component, policy, context, purpose };
+    fn assess_component(&self, resource: Resource, component: &ComponentModel) -> Vec<Assessment<'p>> {
+        let policy = self.policy_for_component(resource.object, component);
+        let context = self.build_rule_context(resource.object, component);
+        let purpose = self.find_component_purpose(policy, &context, resource.object, component);
+        let assessed = AssessedComponent { resource: resource.object, component, policy, context, purpose };
 
         let mut assessments = self.run_rules(&assessed);
-        self.keep_requests(&mut assessments, resource.object, component);
+        self.withhold_request_raises_for_running_pods(&mut assessments, resource.object, component);
         for assessment in &mut assessments {
-            self.protect_data(assessment, &assessed);
+            self.adjust_fix_to_protect_data(assessment, &assessed);
             // A rollback, an opt-out and the `delivery` setting are explicit choices, so they override the decisions of
             // `adjust_fix_to_protect_data`.
-            self.respect_choices(assessment, &assessed);
+            self.withhold_fix_excluded_by_user_or_policy(assessment, &assessed);
         }
         // Scheduling is checked last, because only the fixes that are still allowed use capacity on a node.
-        self.check_scheduling(&mut assessments, resource, component);
+        self.withhold_unschedulable_or_autoscaled_fixes(&mut assessments, resource, component);
         if self.scope == Scope::All {
-            self.complete_advice(&mut assessments, &assessed);
+            self.add_precautions_and_follow_up_findings(&mut assessments, &assessed);
         }
         assessments
     }
 
     /// Runs the rules, and adapts their findings to the server's purpose.
-    fn run_rules(&self, assessed: &AssessedPart<'p, '_>) -> Vec<Assessment<'p>> {
-        let AssessedPart { resource, part: component_model, policy, context, purpose } = assessed;
+    fn run_rules(&self, assessed: &AssessedComponent<'p, '_>) -> Vec<Assessment<'p>> {
+        let AssessedComponent { resource, component: component_model, policy, context, purpose } = assessed;
         let object = component_model.object(resource);
         let with_generated;
         let scene = match component_model.component() {
@@ -95,49 +100,49 @@ impl<'p> Assessor<'p, '_> {
         let scene = scene
             .with_purpose(purpose.clone())
             .in_repository(self.policies.evidence.as_deref())
-            .changed_from(self.before(component_model))
-            .created_after(self.last_model(component_model))
-            .going_back(self.may_go_back(policy));
-        let mut assessments = evaluate(policy, &scene, self.scope);
-        name_eviction_risk(&mut assessments, &scene);
-        drop_unless_cache(&mut assessments, policy, purpose.as_ref());
+            .changed_from(self.find_component_before_change(component_model))
+            .created_after(self.find_model_before_deletion(component_model))
+            .going_back(self.may_restore_earlier_state(policy));
+        let mut assessments = evaluate_rules(policy, &scene, self.scope);
+        add_eviction_risk_to_costs(&mut assessments, &scene);
+        drop_inapplicable_cache_only_findings(&mut assessments, policy, purpose.as_ref());
         if let Some(purpose) = purpose {
-            drop_waived(&mut assessments, policy, purpose);
+            drop_findings_waived_by_purpose(&mut assessments, policy, purpose);
         }
         assessments
     }
 
     /// Withholds a fix that could lose data, and marks a fix as safe if the server has already run with its value.
-    fn protect_data(&self, assessment: &mut Assessment, assessed: &AssessedPart) {
-        let AssessedPart { resource, part: component, context, purpose, .. } = assessed;
-        self.keep_measured_data(assessment, resource, component);
+    fn adjust_fix_to_protect_data(&self, assessment: &mut Assessment, assessed: &AssessedComponent) {
+        let AssessedComponent { resource, component, context, purpose, .. } = assessed;
+        self.withhold_maxmemory_below_measured_data(assessment, resource, component);
         // A maxmemory that the server has already run with overrides a measurement.
-        if let Some(prior_maxmemory) = self.bounds {
-            prior_maxmemory.adjust_fix(assessment, &component.model);
+        if let Some(prior_maxmemory) = self.prior_maxmemory {
+            prior_maxmemory.adjust_missing_maxmemory_fix(assessment, &component.model);
         }
-        keep_data_if_misspelt(assessment, context, component.object(resource));
+        withhold_data_loss_if_purpose_misspelt(assessment, context, component.object(resource));
         // A value that the server ran with before its workload was deleted clears all the risks found above.
-        self.give_back(assessment, component);
+        self.allow_fix_that_restores_prior_value(assessment, component);
         // This check comes last so that no step can undo it: eviction would drop the keys of a queue without any error.
         if let Some(purpose) = purpose {
-            self.keep_eviction_dormant(assessment, context, component, purpose);
+            self.withhold_fix_that_starts_eviction(assessment, context, component, purpose);
         }
     }
 
     /// Withholds a fix that a rollback, an opt-out or the policy's `delivery` setting excludes.
-    fn respect_choices(&self, assessment: &mut Assessment, assessed: &AssessedPart) {
-        self.keep_revision(assessment);
-        self.respect_opt_out(assessment, assessed.resource);
-        assessment.check_delivery(&assessed.context.owned);
+    fn withhold_fix_excluded_by_user_or_policy(&self, assessment: &mut Assessment, assessed: &AssessedComponent) {
+        self.withhold_if_rollback_target_ran_without(assessment);
+        self.withhold_if_opted_out(assessment, assessed.resource);
+        assessment.withhold_if_delivery_forbidden(&assessed.context.owned);
     }
 
     /// Checks the fixes of a plain workload against the namespace's capacity, and turns fixes with a forbidden delivery
     /// into advice.
-    fn fit_to_template(&self, assessments: &mut [Assessment], object: &Value, model: &Workload) {
-        self.check_room(assessments, object, model);
+    fn adapt_fixes_to_plain_workload(&self, assessments: &mut [Assessment], object: &Value, model: &Workload) {
+        self.withhold_fixes_over_namespace_capacity(assessments, object, model);
         for assessment in assessments {
             // Other scopes keep the edits, because `plimsoll fix` may still write the directive into a ConfigMap.
-            if !assessment.is_delivered() && self.scope.is_judged() {
+            if !assessment.is_directive_delivery_allowed() && self.scope.assigns_actions() {
                 assessment.violation.leave_to_user();
             }
         }
@@ -145,9 +150,13 @@ impl<'p> Assessor<'p, '_> {
 
     /// Adds to each piece of advice the precautions to take first, and the new findings that following the advice would
     /// cause.
-    fn complete_advice(&self, assessments: &mut [Assessment], assessed: &AssessedPart<'p, '_>) {
-        let AssessedPart { resource, part: component_model, context, .. } = assessed;
-        let updated = (component_model.component().is_none() && maker_kind(resource).is_none())
+    fn add_precautions_and_follow_up_findings(
+        &self,
+        assessments: &mut [Assessment],
+        assessed: &AssessedComponent<'p, '_>,
+    ) {
+        let AssessedComponent { resource, component: component_model, context, .. } = assessed;
+        let updated = (component_model.component().is_none() && find_managing_owner_kind(resource).is_none())
             .then_some(&component_model.model.object);
         // A chart that no release installs is rendered under its own name in the namespace `default`, so object names
         // are only guesses.
@@ -161,18 +170,18 @@ impl<'p> Assessor<'p, '_> {
         if self.door == Door::Admission {
             return;
         }
-        let run_rules = |resource: &Value, component_model: &Part| {
-            let purpose = self.purpose_of(assessed.policy, context, resource, component_model);
-            let changed = AssessedPart {
+        let run_rules = |resource: &Value, component_model: &ComponentModel| {
+            let purpose = self.find_component_purpose(assessed.policy, context, resource, component_model);
+            let changed = AssessedComponent {
                 resource,
-                part: component_model,
+                component: component_model,
                 policy: assessed.policy,
                 context: context.clone(),
                 purpose,
             };
             Assessor { scope: Scope::Builtin, ..*self }.run_rules(&changed)
         };
-        announce_next_findings(
+        add_follow_up_finding_remarks(
             assessments,
             self.policies.shown_advice,
             resource,

@@ -6,42 +6,54 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::assessment::Assessment;
-use crate::engine::resource::Part;
+use crate::engine::resource::ComponentModel;
 use crate::patch::suggested::apply_edit;
 use crate::policy::{Action, ShownAdvice};
 use crate::rules::{self, Edit, Recipient, Remark, Remedy, RuleId, Severity, Violation, rule_on_larger_master};
 use crate::workload::Surroundings;
 
 /// Fragments of the field paths and directive names whose changes can't cause a finding of another rule.
-const SELF_CONTAINED: [&str; 5] = ["/requests/", "/affinity/", "Probe", "client-output-buffer-limit", "/spec/strategy"];
+const SETTINGS_WITHOUT_EFFECT_ON_OTHER_RULES: [&str; 5] =
+    ["/requests/", "/affinity/", "Probe", "client-output-buffer-limit", "/spec/strategy"];
 
 /// Adds a remark to each shown finding that names the rules that would newly report if the user followed its advice.
 /// `run_rules` returns the findings on a changed resource and its component.
-pub(super) fn announce_next_findings<'p>(
+pub(super) fn add_follow_up_finding_remarks<'p>(
     assessments: &mut [Assessment],
     shown: ShownAdvice,
     resource: &Value,
-    component_model: &Part,
+    component_model: &ComponentModel,
     surroundings: Surroundings,
-    run_rules: impl Fn(&Value, &Part) -> Vec<Assessment<'p>>,
+    run_rules: impl Fn(&Value, &ComponentModel) -> Vec<Assessment<'p>>,
 ) {
     for index in 0..assessments.len() {
         let assessment = &assessments[index];
-        if !is_shown(&assessment.violation, shown) {
+        if !is_advice_shown(&assessment.violation, shown) {
             continue;
         }
         let mut rules: Vec<RuleId> = Vec::new();
-        for edits in list_edits(&assessment.violation, component_model.object(resource), component_model, surroundings)
-        {
-            rules.extend(rule_on_larger_master(&component_model.model, assessment.has_followers, &edits));
+        for edits in list_edits_affecting_other_rules(
+            &assessment.violation,
+            component_model.object(resource),
+            component_model,
+            surroundings,
+        ) {
+            rules.extend(rule_on_larger_master(
+                &component_model.model,
+                assessment.has_replicas_in_other_workload,
+                &edits,
+            ));
             let Some((object, changed)) =
-                follow(&edits, component_model.object(resource), component_model, surroundings)
+                apply_edits_to_copy(&edits, component_model.object(resource), component_model, surroundings)
             else {
                 continue;
             };
             let resource = if component_model.component().is_some() { resource } else { &object };
-            for next in run_rules(resource, &changed).iter().filter(|next| is_serious(next)) {
-                if !assessments.iter().any(|known| is_serious(known) && known.violation.is_same(&next.violation)) {
+            for next in run_rules(resource, &changed).iter().filter(|next| is_enabled_and_at_least_medium(next)) {
+                if !assessments
+                    .iter()
+                    .any(|known| is_enabled_and_at_least_medium(known) && known.violation.is_same(&next.violation))
+                {
                     rules.push(next.violation.rule.clone());
                 }
             }
@@ -54,20 +66,20 @@ pub(super) fn announce_next_findings<'p>(
     }
 }
 
-fn is_shown(violation: &Violation, shown: ShownAdvice) -> bool {
+fn is_advice_shown(violation: &Violation, shown: ShownAdvice) -> bool {
     let has_harm = || rules::entry(&violation.rule).is_some_and(|entry| entry.traits.harm.is_some());
     shown == ShownAdvice::All || (shown == ShownAdvice::Urgent && violation.severity == Severity::High && has_harm())
 }
 
-fn is_serious(Assessment { violation, policy, .. }: &Assessment) -> bool {
+fn is_enabled_and_at_least_medium(Assessment { violation, policy, .. }: &Assessment) -> bool {
     violation.severity >= Severity::Medium && policy.action_on(violation).0 != Action::Off
 }
 
 /// Lists the edits of each alternative fix that may affect other rules.
-fn list_edits(
+fn list_edits_affecting_other_rules(
     violation: &Violation,
     object: &Value,
-    component_model: &Part,
+    component_model: &ComponentModel,
     surroundings: Surroundings,
 ) -> Vec<Vec<Edit>> {
     let mut alternatives = Vec::new();
@@ -85,27 +97,27 @@ fn list_edits(
     for edits in &mut alternatives {
         edits.retain(|edit| !matches!(edit, Edit::Set { object: Some(_), .. }));
     }
-    alternatives.retain(|edits| !edits.iter().all(is_self_contained));
+    alternatives.retain(|edits| !edits.iter().all(affects_no_other_rule));
     alternatives
 }
 
-fn is_self_contained(edit: &Edit) -> bool {
+fn affects_no_other_rule(edit: &Edit) -> bool {
     let name = match edit {
         // The other rules already assume a derived maxmemory before it is set.
         Edit::Directive { derived: Some(_), .. } => return true,
         Edit::Directive { name, .. } => name,
         Edit::Set { at, .. } => at.as_str(),
     };
-    SELF_CONTAINED.iter().any(|fragment| name.contains(fragment))
+    SETTINGS_WITHOUT_EFFECT_ON_OTHER_RULES.iter().any(|fragment| name.contains(fragment))
 }
 
 /// Applies `edits` to a copy of a component's object, and returns the copy with its new model.
-fn follow(
+fn apply_edits_to_copy(
     edits: &[Edit],
     object: &Value,
-    component_model: &Part,
+    component_model: &ComponentModel,
     surroundings: Surroundings,
-) -> Option<(Arc<Value>, Part)> {
+) -> Option<(Arc<Value>, ComponentModel)> {
     let mut object = object.clone();
     for edit in edits {
         apply_edit(&mut object, &component_model.model, edit)?;
@@ -115,7 +127,7 @@ fn follow(
         let mut component = component.clone();
         component.object = Arc::clone(&object);
         let model = component.read(surroundings)?;
-        return Some((object, Part::of_component(component, model, Vec::new())));
+        return Some((object, ComponentModel::from_component(component, model, Vec::new())));
     }
     let mut model = Arc::unwrap_or_clone(surroundings.read_workload(&object)?);
     // The edits don't change the Sentinels in other workloads, so the facts about them are copied from the old model.
@@ -128,5 +140,5 @@ fn follow(
             new.fellows = old.fellows;
         }
     }
-    Some((object, Part::plain(Arc::new(model))))
+    Some((object, ComponentModel::from_plain_workload(Arc::new(model))))
 }

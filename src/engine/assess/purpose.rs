@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::assessment::Assessment;
 use super::assessor::Assessor;
 use crate::engine::purpose::find_purpose;
-use crate::engine::resource::{Part, find_part};
+use crate::engine::resource::{ComponentModel, find_component};
 use crate::kubernetes::field;
 use crate::policy::Policy;
 use crate::purpose::{KnownPurpose, PURPOSE, Purpose};
@@ -15,20 +15,20 @@ use crate::rules::{
 };
 use crate::workload::Container;
 
-const WAKES_EVICTION: &str = "first set `maxmemory-policy noeviction`";
+const SET_NOEVICTION_ADVICE: &str = "first set `maxmemory-policy noeviction`";
 
 impl Assessor<'_, '_> {
     /// Finds the purpose of a component.
-    pub(crate) fn purpose_of(
+    pub(crate) fn find_component_purpose(
         &self,
         policy: &Policy,
         context: &Context,
         resource: &Value,
-        component_model: &Part,
+        component_model: &ComponentModel,
     ) -> Option<KnownPurpose> {
         let updated = self
             .purpose_from
-            .and_then(|updated| Some((updated.object, find_part(updated.parts, component_model.name())?)));
+            .and_then(|updated| Some((updated.object, find_component(updated.components, component_model.name())?)));
         let (resource, component_model) = updated.unwrap_or((resource, component_model));
         let inventory = self.surroundings.inventory;
         match component_model.component() {
@@ -48,41 +48,41 @@ impl Assessor<'_, '_> {
 
     /// Withholds a first maxmemory that would make a queue or store evict keys. Also withholds that server's first
     /// memory limit, because a server with a limit but no maxmemory gets OOM-killed.
-    pub(super) fn keep_eviction_dormant(
+    pub(super) fn withhold_fix_that_starts_eviction(
         &self,
         assessment: &mut Assessment,
         context: &Context,
-        component: &Part,
+        component: &ComponentModel,
         purpose: &KnownPurpose,
     ) {
         let Some(server) = component.model.servers().find(|server| server.name == assessment.violation.subject) else {
             return;
         };
-        if !would_wake_eviction(assessment.policy, purpose, server)
-            || !assessment.edits().iter().any(|edit| is_first_bound(edit, context, server))
+        if !would_maxmemory_start_eviction(assessment.policy, purpose, server)
+            || !assessment.fix_edits().iter().any(|edit| sets_maxmemory_or_first_limit(edit, context, server))
             || self.had_maxmemory(context, component, server)
         {
             return;
         }
-        if assessment.is_allowed(self.policies) {
+        if assessment.is_fix_allowed_by_policy(self.policies) {
             assessment.violation.purpose_source = Some(purpose.source);
         }
         if !evicting_policy(server).is_some_and(|policy| purpose.ships(&policy.value)) {
-            assessment.violation.remarks.push(Remark::Caveat(WAKES_EVICTION.to_owned()));
+            assessment.violation.remarks.push(Remark::Caveat(SET_NOEVICTION_ADVICE.to_owned()));
         }
-        assessment.withhold(&format!("this {} would evict keys", purpose.value), false);
+        assessment.withhold_fix_as_risky(&format!("this {} would evict keys", purpose.value), false);
     }
 
-    fn had_maxmemory(&self, context: &Context, component: &Part, server: &Container) -> bool {
+    fn had_maxmemory(&self, context: &Context, component: &ComponentModel, server: &Container) -> bool {
         let stored = context.old.and_then(|old| old.servers().find(|old| old.name == server.name));
-        let prior_server = stored.or_else(|| self.find_last_run(component, &server.name));
+        let prior_server = stored.or_else(|| self.find_container_before_deletion(component, &server.name));
         let maxmemory = prior_server.and_then(|prior_server| prior_server.config.as_ref()?.maxmemory.value());
         context.owned.contains(&server.name, MAXMEMORY) || maxmemory.is_some_and(|maxmemory| maxmemory.value > 0)
     }
 }
 
 /// Returns true if a maxmemory would make a queue or store begin to evict keys.
-pub(crate) fn would_wake_eviction(policy: &Policy, purpose: &KnownPurpose, server: &Container) -> bool {
+pub(crate) fn would_maxmemory_start_eviction(policy: &Policy, purpose: &KnownPurpose, server: &Container) -> bool {
     ruleset::follows_purposes(policy.ruleset)
         && purpose.keeps_keys()
         && is_unbounded(server)
@@ -91,7 +91,7 @@ pub(crate) fn would_wake_eviction(policy: &Policy, purpose: &KnownPurpose, serve
 
 /// Adds to a fix's cost what a known application loses when a first maxmemory makes its server evict keys. The fix
 /// still applies, because an OOM kill loses more.
-pub(super) fn name_eviction_risk(assessments: &mut [Assessment], scene: &Scene) {
+pub(super) fn add_eviction_risk_to_costs(assessments: &mut [Assessment], scene: &Scene) {
     for assessment in assessments {
         for remark in &mut assessment.violation.remarks {
             if let Remark::Cost(cost @ Cost::WakesEviction(_)) = remark
@@ -105,8 +105,8 @@ pub(super) fn name_eviction_risk(assessments: &mut [Assessment], scene: &Scene) 
 
 /// Withholds a directive that drops data if the server's purpose annotation is misspelt, because the server may be a
 /// queue.
-pub(super) fn keep_data_if_misspelt(assessment: &mut Assessment, context: &Context, object: &Value) {
-    let [Edit::Directive { container, name, .. }] = assessment.edits() else { return };
+pub(super) fn withhold_data_loss_if_purpose_misspelt(assessment: &mut Assessment, context: &Context, object: &Value) {
+    let [Edit::Directive { container, name, .. }] = assessment.fix_edits() else { return };
     let mut costs = assessment.violation.remarks.iter().filter_map(Remark::cost);
     let drops_data = costs.any(|cost| {
         matches!(cost, Cost::Evicts(_) | Cost::WakesEviction(_) | Cost::WakesRiskyEviction(_) | Cost::NoSnapshots)
@@ -116,12 +116,12 @@ pub(super) fn keep_data_if_misspelt(assessment: &mut Assessment, context: &Conte
     }
     for annotations in ["/metadata/annotations", "/spec/template/metadata/annotations"] {
         if field(object, annotations, PURPOSE).is_some_and(|value| value.parse::<Purpose>().is_err()) {
-            assessment.withhold(&format!("its annotation {PURPOSE} names no purpose"), false);
+            assessment.withhold_fix_as_risky(&format!("its annotation {PURPOSE} names no purpose"), false);
         }
     }
 }
 
-fn is_first_bound(edit: &Edit, context: &Context, server: &Container) -> bool {
+fn sets_maxmemory_or_first_limit(edit: &Edit, context: &Context, server: &Container) -> bool {
     match edit {
         Edit::Directive { name, .. } => name == MAXMEMORY,
         Edit::Set { at, .. } => {
@@ -133,23 +133,31 @@ fn is_first_bound(edit: &Edit, context: &Context, server: &Container) -> bool {
 }
 
 /// Drops the findings of the rules that are enabled only for caches, unless the server is a cache.
-pub(super) fn drop_unless_cache(assessments: &mut Vec<Assessment>, policy: &Policy, purpose: Option<&KnownPurpose>) {
+pub(super) fn drop_inapplicable_cache_only_findings(
+    assessments: &mut Vec<Assessment>,
+    policy: &Policy,
+    purpose: Option<&KnownPurpose>,
+) {
     if purpose.is_some_and(KnownPurpose::may_lose_keys) {
         // Cache-only rules are enabled only for their fixes, so their findings without a safe fix are dropped.
-        assessments.retain(|assessment| !is_only_for_caches(policy, assessment) || assessment.is_safe());
+        assessments.retain(|assessment| !is_cache_only_rule(policy, assessment) || assessment.has_safe_fix());
     } else {
-        assessments.retain(|assessment| !is_only_for_caches(policy, assessment));
+        assessments.retain(|assessment| !is_cache_only_rule(policy, assessment));
     }
 }
 
-fn is_only_for_caches(policy: &Policy, assessment: &Assessment) -> bool {
+fn is_cache_only_rule(policy: &Policy, assessment: &Assessment) -> bool {
     policy.rules.get(assessment.violation.rule.as_str()).is_some_and(|setting| setting.is_only_for_caches)
 }
 
 /// Drops the findings that don't apply to the server's purpose. Any user can write the purpose annotation, so a finding
 /// that the policy denies stays. The exception is a finding on durability, if the server is a cache or the purpose
 /// causes another denial.
-pub(super) fn drop_waived(assessments: &mut Vec<Assessment>, policy: &Policy, purpose: &KnownPurpose) {
+pub(super) fn drop_findings_waived_by_purpose(
+    assessments: &mut Vec<Assessment>,
+    policy: &Policy,
+    purpose: &KnownPurpose,
+) {
     let is_cache = purpose.may_lose_keys() && ruleset::follows_purposes(policy.ruleset);
     let lifts_denials = ruleset::spares_caches_denials(policy.ruleset);
     let has_denial_from_purpose = assessments
@@ -165,12 +173,12 @@ pub(super) fn drop_waived(assessments: &mut Vec<Assessment>, policy: &Policy, pu
         policy.may_deny(violation) && !is_lifted
     });
     // An eviction policy that Plimsoll's policy explicitly adds overrides the default eviction policy for a cache.
-    let adds_eviction = |assessment: &Assessment| assessment.added_directive() == Some(MAXMEMORY_POLICY);
+    let adds_eviction = |assessment: &Assessment| assessment.missing_directive() == Some(MAXMEMORY_POLICY);
     let has_explicit_eviction = assessments.iter().any(|assessment| {
         adds_eviction(assessment)
             && assessment.violation.purpose_source.is_none()
-            && assessment.is_asked_for()
-            && !assessment.edits().is_empty()
+            && assessment.is_policy_action_mutate()
+            && !assessment.fix_edits().is_empty()
     });
     if has_explicit_eviction {
         assessments.retain(|assessment| !adds_eviction(assessment) || assessment.violation.purpose_source.is_none());

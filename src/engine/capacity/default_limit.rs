@@ -37,7 +37,7 @@ impl OwnedMemory<'_> {
         }
         let default = Memory::of_defaults(limit_ranges_of(workload, inventory)).default_limit;
         let request = container.join("resources/requests/memory").find(workload).and_then(bytes);
-        let running_limit = self.ran_with(default).filter(|limit| {
+        let running_limit = self.running_default_limit(default).filter(|limit| {
             Some(*limit) > default
                 && (self.keeps_request || request <= Some(*limit))
                 && allows_memory(workload, container, *limit, inventory)
@@ -48,9 +48,9 @@ impl OwnedMemory<'_> {
 
     /// Returns the limit that the running server got from a LimitRange's default. Plimsoll before 0.7 wrote that amount
     /// only as the request.
-    fn ran_with(&self, default: Option<u64>) -> Option<u64> {
+    fn running_default_limit(&self, default: Option<u64>) -> Option<u64> {
         let entry = match self.limit {
-            Some(limit) => Some(limit).filter(|limit| limit.is_default_limit()),
+            Some(limit) => Some(limit).filter(|limit| limit.is_limit_from_limit_range()),
             None => self.request.filter(|_| !self.had_limit && default.is_some()),
         };
         bytes(&entry?.set)
@@ -59,7 +59,7 @@ impl OwnedMemory<'_> {
 
 /// Returns true if `policy` denies a memory request that is too low. Opting out then removes neither the owned request
 /// nor its limit.
-pub(crate) fn demands_request(policy: &Policy) -> bool {
+pub(crate) fn denies_low_memory_request(policy: &Policy) -> bool {
     let mut request_rules =
         policy.fixing().filter(|setting| settings_of(setting.info.id) == Some(SettingGroup::Request));
     request_rules.any(|setting| setting.may_respond(|response| response.otherwise == Action::Deny))

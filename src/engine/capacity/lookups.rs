@@ -2,36 +2,38 @@
 
 use serde_json::Value;
 
-use super::namespace::{Namespace, namespace_lookups};
+use super::namespace::{NamespaceCapacity, namespace_lookups};
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
-use crate::engine::resource::Part;
+use crate::engine::resource::ComponentModel;
 use crate::engine::verdict::{Hook, Operation, Request};
 use crate::kubernetes::capacity::Pods;
 use crate::kubernetes::{Kind, Lookup, Quantity, Snapshot};
 use crate::operators::operator_of;
-use crate::patch::ownership::same_template;
+use crate::patch::ownership::have_same_pod_template;
 use crate::patch::{Key, Mark};
 use crate::policy::Policies;
 use crate::workload::Workload;
 
 /// Lists the look-ups that are needed to check a raised memory request or limit against the namespace's quotas and
 /// LimitRanges.
-pub(crate) fn capacity_lookups(review: &Review, request: &Request, workload: &Workload) -> Vec<Lookup> {
+pub(crate) fn namespace_capacity_lookups(review: &Review, request: &Request, workload: &Workload) -> Vec<Lookup> {
     let inventory = review.surroundings.inventory;
     // Only the mutation reapplies owned requests and limits; the validation finds them already raised. The stored mark
     // is checked too, because a request that replaces the object has no mark.
     let mut objects = review.marks.stored(review.request).into_iter().chain([review.received()]);
-    let may_reapply_owned = review.hook == Hook::Mutate && objects.any(|object| has_amounts(&object.mark.owned));
-    if !may_reapply_owned && !may_be_raised(workload) {
+    let may_reapply_owned =
+        review.hook == Hook::Mutate && objects.any(|object| has_request_or_limit_entry(&object.mark.owned));
+    if !may_reapply_owned && !may_memory_be_raised(workload) {
         return Vec::new();
     }
     let mut lookups = namespace_lookups(&workload.object.namespace, inventory);
     let has_quota = lookups.len() > 1;
-    let namespace = has_quota.then(|| Namespace::read(&workload.object, request.old.as_deref(), inventory)).flatten();
+    let namespace =
+        has_quota.then(|| NamespaceCapacity::read(&workload.object, request.old.as_deref(), inventory)).flatten();
     let Some(namespace) = namespace else { return lookups };
     let classes = namespace.runtime_class_lookups(&request.object);
-    if classes.is_empty() && is_refused_by_quotas(&namespace, &request.object, workload) {
+    if classes.is_empty() && do_quotas_reject_every_raise(&namespace, &request.object, workload) {
         lookups.retain(|lookup| lookup.kind() == Some(&Kind::RESOURCE_QUOTA));
     }
     lookups.extend(classes);
@@ -39,17 +41,18 @@ pub(crate) fn capacity_lookups(review: &Review, request: &Request, workload: &Wo
 }
 
 /// Lists the look-ups that are needed to check that a component's Pods can be scheduled with raised memory.
-pub(crate) fn scheduling_lookups(policies: &Policies, review: &Review, component: &Part) -> Vec<Lookup> {
+pub(crate) fn scheduling_lookups(policies: &Policies, review: &Review, component: &ComponentModel) -> Vec<Lookup> {
     let mut objects = review.stored().into_iter().chain([review.received()]);
-    let may_reapply_owned = review.hook == Hook::Mutate && objects.any(|object| has_amounts(object.listed()));
-    if !may_reapply_owned && !may_be_raised(&component.model) {
+    let may_reapply_owned =
+        review.hook == Hook::Mutate && objects.any(|object| has_request_or_limit_entry(object.listed_entries()));
+    if !may_reapply_owned && !may_memory_be_raised(&component.model) {
         return Vec::new();
     }
     review.assessor(policies).scheduling_lookups(review.resource(), component)
 }
 
 /// Returns the look-up of the `ResourceQuotas` if an update may add or enlarge Pods; otherwise `None`.
-pub(crate) fn shortage_lookup(kind: RequestKind, request: &Request) -> Option<Lookup> {
+pub(crate) fn quota_lookup_for_growing_update(kind: RequestKind, request: &Request) -> Option<Lookup> {
     if !matches!(kind, RequestKind::Workload | RequestKind::Scale) || request.operation != Operation::Update {
         return None;
     }
@@ -58,14 +61,14 @@ pub(crate) fn shortage_lookup(kind: RequestKind, request: &Request) -> Option<Lo
     let number = |object| Pods::read(object, &empty_inventory).number;
     let may_grow = match operator_of(&request.target) {
         Some(_) => old.get("spec") != request.object.get("spec"),
-        None => number(&request.object) > number(old) || !same_template(old, &request.object),
+        None => number(&request.object) > number(old) || !have_same_pod_template(old, &request.object),
     };
     may_grow.then(|| Lookup::All(&Kind::RESOURCE_QUOTA, request.target.namespace.clone()))
 }
 
 /// Returns true if a Redis container has no memory limit, or a request below its limit, so that a fix could raise
 /// either.
-fn may_be_raised(workload: &Workload) -> bool {
+fn may_memory_be_raised(workload: &Workload) -> bool {
     let mut containers = workload.redis_containers().map(|redis| &redis.memory);
     containers.any(|memory| match (&memory.request, memory.limit_bytes()) {
         (Some(request), Some(limit)) => request.bytes < limit,
@@ -75,13 +78,13 @@ fn may_be_raised(workload: &Workload) -> bool {
 }
 
 /// Returns true if a mark has an entry for a request or a limit.
-fn has_amounts(mark: &Mark) -> bool {
-    mark.entries.keys().any(Key::is_amount)
+fn has_request_or_limit_entry(mark: &Mark) -> bool {
+    mark.entries.keys().any(Key::is_request_or_limit)
 }
 
 /// Returns true if the quotas' current usage already rules out every raise of a request. The other workloads then don't
 /// need to be listed.
-fn is_refused_by_quotas(namespace: &Namespace, object: &Value, workload: &Workload) -> bool {
+fn do_quotas_reject_every_raise(namespace: &NamespaceCapacity, object: &Value, workload: &Workload) -> bool {
     if namespace.unseen.is_some() {
         return false;
     }
@@ -95,5 +98,5 @@ fn is_refused_by_quotas(namespace: &Namespace, object: &Value, workload: &Worklo
     let mut raised = raised.peekable();
     raised.peek().is_some()
         && workload.redis_containers().all(|redis| redis.memory.limit_bytes().is_some())
-        && raised.all(|raised| namespace.refusal(object, &raised).is_some())
+        && raised.all(|raised| namespace.find_rejection_reason(object, &raised).is_some())
 }

@@ -14,38 +14,43 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use self::namespace::Namespace;
+use self::namespace::NamespaceCapacity;
 use super::assess::assessment::Assessment;
-use super::assess::assessor::{Assessor, Room};
-use super::assess::hold::Hold;
-use super::resource::{Part, Resource};
+use super::assess::assessor::{Assessor, CapacityCheck};
+use super::assess::hold::WithholdReason;
+use super::resource::{ComponentModel, Resource};
 use crate::kubernetes::ObjectRef;
 use crate::patch;
-use crate::patch::ownership::{REQUEST, Rollout};
+use crate::patch::ownership::{MEMORY_REQUEST_PATH, Rollout};
 use crate::rules::Edit;
 use crate::workload::Workload;
 
 /// The paths of a container's memory fields.
-const MEMORY: [&str; 2] = ["/resources/requests/memory", "/resources/limits/memory"];
+const MEMORY_FIELD_PATHS: [&str; 2] = ["/resources/requests/memory", "/resources/limits/memory"];
 
 impl Assessor<'_, '_> {
     /// Withholds the memory fixes of `object` that exceed a quota or LimitRange of its namespace. Fixes that would not
     /// be applied are flagged too if the capacity is known, because applying them by hand would also lose a Pod.
-    pub(crate) fn check_room(&self, assessments: &mut [Assessment], object: &Value, workload: &Workload) {
-        if !assessments.iter().any(wants_more_memory) {
+    pub(crate) fn withhold_fixes_over_namespace_capacity(
+        &self,
+        assessments: &mut [Assessment],
+        object: &Value,
+        workload: &Workload,
+    ) {
+        if !assessments.iter().any(is_requested_memory_fix) {
             return;
         }
-        let Some(namespace) = self.read_namespace(object) else { return };
+        let Some(namespace) = self.read_namespace_capacity(object) else { return };
         let mut patched = object.clone();
-        for assessment in assessments.iter_mut().filter(|assessment| wants_more_memory(assessment)) {
-            let is_applied = assessment.is_allowed(self.policies);
+        for assessment in assessments.iter_mut().filter(|assessment| is_requested_memory_fix(assessment)) {
+            let is_applied = assessment.is_fix_allowed_by_policy(self.policies);
             let mut fixed = patched.clone();
             let should_skip = !is_applied && namespace.unseen.is_some();
             if should_skip || patch::apply_fix(&mut fixed, Some(workload), &assessment.violation) != Ok(true) {
                 continue;
             }
-            if let Some(reason) = namespace.refusal(&patched, &fixed) {
-                assessment.hold(Hold::NoRoom(reason));
+            if let Some(reason) = namespace.find_rejection_reason(&patched, &fixed) {
+                assessment.add_withhold_reason(WithholdReason::NoCapacity(reason));
             } else if is_applied {
                 patched = fixed;
             }
@@ -54,37 +59,39 @@ impl Assessor<'_, '_> {
 
     /// Restores the user's memory requests if the raised requests no longer fit the namespace or the nodes, or if an
     /// autoscaler sets them. If the capacity is unknown, nothing changes.
-    pub(crate) fn return_requests(&self, rollout: &mut Rollout, model: &Arc<Workload>) {
-        let component = Part::plain(Arc::clone(model));
-        let resource = Resource { object: &rollout.object, parts: &[] };
-        let mut raised = rollout.mark.entries.keys().filter(|key| key.path == REQUEST);
-        if raised.any(|key| self.is_unschedulable(resource, &component, &key.container))
-            && let Some(restored) = rollout.with_requests_returned()
+    pub(crate) fn restore_users_requests_if_over_capacity(&self, rollout: &mut Rollout, model: &Arc<Workload>) {
+        let component = ComponentModel::from_plain_workload(Arc::clone(model));
+        let resource = Resource { object: &rollout.object, components: &[] };
+        let mut raised = rollout.mark.entries.keys().filter(|key| key.path == MEMORY_REQUEST_PATH);
+        if raised.any(|key| self.is_unschedulable_or_autoscaled(resource, &component, &key.container))
+            && let Some(restored) = rollout.with_users_original_requests()
         {
             *rollout = restored;
         }
-        let Some(namespace) = self.read_namespace(&rollout.object) else {
+        let Some(namespace) = self.read_namespace_capacity(&rollout.object) else {
             return;
         };
-        let Some(restored) = rollout.with_requests_returned().filter(|_| namespace.unseen.is_none()) else { return };
-        if namespace.refusal(&restored.object, &rollout.object).is_some() {
+        let Some(restored) = rollout.with_users_original_requests().filter(|_| namespace.unseen.is_none()) else {
+            return;
+        };
+        if namespace.find_rejection_reason(&restored.object, &rollout.object).is_some() {
             *rollout = restored;
         }
     }
 
-    fn read_namespace(&self, object: &Value) -> Option<Namespace<'_>> {
-        let stored = match self.room {
-            Room::Unchecked => return None,
-            Room::ForNewPods => None,
-            Room::ForRollout => self.stored_value(),
+    fn read_namespace_capacity(&self, object: &Value) -> Option<NamespaceCapacity<'_>> {
+        let stored = match self.capacity_check {
+            CapacityCheck::Unchecked => return None,
+            CapacityCheck::ForNewPods => None,
+            CapacityCheck::ForRollout => self.stored_json(),
         };
-        Namespace::read(&ObjectRef::of(object), stored, self.surroundings.inventory)
+        NamespaceCapacity::read(&ObjectRef::of(object), stored, self.surroundings.inventory)
     }
 }
 
 /// Returns true if the policy asks for a fix that sets a container's memory request or limit.
-fn wants_more_memory(assessment: &Assessment) -> bool {
-    let mut edits = assessment.edits().iter();
-    edits.any(|edit| matches!(edit, Edit::Set { at, .. } if MEMORY.iter().any(|memory| at.as_str().ends_with(memory))))
-        && assessment.is_asked_for()
+fn is_requested_memory_fix(assessment: &Assessment) -> bool {
+    let mut edits = assessment.fix_edits().iter();
+    edits.any(|edit| matches!(edit, Edit::Set { at, .. } if MEMORY_FIELD_PATHS.iter().any(|memory| at.as_str().ends_with(memory))))
+        && assessment.is_policy_action_mutate()
 }

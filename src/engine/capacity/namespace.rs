@@ -17,7 +17,7 @@ use crate::kubernetes::capacity::{
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Quantity, Seen, Snapshot};
 
 /// The memory quotas and LimitRanges of a namespace, with the workloads that use the quotas.
-pub(super) struct Namespace<'a> {
+pub(super) struct NamespaceCapacity<'a> {
     inventory: &'a dyn Inventory,
     quotas: Vec<ResourceQuota>,
     limit_ranges: &'a [Arc<Value>],
@@ -29,10 +29,10 @@ pub(super) struct Namespace<'a> {
     others: Vec<&'a Value>,
     /// A cache of the bytes that other workloads use, by quota name and resource. The check of every fix needs this
     /// sum.
-    taken: RefCell<BTreeMap<(String, &'static str), u64>>,
+    usage_by_others: RefCell<BTreeMap<(String, &'static str), u64>>,
 }
 
-impl<'a> Namespace<'a> {
+impl<'a> NamespaceCapacity<'a> {
     /// Returns `None` if the namespace is known to have no memory quota, and no LimitRange was found.
     pub(super) fn read(workload: &ObjectRef, stored: Option<&'a Value>, inventory: &'a dyn Inventory) -> Option<Self> {
         let namespace = &workload.namespace;
@@ -61,12 +61,12 @@ impl<'a> Namespace<'a> {
                 others.extend(objects.filter(|object| ObjectRef::of(object) != *workload));
             }
         }
-        Some(Self { inventory, quotas, limit_ranges, unseen, stored, others, taken: RefCell::default() })
+        Some(Self { inventory, quotas, limit_ranges, unseen, stored, others, usage_by_others: RefCell::default() })
     }
 
     /// Returns the reason why the API server might reject the Pods of `after`, which is the object `before` with a fix
     /// applied; `None` if the added memory fits.
-    pub(super) fn refusal(&self, before: &Value, after: &Value) -> Option<String> {
+    pub(super) fn find_rejection_reason(&self, before: &Value, after: &Value) -> Option<String> {
         let pods = Pods::read(after, self.inventory);
         let before = Pods::read(before, self.inventory);
         let limit_range_reason = refusal_by_limit_range(&pods, self.limit_ranges);
@@ -74,26 +74,26 @@ impl<'a> Namespace<'a> {
             return limit_range_reason;
         }
         if let Some(needs) = &self.unseen {
-            return self.refusal_unseen(&before, &pods, needs);
+            return self.reject_growth_if_quota_unknown(&before, &pods, needs);
         }
         let mut is_counted = false;
         for quota in &self.quotas {
             for bound in &quota.bounds {
-                let grows = count_memory(&pods, quota, bound) > count_memory(&before, quota, bound);
+                let grows = quota_bytes_per_pod(&pods, quota, bound) > quota_bytes_per_pod(&before, quota, bound);
                 is_counted |= grows;
-                if grows && let Some(reason) = self.excess(after, quota, bound) {
+                if grows && let Some(reason) = self.describe_quota_excess(after, quota, bound) {
                     let (name, hard, resource) = (&quota.name, Quantity::of_bytes(bound.hard), bound.resource);
                     return Some(format!("ResourceQuota {name} allows {hard} of {resource}, {reason}"));
                 }
             }
         }
         let class = pods.runtime_class().filter(|_| is_counted && !pods.is_overhead_known())?;
-        self.refusal_unseen(&before, &pods, &format!("the overhead of RuntimeClass {}", class.name))
+        self.reject_growth_if_quota_unknown(&before, &pods, &format!("the overhead of RuntimeClass {}", class.name))
     }
 
     /// Returns a reason to withhold a fix when the quotas can't be checked; `None` if the Pods don't grow beyond both
     /// `before` and their running size.
-    fn refusal_unseen(&self, before: &Pods, after: &Pods, needs: &str) -> Option<String> {
+    fn reject_growth_if_quota_unknown(&self, before: &Pods, after: &Pods, needs: &str) -> Option<String> {
         let running = self.stored.map(|stored| Pods::read(stored, self.inventory));
         let grows = takes_more_memory(after, before) && running.is_none_or(|old| takes_more_memory(after, &old));
         grows.then(|| format!("cannot check it against the ResourceQuotas without {needs}"))
@@ -108,7 +108,7 @@ impl<'a> Namespace<'a> {
     }
 
     /// Returns a message if rolling out `object` would exceed the quota's hard limit `bound`; `None` if the Pods fit.
-    fn excess(&self, object: &Value, quota: &ResourceQuota, bound: &Bound) -> Option<String> {
+    fn describe_quota_excess(&self, object: &Value, quota: &ResourceQuota, bound: &Bound) -> Option<String> {
         let pods = Pods::read(object, self.inventory);
         let running = self.stored.map(|stored| Pods::read(stored, self.inventory));
         let scheduled = running.as_ref().filter(|running| pods.each_node && !running.each_node);
@@ -118,10 +118,15 @@ impl<'a> Namespace<'a> {
         let number = scheduled.map_or(pods.number, |running| running.number);
         let surge = count_surge(object, number);
         let at_once = number.saturating_add(surge);
-        let bytes_per_pod =
-            running.map_or(0, |running| count_memory(&running, quota, bound)).max(count_memory(&pods, quota, bound));
+        let bytes_per_pod = running
+            .map_or(0, |running| quota_bytes_per_pod(&running, quota, bound))
+            .max(quota_bytes_per_pod(&pods, quota, bound));
         let key = (quota.name.clone(), bound.resource);
-        let others = *self.taken.borrow_mut().entry(key).or_insert_with(|| self.taken_by_others(quota, bound));
+        let others = *self
+            .usage_by_others
+            .borrow_mut()
+            .entry(key)
+            .or_insert_with(|| self.sum_quota_usage_of_others(quota, bound));
         if at_once.saturating_mul(bytes_per_pod).saturating_add(others) <= bound.hard {
             return None;
         }
@@ -134,7 +139,7 @@ impl<'a> Namespace<'a> {
     /// Returns the bytes of a quota that other Pods use, plus the bytes of Pods that other workloads have yet to
     /// create. This workload's Pods are subtracted from the quota's usage only if they certainly exist and are
     /// certainly counted.
-    fn taken_by_others(&self, quota: &ResourceQuota, bound: &Bound) -> u64 {
+    fn sum_quota_usage_of_others(&self, quota: &ResourceQuota, bound: &Bound) -> u64 {
         let empty_inventory = Snapshot::new(); // LimitRange defaults may have changed since the Pods were created.
         let own_bytes = self.stored.map_or(0, |stored| {
             let pods = Pods::read(stored, &empty_inventory).with_overhead(self.inventory);
@@ -149,7 +154,7 @@ impl<'a> Namespace<'a> {
             let pods = Pods::read(other, self.inventory);
             let created = if bound.used.is_some() { count_updated(other) } else { 0 };
             let waiting = pods.number.saturating_sub(created);
-            taken = taken.saturating_add(count_memory(&pods, quota, bound).saturating_mul(waiting));
+            taken = taken.saturating_add(quota_bytes_per_pod(&pods, quota, bound).saturating_mul(waiting));
         }
         taken
     }
@@ -179,6 +184,6 @@ fn takes_more_memory(pods: &Pods, other: &Pods) -> bool {
 }
 
 /// Returns the bytes that `quota` may count for one Pod; 0 if the quota doesn't apply to the Pod.
-fn count_memory(pods: &Pods, quota: &ResourceQuota, bound: &Bound) -> u64 {
+fn quota_bytes_per_pod(pods: &Pods, quota: &ResourceQuota, bound: &Bound) -> u64 {
     if quota.may_count(pods) { pods.memory(bound.counted) } else { 0 }
 }

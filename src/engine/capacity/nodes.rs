@@ -13,13 +13,13 @@ use crate::kubernetes::capacity::{
     Counted, Pods, UsableNode, count_surge, list_usable_nodes, may_change_nodes, requested_memory,
 };
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Quantity, Seen, controller, json, selects, text};
-use crate::patch::ownership::same_template;
+use crate::patch::ownership::have_same_pod_template;
 use crate::rules::maxmemory::size;
 
 /// The maximum number of nodes whose Pods are listed for one workload.
-const MAX_LISTED: usize = 32;
+const MAX_LISTED_NODES: usize = 32;
 /// The maximum number of listed nodes that run no Pod of the workload.
-const MAX_OTHERS: usize = 8;
+const MAX_OTHER_NODES: usize = 8;
 
 /// The nodes that the Pods of a workload could use.
 pub(super) struct Nodes<'a> {
@@ -35,7 +35,7 @@ pub(super) struct Nodes<'a> {
 }
 
 /// A Pod that a rollout replaces.
-struct Replaced<'a> {
+struct ReplacedPod<'a> {
     /// The name of the Pod's node; empty if the Pod is unscheduled.
     node: &'a str,
     bytes: u64,
@@ -59,12 +59,12 @@ impl<'a> Nodes<'a> {
     }
 
     /// Returns the memory request of one Pod of an object, in bytes.
-    pub(super) fn request_of(&self, object: &Value) -> u64 {
+    pub(super) fn pod_request_bytes(&self, object: &Value) -> u64 {
         Pods::read(object, self.inventory).memory(Counted::Requests)
     }
 
     /// Returns the reason why Pods that each request `pod_bytes` might stay Pending; `None` if they fit.
-    pub(super) fn refusal(&self, pod_bytes: u64) -> Option<String> {
+    pub(super) fn find_unschedulable_reason(&self, pod_bytes: u64) -> Option<String> {
         let pod = Quantity::of_bytes(pod_bytes);
         let (which, node) = match text(self.workload, "/kind") {
             "DaemonSet" => ("smallest", self.usable.last()),
@@ -72,7 +72,9 @@ impl<'a> Nodes<'a> {
         };
         let Some(node) = node else {
             // The workload's node pool may be scaled to zero.
-            return self.grows(pod_bytes).then(|| format!("no node is there to tell whether a Pod of {pod} fits"));
+            return self
+                .exceeds_stored_request(pod_bytes)
+                .then(|| format!("no node is there to tell whether a Pod of {pod} fits"));
         };
         if pod_bytes > node.allocatable {
             let allocatable = size::quantity(node.allocatable >> 20 << 20);
@@ -83,7 +85,7 @@ impl<'a> Nodes<'a> {
         if !self.needs_free_memory(pod_bytes) {
             return None;
         }
-        match self.has_free_memory(pod_bytes) {
+        match self.rollout_fits_free_memory(pod_bytes) {
             Some(true) => None,
             Some(false) => Some(format!("a Pod of {pod} does not fit the free memory of its nodes")),
             None => Some(format!("cannot check that {pod} are free on its nodes")),
@@ -92,16 +94,16 @@ impl<'a> Nodes<'a> {
 
     /// Lists the look-ups that [`Nodes::find_unschedulable_reason`] needs for a request of up to `pod_bytes`: first the
     /// workload's Pods, then all Pods on the candidate nodes.
-    pub(super) fn lookups(&self, pod_bytes: u64) -> Vec<Lookup> {
+    pub(super) fn free_memory_lookups(&self, pod_bytes: u64) -> Vec<Lookup> {
         if !self.needs_free_memory(pod_bytes) || self.usable.is_empty() {
             return Vec::new();
         }
-        let Some(pods) = self.list_replaced() else { return vec![self.pod_lookup()] };
-        self.list_candidates(&pods).iter().map(|node| pods_of(node.name)).collect()
+        let Some(pods) = self.list_pods_to_replace() else { return vec![self.namespace_pods_lookup()] };
+        self.list_candidate_nodes(&pods).iter().map(|node| pods_on_node_lookup(node.name)).collect()
     }
 
-    fn grows(&self, pod_bytes: u64) -> bool {
-        self.stored.is_none_or(|stored| pod_bytes > self.request_of(stored))
+    fn exceeds_stored_request(&self, pod_bytes: u64) -> bool {
+        self.stored.is_none_or(|stored| pod_bytes > self.pod_request_bytes(stored))
     }
 
     /// Returns true if a rollout deletes a Pod before its larger successor runs.
@@ -110,17 +112,18 @@ impl<'a> Nodes<'a> {
         let number = Pods::read(stored, self.inventory).number;
         number > 0
             && count_surge(self.workload, number) == 0
-            && self.grows(pod_bytes)
-            && !same_template(stored, self.workload)
+            && self.exceeds_stored_request(pod_bytes)
+            && !have_same_pod_template(stored, self.workload)
     }
 
     /// Simulates replacing the Pods one at a time, and returns true if every new Pod fits into free memory; `None` if
     /// the Pods can't be read.
-    fn has_free_memory(&self, pod_bytes: u64) -> Option<bool> {
-        let pods = self.list_replaced()?;
+    fn rollout_fits_free_memory(&self, pod_bytes: u64) -> Option<bool> {
+        let pods = self.list_pods_to_replace()?;
         let mut free = BTreeMap::new();
-        for node in self.list_candidates(&pods) {
-            let requests = self.list(&pods_of(node.name))?.iter().filter_map(|pod| requested_memory(pod));
+        for node in self.list_candidate_nodes(&pods) {
+            let requests =
+                self.read_listed_pods(&pods_on_node_lookup(node.name))?.iter().filter_map(|pod| requested_memory(pod));
             free.insert(node.name, node.allocatable.saturating_sub(requests.fold(0, u64::saturating_add)));
         }
         let may_move = may_change_nodes(self.workload);
@@ -143,10 +146,10 @@ impl<'a> Nodes<'a> {
     }
 
     /// Lists the Pods of the workload. If there are none, the list has one unscheduled placeholder.
-    fn list_replaced(&self) -> Option<Vec<Replaced<'a>>> {
+    fn list_pods_to_replace(&self) -> Option<Vec<ReplacedPod<'a>>> {
         let selector = json::at(self.workload, "/spec/selector");
         let mut replaced = Vec::new();
-        for pod in self.list(&self.pod_lookup())? {
+        for pod in self.read_listed_pods(&self.namespace_pods_lookup())? {
             let is_own = match controller(pod) {
                 Some(owner)
                     if self
@@ -159,32 +162,32 @@ impl<'a> Nodes<'a> {
                 _ => selects(selector, json::at(pod, "/metadata/labels").and_then(Value::as_object)),
             };
             if is_own && let Some(bytes) = requested_memory(pod) {
-                replaced.push(Replaced { node: text(pod, "/spec/nodeName"), bytes });
+                replaced.push(ReplacedPod { node: text(pod, "/spec/nodeName"), bytes });
             }
         }
         if replaced.is_empty() {
-            replaced.push(Replaced { node: "", bytes: 0 });
+            replaced.push(ReplacedPod { node: "", bytes: 0 });
         }
         Some(replaced)
     }
 
     /// Lists the nodes that run `pods`, and the largest other nodes if a Pod could be scheduled there.
-    fn list_candidates(&self, pods: &[Replaced]) -> Vec<UsableNode<'a>> {
+    fn list_candidate_nodes(&self, pods: &[ReplacedPod]) -> Vec<UsableNode<'a>> {
         let (mut candidates, others): (Vec<UsableNode>, Vec<UsableNode>) =
             self.usable.iter().partition(|node| pods.iter().any(|pod| pod.node == node.name));
         if may_change_nodes(self.workload) || pods.iter().any(|pod| pod.node.is_empty()) {
-            candidates.extend(others.into_iter().take(MAX_OTHERS));
+            candidates.extend(others.into_iter().take(MAX_OTHER_NODES));
         }
-        candidates.truncate(MAX_LISTED);
+        candidates.truncate(MAX_LISTED_NODES);
         candidates
     }
 
-    fn pod_lookup(&self) -> Lookup {
+    fn namespace_pods_lookup(&self) -> Lookup {
         let namespace = self.owners.first().map(|owner| owner.namespace.clone());
         Lookup::All(&Kind::PODS_OF_NAMESPACE, namespace.unwrap_or_default())
     }
 
-    fn list(&self, lookup: &Lookup) -> Option<&'a [Arc<Value>]> {
+    fn read_listed_pods(&self, lookup: &Lookup) -> Option<&'a [Arc<Value>]> {
         match self.inventory.look(lookup) {
             Seen::Found(pods) => Some(pods),
             Seen::Absent => Some(&[]),
@@ -193,6 +196,6 @@ impl<'a> Nodes<'a> {
     }
 }
 
-fn pods_of(node: &str) -> Lookup {
+fn pods_on_node_lookup(node: &str) -> Lookup {
     Lookup::All(&Kind::PODS_OF_NODE, node.to_owned())
 }

@@ -6,12 +6,12 @@ use serde_json::Value;
 
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
-use crate::engine::assess::hold::Hold;
-use crate::engine::findings::derivation::derivation_for;
-use crate::engine::resource::{Part, find_part};
+use crate::engine::assess::hold::WithholdReason;
+use crate::engine::findings::derivation::maxmemory_derivation_for;
+use crate::engine::resource::{ComponentModel, find_component};
 use crate::kubernetes::capacity::bytes;
 use crate::kubernetes::{Pointer, json, plain};
-use crate::patch::ownership::{MarkContent, MarkedObject, ParsedMark, REQUEST};
+use crate::patch::ownership::{MEMORY_REQUEST_PATH, MarkContent, MarkedObject, ParsedMark};
 use crate::patch::{self, Key, Mark};
 use crate::rules::{Edit, Existing, Finding, Remark, Violation};
 
@@ -19,71 +19,91 @@ impl Assessor<'_, '_> {
     /// Withholds the fixes that would raise a memory request that must stay as it is. In a rollback, a request is
     /// raised at most to the value of the restored revision. A withheld finding is not denied if the request is at
     /// least the stored request, or is the request of a previous revision.
-    pub(crate) fn keep_requests(&self, assessments: &mut [Assessment], resource: &Value, component: &Part) {
-        let Some(stored) = self.stored else { return self.keep_last_requests(assessments, resource, component) };
-        if !self.keeps_requests {
+    pub(crate) fn withhold_request_raises_for_running_pods(
+        &self,
+        assessments: &mut [Assessment],
+        resource: &Value,
+        component: &ComponentModel,
+    ) {
+        let Some(stored) = self.stored else {
+            return self.withhold_request_raises_after_recreate(assessments, resource, component);
+        };
+        if !self.keeps_stored_memory_requests {
             return;
         }
-        let old = if component.expanded.is_some() { find_part(self.old, component.name()) } else { Some(component) };
+        let old = if component.expanded.is_some() {
+            find_component(self.old_components, component.name())
+        } else {
+            Some(component)
+        };
         let Some(old) = old else { return }; // A newly added component has no running Pods.
         let object = component.object(resource);
-        for assessment in assessments.iter_mut().filter(|assessment| assessment.is_safe()) {
-            let Some((key, at)) = raised_request(&assessment.violation, object) else { continue };
+        for assessment in assessments.iter_mut().filter(|assessment| assessment.has_safe_fix()) {
+            let Some((key, at)) = find_request_set_by_fix(&assessment.violation, object) else { continue };
             let request = at.find(object).and_then(bytes);
-            if self.obeys_request && request < stored_request(old.object(stored.object), &key) {
-                assessment.withhold("a Pod waits for a node; delete it if it stays Pending", false);
+            if self.accepts_lowered_memory_request && request < stored_request_bytes(old.object(stored.object), &key) {
+                assessment.withhold_fix_as_risky("a Pod waits for a node; delete it if it stays Pending", false);
                 continue;
             }
-            let Some(revision) = self.revision else {
-                let is_adopted = derivation_for(assessment.policy, resource).existing == Existing::AtRollout;
-                let is_released_by_user = self.context(resource, component).owned.is_waiting(&key.container, REQUEST)
-                    && request < stored_request(old.object(stored.object), &key);
+            let Some(revision) = self.rollback_revision else {
+                let is_adopted = maxmemory_derivation_for(assessment.policy, resource).existing == Existing::AtRollout;
+                let is_released_by_user =
+                    self.build_rule_context(resource, component).owned.is_waiting(&key.container, MEMORY_REQUEST_PATH)
+                        && request < stored_request_bytes(old.object(stored.object), &key);
                 if !is_adopted
                     && !is_released_by_user
-                    && !self.owned_in_stored(stored, resource, old).entries.contains_key(&key)
+                    && !self.owned_values_of_stored_component(stored, resource, old).entries.contains_key(&key)
                 {
-                    assessment.withhold("it might then fit on no node", true);
-                    if stored_request(old.object(stored.object), &key).is_some_and(|old| request >= Some(old)) {
-                        assessment.hold(Hold::RanAsItIs);
+                    assessment.withhold_fix_as_risky("it might then fit on no node", true);
+                    if stored_request_bytes(old.object(stored.object), &key).is_some_and(|old| request >= Some(old)) {
+                        assessment.add_withhold_reason(WithholdReason::RanWithSameRequest);
                     }
                 }
                 continue;
             };
             if let Some(entry) = revision.mark.entries.get(&key).filter(|entry| request < bytes(&entry.set)) {
-                raise_at_most(&mut assessment.violation, &entry.set);
+                cap_request_fix(&mut assessment.violation, &entry.set);
             } else {
-                assessment.withhold("this revision ran with it", false);
-                assessment.hold(Hold::RanAsItIs);
+                assessment.withhold_fix_as_risky("this revision ran with it", false);
+                assessment.add_withhold_reason(WithholdReason::RanWithSameRequest);
             }
         }
     }
 
     /// For a recreated workload, withholds the fix that raises a memory request if the deleted workload ran with a
     /// request below its limit.
-    fn keep_last_requests(&self, assessments: &mut [Assessment], resource: &Value, component: &Part) {
-        for assessment in assessments.iter_mut().filter(|assessment| assessment.is_safe()) {
-            let Some((key, _)) = raised_request(&assessment.violation, component.object(resource)) else { continue };
-            let Some(last_memory) = self.find_last_run(component, &key.container).map(|container| &container.memory)
+    fn withhold_request_raises_after_recreate(
+        &self,
+        assessments: &mut [Assessment],
+        resource: &Value,
+        component: &ComponentModel,
+    ) {
+        for assessment in assessments.iter_mut().filter(|assessment| assessment.has_safe_fix()) {
+            let Some((key, _)) = find_request_set_by_fix(&assessment.violation, component.object(resource)) else {
+                continue;
+            };
+            let Some(last_memory) =
+                self.find_container_before_deletion(component, &key.container).map(|container| &container.memory)
             else {
                 continue;
             };
             let was_lower =
                 last_memory.request.as_ref().is_some_and(|request| Some(request.bytes) < last_memory.limit_bytes());
-            if was_lower && derivation_for(assessment.policy, resource).existing != Existing::AtRollout {
-                assessment.withhold("it ran with less, and might then fit on no node", true);
+            if was_lower && maxmemory_derivation_for(assessment.policy, resource).existing != Existing::AtRollout {
+                assessment.withhold_fix_as_risky("it ran with less, and might then fit on no node", true);
             }
         }
     }
 
     /// Returns the owned values that the stored component `old` contains.
-    fn owned_in_stored(&self, stored: MarkedObject, resource: &Value, old: &Part) -> Mark {
+    fn owned_values_of_stored_component(&self, stored: MarkedObject, resource: &Value, old: &ComponentModel) -> Mark {
         let Some(component) = old.component() else { return stored.mark.owned.clone() };
-        let listed = self.mark_of(resource, old, &self.marked(resource).owned);
-        ParsedMark::new(&component.object, MarkContent { listed, ..MarkContent::default() }).owned
+        let listed = self.build_component_mark(resource, old, &self.read_owned_operator_fields(resource).owned);
+        ParsedMark::from_content(&component.object, MarkContent { listed, ..MarkContent::default() }).owned
     }
 }
 
-fn raise_at_most(finding: &mut Violation, max_request: &Value) {
+fn cap_request_fix(finding: &mut Violation, max_request: &Value) {
     if let Some(fix) = &mut finding.fix
         && let [Edit::Set { value, .. }, ..] = fix.edits.as_mut_slice()
         && bytes(max_request) < bytes(value)
@@ -96,13 +116,13 @@ fn raise_at_most(finding: &mut Violation, max_request: &Value) {
 
 /// Returns the mark key and the pointer of the memory request that a finding's fix sets in its first edit; `None` for
 /// any other fix. A further edit only writes the default limit.
-fn raised_request<'f>(finding: &'f Finding, object: &Value) -> Option<(Key, &'f Pointer)> {
+fn find_request_set_by_fix<'f>(finding: &'f Finding, object: &Value) -> Option<(Key, &'f Pointer)> {
     let [Edit::Set { at, .. }, ..] = finding.fix.as_ref()?.edits.as_slice() else { return None };
-    patch::key_of(object, at).filter(|key| key.path == REQUEST).map(|key| (key, at))
+    patch::key_of(object, at).filter(|key| key.path == MEMORY_REQUEST_PATH).map(|key| (key, at))
 }
 
 /// Returns a stored container's memory request in bytes, or its limit if it has no request.
-fn stored_request(stored: &Value, key: &Key) -> Option<u64> {
+fn stored_request_bytes(stored: &Value, key: &Key) -> Option<u64> {
     let container = patch::container_at(stored, &key.container)?.find(stored)?;
     ["/resources/requests/memory", "/resources/limits/memory"].iter().find_map(|at| bytes(json::at(container, at)?))
 }

@@ -6,25 +6,25 @@
 
 use serde_json::Value;
 
-use super::lookups::shortage_lookup;
+use super::lookups::quota_lookup_for_growing_update;
 use super::namespace::read_quotas;
 use crate::engine::request::review::Review;
-use crate::engine::resource::{Part, find_part};
+use crate::engine::resource::{ComponentModel, find_component};
 use crate::kubernetes::capacity::{Bound, Pods, ResourceQuota};
 use crate::kubernetes::{Inventory, Quantity};
 use crate::policy::{Action, Policies};
 
 /// The Pods of one component before and after an update.
-struct Change<'a> {
+struct PodsChange<'a> {
     /// `None` for a component that is added.
     before: Option<Pods<'a>>,
     after: Pods<'a>,
 }
 
 /// Returns a warning for each hard limit of a quota that the update exceeds.
-pub(crate) fn warn_of_shortage(policies: &Policies, review: &Review) -> Vec<String> {
+pub(crate) fn list_quota_shortage_warnings(policies: &Policies, review: &Review) -> Vec<String> {
     let (Some(policy), Some(lookup), Some(old)) =
-        (review.policy(policies), shortage_lookup(review.kind, review.request), &review.request.old)
+        (review.policy(policies), quota_lookup_for_growing_update(review.kind, review.request), &review.request.old)
     else {
         return Vec::new();
     };
@@ -35,30 +35,35 @@ pub(crate) fn warn_of_shortage(policies: &Policies, review: &Review) -> Vec<Stri
     let mut changes = Vec::new();
     for component in &review.new {
         let before = match review.operator {
-            Some(_) => find_part(&review.old, component.name()).map(|component| read_pods(component, old, inventory)),
+            Some(_) => find_component(&review.old, component.name())
+                .map(|component| read_component_pods(component, old, inventory)),
             None => Some(Pods::read(old, inventory)), // The old Pods count even if they ran no Redis.
         };
-        changes.push(Change { before, after: read_pods(component, &review.request.object, inventory) });
+        changes.push(PodsChange { before, after: read_component_pods(component, &review.request.object, inventory) });
     }
     let mut warnings = Vec::new();
     for quota in read_quotas(inventory.look(&lookup)) {
-        warnings.extend(quota.bounds.iter().filter_map(|bound| describe_shortage(&changes, &quota, bound)));
+        warnings.extend(quota.bounds.iter().filter_map(|bound| format_shortage_warning(&changes, &quota, bound)));
     }
     warnings
 }
 
 /// Reads the Pods of all identical workloads that a component represents.
-fn read_pods<'a>(component: &'a Part, resource: &'a Value, inventory: &'a dyn Inventory) -> Pods<'a> {
+fn read_component_pods<'a>(
+    component: &'a ComponentModel,
+    resource: &'a Value,
+    inventory: &'a dyn Inventory,
+) -> Pods<'a> {
     let mut pods = Pods::read(component.object(resource), inventory);
-    pods.number = pods.number.saturating_mul(component.copies());
+    pods.number = pods.number.saturating_mul(component.workload_count());
     pods
 }
 
 /// Returns a warning if the components together add more memory than remains under the hard limit `bound`. The Pod
 /// count in the warning covers only the components that grow.
-fn describe_shortage(changes: &[Change], quota: &ResourceQuota, bound: &Bound) -> Option<String> {
+fn format_shortage_warning(changes: &[PodsChange], quota: &ResourceQuota, bound: &Bound) -> Option<String> {
     let (mut added_bytes, mut freed_bytes, mut pods) = (0_u64, 0_u64, 0_u64);
-    for Change { before, after } in changes.iter().filter(|change| quota.surely_counts(&change.after)) {
+    for PodsChange { before, after } in changes.iter().filter(|change| quota.surely_counts(&change.after)) {
         let bytes_per_pod = after.memory(bound.counted);
         let new = bytes_per_pod.saturating_mul(after.number);
         let old = match before.as_ref().filter(|before| quota.may_count(before)) {

@@ -9,19 +9,19 @@ use crate::workload::{Workload, describe_assumptions};
 /// Runs `check` on a workload. Older rulesets did not read a file that shares a projected volume with a Secret. Under
 /// such a ruleset, a finding that depends on that file gets the newer ruleset as its `since`, unless its fix keeps an
 /// `owned` directive.
-pub(super) fn run_check<'p>(
+pub(super) fn run_check_under_ruleset<'p>(
     policy: &'p Policy,
     workload: &Workload,
     owned: &OwnedValues,
     check: impl Fn(&Workload) -> Vec<Violation>,
 ) -> Vec<Assessment<'p>> {
-    let mut findings = mark_assumed(policy, workload, &check);
+    let mut findings = run_check_and_flag_assumed(policy, workload, &check);
     let hidden = if reads_beside_secrets(policy.ruleset) { None } else { workload.hidden_by_secrets() };
     let Some(hidden) = hidden else { return findings };
-    let under_old_ruleset = mark_assumed(policy, &hidden, &check);
+    let under_old_ruleset = run_check_and_flag_assumed(policy, &hidden, &check);
     for assessment in findings.iter_mut().filter(|assessment| assessment.violation.needs.is_none()) {
         let is_owned =
-            assessment.added_directive().is_some_and(|name| owned.contains(&assessment.violation.subject, name));
+            assessment.missing_directive().is_some_and(|name| owned.contains(&assessment.violation.subject, name));
         match under_old_ruleset
             .iter()
             .find(|other| other.violation.needs.is_none() && other.violation.is_same(&assessment.violation))
@@ -36,7 +36,7 @@ pub(super) fn run_check<'p>(
 
 /// Runs `check` on a workload with and without its assumed facts. A finding that the proven facts alone do not produce
 /// gets a remark that lists the assumptions.
-fn mark_assumed<'p>(
+fn run_check_and_flag_assumed<'p>(
     policy: &'p Policy,
     workload: &Workload,
     check: impl Fn(&Workload) -> Vec<Violation>,
@@ -54,7 +54,7 @@ fn mark_assumed<'p>(
         }
     }
     let assuming = describe_assumptions(workload.assumed_facts().flat_map(|assumed| &assumed.assumptions));
-    for Assessment { violation, assumed, .. } in
+    for Assessment { violation, assumed_fact: assumed, .. } in
         findings.iter_mut().filter(|assessment| assessment.violation.needs.is_none())
     {
         // A policy may deny by severity, so the proven facts must give at least the same severity.

@@ -10,7 +10,7 @@ use crate::rules::{self, Advice, Applicability, ChartFix, Context, Harm, Remark,
 use crate::workload::{ChartRelease, FactName, ParentChart, Workload};
 
 /// Formats the advice for a workload's findings in terms of the Helm chart that rendered the workload.
-pub(crate) struct ChartWording<'a> {
+pub(crate) struct ChartMessages<'a> {
     context: Context<'a>,
     object: &'a Value,
     workload: &'a Workload,
@@ -18,43 +18,47 @@ pub(crate) struct ChartWording<'a> {
     parent: Option<&'a ParentChart>,
 }
 
-impl<'a> ChartWording<'a> {
+impl<'a> ChartMessages<'a> {
     /// Returns `None` unless the resource is a workload of a known chart.
-    pub(crate) fn of(
+    pub(crate) fn for_resource(
         assessor: &Assessor<'_, 'a>,
         resource: Resource<'a>,
         parent: Option<&'a ParentChart>,
     ) -> Option<Self> {
         // An operator's workloads are skipped, because an operator copies the labels of its own chart to them.
         let component = resource
-            .parts
+            .components
             .first()
             .filter(|component| component.expanded.is_none() && component.model.operator.is_none())?;
         let release = ChartRelease::of(resource.object, &component.model.servers().next()?.name)?;
-        let context = assessor.context(resource.object, component);
+        let context = assessor.build_rule_context(resource.object, component);
         Some(Self { context, object: resource.object, workload: &component.model, release, parent })
     }
 
     /// Rewrites the advice of all `assessments` as Helm values, if the resource comes from a known chart.
-    pub(crate) fn rewrite_all(assessor: &Assessor<'_, 'a>, resource: Resource<'a>, assessments: &mut [Assessment]) {
+    pub(crate) fn rewrite_all_as_helm_values(
+        assessor: &Assessor<'_, 'a>,
+        resource: Resource<'a>,
+        assessments: &mut [Assessment],
+    ) {
         if !assessments.is_empty()
-            && let Some(chart) = Self::of(assessor, resource, None)
+            && let Some(chart) = Self::for_resource(assessor, resource, None)
         {
             for assessment in assessments {
-                chart.rewrite(&mut assessment.violation);
+                chart.rewrite_unfixed_as_helm_values(&mut assessment.violation);
             }
         }
     }
 
     /// Rewrites the advice of a finding that Plimsoll does not fix, so that it names the Helm values to set.
-    pub(crate) fn rewrite(&self, finding: &mut Violation) {
+    pub(crate) fn rewrite_unfixed_as_helm_values(&self, finding: &mut Violation) {
         if finding.fact == Some(FactName::MaxmemoryBytes)
-            && let Some(hint) = self.hidden_maxmemory()
+            && let Some(hint) = self.maxmemory_hint_for_unreadable_config()
         {
             finding.remarks.push(Remark::Detail(hint));
         }
-        self.name_preset(finding);
-        match self.advice(finding) {
+        self.add_resource_preset_remark(finding);
+        match self.advice_as_helm_values(finding) {
             Some(Advice::Set { words, remedies }) => {
                 finding.drop_explanations();
                 finding.advise_values(words);
@@ -64,15 +68,15 @@ impl<'a> ChartWording<'a> {
             None => {}
         }
         if !finding.lines.is_empty() {
-            finding.lines = self.chart_fix(finding).map(|fix| fix.list_lines()).unwrap_or_default();
+            finding.lines = self.build_chart_fix(finding).map(|fix| fix.list_lines()).unwrap_or_default();
         }
     }
 
     /// Rewrites the advice of a finding that admission fixes, so that it names the equivalent Helm values. A safe fix
     /// keeps its explanations.
-    pub(crate) fn rewrite_applied(&self, finding: &mut Violation) {
-        self.name_preset(finding);
-        let Some(Advice::Set { words: values, .. }) = self.advice(finding) else { return };
+    pub(crate) fn rewrite_fixed_as_helm_values(&self, finding: &mut Violation) {
+        self.add_resource_preset_remark(finding);
+        let Some(Advice::Set { words: values, .. }) = self.advice_as_helm_values(finding) else { return };
         if finding.fix.as_ref().is_some_and(|fix| fix.applicability != Applicability::Safe) {
             finding.drop_explanations();
         }
@@ -81,45 +85,48 @@ impl<'a> ChartWording<'a> {
 
     /// Adds a remark to a high-severity memory finding if the container's resources come from a preset of the chart,
     /// because the advice would otherwise fit the server to that default size without saying so.
-    fn name_preset(&self, finding: &mut Violation) {
+    fn add_resource_preset_remark(&self, finding: &mut Violation) {
         let is_about_memory = rules::entry(&finding.rule)
             .is_some_and(|entry| entry.info.group == "memory" && entry.traits.harm != Some(Harm::FailedStart));
         if is_about_memory
             && finding.severity == Severity::High
-            && let Some(preset) = self.chart_fix(finding).and_then(|fix| fix.preset())
+            && let Some(preset) = self.build_chart_fix(finding).and_then(|fix| fix.preset())
         {
             finding.remarks.push(Remark::Preset(preset));
         }
     }
 
     /// Returns the advice on a finding in terms of the chart's values.
-    pub(crate) fn advice(&self, finding: &Violation) -> Option<Advice> {
-        rules::entry(&finding.rule)?.in_values(&self.chart_fix(finding)?)
+    pub(crate) fn advice_as_helm_values(&self, finding: &Violation) -> Option<Advice> {
+        rules::entry(&finding.rule)?.in_values(&self.build_chart_fix(finding)?)
     }
 
-    fn chart_fix<'f>(&'f self, finding: &'f Violation) -> Option<ChartFix<'f>> {
+    fn build_chart_fix<'f>(&'f self, finding: &'f Violation) -> Option<ChartFix<'f>> {
         ChartFix::new(&self.context, self.object, self.workload, self.release, self.parent, finding)
     }
 
     /// Returns a hint on how to set maxmemory in Helm values, if Plimsoll can never read the chart's Redis
     /// configuration.
-    fn hidden_maxmemory(&self) -> Option<String> {
+    fn maxmemory_hint_for_unreadable_config(&self) -> Option<String> {
         let release = Some(self.release).filter(|release| release.chart.hides_config)?;
         let server = self.workload.servers().next()?;
         let bytes = self.context.maxmemory_for(self.workload, server, server.memory.limit_bytes()?)?;
-        let assignment =
-            release.section(false)?.directives?.assignment(self.prefix(), size::MAXMEMORY, &size::directive(bytes));
-        Some(format!("if it has no maxmemory, set {assignment} (Helm values of {})", self.installed_chart()))
+        let assignment = release.section(false)?.directives?.assignment(
+            self.subchart_values_prefix(),
+            size::MAXMEMORY,
+            &size::directive(bytes),
+        );
+        Some(format!("if it has no maxmemory, set {assignment} (Helm values of {})", self.installed_chart_name()))
     }
 
     /// Adds a remark to `finding` if the user set a Helm value that was meant to prevent it, but that the chart
     /// ignores.
-    pub(crate) fn name_ignored_values(&self, finding: &mut Violation, values: &Value, unread_keys: &[&str]) {
+    pub(crate) fn add_ignored_helm_value_remarks(&self, finding: &mut Violation, values: &Value, unread_keys: &[&str]) {
         let Some(entry) = rules::entry(&finding.rule) else { return };
         if finding.container.as_ref() != self.workload.servers().next().map(|server| &server.name) {
             return;
         }
-        let prefix = self.prefix();
+        let prefix = self.subchart_values_prefix();
         let chart_values = prefix.split_terminator('.').fold(values, |values, key| &values[key]);
         if let Some(directive) = entry.info.adds_directive
             && let Some(ignored) = self.release.find_ignored_directive(chart_values, directive)
@@ -135,17 +142,17 @@ impl<'a> ChartWording<'a> {
         }
         // The usual advice fits the chart's default size and would shrink the server, so advise moving the ignored
         // value first.
-        let chart = self.installed_chart();
+        let chart = self.installed_chart_name();
         finding.remedies.clear();
         finding.remarks.retain(|remark| !remark.is_about_fix());
         finding.advise_values(format!("first move `{}` to {} (Helm values of {chart})", ignored.key, ignored.home));
     }
 
-    fn prefix(&self) -> &str {
+    fn subchart_values_prefix(&self) -> &str {
         self.parent.map_or("", |parent| &parent.prefix)
     }
 
-    fn installed_chart(&self) -> &str {
+    fn installed_chart_name(&self) -> &str {
         self.parent.map_or(self.release.chart.name, |parent| &parent.name)
     }
 }

@@ -2,11 +2,11 @@
 
 use serde_json::Value;
 
-use super::assumed::run_check;
-use super::causes::group_by_cause;
+use super::assumed::run_check_under_ruleset;
+use super::causes::group_unknown_facts_by_cause;
 use crate::engine::assess::assessment::Assessment;
-use crate::engine::assess::hold::Hold;
-use crate::engine::message::describe_unseen;
+use crate::engine::assess::hold::WithholdReason;
+use crate::engine::message::format_unknown_facts;
 use crate::kubernetes::{Place, text};
 use crate::policy::{Action, Facts, MemorySize, Policies, Policy, RuleSetting, Target};
 use crate::purpose::KnownPurpose;
@@ -41,11 +41,11 @@ pub(crate) enum Scope<'a> {
 
 impl Scope<'_> {
     /// Returns true if the findings in this scope get an action, in which case the custom rules must run too.
-    pub(crate) fn is_judged(self) -> bool {
+    pub(crate) fn assigns_actions(self) -> bool {
         matches!(self, Self::All | Self::Outcome(_) | Self::Denying)
     }
 
-    fn runs(self, setting: &RuleSetting) -> bool {
+    fn includes_rule(self, setting: &RuleSetting) -> bool {
         let rule = setting.info;
         match self {
             Self::All | Self::Builtin | Self::Changes => true,
@@ -76,11 +76,11 @@ impl Scope<'_> {
 }
 
 /// Runs the rules in `scope` on the scene's workload, and returns the findings, most urgent first.
-pub(crate) fn evaluate<'p>(policy: &'p Policy, scene: &Scene, scope: Scope) -> Vec<Assessment<'p>> {
+pub(crate) fn evaluate_rules<'p>(policy: &'p Policy, scene: &Scene, scope: Scope) -> Vec<Assessment<'p>> {
     let model_with_followers = scene.model_with_followers();
     let (workload, door) = (model_with_followers.as_ref().unwrap_or(scene.workload()), scene.context().door);
     let owned = &scene.context().owned;
-    let mut assessments = run_check(policy, workload, owned, |workload| {
+    let mut assessments = run_check_under_ruleset(policy, workload, owned, |workload| {
         let scene = scene.with_model(workload).with_writes(policy.writes).under_ruleset(policy.ruleset);
         let scene = scene.with_default_memory(policy.default_memory.map(MemorySize::bytes));
         let mut findings = Vec::new();
@@ -90,25 +90,27 @@ pub(crate) fn evaluate<'p>(policy: &'p Policy, scene: &Scene, scope: Scope) -> V
             }
             return findings;
         }
-        for setting in policy.active_at(door).filter(|setting| scope.runs(setting)) {
+        for setting in policy.active_at(door).filter(|setting| scope.includes_rule(setting)) {
             setting.check.check_scene(&scene, &mut findings);
         }
         findings
     });
     for assessment in &mut assessments {
-        assessment.has_followers = model_with_followers.is_some();
-        distrust_read_request(assessment, workload);
+        assessment.has_replicas_in_other_workload = model_with_followers.is_some();
+        withhold_fix_if_container_reads_request(assessment, workload);
         // Only the cluster audit uses data from running servers. Admission has no such data, so a simulation of
         // admission must not use it.
         if door == Door::Cluster {
             crate::rules::distrust_maxmemory_below_data(&mut assessment.violation, workload);
         }
     }
-    if scope.is_judged() && policy.custom.iter().any(|rule| rule.action() != Action::Off) {
-        assessments.extend(run_check(policy, workload, owned, |workload| custom_findings(policy, workload, scene)));
+    if scope.assigns_actions() && policy.custom.iter().any(|rule| rule.action() != Action::Off) {
+        assessments.extend(run_check_under_ruleset(policy, workload, owned, |workload| {
+            custom_findings(policy, workload, scene)
+        }));
     }
     if scope.reports_unknown_facts() {
-        let unknown = unknown_facts(policy, scene, scope, &assessments);
+        let unknown = findings_for_unknown_facts(policy, scene, scope, &assessments);
         assessments.extend(unknown.into_iter().map(|finding| Assessment::new(policy, finding)));
     }
     assessments.sort_by(|Assessment { violation: first, .. }, Assessment { violation: second, .. }| {
@@ -151,21 +153,25 @@ fn run_custom_rules(
 
 /// Withholds a fix that changes a memory request which the container reads through a `resourceFieldRef`. The container
 /// may compute its maxmemory from that request, so the user must decide.
-fn distrust_read_request(assessment: &mut Assessment, workload: &Workload) {
+fn withhold_fix_if_container_reads_request(assessment: &mut Assessment, workload: &Workload) {
     let changes_read_request = |container: &Container| {
         let request = container.at.join("resources/requests/memory");
         container.memory.is_request_read
-            && assessment.edits().iter().any(|edit| matches!(edit, Edit::Set { at, .. } if *at == request))
+            && assessment.fix_edits().iter().any(|edit| matches!(edit, Edit::Set { at, .. } if *at == request))
     };
-    if assessment.is_safe() && workload.redis_containers().any(changes_read_request) {
-        assessment.hold(Hold::RequestRead);
+    if assessment.has_safe_fix() && workload.redis_containers().any(changes_read_request) {
+        assessment.add_withhold_reason(WithholdReason::ContainerReadsRequest);
         let caveat = "a resourceFieldRef passes the request to the container, so check its use first";
         assessment.violation.remarks.push(Remark::Caveat(caveat.to_owned()));
     }
 }
 
 /// Returns the findings of the built-in rules for a new object, such as a Service, that no workload refers to yet.
-pub(crate) fn unnamed_findings<'p>(policies: &'p Policies, namespace: &str, object: &Value) -> Vec<Assessment<'p>> {
+pub(crate) fn findings_for_unreferenced_object<'p>(
+    policies: &'p Policies,
+    namespace: &str,
+    object: &Value,
+) -> Vec<Assessment<'p>> {
     let policy = policies.of(&Target::namespace(namespace));
     let kind = text(object, "/kind");
     let mut findings = Vec::new();
@@ -177,18 +183,30 @@ pub(crate) fn unnamed_findings<'p>(policies: &'p Policies, namespace: &str, obje
 
 /// Returns one finding for each cause of unknown facts, and for each configuration line that `redis-server` might
 /// reject. `assessments` contains the findings of the rules.
-fn unknown_facts(policy: &Policy, scene: &Scene, scope: Scope, assessments: &[Assessment]) -> Vec<Violation> {
+fn findings_for_unknown_facts(
+    policy: &Policy,
+    scene: &Scene,
+    scope: Scope,
+    assessments: &[Assessment],
+) -> Vec<Violation> {
     let workload = scene.workload();
     let mut findings = Vec::new();
-    for (unknown, facts) in group_by_cause(workload) {
-        let mut message = describe_unseen(&facts, &unknown.needs);
-        let unchecked_rules =
-            if scope == Scope::All { list_silent_rules(policy, scene, &facts, assessments) } else { Vec::new() };
+    for (unknown, facts) in group_unknown_facts_by_cause(workload) {
+        let mut message = format_unknown_facts(&facts, &unknown.needs);
+        let unchecked_rules = if scope == Scope::All {
+            list_rules_with_unknown_input(policy, scene, &facts, assessments)
+        } else {
+            Vec::new()
+        };
         if !unchecked_rules.is_empty() {
             message = format!("{message}; not checked, among others: {}", unchecked_rules.join(", "));
         }
-        let mut finding =
-            unknown_fact(workload, unknown.fact.field(), workload.place(unknown.at.clone()), message.into());
+        let mut finding = new_unknown_fact_violation(
+            workload,
+            unknown.fact.field(),
+            workload.place(unknown.at.clone()),
+            message.into(),
+        );
         finding.fact = Some(unknown.fact);
         finding.needs = Some(unknown.needs.clone());
         findings.push(finding);
@@ -206,7 +224,7 @@ fn unknown_facts(policy: &Policy, scene: &Scene, scope: Scope, assessments: &[As
             }
             let message = Message::in_container(&redis.name, format!("redis-server may refuse {}", problem.message));
             let needs = Needs::thing("the redis-server version and the final text of this line");
-            let mut finding = unknown_fact(workload, &subject, problem.place.clone(), message);
+            let mut finding = new_unknown_fact_violation(workload, &subject, problem.place.clone(), message);
             finding.needs = Some(needs);
             findings.push(finding.quoting(problem.quoted()));
         }
@@ -215,7 +233,7 @@ fn unknown_facts(policy: &Policy, scene: &Scene, scope: Scope, assessments: &[As
 }
 
 /// Lists the ids of the active rules that have no finding because their input is unknown for the same cause as `facts`.
-fn list_silent_rules(
+fn list_rules_with_unknown_input(
     policy: &Policy,
     scene: &Scene,
     facts: &[FactName],
@@ -236,7 +254,7 @@ fn list_silent_rules(
     unchecked_rules
 }
 
-fn unknown_fact(workload: &Workload, subject: &str, at: Place, message: Message) -> Violation {
+fn new_unknown_fact_violation(workload: &Workload, subject: &str, at: Place, message: Message) -> Violation {
     let identity =
         Identity { rule: UNKNOWN_FACT.into(), workload: workload.object.clone(), subject: subject.to_owned() };
     Violation::new(identity, Severity::Info, at, message)

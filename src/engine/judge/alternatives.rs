@@ -4,14 +4,14 @@ use serde_json::Value;
 
 use super::provenance::Provenance;
 use crate::engine::assess::assessment::Assessment;
-use crate::engine::findings::charts::ChartWording;
-use crate::engine::operator::fields::write_for;
-use crate::engine::operator::wording::find_switch;
-use crate::engine::request::maker::maker_kind;
-use crate::engine::resource::{Expanded, Part, Resource};
+use crate::engine::findings::charts::ChartMessages;
+use crate::engine::operator::fields::translate_edit_to_field_write;
+use crate::engine::operator::wording::find_field_enabling_feature;
+use crate::engine::request::maker::find_managing_owner_kind;
+use crate::engine::resource::{ComponentModel, OperatorComponent, Resource};
 use crate::kubernetes::Inventory;
 use crate::operators::{Field, Switch};
-use crate::patch::resource::write_fields;
+use crate::patch::resource::with_fields_written;
 use crate::policy::DeliveryMode;
 use crate::purpose::{KnownPurpose, PURPOSE};
 use crate::rules::{
@@ -35,7 +35,7 @@ pub(crate) enum FixTrust {
 pub(crate) struct Alternative {
     pub(crate) trust: FixTrust,
     /// The description of the edits, without their costs and precautions.
-    pub(crate) words: String,
+    pub(crate) description: String,
     pub(crate) edits: Vec<Edit>,
     /// The fields of an operator's resource that the alternative sets, with their values.
     pub(crate) fields: Vec<(Field, Value)>,
@@ -44,16 +44,16 @@ pub(crate) struct Alternative {
     pub(crate) costs: Vec<Cost>,
     pub(crate) precautions: Vec<Precaution>,
     /// The reason why the namespace or the nodes lack the capacity for this change.
-    pub(crate) no_room: Option<String>,
+    pub(crate) capacity_shortage: Option<String>,
     /// True if the policy allows the alternative's directive to be delivered only in a ConfigMap.
     pub(crate) needs_config_map: bool,
 }
 
 impl Alternative {
-    fn of(suggestion: &Suggestion, component_model: &Part) -> Self {
+    fn from_suggestion(suggestion: &Suggestion, component_model: &ComponentModel) -> Self {
         let is_conditional = suggestion.condition.is_some() || suggestion.is_left_to_user;
         Self {
-            words: suggestion.word_steps(component_model.component()),
+            description: suggestion.word_steps(component_model.component()),
             precautions: suggestion.precautions.clone(),
             trust: if is_conditional { FixTrust::Conditional } else { FixTrust::Suggested },
             ..Self::default()
@@ -61,63 +61,72 @@ impl Alternative {
     }
 
     /// Returns a copy of an operator's `resource` with `self.fields` written; `None` if a field can't be set.
-    pub(crate) fn write_fields(&self, resource: &Value) -> Option<Value> {
-        write_fields(resource, self.fields.iter().map(|(field, value)| (field, value)))
+    pub(crate) fn apply_to_operator_resource(&self, resource: &Value) -> Option<Value> {
+        with_fields_written(resource, self.fields.iter().map(|(field, value)| (field, value)))
     }
 }
 
 /// Lists the fix of a finding, followed by the equivalent Helm values if the chart is known; `None` if the finding has
 /// no automatic fix.
-pub(super) fn list_fixes(assessment: &Assessment, chart: Option<&ChartWording>) -> Option<Vec<Alternative>> {
+pub(super) fn list_fix_alternatives(
+    assessment: &Assessment,
+    chart: Option<&ChartMessages>,
+) -> Option<Vec<Alternative>> {
     let mut violation = assessment.violation.clone();
     violation.take_costs();
     let fix = violation.into_finding().fix.filter(|fix| fix.applicability != Applicability::Display)?;
-    if fix.edits.is_empty() || !(assessment.is_delivered() || assessment.policy.delivery == DeliveryMode::ConfigMap) {
+    if fix.edits.is_empty()
+        || !(assessment.is_directive_delivery_allowed() || assessment.policy.delivery == DeliveryMode::ConfigMap)
+    {
         return None;
     }
-    let trust = if assessment.is_safe() { FixTrust::Safe } else { FixTrust::Unsafe };
+    let trust = if assessment.has_safe_fix() { FixTrust::Safe } else { FixTrust::Unsafe };
     let mut alternatives = vec![Alternative {
         trust,
-        words: fix.description,
+        description: fix.description,
         edits: fix.edits,
-        fields: list_fields(assessment),
-        no_room: assessment.no_room().map(str::to_owned),
-        needs_config_map: !assessment.is_delivered(),
+        fields: list_operator_fields_to_set(assessment),
+        capacity_shortage: assessment.capacity_shortage_reason().map(str::to_owned),
+        needs_config_map: !assessment.is_directive_delivery_allowed(),
         ..Alternative::default()
     }];
-    if let Some(Advice::Set { words, remedies }) = chart.and_then(|chart| chart.advice(&assessment.violation))
+    if let Some(Advice::Set { words, remedies }) =
+        chart.and_then(|chart| chart.advice_as_helm_values(&assessment.violation))
         && let Some(first) = remedies.iter().find_map(Remedy::suggestion)
     {
         let values = first.steps.iter().flat_map(Step::value_edits).cloned().collect();
-        alternatives.push(Alternative { trust, words, values, ..Alternative::default() });
+        alternatives.push(Alternative { trust, description: words, values, ..Alternative::default() });
     }
     Some(alternatives)
 }
 
 /// Lists the suggestions of a finding that can be applied as edits without further input, and rewrites the finding's
 /// advice to match.
-pub(super) fn list_suggested(
+pub(super) fn list_suggested_alternatives(
     assessment: &mut Assessment,
-    Resource { object, parts: components }: Resource,
+    Resource { object, components }: Resource,
     inventory: &dyn Inventory,
-    chart: Option<&ChartWording>,
+    chart: Option<&ChartMessages>,
     provenance: &Provenance,
 ) -> Vec<Alternative> {
-    let Some(component_model) =
-        components.get(assessment.part).filter(|_| maker_kind(object).is_none() && assessment.no_room().is_none())
+    let Some(component_model) = components
+        .get(assessment.component_index)
+        .filter(|_| find_managing_owner_kind(object).is_none() && assessment.capacity_shortage_reason().is_none())
     else {
         return Vec::new();
     };
-    let precaution = find_unworded_precaution(assessment, component_model);
+    let precaution = find_precaution_missing_from_description(assessment, component_model);
     // Chart output that was saved to a file has no Helm values, so it is edited like any manifest.
     let mut alternatives = match (chart.zip(provenance.values), &component_model.expanded) {
         (Some((chart, values)), _) => {
-            chart.rewrite(&mut assessment.violation);
-            chart.name_ignored_values(&mut assessment.violation, values, provenance.unread_keys);
-            list_in_values(assessment, component_model)
+            chart.rewrite_unfixed_as_helm_values(&mut assessment.violation);
+            chart.add_ignored_helm_value_remarks(&mut assessment.violation, values, provenance.unread_keys);
+            list_alternatives_as_helm_values(assessment, component_model)
         }
-        (None, Some(expanded)) => list_in_resource(assessment, component_model, object, expanded, inventory),
-        (None, None) => list_in_objects(assessment, component_model, object, inventory),
+        (None, Some(expanded)) => {
+            list_alternatives_as_operator_edits(assessment, component_model, object, expanded, inventory)
+        }
+        (None, None) => list_alternatives_as_object_edits(assessment, component_model, object, inventory),
     };
     if let (Some(precaution), Some(first), Some(fix)) =
         (precaution, alternatives.first_mut(), &mut assessment.violation.fix)
@@ -130,18 +139,20 @@ pub(super) fn list_suggested(
 
 /// Returns a message that asks the user to declare the workload's purpose, if the advice would replace the server's
 /// eviction policy and no purpose is declared.
-pub(super) fn ask_for_purpose(
+pub(super) fn format_request_to_declare_purpose(
     assessment: &Assessment,
-    component_model: &Part,
+    component_model: &ComponentModel,
     find_purpose: impl FnOnce() -> Option<KnownPurpose>,
 ) -> Option<String> {
-    let sets_policy =
-        assessment.edits().iter().any(|edit| matches!(edit, Edit::Directive { name, .. } if name == MAXMEMORY_POLICY))
-            || list_suggestions(assessment)
-                .take(1)
-                .filter(|first| first.condition.is_none())
-                .flat_map(|first| &first.steps)
-                .any(|step| matches!(step, Step::Directive { name, .. } if name == MAXMEMORY_POLICY));
+    let sets_policy = assessment
+        .fix_edits()
+        .iter()
+        .any(|edit| matches!(edit, Edit::Directive { name, .. } if name == MAXMEMORY_POLICY))
+        || list_suggestions(assessment)
+            .take(1)
+            .filter(|first| first.condition.is_none())
+            .flat_map(|first| &first.steps)
+            .any(|step| matches!(step, Step::Directive { name, .. } if name == MAXMEMORY_POLICY));
     let server = component_model
         .model
         .servers()
@@ -165,18 +176,18 @@ fn describe_other_clients(clients: &[String]) -> String {
     format!(", and {users} it too, perhaps as a cache")
 }
 
-fn list_fields(assessment: &Assessment) -> Vec<(Field, Value)> {
-    assessment.writes.iter().map(|write| (write.field.clone(), write.value.clone())).collect()
+fn list_operator_fields_to_set(assessment: &Assessment) -> Vec<(Field, Value)> {
+    assessment.field_writes.iter().map(|write| (write.field.clone(), write.value.clone())).collect()
 }
 
 fn list_suggestions<'a>(assessment: &'a Assessment) -> impl Iterator<Item = &'a Suggestion> {
     assessment.violation.remedies.iter().filter_map(Remedy::suggestion)
 }
 
-fn list_in_values(assessment: &Assessment, component_model: &Part) -> Vec<Alternative> {
+fn list_alternatives_as_helm_values(assessment: &Assessment, component_model: &ComponentModel) -> Vec<Alternative> {
     let mut alternatives = Vec::new();
     for suggestion in list_suggestions(assessment) {
-        let mut alternative = Alternative::of(suggestion, component_model);
+        let mut alternative = Alternative::from_suggestion(suggestion, component_model);
         for step in &suggestion.steps {
             if let Step::Values { edits, .. } = step {
                 alternative.values.extend(edits.iter().cloned());
@@ -190,30 +201,32 @@ fn list_in_values(assessment: &Assessment, component_model: &Part) -> Vec<Altern
 }
 
 /// Returns the alternative that corresponds to the finding's fix, without edits.
-fn describe_fix(assessment: &Assessment, component_model: &Part) -> Alternative {
+fn fix_as_alternative_without_edits(assessment: &Assessment, component_model: &ComponentModel) -> Alternative {
     if let Some(first) = list_suggestions(assessment).next() {
-        return Alternative::of(first, component_model);
+        return Alternative::from_suggestion(first, component_model);
     }
     let words = assessment.violation.fix.as_ref().map(|fix| fix.description.clone()).unwrap_or_default();
-    Alternative { words, ..Alternative::default() }
+    Alternative { description: words, ..Alternative::default() }
 }
 
-fn list_in_objects(
+fn list_alternatives_as_object_edits(
     assessment: &Assessment,
-    component_model: &Part,
+    component_model: &ComponentModel,
     object: &Value,
     inventory: &dyn Inventory,
 ) -> Vec<Alternative> {
     let mut alternatives = Vec::new();
-    if !assessment.edits().is_empty() {
-        alternatives
-            .push(Alternative { edits: assessment.edits().to_vec(), ..describe_fix(assessment, component_model) });
+    if !assessment.fix_edits().is_empty() {
+        alternatives.push(Alternative {
+            edits: assessment.fix_edits().to_vec(),
+            ..fix_as_alternative_without_edits(assessment, component_model)
+        });
     }
     let recipient =
         Recipient::new(&component_model.model, object, inventory, assessment.violation.container.as_deref());
     for suggestion in list_suggestions(assessment).skip(alternatives.len()) {
         if let Some(edits) = recipient.as_ref().and_then(|recipient| recipient.list_edits(&suggestion.steps)) {
-            alternatives.push(Alternative { edits, ..Alternative::of(suggestion, component_model) });
+            alternatives.push(Alternative { edits, ..Alternative::from_suggestion(suggestion, component_model) });
         }
     }
     alternatives
@@ -221,7 +234,10 @@ fn list_in_objects(
 
 /// Returns the precaution to take before a fix. The fix's own description omits the precaution, because the same text
 /// also reports a fix that was already applied.
-fn find_unworded_precaution(assessment: &Assessment, component_model: &Part) -> Option<Precaution> {
+fn find_precaution_missing_from_description(
+    assessment: &Assessment,
+    component_model: &ComponentModel,
+) -> Option<Precaution> {
     let Some(first) = list_suggestions(assessment).next() else {
         return Precaution::for_replacement(&assessment.violation.workload);
     };
@@ -230,27 +246,35 @@ fn find_unworded_precaution(assessment: &Assessment, component_model: &Part) -> 
     (keeps_keys && lowers).then_some(Precaution::MeasureData)
 }
 
-fn list_in_resource(
+fn list_alternatives_as_operator_edits(
     assessment: &Assessment,
-    component_model: &Part,
+    component_model: &ComponentModel,
     resource: &Value,
-    expanded: &Expanded,
+    expanded: &OperatorComponent,
     inventory: &dyn Inventory,
 ) -> Vec<Alternative> {
     let component = &expanded.component;
     let mut alternatives = Vec::new();
-    if !assessment.writes.is_empty() {
-        alternatives.push(Alternative { fields: list_fields(assessment), ..describe_fix(assessment, component_model) });
-    } else if let Some(edit) = find_switch(&assessment.violation, component).and_then(turn_on) {
-        return vec![Alternative { edits: vec![edit], ..describe_fix(assessment, component_model) }];
+    if !assessment.field_writes.is_empty() {
+        alternatives.push(Alternative {
+            fields: list_operator_fields_to_set(assessment),
+            ..fix_as_alternative_without_edits(assessment, component_model)
+        });
+    } else if let Some(edit) =
+        find_field_enabling_feature(&assessment.violation, component).and_then(build_edit_to_enable_feature)
+    {
+        return vec![Alternative {
+            edits: vec![edit],
+            ..fix_as_alternative_without_edits(assessment, component_model)
+        }];
     }
     let recipient =
         Recipient::new(&component_model.model, &component.object, inventory, assessment.violation.container.as_deref());
-    let skipped = usize::from(!alternatives.is_empty() || assessment.obstacle().is_some());
+    let skipped = usize::from(!alternatives.is_empty() || assessment.field_blocker().is_some());
     for suggestion in list_suggestions(assessment).skip(skipped) {
         if let Some(edits) = recipient.as_ref().and_then(|recipient| recipient.list_edits(&suggestion.steps)) {
-            alternatives.extend(move_to_resource(
-                Alternative::of(suggestion, component_model),
+            alternatives.extend(translate_edits_to_operator_resource(
+                Alternative::from_suggestion(suggestion, component_model),
                 edits,
                 resource,
                 expanded,
@@ -261,20 +285,20 @@ fn list_in_resource(
 }
 
 /// Returns the edit that turns on an operator's feature; `None` if the feature's value is not a boolean.
-fn turn_on(Switch { field, value, .. }: &Switch) -> Option<Edit> {
+fn build_edit_to_enable_feature(Switch { field, value, .. }: &Switch) -> Option<Edit> {
     Some(Edit::Set { object: None, at: field.clone(), value: value.parse::<bool>().ok()?.into() })
 }
 
 /// Translates the `edits` of a component into changes to the operator's resource, and adds them to `alternative`.
 /// Returns `None` if the resource has no field for one of the edits.
-fn move_to_resource(
+fn translate_edits_to_operator_resource(
     mut alternative: Alternative,
     edits: Vec<Edit>,
     resource: &Value,
-    expanded: &Expanded,
+    expanded: &OperatorComponent,
 ) -> Option<Alternative> {
     for edit in edits {
-        match (write_for(&edit, false, resource, expanded), edit) {
+        match (translate_edit_to_field_write(&edit, false, resource, expanded), edit) {
             (_, Edit::Directive { value, .. }) if expanded.component.find_other_place(&value).is_some() => return None,
             (Ok(write), _) => alternative.fields.push((write.field, write.value)),
             (Err(_), Edit::Set { object: None, at, value }) => {

@@ -1,7 +1,7 @@
 //! Builds the `Assessor` for an object outside admission: a manifest, or an object that is stored in a cluster.
 
-use crate::engine::assess::assessor::{Assessor, Room};
-use crate::engine::request::past::describe_old_claims;
+use crate::engine::assess::assessor::{Assessor, CapacityCheck};
+use crate::engine::request::past::describe_claim_that_may_have_data;
 use crate::engine::resource::Resource;
 use crate::kubernetes::{Inventory, json};
 use crate::patch::ownership::ParsedMark;
@@ -11,13 +11,13 @@ use crate::workload::{ModelCache, Surroundings};
 
 /// Calls `assess` with an `Assessor` for `resource`. A resource counts as running if it has a uid or its servers were
 /// queried.
-pub(super) fn with_assessor<'p, T>(
+pub(super) fn with_assessor_outside_admission<'p, T>(
     policies: &'p Policies,
     resource: Resource,
     inventory: &dyn Inventory,
     assess: impl FnOnce(Assessor<'p, '_>) -> T,
 ) -> T {
-    let Resource { object, parts: components } = resource;
+    let Resource { object, components } = resource;
     let cache = ModelCache::default();
     let defaults = Assessor::new(policies, Surroundings::new(inventory, &cache).with_aliases(policies.image_aliases()));
     if json::at(object, "/metadata/uid").is_some()
@@ -27,22 +27,22 @@ pub(super) fn with_assessor<'p, T>(
         return assess(Assessor {
             door: Door::Cluster,
             lifecycle: Lifecycle::MayHoldData,
-            stored: Some(mark.on(object)),
-            old: components,
-            keeps_requests: true,
-            room: Room::ForRollout,
+            stored: Some(mark.with_object(object)),
+            old_components: components,
+            keeps_stored_memory_requests: true,
+            capacity_check: CapacityCheck::ForRollout,
             ..defaults
         });
     }
     // The manifests may include PersistentVolumeClaims that an earlier instance of the workload left behind.
     let leftover = components.iter().find_map(|component| {
-        describe_old_claims((&component.model.object, component.object(object)), inventory, None)
+        describe_claim_that_may_have_data((&component.model.object, component.object(object)), inventory, None)
     });
     assess(Assessor {
         door: Door::Files,
         lifecycle: if leftover.is_some() { Lifecycle::MayHoldData } else { Lifecycle::Creating },
         leftover: leftover.as_deref(),
-        room: Room::ForNewPods,
+        capacity_check: CapacityCheck::ForNewPods,
         service_is_new: true,
         ..defaults
     })

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use super::ignore::mark_ignored;
-use super::resource::ResourcePart;
-use super::weighed::{AssumedFault, WeighedFinding, Weight};
+use super::ignore::suppress_ignored_and_list_unused;
+use super::resource::ResourceComponent;
+use super::weighed::{DetailedFinding, FailAdjustments, MessageWithAssumptions};
 use crate::engine::assess::assessment::Assessment;
-use crate::engine::assess::assessor::{Assessor, Compared};
+use crate::engine::assess::assessor::{Assessor, ComparisonBase};
 use crate::engine::findings::evaluate::Scope;
-use crate::engine::resource::{Part, Resource};
+use crate::engine::resource::{ComponentModel, Resource};
 use crate::engine::verdict::Judged;
 use crate::kubernetes::Inventory;
 use crate::policy::{Action, Policies, Policy};
@@ -18,13 +18,13 @@ use crate::workload::Surroundings;
 /// Lists the findings that a change to a component causes. `inventory` contains the other objects after the change.
 pub(crate) fn judge_change(
     policies: &Policies,
-    changed: ResourcePart,
+    changed: ResourceComponent,
     before: Before,
     inventory: &dyn Inventory,
-) -> Vec<WeighedFinding> {
+) -> Vec<DetailedFinding> {
     let component_model = match changed.component {
-        Some(component) => Part::of_component(component.clone(), changed.workload.clone(), Vec::new()),
-        None => Part::plain(Arc::new(changed.workload.clone())),
+        Some(component) => ComponentModel::from_component(component.clone(), changed.workload.clone(), Vec::new()),
+        None => ComponentModel::from_plain_workload(Arc::new(changed.workload.clone())),
     };
     let webhook_policy = component_model.policy(policies, changed.resource);
     let policy = webhook_policy.with_ruleset(Ruleset::OF_CHANGES);
@@ -33,13 +33,13 @@ pub(crate) fn judge_change(
         door: Door::Files,
         scope: Scope::Changes,
         lifecycle: Lifecycle::MayHoldData,
-        compared: Compared::Files(before),
+        comparison_base: ComparisonBase::Files(before),
         ..Assessor::new(policies, Surroundings::from(inventory))
     };
     let is_update = !before.is_removed && before.workload.object == changed.workload.object;
     let mut findings = Vec::new();
-    for mut assessment in assessor.assess(Resource { object: changed.resource, parts: &[component_model] }) {
-        let mut action = find_action(policies, webhook_policy, &assessment);
+    for mut assessment in assessor.assess(Resource { object: changed.resource, components: &[component_model] }) {
+        let mut action = find_strongest_action_on_update(policies, webhook_policy, &assessment);
         if action == Action::Off {
             continue;
         }
@@ -49,26 +49,26 @@ pub(crate) fn judge_change(
         if let Some(assuming) = changed.provenance.assuming {
             assessment.violation.remarks.push(Remark::Assumption(assuming.to_owned()));
         }
-        let mut weight = Weight::default();
+        let mut weight = FailAdjustments::default();
         if assessment.violation.severity >= Severity::Medium {
             weight.counted_action = Some(Action::Deny); // A harmful change also fails a run with `--fail-on`.
         }
-        let assumed = AssumedFault::of(&assessment.violation);
-        let exception = assessment.exception(policies);
-        let mut judged = Judged::new(assessment.into_finding(), changed.provenance.cap(action), exception);
-        mark_ignored(vec![&mut judged], changed.workload, changed.resource);
-        changed.provenance.suppress(&mut judged);
-        findings.push(WeighedFinding { weight, assumed, ..judged.into() });
+        let assumed = MessageWithAssumptions::from_violation(&assessment.violation);
+        let exception = assessment.find_exception_title(policies);
+        let mut judged = Judged::new(assessment.into_finding(), changed.provenance.limit_action(action), exception);
+        suppress_ignored_and_list_unused(vec![&mut judged], changed.workload, changed.resource);
+        changed.provenance.suppress_if_ignored(&mut judged);
+        findings.push(DetailedFinding { fail_adjustments: weight, assumed, ..judged.into() });
     }
     findings
 }
 
 /// Returns the strongest action that the webhook takes on an update with this finding.
-fn find_action(policies: &Policies, policy: &Policy, assessment: &Assessment) -> Action {
+fn find_strongest_action_on_update(policies: &Policies, policy: &Policy, assessment: &Assessment) -> Action {
     let strongest_at_admission =
         rules::entry(&assessment.violation.rule).map_or(Action::Audit, |entry| entry.info.doors.admission.into());
     let mut cap = strongest_at_admission.min(policies.mode(policy).cap()).max(Action::Audit);
-    if assessment.assumed.is_some() {
+    if assessment.assumed_fact.is_some() {
         cap = cap.min(Action::Warn);
     }
     policy.action_on(&assessment.violation).0.min(cap)

@@ -10,9 +10,9 @@ use crate::engine::findings::evaluate::Scope;
 use crate::engine::mutate::mutate;
 use crate::engine::request::maker::usual_user;
 use crate::engine::request::options::{CachedReads, PriorSource, ReviewOptions};
-use crate::engine::request::past::{Past, describe_used_claim};
+use crate::engine::request::past::{PriorState, describe_claim_proving_prior_run};
 use crate::engine::request::review::Review;
-use crate::engine::resource::Part;
+use crate::engine::resource::ComponentModel;
 use crate::engine::validate::validate;
 use crate::engine::verdict::{Hook, Judged, Operation, Request, Verdict};
 use crate::kubernetes::json;
@@ -22,18 +22,18 @@ use crate::workload::{Surroundings, Workload};
 
 /// The verdicts of the mutating and the validating webhook on a simulated create.
 #[derive(Default)]
-pub(crate) struct Creation {
+pub(crate) struct SimulatedCreate {
     mutated: Verdict,
     validated: Verdict,
 }
 
-impl Creation {
+impl SimulatedCreate {
     /// Simulates a create of `object` by the user or controller that usually creates such objects, to find the action
     /// for each of the `assessments`.
     pub(crate) fn simulate(
         assessor: &Assessor,
         object: &Value,
-        component_model: &Part,
+        component_model: &ComponentModel,
         assessments: &[Assessment],
     ) -> Self {
         let Assessor { policies, surroundings, lifecycle, .. } = *assessor;
@@ -57,14 +57,14 @@ impl Creation {
         let is_patched =
             !mutated.patch.is_empty() && json_patch::patch(Arc::make_mut(&mut request.object), &mutated.patch).is_ok();
         if is_patched && component_model.expanded.is_none() {
-            model = read_patched(&model, object, &request.object, surroundings).map_or(model, Arc::new);
+            model = read_patched_workload(&model, object, &request.object, surroundings).map_or(model, Arc::new);
         }
         // A finding that is denied at creation is also reported for a running workload.
-        let mut prior = Past::nothing();
+        let mut prior = PriorState::for_new_workload();
         // Existing PersistentVolumeClaims count only for a manifest, as they will when the manifest is applied.
         if json::at(object, "/metadata/uid").is_none() && component_model.model.live.is_empty() {
             prior.lifecycle = lifecycle;
-            prior.recovery = describe_used_claim(
+            prior.recovery = describe_claim_proving_prior_run(
                 &component_model.model.object,
                 component_model.object(object),
                 surroundings.inventory,
@@ -79,14 +79,16 @@ impl Creation {
     }
 
     /// Returns the action that admission takes for a finding on the unpatched object.
-    pub(crate) fn action_for(&self, assessment: &Assessment, component_model: &Part) -> Action {
+    pub(crate) fn action_for_finding(&self, assessment: &Assessment, component_model: &ComponentModel) -> Action {
         let Assessment { policy, violation, .. } = assessment;
-        let reported = action_in(&self.mutated.judged, violation).filter(|action| *action != Action::Mutate);
-        if let Some(action) = action_in(&self.validated.judged, violation).max(reported) {
+        let reported = find_strongest_action_for_finding(&self.mutated.judged, violation)
+            .filter(|action| *action != Action::Mutate);
+        if let Some(action) = find_strongest_action_for_finding(&self.validated.judged, violation).max(reported) {
             return action;
         }
         let action = if violation.needs.is_some() { Action::Audit } else { policy.action_on(violation).0 };
-        let is_checked = rules::entry(&violation.rule).is_none_or(|entry| is_gone_only_if_fixed(entry.info));
+        let is_checked =
+            rules::entry(&violation.rule).is_none_or(|entry| admission_detects_all_findings_of(entry.info));
         // A finding that is gone after the mutation was fixed, perhaps by another finding's fix: a derived limit, for
         // example, also leads to a maxmemory.
         let is_fixed =
@@ -94,7 +96,7 @@ impl Creation {
         let is_unpatched = self.mutated.judged.iter().all(|fixed| fixed.finding.rule != violation.rule);
         // Admission does not see replicas in another workload and so estimates a lower memory peak. The finding may
         // therefore be gone without having been fixed.
-        let rests_on_followers = assessment.has_followers && violation.rests_on_replicas;
+        let rests_on_followers = assessment.has_replicas_in_other_workload && violation.rests_on_replicas;
         let rests_on_files = violation.purpose_source.is_some_and(|source| !source.is_seen_at_admission());
         let is_unseen = (rests_on_followers || rests_on_files) && is_unpatched;
         if !is_fixed || is_unseen {
@@ -102,7 +104,7 @@ impl Creation {
         }
         // A new limit may just make the directive unknown instead of fixing it: an operator may derive the directive
         // from the limit, by settings that no resource shows.
-        let is_hidden = component_model.expanded.is_some() && assessment.added_directive().is_some() && is_unpatched;
+        let is_hidden = component_model.expanded.is_some() && assessment.missing_directive().is_some() && is_unpatched;
         if is_hidden { Action::Warn } else { Action::Mutate }
     }
 }
@@ -114,17 +116,17 @@ fn simulation_options<'a>(rule_ids: &'a [&'a str], prior: PriorSource) -> Review
 
 /// Returns true if admission detects every finding of `rule` that a check of files detects. Rules added after 0.1 may
 /// also depend on objects that admission does not look up.
-fn is_gone_only_if_fixed(rule: &RuleInfo) -> bool {
+fn admission_detects_all_findings_of(rule: &RuleInfo) -> bool {
     rule.doors.admission > Strongest::Never && (rule.since == Ruleset::FIRST.0 || rule.fix.is_ever_safe())
 }
 
-fn action_in(judged: &[Judged], finding: &Finding) -> Option<Action> {
+fn find_strongest_action_for_finding(judged: &[Judged], finding: &Finding) -> Option<Action> {
     judged.iter().filter(|judged| judged.finding.is_same(finding)).map(|judged| judged.action).max()
 }
 
 /// Returns the model of the `patched` object; `None` if the patch leaves the spec unchanged, as when it only writes the
 /// mark.
-fn read_patched(
+fn read_patched_workload(
     workload: &Workload,
     object: &Value,
     patched: &Arc<Value>,

@@ -5,17 +5,19 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::alternatives::{Alternative, FixTrust, ask_for_purpose, list_fixes, list_suggested};
-use super::at_rest::with_assessor;
-use super::ignore::is_ignored;
+use super::alternatives::{
+    Alternative, FixTrust, format_request_to_declare_purpose, list_fix_alternatives, list_suggested_alternatives,
+};
+use super::at_rest::with_assessor_outside_admission;
+use super::ignore::is_ignored_by_annotation;
 use super::provenance::Provenance;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
-use crate::engine::findings::charts::ChartWording;
-use crate::engine::findings::evaluate::{Scope, unnamed_findings};
-use crate::engine::purpose::purpose_at_rest;
-use crate::engine::request::maker::maker_kind;
-use crate::engine::resource::{Part, Resource, expand_parts};
+use crate::engine::findings::charts::ChartMessages;
+use crate::engine::findings::evaluate::{Scope, findings_for_unreferenced_object};
+use crate::engine::purpose::find_purpose_outside_admission;
+use crate::engine::request::maker::find_managing_owner_kind;
+use crate::engine::resource::{ComponentModel, Resource, expand_components};
 use crate::kubernetes::{Inventory, text};
 use crate::policy::{Action, Policies};
 use crate::purpose::PurposeSource;
@@ -25,7 +27,7 @@ use crate::workload::{Surroundings, Workload};
 
 /// A finding with the alternatives that resolve it. The finding is not turned off, ignored or covered by an exception.
 #[derive(Debug, Clone)]
-pub(crate) struct Fixable {
+pub(crate) struct FixableFinding {
     pub(crate) finding: Finding,
     /// The name of the container that the finding is about.
     pub(crate) container: Option<String>,
@@ -34,14 +36,14 @@ pub(crate) struct Fixable {
     /// The source of the workload's purpose (cache, queue or store), if the finding depends on the purpose.
     pub(crate) purpose_source: Option<PurposeSource>,
     /// The rules that may report new findings once a suggestion is applied.
-    pub(crate) announced: Vec<RuleId>,
+    pub(crate) possible_follow_up_rules: Vec<RuleId>,
     /// The fix first, and then the suggestions in the order of the advice. Empty if the user has to decide.
     pub(crate) alternatives: Vec<Alternative>,
     /// The lines that the user can write to implement a choice that Plimsoll leaves to the user.
     pub(crate) lines: Vec<Lines>,
 }
 
-impl Fixable {
+impl FixableFinding {
     fn new(mut assessment: Assessment, mut alternatives: Vec<Alternative>) -> Self {
         let can_fail =
             assessment.policy.ruleset_to_count(&assessment.violation).is_none() && assessment.violation.needs.is_none();
@@ -53,7 +55,7 @@ impl Fixable {
             container: assessment.violation.container.clone(),
             action: can_fail.then(|| assessment.policy.action_on(&assessment.violation).0),
             purpose_source: assessment.violation.purpose_source,
-            announced: assessment.violation.announced().to_vec(),
+            possible_follow_up_rules: assessment.violation.announced().to_vec(),
             lines: std::mem::take(&mut assessment.violation.lines),
             finding: assessment.into_finding(),
             alternatives,
@@ -61,12 +63,12 @@ impl Fixable {
     }
 
     /// Returns the finding's fix, which is the first alternative if that is `Safe` or `Unsafe`.
-    pub(crate) fn fix(&self) -> Option<&Alternative> {
+    pub(crate) fn automatic_fix(&self) -> Option<&Alternative> {
         self.alternatives.first().filter(|first| first.trust <= FixTrust::Unsafe)
     }
 
     /// Returns the alternative that applies the fix through the Helm values of a known chart.
-    pub(crate) fn fix_in_values(&self) -> Option<&Alternative> {
+    pub(crate) fn fix_as_helm_values(&self) -> Option<&Alternative> {
         self.alternatives
             .iter()
             .find(|alternative| alternative.trust <= FixTrust::Unsafe && !alternative.values.is_empty())
@@ -81,77 +83,85 @@ impl Fixable {
 ///
 /// Suggestions need a run of all rules, which is much slower, so they are listed only if `lowest_trust` is `Suggested`
 /// or `Conditional`.
-pub(crate) fn find_fixable(
+pub(crate) fn list_fixable_findings(
     policies: &Policies,
     workload: &Workload,
     object: &Value,
     inventory: &dyn Inventory,
     provenance: &Provenance,
     lowest_trust: FixTrust,
-) -> Vec<Fixable> {
-    let mut components = expand_parts(object, Surroundings::from(inventory).with_aliases(policies.image_aliases()));
+) -> Vec<FixableFinding> {
+    let mut components =
+        expand_components(object, Surroundings::from(inventory).with_aliases(policies.image_aliases()));
     if components.is_empty() {
-        components.push(Part::plain(Arc::new(workload.clone())));
+        components.push(ComponentModel::from_plain_workload(Arc::new(workload.clone())));
     }
-    let resource = Resource { object, parts: &components };
-    with_assessor(policies, resource, inventory, |assessor| {
-        let chart = ChartWording::of(&assessor, resource, provenance.parent_chart);
+    let resource = Resource { object, components: &components };
+    with_assessor_outside_admission(policies, resource, inventory, |assessor| {
+        let chart = ChartMessages::for_resource(&assessor, resource, provenance.parent_chart);
         let assess = |scope| {
             let mut assessments = Assessor { scope, rendering: provenance.rendering, ..assessor }.assess(resource);
             assessments.retain(|assessment| {
-                counts(policies, assessment, object) && provenance.find_ignored(&assessment.violation.rule).is_none()
+                is_enabled_and_not_suppressed(policies, assessment, object)
+                    && provenance.find_ignore_setting(&assessment.violation.rule).is_none()
             });
             assessments
         };
         let mut fixes = Vec::new();
         for assessment in assess(Scope::Staged) {
-            fixes.extend(with_fix(assessment, object, chart.as_ref()));
+            fixes.extend(to_fixable_if_automatic_fix(assessment, object, chart.as_ref()));
         }
         if lowest_trust <= FixTrust::Unsafe {
             return fixes;
         }
         let mut fixables = Vec::new();
         for mut assessment in assess(Scope::All) {
-            let question = components.get(assessment.part).and_then(|component| {
-                ask_for_purpose(&assessment, component, || {
-                    purpose_at_rest(policies, &component.model, component.object(object), inventory)
+            let question = components.get(assessment.component_index).and_then(|component| {
+                format_request_to_declare_purpose(&assessment, component, || {
+                    find_purpose_outside_admission(policies, &component.model, component.object(object), inventory)
                 })
             });
-            let mut suggested = list_suggested(&mut assessment, resource, inventory, chart.as_ref(), provenance);
+            let mut suggested =
+                list_suggested_alternatives(&mut assessment, resource, inventory, chart.as_ref(), provenance);
             if let (Some(question), Some(first), Some(fix)) =
                 (question, suggested.first_mut(), &mut assessment.violation.fix)
             {
-                fix.description = format!("{question}; then {}", first.words);
+                fix.description = format!("{question}; then {}", first.description);
                 first.trust = FixTrust::Conditional;
             }
-            let mut fixable = Fixable::new(assessment, suggested);
+            let mut fixable = FixableFinding::new(assessment, suggested);
             if let Some(index) = fixes.iter().position(|fix| fix.finding.is_same(&fixable.finding)) {
                 fixable.alternatives.splice(..0, fixes.remove(index).alternatives);
             }
             fixables.push(fixable);
         }
-        fixables.extend(fixes.into_iter().map(|fix| Fixable { action: None, ..fix }));
+        fixables.extend(fixes.into_iter().map(|fix| FixableFinding { action: None, ..fix }));
         fixables
     })
 }
 
 /// Returns the fix that admission applies to a new Service that no workload refers to.
-pub(crate) fn find_fixable_in_service(policies: &Policies, service: &Value) -> Option<Fixable> {
-    let assessments = unnamed_findings(policies, text(service, "/metadata/namespace"), service);
+pub(crate) fn find_fixable_finding_on_service(policies: &Policies, service: &Value) -> Option<FixableFinding> {
+    let assessments = findings_for_unreferenced_object(policies, text(service, "/metadata/namespace"), service);
     assessments
         .into_iter()
-        .filter(|assessment| counts(policies, assessment, service))
-        .find_map(|assessment| with_fix(assessment, service, None))
+        .filter(|assessment| is_enabled_and_not_suppressed(policies, assessment, service))
+        .find_map(|assessment| to_fixable_if_automatic_fix(assessment, service, None))
 }
 
-fn with_fix(assessment: Assessment, object: &Value, chart: Option<&ChartWording>) -> Option<Fixable> {
-    let alternatives = list_fixes(&assessment, chart).filter(|_| maker_kind(object).is_none())?;
-    Some(Fixable::new(assessment, alternatives))
+fn to_fixable_if_automatic_fix(
+    assessment: Assessment,
+    object: &Value,
+    chart: Option<&ChartMessages>,
+) -> Option<FixableFinding> {
+    let alternatives =
+        list_fix_alternatives(&assessment, chart).filter(|_| find_managing_owner_kind(object).is_none())?;
+    Some(FixableFinding::new(assessment, alternatives))
 }
 
-fn counts(policies: &Policies, assessment: &Assessment, object: &Value) -> bool {
+fn is_enabled_and_not_suppressed(policies: &Policies, assessment: &Assessment, object: &Value) -> bool {
     assessment.policy.action_on(&assessment.violation).0 != Action::Off
         && assessment.policy.unnamed_widening(&assessment.violation).is_none()
-        && !is_ignored(object, &assessment.violation.rule)
-        && assessment.exception(policies).is_none()
+        && !is_ignored_by_annotation(object, &assessment.violation.rule)
+        && assessment.find_exception_title(policies).is_none()
 }

@@ -15,49 +15,53 @@ pub const IGNORE: &str = "plimsoll.dev/ignore";
 /// still parse that list.
 pub(crate) const IGNORE_REASON: &str = "plimsoll.dev/ignore-reason";
 /// The maximum number of characters of a reason that are shown.
-const MAX_REASON: usize = 200;
+const MAX_REASON_CHARS: usize = 200;
 /// The wildcard that matches all rules.
-const ALL: &str = "*";
+const ALL_RULES: &str = "*";
 
 /// Suppresses the findings that the ignore annotation of `object` lists, and adds a finding for each listed rule id
 /// that suppresses nothing.
 pub fn suppress(judged: &mut Vec<Judged>, workload: &Workload, object: &Value) {
-    let unused = mark_ignored(judged.iter_mut().collect(), workload, object);
+    let unused = suppress_ignored_and_list_unused(judged.iter_mut().collect(), workload, object);
     judged.extend(unused.into_iter().map(|finding| Judged::new(finding, Action::Audit, None)));
 }
 
 /// Sets `suppressed_by` on the findings that the ignore annotation of `object` lists. Returns a new finding for each
 /// listed rule id that suppresses nothing.
-pub(super) fn mark_ignored(mut judged: Vec<&mut Judged>, workload: &Workload, object: &Value) -> Vec<Finding> {
+pub(super) fn suppress_ignored_and_list_unused(
+    mut judged: Vec<&mut Judged>,
+    workload: &Workload,
+    object: &Value,
+) -> Vec<Finding> {
     let mut unused = Vec::new();
-    for word in read_ignored_ids(object).filter(|word| is_rule_id(word)) {
+    for word in read_ignored_ids(object).filter(|word| is_ignorable_rule_id(word)) {
         let mut is_used = false;
-        for judged in judged.iter_mut().filter(|judged| word == ALL || judged.finding.rule == *word) {
-            judged.suppressed_by = Some(describe_annotation(object));
+        for judged in judged.iter_mut().filter(|judged| word == ALL_RULES || judged.finding.rule == *word) {
+            judged.suppressed_by = Some(format_suppression_source(object));
             is_used = true;
         }
         if !is_used {
-            unused.push(unused_word(word, workload));
+            unused.push(build_unused_ignore_finding(word, workload));
         }
     }
     unused
 }
 
 /// Formats the text for `suppressed_by`: the name of the ignore annotation, and the reason if there is one.
-fn describe_annotation(object: &Value) -> String {
-    let reason = read_reason(object);
+fn format_suppression_source(object: &Value) -> String {
+    let reason = read_ignore_reason(object);
     if reason.is_empty() { format!("annotation {IGNORE}") } else { format!("annotation {IGNORE}: {reason}") }
 }
 
 /// Returns the shortened text of the [`IGNORE_REASON`] annotation; empty if there is none.
-pub(crate) fn read_reason(object: &Value) -> String {
+pub(crate) fn read_ignore_reason(object: &Value) -> String {
     shorten_reason(read_annotation(object, IGNORE_REASON))
 }
 
 /// Returns `reason` as one printable line of at most `MAX_REASON_CHARS` characters.
 pub(crate) fn shorten_reason(reason: &str) -> String {
     let words: Vec<&str> = reason.split_whitespace().collect();
-    printable(&words.join(" ")).chars().take(MAX_REASON).collect()
+    printable(&words.join(" ")).chars().take(MAX_REASON_CHARS).collect()
 }
 
 fn read_annotation<'a>(object: &'a Value, key: &str) -> &'a str {
@@ -65,16 +69,16 @@ fn read_annotation<'a>(object: &'a Value, key: &str) -> &'a str {
 }
 
 /// Returns true if the ignore annotation of `object` suppresses the findings of `rule`.
-pub(super) fn is_ignored(object: &Value, rule: &str) -> bool {
-    read_ignored_ids(object).any(|word| names_rule(word, rule))
+pub(super) fn is_ignored_by_annotation(object: &Value, rule: &str) -> bool {
+    read_ignored_ids(object).any(|word| ignore_item_matches_rule(word, rule))
 }
 
 /// Returns true if `word`, an item of the ignore annotation or of the ignore settings, is `*` or the id of `rule`.
-pub(crate) fn names_rule(word: &str, rule: &str) -> bool {
-    word == ALL || word == rule
+pub(crate) fn ignore_item_matches_rule(word: &str, rule: &str) -> bool {
+    word == ALL_RULES || word == rule
 }
 
-fn unused_word(word: &str, workload: &Workload) -> Finding {
+fn build_unused_ignore_finding(word: &str, workload: &Workload) -> Finding {
     let at = Pointer::new("/metadata/annotations").key(IGNORE);
     let message = format!("annotation {IGNORE}: no finding of {word} to suppress; remove it");
     let identity = Identity { rule: IGNORE_UNUSED.into(), workload: workload.object.clone(), subject: word.to_owned() };
@@ -83,12 +87,12 @@ fn unused_word(word: &str, workload: &Workload) -> Finding {
 
 /// Lists the items of the ignore annotation that are not rule ids. A typo would otherwise suppress nothing, silently.
 pub fn unknown_words(object: &Value) -> impl Iterator<Item = &str> {
-    read_ignored_ids(object).filter(|word| !is_rule_id(word))
+    read_ignored_ids(object).filter(|word| !is_ignorable_rule_id(word))
 }
 
 /// Returns true if `word` is valid in an ignore list: `*`, `UNKNOWN_FACT`, or the id of a built-in or custom rule.
-pub(crate) fn is_rule_id(word: &str) -> bool {
-    word == ALL || word == UNKNOWN_FACT || word.starts_with("custom/") || rules::entry(word).is_some()
+pub(crate) fn is_ignorable_rule_id(word: &str) -> bool {
+    word == ALL_RULES || word == UNKNOWN_FACT || word.starts_with("custom/") || rules::entry(word).is_some()
 }
 
 /// Lists the items of the ignore annotation, with each alias resolved to its rule id.

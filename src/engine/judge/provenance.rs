@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::ignore::names_rule;
+use super::ignore::ignore_item_matches_rule;
 use crate::engine::verdict::Judged;
 use crate::policy::{Action, Ignored};
 use crate::rules::Ruleset;
@@ -25,13 +25,13 @@ pub(crate) struct Provenance<'a> {
     pub(crate) unread_keys: &'a [&'static str],
     pub(crate) rendering: Option<&'a RenderingFacts>,
     /// The minimum ruleset that the policy has to select before findings on this manifest fail a run.
-    pub(crate) since: Option<Ruleset>,
+    pub(crate) minimum_ruleset: Option<Ruleset>,
 }
 
 impl Provenance<'_> {
     /// Lowers `Mutate` to `Warn` if the manifest's `apiVersion` is not served, since the webhook never receives such an
     /// object. Lowers `Deny` to `Warn` if the manifest was rendered under assumptions, which prove nothing.
-    pub(super) fn cap(&self, action: Action) -> Action {
+    pub(super) fn limit_action(&self, action: Action) -> Action {
         match action {
             Action::Mutate if self.needed_version.is_some() => Action::Warn,
             Action::Deny if self.assuming.is_some() => Action::Warn,
@@ -40,14 +40,14 @@ impl Provenance<'_> {
     }
 
     /// Finds the ignore setting that matches `rule`.
-    pub(super) fn find_ignored(&self, rule: &str) -> Option<&Ignored> {
-        self.ignored.iter().copied().find(|ignored| names_rule(&ignored.rule, rule))
+    pub(super) fn find_ignore_setting(&self, rule: &str) -> Option<&Ignored> {
+        self.ignored.iter().copied().find(|ignored| ignore_item_matches_rule(&ignored.rule, rule))
     }
 
     /// Suppresses a finding whose rule the settings ignore, unless the finding is already suppressed.
-    pub(super) fn suppress(&self, judged: &mut Judged) {
+    pub(super) fn suppress_if_ignored(&self, judged: &mut Judged) {
         if judged.suppressed_by.is_none() {
-            judged.suppressed_by = self.find_ignored(&judged.finding.rule).map(|ignored| ignored.by.clone());
+            judged.suppressed_by = self.find_ignore_setting(&judged.finding.rule).map(|ignored| ignored.by.clone());
         }
     }
 }

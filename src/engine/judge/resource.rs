@@ -2,13 +2,13 @@
 
 use serde_json::Value;
 
-use super::at_rest::with_assessor;
-use super::ignore::mark_ignored;
+use super::at_rest::with_assessor_outside_admission;
+use super::ignore::suppress_ignored_and_list_unused;
 use super::provenance::Provenance;
-use super::weighed::WeighedFinding;
-use super::workload::{judge_first, judge_plain};
-use crate::engine::children::Standing;
-use crate::engine::resource::{Part, Resource, expand_parts};
+use super::weighed::DetailedFinding;
+use super::workload::{judge_first_component, judge_plain_workload};
+use crate::engine::children::OwnerRelation;
+use crate::engine::resource::{ComponentModel, Resource, expand_components};
 use crate::engine::verdict::Judged;
 use crate::kubernetes::Inventory;
 use crate::operators::Component;
@@ -18,13 +18,13 @@ use crate::workload::{FactName, Surroundings, Workload};
 
 /// One component of a resource, with its model.
 #[derive(Clone, Copy)]
-pub(crate) struct ResourcePart<'a> {
+pub(crate) struct ResourceComponent<'a> {
     /// The whole object, as the manifest or the cluster has it.
     pub(crate) resource: &'a Value,
     /// The component of an operator's resource; `None` for a plain workload.
     pub(crate) component: Option<&'a Component>,
     pub(crate) workload: &'a Workload,
-    pub(crate) standing: Standing,
+    pub(crate) owner_relation: OwnerRelation,
     pub(crate) provenance: Provenance<'a>,
 }
 
@@ -34,12 +34,12 @@ pub(crate) struct ResourcePart<'a> {
 /// `inventory` contains the other objects that are known.
 pub(crate) fn judge_component(
     policies: &Policies,
-    resource_component: ResourcePart,
+    resource_component: ResourceComponent,
     inventory: &dyn Inventory,
-) -> Vec<WeighedFinding> {
+) -> Vec<DetailedFinding> {
     let mut findings = match resource_component.component {
-        Some(component) => judge_in_resource(policies, resource_component, component, inventory),
-        None => judge_plain(
+        Some(component) => judge_operator_component(policies, resource_component, component, inventory),
+        None => judge_plain_workload(
             policies,
             resource_component.workload,
             resource_component.resource,
@@ -47,9 +47,10 @@ pub(crate) fn judge_component(
             &resource_component.provenance,
         ),
     };
-    findings.retain(|finding| resource_component.standing.reports(&finding.judged.finding.rule));
+    findings.retain(|finding| resource_component.owner_relation.should_report_rule(&finding.judged.finding.rule));
     let judged = findings.iter_mut().map(|finding| &mut finding.judged).collect();
-    for mut unused in mark_ignored(judged, resource_component.workload, resource_component.resource) {
+    for mut unused in suppress_ignored_and_list_unused(judged, resource_component.workload, resource_component.resource)
+    {
         if let Some(component) = resource_component.component {
             if component.is_twin {
                 break;
@@ -60,41 +61,42 @@ pub(crate) fn judge_component(
         findings.push(Judged::new(unused, Action::Audit, None).into());
     }
     for finding in &mut findings {
-        resource_component.provenance.suppress(&mut finding.judged);
+        resource_component.provenance.suppress_if_ignored(&mut finding.judged);
     }
     findings
 }
 
-fn judge_in_resource(
+fn judge_operator_component(
     policies: &Policies,
-    resource_component: ResourcePart,
+    resource_component: ResourceComponent,
     component: &Component,
     inventory: &dyn Inventory,
-) -> Vec<WeighedFinding> {
-    let ResourcePart { resource: object, workload, .. } = resource_component;
+) -> Vec<DetailedFinding> {
+    let ResourceComponent { resource: object, workload, .. } = resource_component;
     if component.is_twin && workload.live.is_empty() {
         return Vec::new();
     }
-    let mut component_models = vec![Part::of_component(component.clone(), workload.clone(), Vec::new())];
+    let mut component_models = vec![ComponentModel::from_component(component.clone(), workload.clone(), Vec::new())];
     if !component.is_twin {
-        let all_components = expand_parts(object, Surroundings::from(inventory).with_aliases(policies.image_aliases()));
+        let all_components =
+            expand_components(object, Surroundings::from(inventory).with_aliases(policies.image_aliases()));
         component_models.extend(all_components.into_iter().filter(|other| other.name() != component.name));
     }
-    let resource = Resource { object, parts: &component_models };
-    let mut findings = with_assessor(policies, resource, inventory, |assessor| {
-        judge_first(&assessor, resource, &resource_component.provenance)
+    let resource = Resource { object, components: &component_models };
+    let mut findings = with_assessor_outside_admission(policies, resource, inventory, |assessor| {
+        judge_first_component(&assessor, resource, &resource_component.provenance)
     });
-    findings.retain(|finding| !component.is_twin || is_of_running_server(&finding.judged.finding));
+    findings.retain(|finding| !component.is_twin || is_from_live_server_query(&finding.judged.finding));
     findings
 }
 
 /// Keeps one finding for each unused item of the ignore annotation, and only if the item is unused in all components.
 /// `components` has the findings on each component of one resource, except twins (workloads that differ from another
 /// component only in name).
-pub(crate) fn merge_unused_ignores(components: &mut [Vec<WeighedFinding>]) {
+pub(crate) fn deduplicate_unused_ignore_findings(components: &mut [Vec<DetailedFinding>]) {
     let Some((first, others)) = components.split_first_mut() else { return };
     for other in others {
-        first.retain(|WeighedFinding { judged, .. }| {
+        first.retain(|DetailedFinding { judged, .. }| {
             judged.finding.rule != IGNORE_UNUSED
                 || other.iter().any(|finding| finding.judged.finding.is_same(&judged.finding))
         });
@@ -104,6 +106,6 @@ pub(crate) fn merge_unused_ignores(components: &mut [Vec<WeighedFinding>]) {
 
 /// Returns true if a finding comes from querying a running server. Any other finding is the same for components that
 /// differ only in name (twins), and is reported only for the first of them.
-pub(crate) fn is_of_running_server(finding: &Finding) -> bool {
+pub(crate) fn is_from_live_server_query(finding: &Finding) -> bool {
     finding.fact == Some(FactName::Live) || rules::entry(&finding.rule).is_some_and(|entry| entry.info.group == "live")
 }

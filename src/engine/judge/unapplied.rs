@@ -4,21 +4,25 @@ use serde_json::Value;
 
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::request::brought_back::is_restored_pod;
-use crate::engine::request::kind::why_never_patched;
-use crate::engine::request::maker::maker_kind;
+use crate::engine::request::kind::reason_kind_is_never_patched;
+use crate::engine::request::maker::find_managing_owner_kind;
 use crate::policy::{Action, Mode, Policies, Replaces};
 use crate::rules::{self, Applicability};
 
 /// Returns a message that explains why a safe fix is not applied when the workload is created, and what would apply the
 /// fix. Returns `None` if the fix is not safe, or if no such reason is found.
-pub(crate) fn why_unapplied(policies: &Policies, assessment: &Assessment, object: &Value) -> Option<String> {
+pub(crate) fn explain_unapplied_safe_fix(
+    policies: &Policies,
+    assessment: &Assessment,
+    object: &Value,
+) -> Option<String> {
     let Assessment { policy, violation, .. } = assessment;
     let fix = violation.fix.as_ref().filter(|fix| fix.applicability == Applicability::Safe)?;
     let action = policy.action(&violation.rule, violation.severity).0;
-    if let Some(reason) = why_never_patched(&violation.workload) {
+    if let Some(reason) = reason_kind_is_never_patched(&violation.workload) {
         return Some(reason);
     }
-    if let Some(kind) = maker_kind(object) {
+    if let Some(kind) = find_managing_owner_kind(object) {
         return Some(format!("it is created from a {kind}; change that instead"));
     }
     if is_restored_pod(object) {
@@ -33,11 +37,11 @@ pub(crate) fn why_unapplied(policies: &Policies, assessment: &Assessment, object
     if mode != Mode::Enforce {
         return Some(format!("policy {name} is in mode `{}`, and only `enforce` applies a fix", mode.name()));
     }
-    if assessment.touches_others() {
+    if assessment.fix_changes_other_objects() {
         let kind = rules::entry(&violation.rule).and_then(|entry| entry.info.fixes_kind).unwrap_or("other object");
         return Some(format!("it is applied when the {kind} is created, not with the {}", violation.workload.kind));
     }
-    if let Some(reason) = assessment.no_room() {
+    if let Some(reason) = assessment.capacity_shortage_reason() {
         return Some(reason.to_owned());
     }
     (fix.replaces && policy.replaces == Replaces::Deny)

@@ -1,7 +1,7 @@
 //! The engine's complete result for a finding on a manifest or a stored object.
 
 use crate::engine::assess::assessment::Assessment;
-use crate::engine::request::related::is_in_unnamed_service;
+use crate::engine::request::related::is_in_non_governing_service;
 use crate::engine::verdict::Judged;
 use crate::policy::{Action, Policies};
 use crate::rules::{BriefWording, Remark, Ruleset, Violation, ruleset};
@@ -9,32 +9,32 @@ use crate::workload::Workload;
 
 /// A judged finding, with the details for which the public [`Judged`] has no field.
 #[derive(Debug, Clone)]
-pub(crate) struct WeighedFinding {
+pub(crate) struct DetailedFinding {
     pub(crate) judged: Judged,
-    pub(crate) weight: Weight,
-    pub(crate) assumed: Option<AssumedFault>,
+    pub(crate) fail_adjustments: FailAdjustments,
+    pub(crate) assumed: Option<MessageWithAssumptions>,
     /// The short form of the finding's text; empty if the policy's ruleset does not print short forms.
     pub(crate) brief: BriefWording,
 }
 
-impl From<Judged> for WeighedFinding {
+impl From<Judged> for DetailedFinding {
     fn from(judged: Judged) -> Self {
-        Self { judged, weight: Weight::default(), assumed: None, brief: BriefWording::default() }
+        Self { judged, fail_adjustments: FailAdjustments::default(), assumed: None, brief: BriefWording::default() }
     }
 }
 
-impl WeighedFinding {
+impl DetailedFinding {
     /// Lowers the finding's action to `audit`, for a namespace in which the webhook is never called.
-    pub(crate) fn pass_unreviewed(&mut self) {
-        self.judged.pass_unreviewed();
-        self.weight.counted_action = None;
+    pub(crate) fn lower_action_to_audit(&mut self) {
+        self.judged.cap_action_at_audit();
+        self.fail_adjustments.counted_action = None;
     }
 }
 
 /// A finding's message, split into the problem and the assumptions that follow it. A report prints the assumptions only
 /// once for findings that it groups together.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct AssumedFault {
+pub(crate) struct MessageWithAssumptions {
     pub(crate) fault: String,
     /// The short message without the assumption under which the manifest was rendered; `None` if there is no such
     /// assumption.
@@ -42,17 +42,17 @@ pub(crate) struct AssumedFault {
     pub(crate) assumptions: Vec<Remark>,
 }
 
-impl AssumedFault {
+impl MessageWithAssumptions {
     /// Adds `assuming`, the assumption under which the manifest was rendered, to the remarks of `violation`. Returns
     /// the split message; `None` if the violation has no assumptions.
-    pub(super) fn add_caveat(violation: &mut Violation, assuming: Option<&str>) -> Option<Self> {
-        let Some(assuming) = assuming else { return Self::of(violation) };
+    pub(super) fn add_rendering_assumption(violation: &mut Violation, assuming: Option<&str>) -> Option<Self> {
+        let Some(assuming) = assuming else { return Self::from_violation(violation) };
         let brief = violation.word_briefly().message.unwrap_or_else(|| violation.clone().into_finding().message);
         violation.remarks.push(Remark::Assumption(assuming.to_owned()));
-        Some(Self { without_caveat: Some(brief), ..Self::of(violation)? })
+        Some(Self { without_caveat: Some(brief), ..Self::from_violation(violation)? })
     }
 
-    pub(super) fn of(violation: &Violation) -> Option<Self> {
+    pub(super) fn from_violation(violation: &Violation) -> Option<Self> {
         let is_assumption = |remark: &Remark| matches!(remark, Remark::Assumption(_));
         if !violation.remarks.iter().any(is_assumption) {
             return None;
@@ -65,7 +65,7 @@ impl AssumedFault {
 
 /// The adjustments that decide if a finding fails a run, beyond its severity and the webhook's action.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Weight {
+pub(crate) struct FailAdjustments {
     /// The action that `--fail-on` uses instead of the webhook's action.
     pub(crate) counted_action: Option<Action>,
     /// The minimum ruleset that the policy has to select before the finding fails a run.
@@ -74,20 +74,26 @@ pub(crate) struct Weight {
     pub(crate) ruleset_to_raise: Option<Ruleset>,
 }
 
-impl Weight {
+impl FailAdjustments {
     /// Computes the adjustments for a finding on `workload`, for which the webhook takes `action`.
-    pub(super) fn of(policies: &Policies, assessment: &Assessment, workload: &Workload, action: Action) -> Self {
+    pub(super) fn for_finding(
+        policies: &Policies,
+        assessment: &Assessment,
+        workload: &Workload,
+        action: Action,
+    ) -> Self {
         let Assessment { policy, violation, .. } = assessment;
         let mut weight = Self {
             counted_action: None,
             ruleset_to_count: policy.ruleset_to_count(violation),
             ruleset_to_raise: policy.ruleset_to_raise(violation),
         };
-        let is_proven = violation.needs.is_none() && assessment.assumed.is_none();
+        let is_proven = violation.needs.is_none() && assessment.assumed_fact.is_none();
         let is_denied = policy.action_on(violation).0 == Action::Deny && policies.mode(policy).cap() == Action::Deny;
         if ruleset::counts_denials_in_files(policy.ruleset) && is_denied && is_proven && action != Action::Mutate {
             weight.counted_action = Some(Action::Deny);
-        } else if !ruleset::counts_unnamed_services(policy.ruleset) && is_in_unnamed_service(violation, workload) {
+        } else if !ruleset::counts_unnamed_services(policy.ruleset) && is_in_non_governing_service(violation, workload)
+        {
             weight.counted_action = Some(Action::Audit);
         }
         let gate = ruleset::counts_unknown_facts_of_other_servers;

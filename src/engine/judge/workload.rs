@@ -5,20 +5,20 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::at_rest::with_assessor;
-use super::creation::Creation;
+use super::at_rest::with_assessor_outside_admission;
+use super::creation::SimulatedCreate;
 use super::provenance::Provenance;
-use super::unapplied::why_unapplied;
-use super::weighed::{AssumedFault, WeighedFinding, Weight};
+use super::unapplied::explain_unapplied_safe_fix;
+use super::weighed::{DetailedFinding, FailAdjustments, MessageWithAssumptions};
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
-use crate::engine::findings::charts::ChartWording;
-use crate::engine::request::maker::{as_its_maker_leaves_it, maker_kind};
-use crate::engine::resource::{Part, Resource};
+use crate::engine::findings::charts::ChartMessages;
+use crate::engine::request::maker::{find_managing_owner_kind, with_operator_settings_unknown};
+use crate::engine::resource::{ComponentModel, Resource};
 use crate::engine::verdict::{Judged, ObjectPatch};
 use crate::kubernetes::{Inventory, ObjectRef};
 use crate::patch;
-use crate::patch::resource::write_fields;
+use crate::patch::resource::with_fields_written;
 use crate::policy::{Action, Policies, ShownAdvice, Target};
 use crate::rules::{Applicability, BriefWording, Edit, Fix, ruleset};
 use crate::workload::Workload;
@@ -28,86 +28,98 @@ use crate::workload::Workload;
 /// was read from. Each action is the action that admission would take if the object were created.
 #[must_use]
 pub fn judge(policies: &Policies, workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Vec<Judged> {
-    let findings = judge_plain(policies, workload, object, inventory, &Provenance::default());
+    let findings = judge_plain_workload(policies, workload, object, inventory, &Provenance::default());
     findings.into_iter().map(|finding| finding.judged).collect()
 }
 
 /// Judges a workload that is not an operator's custom resource.
-pub(super) fn judge_plain(
+pub(super) fn judge_plain_workload(
     policies: &Policies,
     workload: &Workload,
     object: &Value,
     inventory: &dyn Inventory,
     provenance: &Provenance,
-) -> Vec<WeighedFinding> {
-    let component_model = Part::plain(Arc::new(as_its_maker_leaves_it(workload, object).into_owned()));
+) -> Vec<DetailedFinding> {
+    let component_model =
+        ComponentModel::from_plain_workload(Arc::new(with_operator_settings_unknown(workload, object).into_owned()));
     let policy = Some(policies.of(&Target::workload(workload, object)));
-    let resource = Resource { object, parts: &[component_model] };
-    with_assessor(policies, resource, inventory, |assessor| {
-        judge_first(&Assessor { policy, ..assessor }, resource, provenance)
+    let resource = Resource { object, components: &[component_model] };
+    with_assessor_outside_admission(policies, resource, inventory, |assessor| {
+        judge_first_component(&Assessor { policy, ..assessor }, resource, provenance)
     })
 }
 
 /// Judges the first component of `resource`. The other components are passed too, because they may share fields of the
 /// resource with the first.
-pub(super) fn judge_first(assessor: &Assessor, resource: Resource, provenance: &Provenance) -> Vec<WeighedFinding> {
+pub(super) fn judge_first_component(
+    assessor: &Assessor,
+    resource: Resource,
+    provenance: &Provenance,
+) -> Vec<DetailedFinding> {
     let (policies, object) = (assessor.policies, resource.object);
     let mut assessments = Assessor { rendering: provenance.rendering, ..*assessor }.assess(resource);
-    assessments.retain(|assessment| assessment.part == 0);
-    let (Some(component_model), false) = (resource.parts.first(), assessments.is_empty()) else { return Vec::new() };
-    let creation = if component_model.component().is_some_and(|component| component.is_twin) {
-        Creation::default()
-    } else {
-        Creation::simulate(assessor, object, component_model, &assessments)
+    assessments.retain(|assessment| assessment.component_index == 0);
+    let (Some(component_model), false) = (resource.components.first(), assessments.is_empty()) else {
+        return Vec::new();
     };
-    let chart = ChartWording::of(assessor, resource, provenance.parent_chart);
+    let creation = if component_model.component().is_some_and(|component| component.is_twin) {
+        SimulatedCreate::default()
+    } else {
+        SimulatedCreate::simulate(assessor, object, component_model, &assessments)
+    };
+    let chart = ChartMessages::for_resource(assessor, resource, provenance.parent_chart);
     let mut findings = Vec::with_capacity(assessments.len());
     for mut assessment in assessments {
-        let action = creation.action_for(&assessment, component_model);
+        let action = creation.action_for_finding(&assessment, component_model);
         if action == Action::Off {
             continue;
         }
         let unapplied = if action == Action::Mutate {
             provenance.needed_version.map(|version| format!("it is applied once the apiVersion is {version}"))
         } else if assessor.stored.is_none() {
-            why_unapplied(policies, &assessment, object)
+            explain_unapplied_safe_fix(policies, &assessment, object)
         } else {
             None
         };
         match &chart {
-            Some(chart) if action == Action::Mutate => chart.rewrite_applied(&mut assessment.violation),
-            Some(chart) => chart.rewrite(&mut assessment.violation),
+            Some(chart) if action == Action::Mutate => chart.rewrite_fixed_as_helm_values(&mut assessment.violation),
+            Some(chart) => chart.rewrite_unfixed_as_helm_values(&mut assessment.violation),
             None => {}
         }
         if let (Some(chart), Some(values)) = (&chart, provenance.values) {
-            chart.name_ignored_values(&mut assessment.violation, values, provenance.unread_keys);
+            chart.add_ignored_helm_value_remarks(&mut assessment.violation, values, provenance.unread_keys);
         }
-        if maker_kind(object).is_some() {
+        if find_managing_owner_kind(object).is_some() {
             assessment.violation.fix =
                 assessment.violation.fix.take().map(|fix| Fix { needs: fix.needs, ..Fix::display(&fix.description) });
         }
         let patches = match policies.shown_advice {
             ShownAdvice::None => Vec::new(),
-            _ => build_patches(&assessment, &component_model.model, object, assessor.surroundings.inventory),
+            _ => build_fix_patches(&assessment, &component_model.model, object, assessor.surroundings.inventory),
         };
-        let suppressed_by = assessment.exception(policies);
-        let action = provenance.cap(action);
-        let assumed = AssumedFault::add_caveat(&mut assessment.violation, provenance.assuming);
-        let mut weight = Weight::of(policies, &assessment, &component_model.model, action);
-        if provenance.since > assessment.policy.ruleset {
-            weight.ruleset_to_count = weight.ruleset_to_count.max(provenance.since);
+        let suppressed_by = assessment.find_exception_title(policies);
+        let action = provenance.limit_action(action);
+        let assumed = MessageWithAssumptions::add_rendering_assumption(&mut assessment.violation, provenance.assuming);
+        let mut weight = FailAdjustments::for_finding(policies, &assessment, &component_model.model, action);
+        if provenance.minimum_ruleset > assessment.policy.ruleset {
+            weight.ruleset_to_count = weight.ruleset_to_count.max(provenance.minimum_ruleset);
         }
         let is_brief = ruleset::prints_briefly(assessment.policy.ruleset);
         let violation = assessment.into_violation();
         let brief = if is_brief { violation.word_briefly() } else { BriefWording::default() };
         let judged = Judged { patches, unapplied, ..Judged::new(violation.into_finding(), action, suppressed_by) };
-        findings.push(WeighedFinding { judged: judged.warn_of_no_room(), weight, assumed, brief });
+        findings.push(DetailedFinding {
+            judged: judged.mark_fix_unsafe_if_over_capacity(),
+            fail_adjustments: weight,
+            assumed,
+            brief,
+        });
     }
     findings
 }
 
 /// Builds the fix of a finding as one JSON patch for each object that the fix changes. The patches write no mark.
-fn build_patches(
+fn build_fix_patches(
     assessment: &Assessment,
     workload: &Workload,
     object: &Value,
@@ -130,11 +142,11 @@ fn build_patches(
     }
     let mut patches = Vec::with_capacity(targets.len());
     for (name, before) in targets {
-        let after = if assessment.writes.is_empty() {
+        let after = if assessment.field_writes.is_empty() {
             let mut after = before.clone();
             patch::apply_fix(&mut after, Some(workload), finding).ok().map(|_| after)
         } else {
-            write_fields(before, assessment.writes.iter().map(|write| (&write.field, &write.value)))
+            with_fields_written(before, assessment.field_writes.iter().map(|write| (&write.field, &write.value)))
         };
         let Some(after) = after else { continue };
         let mut patch = patch::diff(before, &after);

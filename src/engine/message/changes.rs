@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::warning::{name_object, pack_list};
+use super::warning::{object_name_or_kind, pack_items_into_warnings};
 use crate::kubernetes::{ObjectRef, Pointer, plain};
 use crate::rules::maxmemory::size;
 use crate::rules::{Buffer, Edit, Remark, Violation};
@@ -17,7 +17,7 @@ struct Change<'a> {
 }
 
 /// Summarises the applied fixes and their costs as warnings. `gitops` is the GitOps tool that tracks the object.
-pub(crate) fn sum_up_fixes(
+pub(crate) fn format_fix_summary(
     opening: &str,
     fixed: &[Violation],
     target: &ObjectRef,
@@ -25,43 +25,43 @@ pub(crate) fn sum_up_fixes(
 ) -> Vec<String> {
     let mut items = Vec::new();
     for violation in fixed {
-        let changes = list_changes(fixed, &violation.rule);
-        push_once(&mut items, format!("{} ({})", word_changes(&changes), violation.rule));
+        let changes = list_changes_of_rule(fixed, &violation.rule);
+        push_if_absent(&mut items, format!("{} ({})", format_changes(&changes), violation.rule));
     }
-    let mut costs = list_costs(fixed);
+    let mut costs = list_costs_of_fixes(fixed);
     if let Some(tool) = gitops
         && !fixed.is_empty()
     {
         costs.push(format!("{tool} may see drift until Git has what `plimsoll generate values` prints"));
     }
-    let name = name_object(target);
-    let mut warnings = pack_list(&format!("{opening} {name}"), items, ", ", "");
-    warnings.extend(pack_list(&format!("cost: {name}"), costs, "; ", ""));
+    let name = object_name_or_kind(target);
+    let mut warnings = pack_items_into_warnings(&format!("{opening} {name}"), items, ", ", "");
+    warnings.extend(pack_items_into_warnings(&format!("cost: {name}"), costs, "; ", ""));
     warnings
 }
 
-fn list_changes<'a>(fixed: &'a [Violation], rule: &str) -> Vec<Change<'a>> {
+fn list_changes_of_rule<'a>(fixed: &'a [Violation], rule: &str) -> Vec<Change<'a>> {
     let mut changes = Vec::new();
     for violation in fixed.iter().filter(|violation| violation.rule == *rule) {
         let Some(fix) = &violation.fix else { continue };
         for edit in &fix.edits {
             let change = match edit {
-                Edit::Directive { name, value, .. } => describe_directive(name, value),
-                Edit::Set { at, value, .. } => describe_field(at, value),
+                Edit::Directive { name, value, .. } => change_from_directive(name, value),
+                Edit::Set { at, value, .. } => change_from_field(at, value),
             };
-            push_once(&mut changes, Change { container: violation.container.as_deref(), ..change });
+            push_if_absent(&mut changes, Change { container: violation.container.as_deref(), ..change });
         }
     }
     changes
 }
 
-fn describe_directive(name: &str, value: &str) -> Change<'static> {
+fn change_from_directive(name: &str, value: &str) -> Change<'static> {
     // The first word of an output buffer's limits is the hard limit, and only that is shown.
     let shown = if Buffer::of_directive(name).is_some() { value.split(' ').next().unwrap_or(value) } else { value };
     Change { setting: name.to_owned(), value: shown.to_owned(), container: None }
 }
 
-fn describe_field(at: &Pointer, value: &Value) -> Change<'static> {
+fn change_from_field(at: &Pointer, value: &Value) -> Change<'static> {
     let mut keys = at.as_str().rsplit('/');
     let key = keys.next().unwrap_or_default();
     let parent = keys.next().unwrap_or_default();
@@ -78,7 +78,7 @@ fn describe_field(at: &Pointer, value: &Value) -> Change<'static> {
 }
 
 /// Formats the changes of one rule as one phrase. A container is named only if another container got a different value.
-fn word_changes(changes: &[Change]) -> String {
+fn format_changes(changes: &[Change]) -> String {
     let mut phrases = Vec::new();
     let mut last_setting = "";
     let mut listed = Vec::new();
@@ -102,25 +102,25 @@ fn word_changes(changes: &[Change]) -> String {
 
 /// Lists the costs of the fixes in this order: effects on the application, additional memory to schedule, and
 /// assumptions.
-fn list_costs(fixed: &[Violation]) -> Vec<String> {
+fn list_costs_of_fixes(fixed: &[Violation]) -> Vec<String> {
     let mut costs = Vec::new();
     let mut assumptions = Vec::new();
     let mut to_schedule = 0_u64;
     for remark in fixed.iter().flat_map(|violation| &violation.remarks) {
         match remark {
-            Remark::Cost(cost) => push_once(&mut costs, cost.word_for_list()),
-            Remark::WriteRate(rate) if rate.is_risk() => push_once(&mut costs, rate.to_string()),
+            Remark::Cost(cost) => push_if_absent(&mut costs, cost.word_for_list()),
+            Remark::WriteRate(rate) if rate.is_risk() => push_if_absent(&mut costs, rate.to_string()),
             Remark::MoreToSchedule { pods: Some(0), .. } | Remark::Caveat(_) => {
-                push_once(&mut costs, remark.to_string());
+                push_if_absent(&mut costs, remark.to_string());
             }
             Remark::MoreToSchedule { bytes, pods } => {
                 to_schedule = to_schedule.saturating_add(bytes.saturating_mul(pods.unwrap_or(1)));
             }
             Remark::Assumption(_) | Remark::FixAssumption(_) => {
-                push_once(&mut assumptions, "these values rest on assumptions about how it starts".to_owned());
+                push_if_absent(&mut assumptions, "these values rest on assumptions about how it starts".to_owned());
             }
             Remark::Condition { field, condition } => {
-                push_once(&mut assumptions, format!("{field} was changed, but {condition}"));
+                push_if_absent(&mut assumptions, format!("{field} was changed, but {condition}"));
             }
             _ => {}
         }
@@ -132,7 +132,7 @@ fn list_costs(fixed: &[Violation]) -> Vec<String> {
     costs
 }
 
-fn push_once<T: PartialEq>(list: &mut Vec<T>, item: T) {
+fn push_if_absent<T: PartialEq>(list: &mut Vec<T>, item: T) {
     if !list.contains(&item) {
         list.push(item);
     }
@@ -145,15 +145,15 @@ mod tests {
     use super::*;
 
     fn field_change(container: &'static str, at: &str, value: &Value) -> Change<'static> {
-        Change { container: Some(container), ..describe_field(&Pointer::new(at), value) }
+        Change { container: Some(container), ..change_from_field(&Pointer::new(at), value) }
     }
 
     #[test]
     fn names_containers_only_if_their_values_differ() {
         let request = |container, amount| field_change(container, "/resources/requests/memory", &json!(amount));
-        assert_eq!(word_changes(&[request("a", "1Gi"), request("b", "1Gi")]), "memory request 1Gi");
+        assert_eq!(format_changes(&[request("a", "1Gi"), request("b", "1Gi")]), "memory request 1Gi");
         assert_eq!(
-            word_changes(&[request("a", "1Gi"), request("b", "64Mi")]),
+            format_changes(&[request("a", "1Gi"), request("b", "64Mi")]),
             "memory request 1Gi for a and 64Mi for b"
         );
     }
@@ -162,6 +162,6 @@ mod tests {
     fn never_shows_a_command_line() {
         let word = field_change("a", "/readinessProbe/exec/command/2", &json!("redis-cli -a secret ping"));
         let probe = field_change("a", "/startupProbe", &json!({"exec": {"command": ["secret"]}}));
-        assert_eq!(word_changes(&[word, probe]), "readinessProbe command and startupProbe");
+        assert_eq!(format_changes(&[word, probe]), "readinessProbe command and startupProbe");
     }
 }

@@ -4,8 +4,8 @@ use crate::kubernetes::ObjectRef;
 use crate::rules::{ADOPT, Finding, Withheld};
 
 /// Formats a finding's message, prefixed with its workload and configuration line if needed.
-pub(crate) fn describe_fault(finding: &Finding, target: &ObjectRef) -> String {
-    format!("{}{}{}", describe_workload(finding, target), describe_line(finding, target), finding.message)
+pub(crate) fn format_problem_with_location(finding: &Finding, target: &ObjectRef) -> String {
+    format!("{}{}{}", format_workload_prefix(finding, target), format_line_prefix(finding, target), finding.message)
 }
 
 /// Returns the clauses that describe a finding's fix, and the reason why the fix was not applied.
@@ -20,7 +20,7 @@ fn list_fix_clauses(finding: &Finding) -> Vec<String> {
 }
 
 /// Describes a finding's fix and why it was not applied, in whole sentences for a denial; `None` if there is no fix.
-pub(crate) fn describe_advice(finding: &Finding) -> Option<String> {
+pub(crate) fn format_fix_advice(finding: &Finding) -> Option<String> {
     let fix = finding.fix.as_ref()?;
     let mut advice = fix.description.clone();
     if fix.withheld.as_ref().is_some_and(|withheld| withheld.is_adoptable) {
@@ -33,15 +33,15 @@ pub(crate) fn describe_advice(finding: &Finding) -> Option<String> {
 }
 
 /// Lists the clauses for an unfixed finding: the problem, then the fix.
-pub(super) fn list_clauses(finding: &Finding, target: &ObjectRef) -> Vec<String> {
-    let mut clauses = vec![describe_fault(finding, target)];
+pub(super) fn list_problem_and_fix_clauses(finding: &Finding, target: &ObjectRef) -> Vec<String> {
+    let mut clauses = vec![format_problem_with_location(finding, target)];
     clauses.extend(list_fix_clauses(finding));
     clauses
 }
 
 /// Returns a prefix that names the finding's workload if the request is for another object, such as a ConfigMap,
 /// Service or claim.
-fn describe_workload(finding: &Finding, target: &ObjectRef) -> String {
+fn format_workload_prefix(finding: &Finding, target: &ObjectRef) -> String {
     let (workload, kind) = (&finding.workload, &finding.workload.kind);
     if (kind, &workload.name) == (&target.kind, &target.name) {
         return String::new();
@@ -51,7 +51,7 @@ fn describe_workload(finding: &Finding, target: &ObjectRef) -> String {
 
 /// Returns a prefix with the finding's configuration line. Keys are free text, so a key is shown only for the object
 /// under review.
-fn describe_line(finding: &Finding, target: &ObjectRef) -> String {
+fn format_line_prefix(finding: &Finding, target: &ObjectRef) -> String {
     let place = &finding.at;
     let Some(line) = place.line else { return String::new() };
     let column = place.column.map_or(String::new(), |column| format!(", column {column}"));

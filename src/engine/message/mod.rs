@@ -9,22 +9,22 @@ pub(super) mod quotes;
 pub(super) mod snippet;
 pub(super) mod warning;
 
-use self::clauses::list_clauses;
-pub(super) use self::clauses::{describe_advice, describe_fault};
-use self::warning::WARNING_LENGTH;
+use self::clauses::list_problem_and_fix_clauses;
+pub(super) use self::clauses::{format_fix_advice, format_problem_with_location};
+use self::warning::MAX_WARNING_LENGTH;
 use crate::kubernetes::{ObjectRef, printable};
 use crate::rules::Finding;
 use crate::workload::{FactName, Needs};
 
 /// The maximum total length of the warnings that the API server passes on.
-const WARNINGS_LENGTH: usize = 4096;
+const MAX_TOTAL_WARNING_LENGTH: usize = 4096;
 
 /// Formats a finding as one line of a denial: the rule id, the problem and its location, the fix, and the command that
 /// explains the rule.
-pub(crate) fn denial_line(finding: &Finding, target: &ObjectRef) -> String {
+pub(crate) fn format_denial_line(finding: &Finding, target: &ObjectRef) -> String {
     // A custom rule has no page for `plimsoll explain`; its author provides only the message.
     let more = if finding.rule.is_custom() { String::new() } else { format!(" (plimsoll explain {})", finding.rule) };
-    printable(&format!("{}: {}{more}", finding.rule, list_clauses(finding, target).join("; ")))
+    printable(&format!("{}: {}{more}", finding.rule, list_problem_and_fix_clauses(finding, target).join("; ")))
 }
 
 /// A finding, or a group of unknown facts, as it is reported to the user.
@@ -47,7 +47,7 @@ pub fn group_findings<'f>(findings: &[&'f Finding]) -> Vec<ReportedFinding<'f>> 
                 needed.push(needs);
                 let with_same_needs = findings.iter().filter(|other| other.needs.as_ref() == Some(needs));
                 let facts: Vec<FactName> = with_same_needs.filter_map(|other| other.fact).collect();
-                let text = if facts.len() == 1 { finding.message.clone() } else { describe_unseen(&facts, needs) };
+                let text = if facts.len() == 1 { finding.message.clone() } else { format_unknown_facts(&facts, needs) };
                 reported.push(ReportedFinding::Unseen(text));
             }
             None => reported.push(ReportedFinding::Finding(finding)),
@@ -57,16 +57,16 @@ pub fn group_findings<'f>(findings: &[&'f Finding]) -> Vec<ReportedFinding<'f>> 
 }
 
 /// Formats one message for unknown facts that need the same missing input.
-pub(crate) fn describe_unseen(facts: &[FactName], needs: &Needs) -> String {
+pub(crate) fn format_unknown_facts(facts: &[FactName], needs: &Needs) -> String {
     let facts: Vec<&str> = facts.iter().map(|fact| fact.words()).collect();
     format!("cannot determine {}: {}", facts.join(", "), needs.reason())
 }
 
 /// Puts Plimsoll's name before the first warning, because kubectl and Helm don't print which webhook sent a warning.
-pub(crate) fn sign(warnings: &mut Vec<String>) {
+pub(crate) fn prefix_with_plimsoll_name(warnings: &mut Vec<String>) {
     const NAME: &str = "Plimsoll: ";
     match warnings.first_mut() {
-        Some(first) if NAME.len() + first.len() <= WARNING_LENGTH => first.insert_str(0, NAME),
+        Some(first) if NAME.len() + first.len() <= MAX_WARNING_LENGTH => first.insert_str(0, NAME),
         Some(_) => warnings.insert(0, format!("{NAME}the next warnings are about a Redis")),
         None => {}
     }
@@ -74,12 +74,12 @@ pub(crate) fn sign(warnings: &mut Vec<String>) {
 
 /// Fits warnings to the API server's limits: makes each a single line, truncates long ones, and drops duplicates.
 /// Warnings beyond the total length are dropped, so the most severe must come first.
-pub(crate) fn fit(warnings: Vec<String>) -> Vec<String> {
+pub(crate) fn fit_warnings_to_api_limits(warnings: Vec<String>) -> Vec<String> {
     let mut fitting: Vec<String> = Vec::new();
     let mut total_length = 0;
     for warning in warnings {
-        let warning = truncate_text(&printable(&warning));
-        if total_length + warning.len() > WARNINGS_LENGTH {
+        let warning = truncate_to_warning_length(&printable(&warning));
+        if total_length + warning.len() > MAX_TOTAL_WARNING_LENGTH {
             break;
         }
         if !fitting.contains(&warning) {
@@ -91,12 +91,12 @@ pub(crate) fn fit(warnings: Vec<String>) -> Vec<String> {
 }
 
 /// Truncates `text` to 256 bytes, and so to at most 256 characters.
-fn truncate_text(text: &str) -> String {
+fn truncate_to_warning_length(text: &str) -> String {
     const MORE: &str = "…";
-    if text.len() <= WARNING_LENGTH {
+    if text.len() <= MAX_WARNING_LENGTH {
         return text.to_owned();
     }
-    let mut end = WARNING_LENGTH - MORE.len();
+    let mut end = MAX_WARNING_LENGTH - MORE.len();
     while !text.is_char_boundary(end) {
         end -= 1;
     }
@@ -110,11 +110,11 @@ mod tests {
     #[test]
     fn warnings_fit_the_api_server() {
         let long = "ü".repeat(300);
-        let warnings = fit(vec!["a\nb\tc".into(), "a b c".into(), long]);
+        let warnings = fit_warnings_to_api_limits(vec!["a\nb\tc".into(), "a b c".into(), long]);
         assert_eq!(warnings.len(), 2);
         assert_eq!(warnings[0], "a b c");
         assert!(warnings[1].len() <= 256 && warnings[1].ends_with('…'));
         let many = (0..100).map(|number| format!("{number:0>100}")).collect();
-        assert!(fit(many).iter().map(String::len).sum::<usize>() <= 4096);
+        assert!(fit_warnings_to_api_limits(many).iter().map(String::len).sum::<usize>() <= 4096);
     }
 }

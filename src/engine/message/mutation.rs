@@ -1,11 +1,13 @@
 //! Turns a decided mutation of a workload into its verdict, with the warnings in the style of the policy's ruleset.
 
-use super::changes::sum_up_fixes;
-use super::fit;
-use super::overridden::warn_of_overridden;
-use super::warning::{Applied, warn_briefly, warn_of_fixed, warn_of_unfixed};
+use super::changes::format_fix_summary;
+use super::fit_warnings_to_api_limits;
+use super::overridden::warn_of_overridden_user_changes;
+use super::warning::{
+    AppliedFixContext, format_brief_violation_warnings, warn_of_fixed_violation, warn_of_unfixed_violation,
+};
 use crate::engine::assess::assessment::Assessment;
-use crate::engine::mutate::patched::{Mutation, patched};
+use crate::engine::mutate::patched::{Mutation, verdict_from_patch};
 use crate::engine::request::review::Review;
 use crate::engine::verdict::{Judged, Verdict};
 use crate::patch;
@@ -22,34 +24,34 @@ struct FindingWarnings {
 
 /// Returns the verdict for a mutation. A simulation gets no warnings, because no user reads them.
 pub(crate) fn format_mutation(policies: &Policies, review: &Review, mutation: Mutation) -> Verdict {
-    let Mutation { object, mut fixed, left: mut unfixed, warnings: side_effects } = mutation;
+    let Mutation { object, mut fixed, mut unfixed, warnings: side_effects } = mutation;
     let Some(object) = object else { return Verdict::default() };
-    let is_brief = review.answers_briefly(policies);
+    let is_brief = review.uses_brief_messages(policies);
     if is_brief {
         // In the brief style, the validating webhook lists the other unfixed findings only by their rule ids.
-        unfixed.retain(|assessment| is_reported(policies, assessment, &fixed));
+        unfixed.retain(|assessment| should_report_with_fixes(policies, assessment, &fixed));
     }
-    drop_repeated_cost(policies, &mut fixed, &unfixed, is_brief);
-    correct_default_capacity(&mut fixed);
+    drop_duplicate_refuses_writes_cost(policies, &mut fixed, &unfixed, is_brief);
+    update_maxmemory_in_default_limit_cost(&mut fixed);
     let mut reported = Vec::new();
     for assessment in &unfixed {
-        if is_reported(policies, assessment, &fixed) {
+        if should_report_with_fixes(policies, assessment, &fixed) {
             reported.push(assessment.clone().into_violation());
         }
     }
 
-    let mut verdict = patched(patch::diff(&review.request.object, &object), &fixed);
+    let mut verdict = verdict_from_patch(patch::diff(&review.request.object, &object), &fixed);
     if !review.is_simulation() {
         let finding_warnings = if is_brief {
-            format_briefly(policies, review, &fixed, &reported)
+            format_brief_warnings(policies, review, &fixed, &reported)
         } else {
-            format_in_detail(policies, review, &fixed, &unfixed, &reported)
+            format_detailed_warnings(policies, review, &fixed, &unfixed, &reported)
         };
         let mut warnings = [finding_warnings.fixed, side_effects, finding_warnings.unfixed].concat();
         if review.policy(policies).is_some_and(|policy| policies.mode(policy) != Mode::Observe) {
-            warnings.extend(warn_of_overridden(review, &object, &fixed));
+            warnings.extend(warn_of_overridden_user_changes(review, &object, &fixed));
         }
-        verdict.warnings = fit(warnings);
+        verdict.warnings = fit_warnings_to_api_limits(warnings);
     }
     for violation in reported {
         verdict.judged.push(Judged::new(violation.into_finding(), Action::Warn, None));
@@ -58,26 +60,27 @@ pub(crate) fn format_mutation(policies: &Policies, review: &Review, mutation: Mu
 }
 
 /// Formats one list of all changes, one of their costs, and a short warning for each reported finding.
-fn format_briefly(
+fn format_brief_warnings(
     policies: &Policies,
     review: &Review,
     fixed: &[Violation],
     reported: &[Violation],
 ) -> FindingWarnings {
     let target = &review.request.target;
-    let opening = if denies_alone(review.answering_policy(policies).ruleset) { "Plimsoll changed" } else { "changed:" };
+    let opening =
+        if denies_alone(review.policy_for_message_style(policies).ruleset) { "Plimsoll changed" } else { "changed:" };
     let mut unfixed = Vec::new();
     for violation in reported {
-        unfixed.extend(warn_briefly(violation, target, None, &|_| {}));
+        unfixed.extend(format_brief_violation_warnings(violation, target, None, &|_| {}));
     }
     FindingWarnings {
-        fixed: sum_up_fixes(opening, fixed, target, find_drifting_gitops_tool(policies, review)),
+        fixed: format_fix_summary(opening, fixed, target, find_drifting_gitops_tool(policies, review)),
         unfixed,
     }
 }
 
 /// Formats full warnings for each fix and each reported finding.
-fn format_in_detail(
+fn format_detailed_warnings(
     policies: &Policies,
     review: &Review,
     fixed: &[Violation],
@@ -87,38 +90,49 @@ fn format_in_detail(
     let gitops = find_drifting_gitops_tool(policies, review);
     let mut warnings = FindingWarnings { fixed: Vec::new(), unfixed: Vec::new() };
     for violation in fixed {
-        let leaves_finding =
-            unfixed.iter().any(|other| other.added_directive().is_none() && comes_with(other, violation));
-        warnings.fixed.extend(warn_of_fixed(violation, Applied { gitops, leaves_finding }));
+        let leaves_finding = unfixed
+            .iter()
+            .any(|other| other.missing_directive().is_none() && is_made_relevant_by_fix(other, violation));
+        warnings.fixed.extend(warn_of_fixed_violation(
+            violation,
+            AppliedFixContext { gitops, leaves_related_finding: leaves_finding },
+        ));
     }
     for violation in reported {
-        warnings.unfixed.extend(warn_of_unfixed(violation, &review.request.target, &|_| {}));
+        warnings.unfixed.extend(warn_of_unfixed_violation(violation, &review.request.target, &|_| {}));
     }
     warnings
 }
 
 /// Returns the GitOps tool that tracks the workload and may see the patch as drift. A plan causes no drift.
 fn find_drifting_gitops_tool(policies: &Policies, review: &Review) -> Option<&'static str> {
-    if review.writes_to_pods(policies) { None } else { review.new.first()?.model.gitops }
+    if review.should_write_plan(policies) { None } else { review.new.first()?.model.gitops }
 }
 
 /// Removes the cost "refuses writes when full" from a fix if the message on the server's missing eviction policy
 /// already mentions it.
-fn drop_repeated_cost(policies: &Policies, fixed: &mut [Violation], unfixed: &[Assessment], is_brief: bool) {
+fn drop_duplicate_refuses_writes_cost(
+    policies: &Policies,
+    fixed: &mut [Violation],
+    unfixed: &[Assessment],
+    is_brief: bool,
+) {
     let mut covered_containers = Vec::new();
     for assessment in unfixed {
-        if assessment.added_directive() == Some(MAXMEMORY_POLICY) && assessment.exception(policies).is_none() {
+        if assessment.missing_directive() == Some(MAXMEMORY_POLICY)
+            && assessment.find_exception_title(policies).is_none()
+        {
             covered_containers.push(assessment.violation.subject.clone());
         }
     }
-    for violation in fixed.iter().filter(|violation| adds(violation, MAXMEMORY_POLICY)) {
+    for violation in fixed.iter().filter(|violation| adds_directive(violation, MAXMEMORY_POLICY)) {
         // The brief list of changes doesn't explain what `noeviction` does, so the cost must stay there.
         if !is_brief || !violation.remarks.contains(&Remark::Cost(Cost::RefusesWrites)) {
             covered_containers.push(violation.subject.clone());
         }
     }
     for violation in fixed.iter_mut().filter(|violation| covered_containers.contains(&violation.subject)) {
-        if adds(violation, MAXMEMORY) || adds(violation, MAXMEMORY_POLICY) {
+        if adds_directive(violation, MAXMEMORY) || adds_directive(violation, MAXMEMORY_POLICY) {
             violation.remarks.retain(|remark| *remark != Remark::Cost(Cost::RefusesWrites));
         }
     }
@@ -126,7 +140,7 @@ fn drop_repeated_cost(policies: &Policies, fixed: &mut [Violation], unfixed: &[A
 
 /// Updates the cost remark of a default memory limit to the maxmemory that was written. A later fix, such as `save ""`,
 /// may have raised the maxmemory.
-fn correct_default_capacity(fixed: &mut [Violation]) {
+fn update_maxmemory_in_default_limit_cost(fixed: &mut [Violation]) {
     let mut written = Vec::new();
     for edit in fixed.iter().flat_map(|violation| &violation.fix).flat_map(|fix| &fix.edits) {
         if let Edit::Directive { container, name, value, .. } = edit
@@ -146,20 +160,20 @@ fn correct_default_capacity(fixed: &mut [Violation]) {
     }
 }
 
-fn adds(fixed: &Violation, directive: &str) -> bool {
+fn adds_directive(fixed: &Violation, directive: &str) -> bool {
     rules::entry(&fixed.rule).is_some_and(|entry| entry.info.adds_directive == Some(directive))
 }
 
 /// Returns true if `fixed` adds the directive that makes the finding `unfixed` relevant, in the same container.
-fn comes_with(unfixed: &Assessment, fixed: &Violation) -> bool {
+fn is_made_relevant_by_fix(unfixed: &Assessment, fixed: &Violation) -> bool {
     unfixed.violation.subject == fixed.subject
-        && unfixed.reported_with().is_some_and(|directive| adds(fixed, directive))
+        && unfixed.directive_that_triggers_report().is_some_and(|directive| adds_directive(fixed, directive))
 }
 
 /// Returns true if the mutation warns of `unfixed`: an applied fix makes the finding relevant, the policy only audits
 /// it, and no exception covers it.
-fn is_reported(policies: &Policies, unfixed: &Assessment, fixed: &[Violation]) -> bool {
-    fixed.iter().any(|violation| comes_with(unfixed, violation))
+fn should_report_with_fixes(policies: &Policies, unfixed: &Assessment, fixed: &[Violation]) -> bool {
+    fixed.iter().any(|violation| is_made_relevant_by_fix(unfixed, violation))
         && unfixed.policy.action_on(&unfixed.violation).0 == Action::Audit
-        && unfixed.exception(policies).is_none()
+        && unfixed.find_exception_title(policies).is_none()
 }

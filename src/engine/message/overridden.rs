@@ -5,42 +5,46 @@ use serde_json::Value;
 use crate::engine::request::intent::{OPT_OUT, is_opted_out};
 use crate::engine::request::review::Review;
 use crate::kubernetes::{plain, shell_word};
-use crate::patch::ownership::{self, OverwrittenRequest, ParsedMark, REQUEST};
+use crate::patch::ownership::{self, MEMORY_REQUEST_PATH, OverwrittenRequest, ParsedMark};
 use crate::patch::{Mark, resource};
 use crate::rules::{Edit, Fix, SettingGroup, Violation, settings_of};
 
 /// Warns of the owned values that stay although the update changes or removes them. `patched` is the object to store,
 /// and `fixed` lists its reported fixes.
-pub(super) fn warn_of_overridden(review: &Review, patched: &Value, fixed: &[Violation]) -> Vec<String> {
+pub(super) fn warn_of_overridden_user_changes(review: &Review, patched: &Value, fixed: &[Violation]) -> Vec<String> {
     let Review { request, intent, .. } = review;
     let (Some(stored), received) = (review.marks.stored(request), review.received()) else { return Vec::new() };
     let is_resource = review.operator.is_some();
-    let kept = resource::still_owned(ParsedMark::read(patched).on(patched), is_resource);
+    let kept = resource::read_owned_entries(ParsedMark::read(patched).with_object(patched), is_resource);
     if intent.opts_out && !kept.entries.is_empty() {
         return vec![format!(
             "the policy demands {}: they stay until a rollback, or an exception and a rollout",
-            list_values(&kept)
+            format_owned_values(&kept)
         )];
     }
-    let find_requests = if is_resource { resource::overwritten_requests } else { ownership::overwritten_requests };
-    let mut warnings: Vec<String> = find_requests(stored, received, patched).iter().map(describe_request).collect();
+    let find_requests =
+        if is_resource { resource::list_overwritten_requests } else { ownership::list_overwritten_requests };
+    let mut warnings: Vec<String> =
+        find_requests(stored, received, patched).iter().map(format_kept_memory_request).collect();
     if intent.is_planned {
         warnings.clear(); // With a plan, the Pod template keeps the user's memory request.
     }
     if intent.is_edit {
         let (stored_values, received_values) =
-            (resource::still_owned(stored, is_resource), resource::still_owned(received, is_resource));
+            (resource::read_owned_entries(stored, is_resource), resource::read_owned_entries(received, is_resource));
         let mut restored = kept;
         restored.entries.retain(|key, entry| {
-            let is_named = key.path == REQUEST && !warnings.is_empty();
+            let is_named = key.path == MEMORY_REQUEST_PATH && !warnings.is_empty();
             !is_named && !received_values.entries.contains_key(key) && stored_values.entries.get(key) == Some(entry)
         });
         if !restored.entries.is_empty() {
-            warnings
-                .push(format!("this update removes what Plimsoll wrote, and that stays: {}", list_values(&restored)));
+            warnings.push(format!(
+                "this update removes what Plimsoll wrote, and that stays: {}",
+                format_owned_values(&restored)
+            ));
         }
     }
-    let replaces = fixed.iter().any(|finding| finding.fix.as_ref().is_some_and(replaces_directive));
+    let replaces = fixed.iter().any(|finding| finding.fix.as_ref().is_some_and(replaces_users_directive));
     let raises =
         intent.lowers_request && fixed.iter().any(|finding| settings_of(&finding.rule) == Some(SettingGroup::Request));
     if (replaces || raises || !warnings.is_empty()) && !is_opted_out(received.object) {
@@ -56,19 +60,19 @@ pub(super) fn warn_of_overridden(review: &Review, patched: &Value, fixed: &[Viol
 }
 
 /// Returns true for a fix that overrides the user's own value of a directive, such as `maxmemory 0`.
-pub(crate) fn replaces_directive(fix: &Fix) -> bool {
+pub(crate) fn replaces_users_directive(fix: &Fix) -> bool {
     fix.replaces && matches!(fix.edits[..], [Edit::Directive { .. }])
 }
 
-fn describe_request(request: &OverwrittenRequest) -> String {
-    let OverwrittenRequest { place, asked, kept } = request;
+fn format_kept_memory_request(request: &OverwrittenRequest) -> String {
+    let OverwrittenRequest { place, requested: asked, owned: kept } = request;
     format!(
         "{place}: the memory request stays {kept}, to which Plimsoll raised it, and is not lowered to {asked}; to ask for \
          less, lower the memory limit"
     )
 }
 
-fn list_values(mark: &Mark) -> String {
+fn format_owned_values(mark: &Mark) -> String {
     let mut values = Vec::new();
     for (key, entry) in &mark.entries {
         let value = if entry.set.is_object() { String::new() } else { format!(" {}", plain(&entry.set)) };

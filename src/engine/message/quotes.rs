@@ -16,40 +16,40 @@ use crate::rules::Finding;
 use crate::workload::{Needs, Workload, is_path_of_image};
 
 /// The placeholder for a redacted word.
-const HIDDEN: &str = "…";
+const REDACTED: &str = "…";
 /// The separators between names in a text.
-const SIGNS: [char; 9] = [' ', '/', '`', ',', ';', ':', '(', ')', '='];
+const SEPARATORS: [char; 9] = [' ', '/', '`', ',', ';', ':', '(', ')', '='];
 /// The minimum length of a segment that is searched for alone. A shorter segment is searched for with the text before
 /// it, because single letters occur in any object.
-const MIN_WORD: usize = 5;
+const MIN_SEGMENT_LENGTH: usize = 5;
 /// The maximum number of segments of a name that are searched for in the object.
-const MAX_PARTS: usize = 16;
+const MAX_SEGMENTS: usize = 16;
 /// The maximum number of bytes searched for one response, enough to search a typical object a thousand times.
-const MAX_SEARCHED: usize = 64 << 20;
+const MAX_SEARCHED_BYTES: usize = 64 << 20;
 /// The working directory of the official images, which is shown even if the object doesn't contain the word.
-const DATA: &str = "data";
+const DEFAULT_DATA_DIRECTORY: &str = "data";
 
 /// Redacts text from findings unless the object under review contains that text.
-pub(crate) struct Quotes<'a> {
-    own: &'a Value,
+pub(crate) struct Redactor<'a> {
+    reviewed_object: &'a Value,
     /// The models that produced the findings.
     models: Vec<&'a Workload>,
-    has_foreign_text: bool,
+    reads_other_objects: bool,
     /// The number of searches of the object that are still allowed.
-    searches: Cell<usize>,
+    remaining_searches: Cell<usize>,
 }
 
-impl<'a> Quotes<'a> {
-    pub(crate) fn of(review: &'a Review<'_>) -> Self {
+impl<'a> Redactor<'a> {
+    pub(crate) fn for_review(review: &'a Review<'_>) -> Self {
         let models = review.new.iter().map(|part| &*part.model);
-        let mut quotes = Self::of_surroundings(&review.request.object, models, &review.surroundings);
+        let mut quotes = Self::for_object(&review.request.object, models, &review.surroundings);
         quotes.models.extend(review.related.iter().map(|related| &*related.workload));
-        quotes.has_foreign_text |= !review.related.is_empty();
+        quotes.reads_other_objects |= !review.related.is_empty();
         quotes
     }
 
     /// Creates a redactor for `object`. `inventory` has the other objects that `models` were read from.
-    pub(crate) fn of_surroundings(
+    pub(crate) fn for_object(
         object: &'a Value,
         models: impl IntoIterator<Item = &'a Workload>,
         inventory: &dyn Inventory,
@@ -60,92 +60,98 @@ impl<'a> Quotes<'a> {
             lookup.kind().is_some_and(|kind| kind.role == KindRole::Configuration)
                 && inventory.look(lookup).found().is_some()
         });
-        Self { own: object, models, has_foreign_text, searches: Cell::new(MAX_SEARCHED / json::size(object)) }
+        Self {
+            reviewed_object: object,
+            models,
+            reads_other_objects: has_foreign_text,
+            remaining_searches: Cell::new(MAX_SEARCHED_BYTES / json::size(object)),
+        }
     }
 
     /// Returns true if the object under review contains `word`. Always returns false once the allowed searches are used
     /// up.
-    fn is_own(&self, word: &str) -> bool {
-        let remaining = self.searches.get();
-        self.searches.set(remaining.saturating_sub(1));
-        remaining > 0 && contains(self.own, word)
+    fn is_in_reviewed_object(&self, word: &str) -> bool {
+        let remaining = self.remaining_searches.get();
+        self.remaining_searches.set(remaining.saturating_sub(1));
+        remaining > 0 && json_contains_text(self.reviewed_object, word)
     }
 
     /// Redacts from `finding` all text that only other objects contain. Numbers and Plimsoll's own wording stay.
-    pub(crate) fn hide(&self, finding: &mut Finding) {
+    pub(crate) fn redact_finding(&self, finding: &mut Finding) {
         if let Some(path) = finding.quoted.take_if(|quoted| quoted.starts_with('/')) {
-            self.hide_path(finding, &path);
+            self.redact_path(finding, &path);
         }
-        if finding.rule.is_custom() && self.has_foreign_text {
-            self.hide_fields_of_models(finding);
+        if finding.rule.is_custom() && self.reads_other_objects {
+            self.redact_text_from_models(finding);
         }
         // The quote is checked regardless of the finding's place, because a variable or a script may have copied it
         // from another object.
-        if let Some(quoted) = finding.quoted.take().filter(|quoted| !self.is_own(quoted))
+        if let Some(quoted) = finding.quoted.take().filter(|quoted| !self.is_in_reviewed_object(quoted))
             && let Some((before, after)) = finding.message.rsplit_once(&format!("{quoted}:"))
         {
-            finding.message = format!("{before}{HIDDEN}:{after}");
+            finding.message = format!("{before}{REDACTED}:{after}");
         }
-        self.hide_needs(&mut finding.message, finding.needs.as_mut());
+        self.redact_needs(&mut finding.message, finding.needs.as_mut());
         if let Some(fix) = &mut finding.fix {
-            self.hide_needs(&mut fix.description, fix.needs.as_mut());
+            self.redact_needs(&mut fix.description, fix.needs.as_mut());
         }
     }
 
-    fn hide_path(&self, finding: &mut Finding, path: &str) {
-        let shown = self.without_foreign(path);
+    fn redact_path(&self, finding: &mut Finding, path: &str) {
+        let shown = self.redact_segments_not_in_object(path);
         for text in finding.fix.iter_mut().map(|fix| &mut fix.description).chain([&mut finding.message]) {
-            *text = replace_whole(text, path, &shown);
+            *text = replace_at_word_boundaries(text, path, &shown);
         }
     }
 
     /// Redacts the free text that a custom rule's expression can read from a model: the names in its `Needs`, and its
     /// data directory.
-    fn hide_fields_of_models(&self, finding: &mut Finding) {
+    fn redact_text_from_models(&self, finding: &mut Finding) {
         for model in &self.models {
             for unknown in &model.unknown {
-                self.hide_needs(&mut finding.message, Some(&mut unknown.needs.clone()));
+                self.redact_needs(&mut finding.message, Some(&mut unknown.needs.clone()));
             }
             for storage in model.containers.iter().filter_map(|container| container.storage.as_ref()) {
                 if let Some(directory) = storage.directory.value() {
-                    self.hide_path(finding, directory);
+                    self.redact_path(finding, directory);
                 }
             }
         }
     }
 
     /// Redacts other objects' text from the names in `needs`, and from the description of `needs` in `text`.
-    fn hide_needs(&self, text: &mut String, needs: Option<&mut Needs>) {
+    fn redact_needs(&self, text: &mut String, needs: Option<&mut Needs>) {
         let Some(needs) = needs else { return };
-        let shown = needs.with_names(&|name| self.without_foreign(name));
+        let shown = needs.with_names(&|name| self.redact_segments_not_in_object(name));
         *text = text.replace(&needs.reason(), &shown.reason()).replace(&needs.to_string(), &shown.to_string());
         *needs = shown;
     }
 
     /// Redacts `finding` and also its subject, for output that shows the subject. A subject may be a word from a
     /// configuration.
-    pub(crate) fn hide_with_subject(&self, finding: &mut Finding) {
-        if let Some(quoted) = finding.quoted.as_deref().filter(|quoted| !self.is_own(quoted)) {
-            finding.subject = finding.subject.replace(quoted, HIDDEN);
+    pub(crate) fn redact_finding_and_subject(&self, finding: &mut Finding) {
+        if let Some(quoted) = finding.quoted.as_deref().filter(|quoted| !self.is_in_reviewed_object(quoted)) {
+            finding.subject = finding.subject.replace(quoted, REDACTED);
         }
-        self.hide(finding);
+        self.redact_finding(finding);
     }
 
     /// Returns a name or path with only the segments that the object under review contains. Redacting only the text
     /// found in other objects would not be enough, because a start script can transform that text arbitrarily.
-    fn without_foreign(&self, name: &str) -> String {
-        if !self.has_foreign_text || is_path_of_image(name) {
+    fn redact_segments_not_in_object(&self, name: &str) -> String {
+        if !self.reads_other_objects || is_path_of_image(name) {
             return name.to_owned();
         }
         let (mut shown, mut end) = (String::new(), 0);
-        for (index, segment) in name.split_inclusive(SIGNS).enumerate() {
-            if index == MAX_PARTS {
-                return shown + HIDDEN;
+        for (index, segment) in name.split_inclusive(SEPARATORS).enumerate() {
+            if index == MAX_SEGMENTS {
+                return shown + REDACTED;
             }
             end += segment.len();
-            let (word, so_far) = (segment.trim_end_matches(SIGNS), name[..end].trim_matches(SIGNS));
-            let is_own = so_far == DATA || self.is_own(if word.len() < MIN_WORD { so_far } else { word });
-            shown.push_str(&if word.is_empty() || is_own { segment.to_owned() } else { hide_name(segment) });
+            let (word, so_far) = (segment.trim_end_matches(SEPARATORS), name[..end].trim_matches(SEPARATORS));
+            let is_own = so_far == DEFAULT_DATA_DIRECTORY
+                || self.is_in_reviewed_object(if word.len() < MIN_SEGMENT_LENGTH { so_far } else { word });
+            shown.push_str(&if word.is_empty() || is_own { segment.to_owned() } else { redact_segment(segment) });
         }
         shown
     }
@@ -153,7 +159,7 @@ impl<'a> Quotes<'a> {
 
 /// Replaces `path` in `text`, except inside a longer word. For example, `/purpose` is also the end of Plimsoll's
 /// annotation `plimsoll.dev/purpose`.
-fn replace_whole(text: &str, path: &str, shown: &str) -> String {
+fn replace_at_word_boundaries(text: &str, path: &str, shown: &str) -> String {
     let (mut replaced, mut end) = (String::new(), 0);
     for (at, _) in text.match_indices(path) {
         let (before, after) = (&text[..at], &text[at + path.len()..]);
@@ -167,16 +173,16 @@ fn replace_whole(text: &str, path: &str, shown: &str) -> String {
 }
 
 /// Replaces a name with the placeholder and keeps trailing punctuation.
-fn hide_name(segment: &str) -> String {
-    format!("{HIDDEN}{}", &segment[segment.trim_end_matches(SIGNS).len()..])
+fn redact_segment(segment: &str) -> String {
+    format!("{REDACTED}{}", &segment[segment.trim_end_matches(SEPARATORS).len()..])
 }
 
 /// Returns true if any string or key in `tree` contains `word`.
-fn contains(tree: &Value, word: &str) -> bool {
+fn json_contains_text(tree: &Value, word: &str) -> bool {
     match tree {
         Value::String(text) => text.contains(word),
-        Value::Array(list) => list.iter().any(|value| contains(value, word)),
-        Value::Object(map) => map.iter().any(|(key, value)| key.contains(word) || contains(value, word)),
+        Value::Array(list) => list.iter().any(|value| json_contains_text(value, word)),
+        Value::Object(map) => map.iter().any(|(key, value)| key.contains(word) || json_contains_text(value, word)),
         Value::Null | Value::Bool(_) | Value::Number(_) => false,
     }
 }
@@ -191,8 +197,13 @@ mod tests {
     use crate::rules::{self, Fix, Identity, RuleId, Severity, UNKNOWN_FACT};
 
     /// Returns a redactor for an object that reads a ConfigMap.
-    fn redactor_for(own: &Value) -> Quotes<'_> {
-        Quotes { own, models: Vec::new(), has_foreign_text: true, searches: Cell::new(usize::MAX) }
+    fn redactor_for(own: &Value) -> Redactor<'_> {
+        Redactor {
+            reviewed_object: own,
+            models: Vec::new(),
+            reads_other_objects: true,
+            remaining_searches: Cell::new(usize::MAX),
+        }
     }
 
     fn build_finding(rule: RuleId, message: &str) -> Finding {
@@ -213,7 +224,7 @@ mod tests {
             let own: Value = fixture.objects.iter().map(|object| Value::clone(object)).collect();
             for mut finding in fixture.findings(&*entry.configure(None).unwrap()) {
                 let written = message_and_fix(&finding);
-                redactor_for(&own).hide(&mut finding);
+                redactor_for(&own).redact_finding(&mut finding);
                 assert_eq!(message_and_fix(&finding), written, "{}", entry.info.id);
             }
         }
@@ -235,7 +246,7 @@ mod tests {
             for entry in rules::entries() {
                 for mut finding in fixture.findings(&*entry.configure(None).unwrap()) {
                     hidden += usize::from(message_and_fix(&finding).contains("canary"));
-                    redactor_for(&fixture.objects[0]).hide(&mut finding);
+                    redactor_for(&fixture.objects[0]).redact_finding(&mut finding);
                     assert!(!message_and_fix(&finding).contains("canary"), "{}", message_and_fix(&finding));
                 }
             }
@@ -248,7 +259,7 @@ mod tests {
         let mut finding = build_finding(UNKNOWN_FACT.into(), "/purpose is read-only")
             .quoting(Some("/purpose".to_owned()))
             .fix(Fix::display("mount (/purpose), or annotate it with `plimsoll.dev/purpose: cache`"));
-        redactor_for(&Value::Null).hide(&mut finding);
+        redactor_for(&Value::Null).redact_finding(&mut finding);
         assert_eq!(
             message_and_fix(&finding),
             "/… is read-only; mount (/…), or annotate it with `plimsoll.dev/purpose: cache`"
@@ -263,7 +274,7 @@ mod tests {
         let model = Workload::read(own, inventory).unwrap();
         let message = "use /srv/files, not /hidden/folder";
         let mut finding = build_finding(RuleId::custom("house", "paths"), message);
-        Quotes::of_surroundings(own, [&model], inventory).hide(&mut finding);
+        Redactor::for_object(own, [&model], inventory).redact_finding(&mut finding);
         assert_eq!(finding.message, "use /srv/files, not /…/…");
     }
 
@@ -279,7 +290,7 @@ mod tests {
         let needs = needs.with(Needs::directive("maxmemory-policy"));
         let message = format!("cannot determine maxmemory-policy: {}", needs.reason());
         let mut finding = Finding::new(identity, Severity::Info, at, message).needs(needs);
-        quotes.hide_with_subject(&mut finding);
+        quotes.redact_finding_and_subject(&mut finding);
         let shown = "the text of /…/… after the value that maxmemory-policy gets at startup";
         assert_eq!(finding.message, format!("cannot determine maxmemory-policy: depends on {shown}"));
         assert_eq!(finding.needs.unwrap().to_string(), shown);
@@ -288,7 +299,7 @@ mod tests {
     #[test]
     fn redacts_everything_after_search_limit() {
         let own = Value::from("backups");
-        let quotes = Quotes { searches: Cell::new(1), ..redactor_for(&own) };
-        assert_eq!(["backups"; 2].map(|name| quotes.without_foreign(name)), ["backups", HIDDEN]);
+        let quotes = Redactor { remaining_searches: Cell::new(1), ..redactor_for(&own) };
+        assert_eq!(["backups"; 2].map(|name| quotes.redact_segments_not_in_object(name)), ["backups", REDACTED]);
     }
 }

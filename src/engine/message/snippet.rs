@@ -16,7 +16,7 @@ pub(crate) struct Snippet {
 
 impl Snippet {
     /// Builds one snippet for each location that `edits` change. The edits must not contain text from another object.
-    pub(crate) fn of_edits(workload: &Workload, edits: &[Edit]) -> Vec<Self> {
+    pub(crate) fn from_edits(workload: &Workload, edits: &[Edit]) -> Vec<Self> {
         let mut snippets: Vec<Self> = Vec::new();
         for edit in edits {
             let snippet = match edit {
@@ -24,28 +24,28 @@ impl Snippet {
                     let Some(server) = workload.containers.iter().find(|server| server.name == *container) else {
                         continue;
                     };
-                    let Some(snippet) = Self::of_directive(workload, server, name, value) else { continue };
+                    let Some(snippet) = Self::for_directive(workload, server, name, value) else { continue };
                     snippet
                 }
                 Edit::Set { object: Some(_), value, .. } => Self { heading: "Create".to_owned(), body: value.clone() },
-                Edit::Set { object: None, at, value } => Self::of_field(workload, at, value),
+                Edit::Set { object: None, at, value } => Self::for_field(workload, at, value),
             };
-            snippet.add_to(&mut snippets);
+            snippet.append_or_merge_into(&mut snippets);
         }
         snippets
     }
 
     /// Appends this snippet to `snippets`, or merges it into an existing snippet with the same heading.
-    pub(crate) fn add_to(self, snippets: &mut Vec<Self>) {
+    pub(crate) fn append_or_merge_into(self, snippets: &mut Vec<Self>) {
         match snippets.iter_mut().find(|existing| existing.heading == self.heading) {
-            Some(existing) => merge(&mut existing.body, self.body),
+            Some(existing) => merge_json_values(&mut existing.body, self.body),
             None => snippets.push(self),
         }
     }
 
     /// Builds the snippet for a directive: at the line that already sets the directive, or else at a location that
     /// takes precedence. Returns `None` if the server has no configuration.
-    fn of_directive(workload: &Workload, server: &Container, name: &str, value: &str) -> Option<Self> {
+    fn for_directive(workload: &Workload, server: &Container, name: &str, value: &str) -> Option<Self> {
         let config = server.config.as_ref()?;
         let written = config.directive(name);
         let line = Value::from(format!("{name} {value}"));
@@ -71,7 +71,7 @@ impl Snippet {
         Some(Self { heading: format!("Add to container {}", server.name), body: json!({"args": args}) })
     }
 
-    fn of_field(workload: &Workload, at: &Pointer, value: &Value) -> Self {
+    fn for_field(workload: &Workload, at: &Pointer, value: &Value) -> Self {
         let object = &workload.object;
         if value.is_null() {
             return Self { heading: format!("Remove from {} {}", object.kind, object.name), body: at.as_str().into() };
@@ -93,21 +93,21 @@ impl Snippet {
     }
 
     /// Returns the heading, followed by the indented lines of the body.
-    pub(crate) fn list_lines(&self) -> Vec<String> {
+    pub(crate) fn format_lines(&self) -> Vec<String> {
         let mut lines = vec![format!("{}:", self.heading)];
         match &self.body {
-            Value::Object(fields) => write_fields(&mut lines, fields, "  "),
+            Value::Object(fields) => write_yaml_block(&mut lines, fields, "  "),
             other => lines.extend(plain(other).lines().map(|line| format!("  {line}"))),
         }
         lines
     }
 }
 
-fn merge(into: &mut Value, more: Value) {
+fn merge_json_values(into: &mut Value, more: Value) {
     match (into, more) {
         (Value::Object(fields), Value::Object(more)) => {
             for (key, value) in more {
-                merge(fields.entry(key).or_insert(Value::Null), value);
+                merge_json_values(fields.entry(key).or_insert(Value::Null), value);
             }
         }
         (Value::Array(items), Value::Array(more)) => items.extend(more),
@@ -117,41 +117,41 @@ fn merge(into: &mut Value, more: Value) {
 }
 
 /// Writes a map in YAML block style. A value without a nested map stays on one line, and so does each item of a list.
-fn write_fields(lines: &mut Vec<String>, fields: &Map<String, Value>, indent: &str) {
+fn write_yaml_block(lines: &mut Vec<String>, fields: &Map<String, Value>, indent: &str) {
     for (key, value) in fields {
         match value {
-            Value::Object(inner) if inner.values().any(holds_map) => {
+            Value::Object(inner) if inner.values().any(contains_map) => {
                 lines.push(format!("{indent}{key}:"));
-                write_fields(lines, inner, &format!("{indent}  "));
+                write_yaml_block(lines, inner, &format!("{indent}  "));
             }
-            Value::Array(items) if items.iter().any(holds_map) => {
+            Value::Array(items) if items.iter().any(contains_map) => {
                 lines.push(format!("{indent}{key}:"));
-                lines.extend(items.iter().map(|item| format!("{indent}  - {}", write_flow(item))));
+                lines.extend(items.iter().map(|item| format!("{indent}  - {}", format_flow_yaml(item))));
             }
-            _ => lines.push(format!("{indent}{key}: {}", write_flow(value))),
+            _ => lines.push(format!("{indent}{key}: {}", format_flow_yaml(value))),
         }
     }
 }
 
-fn holds_map(value: &Value) -> bool {
-    value.is_object() || value.as_array().is_some_and(|items| items.iter().any(holds_map))
+fn contains_map(value: &Value) -> bool {
+    value.is_object() || value.as_array().is_some_and(|items| items.iter().any(contains_map))
 }
 
-fn write_flow(value: &Value) -> String {
+fn format_flow_yaml(value: &Value) -> String {
     match value {
         Value::Object(fields) => {
             let fields: Vec<String> =
-                fields.iter().map(|(key, value)| format!("{key}: {}", write_flow(value))).collect();
+                fields.iter().map(|(key, value)| format!("{key}: {}", format_flow_yaml(value))).collect();
             format!("{{{}}}", fields.join(", "))
         }
-        Value::Array(items) => format!("[{}]", items.iter().map(write_flow).collect::<Vec<_>>().join(", ")),
-        Value::String(text) if is_plain_word(text) => text.clone(),
+        Value::Array(items) => format!("[{}]", items.iter().map(format_flow_yaml).collect::<Vec<_>>().join(", ")),
+        Value::String(text) if can_be_unquoted_in_yaml(text) => text.clone(),
         other => other.to_string(),
     }
 }
 
 /// Returns true if `text` needs no quotes to be read as that string in YAML 1.1, which kubectl uses.
-fn is_plain_word(text: &str) -> bool {
+fn can_be_unquoted_in_yaml(text: &str) -> bool {
     const KEYWORDS: [&str; 9] = ["y", "n", "yes", "no", "on", "off", "true", "false", "null"];
     let is_size = ["Mi", "Gi", "mb", "gb"].iter().any(|unit| text.ends_with(unit));
     let starts_as_word = text.trim_start_matches(['-', '/']).starts_with(|letter: char| letter.is_ascii_alphabetic());
@@ -171,7 +171,7 @@ mod tests {
             "resources": {"requests": {"memory": "512Mi"}, "limits": {"memory": "1024"}},
             "env": [{"name": "N", "valueFrom": {"secretKeyRef": {"name": "on", "key": "password"}}}],
         });
-        let lines = Snippet { heading: "Add".to_owned(), body: body.clone() }.list_lines();
+        let lines = Snippet { heading: "Add".to_owned(), body: body.clone() }.format_lines();
         assert_eq!(lines[3], "    requests: {memory: 512Mi}");
         assert!(lines[1].contains("\"yes\""), "{lines:?}");
         assert_eq!(serde_saphyr::from_str::<Value>(&lines.join("\n")).unwrap()["Add"], body);

@@ -3,41 +3,45 @@
 //! A warning that is too long loses its explanatory remarks. Advice, assumptions and costs are never cut: they continue
 //! in another warning.
 
-use super::clauses::list_clauses;
+use super::clauses::list_problem_and_fix_clauses;
 use crate::kubernetes::ObjectRef;
 use crate::operators::operator_of;
 use crate::rules::{Finding, Remark, Violation};
 
 /// The API server never truncates a warning of up to 256 characters, regardless of the total length of all warnings.
-pub(super) const WARNING_LENGTH: usize = 256;
+pub(super) const MAX_WARNING_LENGTH: usize = 256;
 
 /// The facts about an applied fix that change the text of its warning.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct Applied<'a> {
+pub(crate) struct AppliedFixContext<'a> {
     /// The GitOps tool that tracks the object.
     pub(crate) gitops: Option<&'a str>,
     /// True if a finding that the fix makes relevant stays unfixed. The warning then uses "changed" instead of "fixed".
-    pub(crate) leaves_finding: bool,
+    pub(crate) leaves_related_finding: bool,
 }
 
 /// Formats the warnings for an unfixed violation. `redact` removes the text that the user is not allowed to read.
-pub(crate) fn warn_of_unfixed(violation: &Violation, target: &ObjectRef, redact: &dyn Fn(&mut Finding)) -> Vec<String> {
+pub(crate) fn warn_of_unfixed_violation(
+    violation: &Violation,
+    target: &ObjectRef,
+    redact: &dyn Fn(&mut Finding),
+) -> Vec<String> {
     let mut violation = violation.clone();
     violation.remarks.retain(Remark::is_shown_with_advice);
-    shorten(&mut violation, &|mut finding| {
+    format_shortened_warnings(&mut violation, &|mut finding| {
         redact(&mut finding);
-        list_clauses(&finding, target)
+        list_problem_and_fix_clauses(&finding, target)
     })
 }
 
 /// Formats the warnings for an unfixed `Finding`, whose text is final and so can't be shortened.
-pub(crate) fn warn_of_worded(finding: &Finding, target: &ObjectRef) -> Vec<String> {
-    pack(&finding.rule, list_clauses(finding, target))
+pub(crate) fn warn_of_formatted_finding(finding: &Finding, target: &ObjectRef) -> Vec<String> {
+    pack_clauses_into_warnings(&finding.rule, list_problem_and_fix_clauses(finding, target))
 }
 
 /// Formats the warnings for a violation that was fixed.
-pub(crate) fn warn_of_fixed(violation: &Violation, applied: Applied) -> Vec<String> {
-    let verb = if applied.leaves_finding { "changed" } else { "fixed" };
+pub(crate) fn warn_of_fixed_violation(violation: &Violation, applied: AppliedFixContext) -> Vec<String> {
+    let verb = if applied.leaves_related_finding { "changed" } else { "fixed" };
     let tracked = match applied.gitops {
         // For an operator's resource, the description of the fix already names the field.
         Some(tool) if operator_of(&violation.workload).is_some() => format!(" ({tool}: write it there)"),
@@ -45,7 +49,7 @@ pub(crate) fn warn_of_fixed(violation: &Violation, applied: Applied) -> Vec<Stri
         None => String::new(),
     };
     let mut shown = violation.clone();
-    let mut warnings = shorten(&mut shown, &|finding| {
+    let mut warnings = format_shortened_warnings(&mut shown, &|finding| {
         let change = finding.fix.map(|fix| fix.description).unwrap_or_default();
         vec![finding.message, format!("{verb}: {change}{tracked}")]
     });
@@ -59,9 +63,10 @@ pub(crate) fn warn_of_fixed(violation: &Violation, applied: Applied) -> Vec<Stri
 
 /// Removes explanatory remarks from `violation` until it fits one warning, if possible, and returns the warnings. If
 /// the full text is too long, each cost gets its own warning.
-fn shorten(violation: &mut Violation, list_clauses: &dyn Fn(Finding) -> Vec<String>) -> Vec<String> {
-    let format_warnings =
-        |violation: &Violation| pack(&violation.rule, list_clauses(violation.clone().into_fixed_finding()));
+fn format_shortened_warnings(violation: &mut Violation, list_clauses: &dyn Fn(Finding) -> Vec<String>) -> Vec<String> {
+    let format_warnings = |violation: &Violation| {
+        pack_clauses_into_warnings(&violation.rule, list_clauses(violation.clone().into_fixed_finding()))
+    };
     let unshortened = format_warnings(violation);
     if unshortened.len() == 1 || violation.remarks.is_empty() {
         return unshortened;
@@ -81,17 +86,22 @@ fn shorten(violation: &mut Violation, list_clauses: &dyn Fn(Finding) -> Vec<Stri
 }
 
 /// Joins clauses into as few warnings as possible. Each warning begins with the rule id.
-fn pack(rule: &str, clauses: Vec<String>) -> Vec<String> {
-    pack_list(rule, clauses, "; ", "")
+fn pack_clauses_into_warnings(rule: &str, clauses: Vec<String>) -> Vec<String> {
+    pack_items_into_warnings(rule, clauses, "; ", "")
 }
 
 /// Joins items into as few warnings as possible. Each warning has the `opening` and the `ending`, so that it can be
 /// read alone.
-pub(crate) fn pack_list(opening: &str, items: Vec<String>, separator: &str, ending: &str) -> Vec<String> {
+pub(crate) fn pack_items_into_warnings(
+    opening: &str,
+    items: Vec<String>,
+    separator: &str,
+    ending: &str,
+) -> Vec<String> {
     let mut warnings: Vec<String> = Vec::new();
     for item in items {
         match warnings.last_mut() {
-            Some(last) if last.len() + separator.len() + item.len() + ending.len() <= WARNING_LENGTH => {
+            Some(last) if last.len() + separator.len() + item.len() + ending.len() <= MAX_WARNING_LENGTH => {
                 last.push_str(separator);
                 last.push_str(&item);
             }
@@ -106,13 +116,13 @@ pub(crate) fn pack_list(opening: &str, items: Vec<String>, separator: &str, endi
 
 /// Returns the object's name, or its kind if it has no name. A warning must name its object, because Helm prints the
 /// warnings of a whole release in one list.
-pub(crate) fn name_object(object: &ObjectRef) -> &str {
+pub(crate) fn object_name_or_kind(object: &ObjectRef) -> &str {
     if object.name.is_empty() { &object.kind } else { &object.name }
 }
 
 /// Formats the warnings for a violation in the brief style. If the advice doesn't fit, the warning refers to `command`
 /// instead. Without a command, the advice gets its own warning.
-pub(crate) fn warn_briefly(
+pub(crate) fn format_brief_violation_warnings(
     violation: &Violation,
     target: &ObjectRef,
     command: Option<&str>,
@@ -127,25 +137,25 @@ pub(crate) fn warn_briefly(
     }
     let mut finding = violation.into_finding();
     redact(&mut finding);
-    let name = name_object(target);
+    let name = object_name_or_kind(target);
     // The message on an operator's resource begins with the name of its workload.
     let opening =
         if operator_of(target).is_some() { finding.rule.to_string() } else { format!("{}: {name}", finding.rule) };
-    let mut clauses = list_clauses(&finding, target);
+    let mut clauses = list_problem_and_fix_clauses(&finding, target);
     for opening in [opening.as_str(), &finding.rule] {
-        let packed = pack(opening, clauses.clone());
-        if packed.len() == 1 && packed.concat().len() <= WARNING_LENGTH {
+        let packed = pack_clauses_into_warnings(opening, clauses.clone());
+        if packed.len() == 1 && packed.concat().len() <= MAX_WARNING_LENGTH {
             return packed;
         }
     }
     let fault = clauses.remove(0);
     if let Some(command) = command {
         let with_command = format!("{opening}: {fault}; for the fix, run `{command}`");
-        if with_command.len() <= WARNING_LENGTH {
+        if with_command.len() <= MAX_WARNING_LENGTH {
             return vec![with_command];
         }
     }
     let mut warnings = vec![format!("{opening}: {fault}")];
-    warnings.extend(pack(&format!("{}: to fix {name}", finding.rule), clauses));
+    warnings.extend(pack_clauses_into_warnings(&format!("{}: to fix {name}", finding.rule), clauses));
     warnings
 }

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use crate::engine::assess::assessor::Assessor;
-use crate::engine::assess::purpose::would_wake_eviction;
+use crate::engine::assess::purpose::would_maxmemory_start_eviction;
 use crate::engine::findings::evaluate::Scope;
 use crate::engine::purpose::find_purpose;
 use crate::engine::request::related::RelatedWorkload;
@@ -33,25 +33,28 @@ struct OwnedLines {
     /// True if the lines keep their values instead of being derived again: in `warn` and `observe` mode, and when
     /// waiting lines are restored. The reason is that a rollback applies the ConfigMap while the workload still has the
     /// newer memory limit.
-    are_kept: bool,
+    should_keep_values: bool,
 }
 
 pub(crate) fn patch_config_map(policies: &Policies, review: &Review) -> Verdict {
     let request = review.request;
-    let policy = choose_policy(policies, review);
+    let policy = choose_config_map_policy(policies, review);
     let is_enforced = policies.mode(policy) == Mode::Enforce;
     // An owned line that arrives with a CREATE counts as already present.
     let stored = request.old.as_deref().unwrap_or(&request.object);
     let present = patch::lines(stored);
     let is_created = request.operation == Operation::Create;
     let are_kept = !is_enforced || present.is_empty();
-    let owned_lines = OwnedLines { lines: if is_created { present } else { patch::marked_lines(stored) }, are_kept };
+    let owned_lines = OwnedLines {
+        lines: if is_created { present } else { patch::list_lines_in_mark(stored) },
+        should_keep_values: are_kept,
+    };
     if owned_lines.lines.is_empty() && !(is_enforced && is_created && policy.adds_to_config_map(MAXMEMORY)) {
         return Verdict::default();
     }
     let mut object = (*request.object).clone();
     patch::take_out_lines(&mut object);
-    let new_lines = wanted_lines(policies, policy, review, &owned_lines, &object);
+    let new_lines = compute_lines_to_append(policies, policy, review, &owned_lines, &object);
     if new_lines.is_empty() {
         patch::keep_lines(&mut object, stored);
     }
@@ -63,12 +66,13 @@ pub(crate) fn patch_config_map(policies: &Policies, review: &Review) -> Verdict 
     if !is_created && patch::lines(&object).is_empty() {
         Mark::of(stored).write(&mut object); // The entries wait until the user removes their own maxmemory.
     }
-    let warnings = if owned_lines.lines.is_empty() { warn_of_costs(review, &new_lines) } else { Vec::new() };
+    let warnings =
+        if owned_lines.lines.is_empty() { warn_of_side_effects_of_new_lines(review, &new_lines) } else { Vec::new() };
     Verdict { patch: patch::diff(&request.object, &object), warnings, ..Verdict::default() }
 }
 
 /// Returns warnings about the side effects that newly added `lines` have on the server that reads them.
-fn warn_of_costs(review: &Review, lines: &[Line]) -> Vec<String> {
+fn warn_of_side_effects_of_new_lines(review: &Review, lines: &[Line]) -> Vec<String> {
     let Some(related) = review.related.first() else { return Vec::new() };
     let with_object = Layered::with(review.surroundings.inventory, Arc::clone(&review.request.object));
     let Some(workload) = review.surroundings.with(&with_object).read_workload(&related.object) else {
@@ -91,7 +95,7 @@ fn warn_of_costs(review: &Review, lines: &[Line]) -> Vec<String> {
 
 /// Returns the policy of the first workload that reads the ConfigMap, or the namespace's policy if no such workload is
 /// known.
-pub(crate) fn choose_policy<'a>(policies: &'a Policies, review: &Review) -> &'a Policy {
+pub(crate) fn choose_config_map_policy<'a>(policies: &'a Policies, review: &Review) -> &'a Policy {
     match review.related.first() {
         Some(RelatedWorkload { workload, object }) => policies.of(&Target::workload(workload, object)),
         None => policies.of(&Target::namespace(&review.request.target.namespace)),
@@ -100,22 +104,24 @@ pub(crate) fn choose_policy<'a>(policies: &'a Policies, review: &Review) -> &'a 
 
 /// Returns the lines to append to the ConfigMap `object`, based on the only workload that reads it. `object` must
 /// contain no owned lines.
-fn wanted_lines(
+fn compute_lines_to_append(
     policies: &Policies,
     policy: &Policy,
     review: &Review,
     owned_lines: &OwnedLines,
     object: &Value,
 ) -> Vec<Line> {
-    let Some((maxmemory, workload)) = maxmemory_line(policy, review, owned_lines, object) else { return Vec::new() };
+    let Some((maxmemory, workload)) = choose_maxmemory_line(policy, review, owned_lines, object) else {
+        return Vec::new();
+    };
     let previous_lines = &owned_lines.lines;
-    if previous_lines.is_empty() && wakes_eviction(policies, policy, review, &workload) {
+    if previous_lines.is_empty() && would_start_evicting_queue_or_store(policies, policy, review, &workload) {
         return Vec::new();
     }
-    let mut extra_lines = policy_lines(policies, review, &workload, &maxmemory);
-    if owned_lines.are_kept && !previous_lines.is_empty() {
+    let mut extra_lines = list_lines_added_with_maxmemory(policies, review, &workload, &maxmemory);
+    if owned_lines.should_keep_values && !previous_lines.is_empty() {
         extra_lines.clone_from(previous_lines);
-        extra_lines.retain(|line| line.name != MAXMEMORY && is_unset(&workload, &line.name));
+        extra_lines.retain(|line| line.name != MAXMEMORY && is_directive_unset_in_all_servers(&workload, &line.name));
     }
     let mut lines = vec![maxmemory];
     for line in extra_lines {
@@ -128,23 +134,33 @@ fn wanted_lines(
 }
 
 /// Returns true if adding a maxmemory would make a server that is used as a queue or store start to evict keys.
-fn wakes_eviction(policies: &Policies, policy: &Policy, review: &Review, workload: &Workload) -> bool {
+fn would_start_evicting_queue_or_store(
+    policies: &Policies,
+    policy: &Policy,
+    review: &Review,
+    workload: &Workload,
+) -> bool {
     let Some(related) = review.related.first() else { return false };
     let context = Context::new(Door::Admission, Lifecycle::Creating, policy.derivation);
     let scene = Scene::new(&context, workload, &related.object, review.surroundings.inventory);
     let Some(purpose) = find_purpose(policies, policy, &scene) else { return false };
-    workload.servers().any(|server| would_wake_eviction(policy, &purpose, server))
+    workload.servers().any(|server| would_maxmemory_start_eviction(policy, &purpose, server))
 }
 
-fn is_unset(workload: &Workload, directive: &str) -> bool {
+fn is_directive_unset_in_all_servers(workload: &Workload, directive: &str) -> bool {
     let mut configs = workload.servers().filter_map(|server| server.config.as_ref());
     configs.all(|config| config.directive(directive).is_unset())
 }
 
 /// Returns the lines of the other directives that the policy adds to a server together with `maxmemory`.
-fn policy_lines(policies: &Policies, review: &Review, workload: &Workload, maxmemory: &Line) -> Vec<Line> {
+fn list_lines_added_with_maxmemory(
+    policies: &Policies,
+    review: &Review,
+    workload: &Workload,
+    maxmemory: &Line,
+) -> Vec<Line> {
     let Some(related) = review.related.first() else { return Vec::new() };
-    let policy = Some(choose_policy(policies, review));
+    let policy = Some(choose_config_map_policy(policies, review));
     let assessor = Assessor { policy, scope: Scope::Builtin, ..Assessor::new(policies, review.surroundings) };
     let mut with_maxmemory = workload.clone();
     for server in workload.servers() {
@@ -153,10 +169,11 @@ fn policy_lines(policies: &Policies, review: &Review, workload: &Workload, maxme
     }
     let mut lines = Vec::new();
     for assessment in assessor.assess_workload(&related.object, &Arc::new(with_maxmemory)) {
-        if assessment.reported_with() != Some(size::MAXMEMORY) || !assessment.is_asked_for() {
+        if assessment.directive_that_triggers_report() != Some(size::MAXMEMORY) || !assessment.is_policy_action_mutate()
+        {
             continue;
         }
-        for edit in assessment.edits().iter().cloned() {
+        for edit in assessment.fix_edits().iter().cloned() {
             if let Edit::Directive { name, value, derived, .. } = edit {
                 lines.push(Line { key: maxmemory.key.clone(), name, value, derived });
             }
@@ -166,7 +183,7 @@ fn policy_lines(policies: &Policies, review: &Review, workload: &Workload, maxme
 }
 
 /// Returns the maxmemory line to write and the workload that reads it; `None` if the ConfigMap must not get that line.
-fn maxmemory_line(
+fn choose_maxmemory_line(
     policy: &Policy,
     review: &Review,
     owned_lines: &OwnedLines,
@@ -174,7 +191,7 @@ fn maxmemory_line(
 ) -> Option<(Line, Arc<Workload>)> {
     let lines = &owned_lines.lines;
     let [RelatedWorkload { object: reader, .. }] = review.related.as_slice() else { return None };
-    if review.has_unread || (lines.is_empty() && is_ready(reader)) {
+    if review.has_unread_related || (lines.is_empty() && has_ready_pod(reader)) {
         return None;
     }
     let without_lines = Layered::with(review.surroundings.inventory, Arc::new(object.clone()));
@@ -185,7 +202,7 @@ fn maxmemory_line(
         .filter(|workload| workload.operator.is_none())?;
     let servers: Vec<&Container> = workload.servers().collect();
     let [server] = *servers.as_slice() else { return None };
-    let key = winning_key(server, &ObjectRef::of(object))?;
+    let key = find_key_to_append_maxmemory_to(server, &ObjectRef::of(object))?;
     let previous_line = lines.iter().find(|line| line.key == key && line.name == size::MAXMEMORY);
     if previous_line.is_none() && !lines.is_empty() {
         return None;
@@ -195,8 +212,10 @@ fn maxmemory_line(
         owned.derived_by(&server.name, &derived.by);
     }
     let context = Context::new(Door::Admission, Lifecycle::Creating, policy.derivation).owned(owned);
-    let line = match (previous_line, derive_line(&context, &workload, server, key)) {
-        (Some(previous_line), Some(derived)) if owned_lines.are_kept && !is_lower(&derived, previous_line) => {
+    let line = match (previous_line, derive_maxmemory_line(&context, &workload, server, key)) {
+        (Some(previous_line), Some(derived))
+            if owned_lines.should_keep_values && !has_lower_maxmemory(&derived, previous_line) =>
+        {
             previous_line.clone()
         }
         (previous_line, derived) => derived.or_else(|| previous_line.cloned())?,
@@ -204,19 +223,19 @@ fn maxmemory_line(
     Some((line, workload))
 }
 
-fn derive_line(context: &Context, workload: &Workload, server: &Container, key: String) -> Option<Line> {
+fn derive_maxmemory_line(context: &Context, workload: &Workload, server: &Container, key: String) -> Option<Line> {
     let (limit, text) = server.memory.limit_bytes().zip(server.memory.limit_text())?;
     let maxmemory = context.maxmemory_for(workload, server, limit)?;
     let derived = Some(Derived { limit: text, by: context.derivation.name() });
     Some(Line { key, name: size::MAXMEMORY.to_owned(), value: size::directive(maxmemory), derived })
 }
 
-fn is_lower(line: &Line, other: &Line) -> bool {
+fn has_lower_maxmemory(line: &Line, other: &Line) -> bool {
     size::of_directive(&line.value) < size::of_directive(&other.value)
 }
 
 /// Returns true if a stored workload has a ready Pod, which may contain data.
-fn is_ready(workload: &Value) -> bool {
+fn has_ready_pod(workload: &Value) -> bool {
     let counts =
         ["/status/readyReplicas", "/status/numberReady"].iter().filter_map(|at| json::at(workload, at)?.as_u64());
     counts.sum::<u64>() > 0
@@ -224,7 +243,7 @@ fn is_ready(workload: &Value) -> bool {
 
 /// Returns the ConfigMap key of the configuration file that `server` reads last. Returns `None` if that file is not in
 /// `config_map`, or if the server's maxmemory is already set or unknown.
-fn winning_key(server: &Container, config_map: &ObjectRef) -> Option<String> {
+fn find_key_to_append_maxmemory_to(server: &Container, config_map: &ObjectRef) -> Option<String> {
     let config = server.config.as_ref()?;
     // Lines can be appended only to a key under `data`, not under `binaryData`.
     let last = config

@@ -4,48 +4,53 @@
 
 use std::sync::Arc;
 
-use super::bounds::{Bound, Bounds, bound_of};
-use super::owned::{is_outgrown, restore_unseen};
-use crate::patch::ownership::{LIMIT, ObjectStates, Rollout};
+use super::bounds::{MaxmemoryValue, PriorMaxmemory, find_maxmemory_and_limit};
+use super::owned::{is_directive_obsolete, restore_directives_if_config_unreadable};
+use crate::patch::ownership::{MEMORY_LIMIT_PATH, ObjectStates, Rollout};
 use crate::patch::{self, Key};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{Buffer, Derived, SAVE, is_unbounded};
 use crate::workload::{Surroundings, Workload};
 
 /// Writes the owned values back into the rollout's object, and returns the model of the result.
-pub(super) fn keep_owned(
+pub(super) fn rewrite_owned_values(
     rollout: &mut Rollout,
-    prior_maxmemory: &Bounds,
+    prior_maxmemory: &PriorMaxmemory,
     states: &ObjectStates,
     surroundings: Surroundings,
 ) -> Option<Arc<Workload>> {
     let model_without_owned = surroundings.read_draft(&rollout.object);
-    if let Some(revision) = prior_maxmemory.revision {
+    if let Some(revision) = prior_maxmemory.rollback_revision {
         // A rollback gives up the memory limits and directives that its target revision ran without. A directive that
         // the user sets is excluded, so that its entry stays in the mark as waiting.
         let mut releasable = rollout.carried.entries.clone();
         releasable.extend(rollout.waiting.entries.clone());
         releasable.retain(|key, entry| {
-            key.path == LIMIT || (entry.is_directive() && !is_set(model_without_owned.as_deref(), key))
+            key.path == MEMORY_LIMIT_PATH
+                || (entry.is_directive() && !is_directive_set(model_without_owned.as_deref(), key))
         });
-        rollout.release(|key| releasable.contains_key(key) && revision.ran_without(key));
+        rollout.release_ownership(|key| releasable.contains_key(key) && revision.ran_without_setting(key));
     }
-    rollout.keep_values(prior_maxmemory.revision, &|container| {
-        Some(bound_of(model_without_owned.as_deref(), container)?.0)
+    rollout.restore_owned_fields(prior_maxmemory.rollback_revision, &|container| {
+        Some(find_maxmemory_and_limit(model_without_owned.as_deref(), container)?.0)
     });
-    restore_unseen(prior_maxmemory.policy, rollout, states, surroundings);
+    restore_directives_if_config_unreadable(prior_maxmemory.policy, rollout, states, surroundings);
     let mut workload = surroundings.read_draft(&rollout.object)?;
     let (saves, others): (Vec<_>, Vec<_>) =
-        list_others(rollout, prior_maxmemory, &workload).into_iter().partition(|directive| directive.key.path == SAVE);
+        list_directives_to_restore_except_maxmemory(rollout, prior_maxmemory, &workload)
+            .into_iter()
+            .partition(|directive| directive.key.path == SAVE);
     // `save` is written first, because the derived maxmemory may depend on whether the server forks for snapshots.
     if !saves.is_empty() {
-        deliver(rollout, &workload, saves);
+        write_directives(rollout, &workload, saves);
         workload = surroundings.read_draft(&rollout.object)?;
     }
     let mut directives = Vec::new();
     for server in workload.servers().filter(|server| is_unbounded(server)) {
-        if let Some(Bound { bytes, derived }) = prior_maxmemory.to_keep(rollout, &workload, server) {
-            directives.push(Kept {
+        if let Some(MaxmemoryValue { bytes, derived }) =
+            prior_maxmemory.find_maxmemory_to_keep(rollout, &workload, server)
+        {
+            directives.push(DirectiveToRestore {
                 key: Key::directive(&server.name, MAXMEMORY),
                 value: size::directive(bytes),
                 derived,
@@ -53,12 +58,12 @@ pub(super) fn keep_owned(
         }
     }
     directives.extend(others);
-    deliver(rollout, &workload, directives);
+    write_directives(rollout, &workload, directives);
     surroundings.read_draft(&rollout.object)
 }
 
 /// An owned directive to write back into the object.
-struct Kept {
+struct DirectiveToRestore {
     key: Key,
     value: String,
     derived: Option<Derived>,
@@ -66,21 +71,29 @@ struct Kept {
 
 /// Lists the owned directives, other than maxmemory, that are still needed and that the Redis configuration does not
 /// set.
-fn list_others(rollout: &Rollout, prior_maxmemory: &Bounds, workload: &Workload) -> Vec<Kept> {
+fn list_directives_to_restore_except_maxmemory(
+    rollout: &Rollout,
+    prior_maxmemory: &PriorMaxmemory,
+    workload: &Workload,
+) -> Vec<DirectiveToRestore> {
     let mut entries = rollout.carried.entries.clone();
-    entries.extend(prior_maxmemory.returning_directives());
+    entries.extend(prior_maxmemory.list_rollback_directives());
     entries.retain(|key, entry| key.path != MAXMEMORY && entry.via.is_some());
     let mut directives = Vec::new();
     for (key, entry) in entries {
         let Some(server) = workload.servers().find(|server| server.name == key.container) else { continue };
         let is_unset = server.config.as_ref().is_some_and(|config| config.directive(&key.path).is_unset());
-        if !is_unset || is_outgrown(&key, server) {
+        if !is_unset || is_directive_obsolete(&key, server) {
             continue;
         }
         match Buffer::of_directive(&key.path).and_then(|buffer| buffer.derive(server)) {
-            Some((value, derived)) => directives.push(Kept { key, value, derived: Some(derived) }),
+            Some((value, derived)) => directives.push(DirectiveToRestore { key, value, derived: Some(derived) }),
             None => {
-                directives.extend(entry.set.as_str().map(|value| Kept { key, value: value.to_owned(), derived: None }));
+                directives.extend(entry.set.as_str().map(|value| DirectiveToRestore {
+                    key,
+                    value: value.to_owned(),
+                    derived: None,
+                }));
             }
         }
     }
@@ -88,9 +101,9 @@ fn list_others(rollout: &Rollout, prior_maxmemory: &Bounds, workload: &Workload)
 }
 
 /// Writes `directives` into the rollout's object and mark. A directive that can no longer be delivered is skipped.
-fn deliver(rollout: &mut Rollout, workload: &Workload, directives: Vec<Kept>) {
-    for Kept { key, value, derived } in directives {
-        let _ = patch::deliver_directive(
+fn write_directives(rollout: &mut Rollout, workload: &Workload, directives: Vec<DirectiveToRestore>) {
+    for DirectiveToRestore { key, value, derived } in directives {
+        let _ = patch::add_and_record_directive(
             (&mut rollout.object, &mut rollout.mark),
             workload,
             &key,
@@ -100,7 +113,7 @@ fn deliver(rollout: &mut Rollout, workload: &Workload, directives: Vec<Kept>) {
     }
 }
 
-fn is_set(workload: Option<&Workload>, key: &Key) -> bool {
+fn is_directive_set(workload: Option<&Workload>, key: &Key) -> bool {
     let server = workload.and_then(|workload| workload.servers().find(|server| server.name == key.container));
     server.and_then(|server| server.config.as_ref()).is_some_and(|config| config.directive(&key.path).value().is_some())
 }

@@ -16,7 +16,7 @@ mod template;
 mod workload;
 
 use super::request::brought_back::is_restored_pod;
-use super::request::kind::{RequestKind, is_by_operator, why_never_patched};
+use super::request::kind::{RequestKind, is_sent_by_redis_operator, reason_kind_is_never_patched};
 use super::request::review::Review;
 use super::verdict::{Operation, Verdict};
 use crate::patch::{self, ownership};
@@ -26,21 +26,25 @@ pub(crate) fn mutate(policies: &Policies, review: Review) -> Verdict {
     let request = review.request;
     let is_created = request.operation == Operation::Create;
     match review.kind {
-        RequestKind::Workload if request.target.kind == "Pod" && !is_created => keep_pod(&review),
+        RequestKind::Workload if request.target.kind == "Pod" && !is_created => restore_owned_values_in_pod(&review),
         RequestKind::Workload if is_restored_pod(&request.object) => Verdict::default(),
-        RequestKind::Workload if why_never_patched(&request.target).is_some() => Verdict::default(),
+        RequestKind::Workload if reason_kind_is_never_patched(&request.target).is_some() => Verdict::default(),
         RequestKind::Workload => workload::mutate_workload(policies, review),
-        RequestKind::Child if is_created && review.operator.is_none() => pod::patch_pod(policies, &review),
+        RequestKind::Child if is_created && review.operator.is_none() => {
+            pod::patch_controller_created_pod(policies, &review)
+        }
         RequestKind::ConfigMap => config_map::patch_config_map(policies, &review),
-        RequestKind::Service if is_created && !is_by_operator(request) => service::patch_service(policies, &review),
+        RequestKind::Service if is_created && !is_sent_by_redis_operator(request) => {
+            service::patch_new_service(policies, &review)
+        }
         _ => Verdict::default(),
     }
 }
 
 /// Restores the owned values in an update of a bare Pod. A Pod's spec is immutable, so the API server would reject an
 /// apply that lacks them.
-fn keep_pod(review: &Review) -> Verdict {
+fn restore_owned_values_in_pod(review: &Review) -> Verdict {
     let Some(stored) = review.marks.stored(review.request) else { return Verdict::default() };
-    let restored = ownership::with_owned(stored, review.received());
+    let restored = ownership::with_owned_values_restored(stored, review.received());
     Verdict { patch: patch::diff(&review.request.object, &restored), ..Verdict::default() }
 }

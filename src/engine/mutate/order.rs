@@ -12,7 +12,7 @@ use crate::rules::{Buffer, Edit, Violation};
 ///
 /// A new server gets that buffer limit in the same round as its maxmemory. A running server qualifies for the buffer
 /// limit only after it has a maxmemory, but its options must end up in the same order.
-pub(super) fn order_as_for_new_server(applicable: &mut [Violation], last_round: &[Violation]) {
+pub(super) fn sort_fixes_as_for_new_server(applicable: &mut [Violation], last_round: &[Violation]) {
     if last_round.iter().any(|violation| writes_directive(violation, MAXMEMORY)) {
         applicable.sort_by_key(|violation| !writes_directive(violation, Buffer::Subscriber.directive()));
     }
@@ -24,9 +24,11 @@ fn writes_directive(violation: &Violation, directive: &str) -> bool {
 }
 
 /// Returns a warning for each container whose options are in a different order in `to_store` than in `received`.
-pub(super) fn warn_of_order(received: &Value, to_store: &Value) -> Vec<String> {
+pub(super) fn warn_of_reordered_options(received: &Value, to_store: &Value) -> Vec<String> {
     let mut warnings = Vec::new();
-    for order::Reordered { container, names, .. } in order::find_reordered(to_store, &Mark::of(to_store), received) {
+    for order::ReorderedContainer { container, option_names: names, .. } in
+        order::find_containers_with_reordered_options(to_store, &Mark::of(to_store), received)
+    {
         warnings.push(format!(
             "container {container}: its options keep their order, so no Pod restarts; before you remove Plimsoll, write them \
              as --{}",

@@ -6,9 +6,9 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::bounds::{Bound, Bounds, bound_of};
+use super::bounds::{MaxmemoryValue, PriorMaxmemory, find_maxmemory_and_limit};
 use crate::engine::assess::assessment::Assessment;
-use crate::engine::assess::assessor::{Assessor, Owned};
+use crate::engine::assess::assessor::{Assessor, OwnedValueSource};
 use crate::engine::findings::evaluate::Scope;
 use crate::engine::request::review::Review;
 use crate::patch::ownership::{Record, Rollout};
@@ -20,7 +20,7 @@ use crate::workload::{Container, Workload};
 
 /// Lists the findings about a maxmemory that is too high and is set in another object, such as a ConfigMap. The object
 /// `without_owned` must contain no owned maxmemory.
-pub(crate) fn find_unfit_maxmemory<'p>(
+pub(crate) fn find_excessive_external_maxmemory<'p>(
     assessor: &Assessor<'p, '_>,
     without_owned: &Value,
     model: &Arc<Workload>,
@@ -29,8 +29,8 @@ pub(crate) fn find_unfit_maxmemory<'p>(
         return Vec::new();
     }
     let no_owned_values = OwnedValues::default();
-    let mut assessments =
-        Assessor { owned: Owned::InTemplate(&no_owned_values), ..*assessor }.assess_workload(without_owned, model);
+    let mut assessments = Assessor { owned: OwnedValueSource::InTemplate(&no_owned_values), ..*assessor }
+        .assess_workload(without_owned, model);
     assessments.retain(|assessment| {
         let is_on_value = settings_of(&assessment.violation.rule) == Some(SettingGroup::MaxmemoryValue);
         is_on_value && assessment.violation.at.object != model.object
@@ -40,17 +40,17 @@ pub(crate) fn find_unfit_maxmemory<'p>(
 
 /// Returns true if the policy's action for the finding is `deny`, regardless of the mode. A finding that is assumed or
 /// has an exception is not denied.
-pub(crate) fn is_denied(policies: &Policies, assessment: &Assessment) -> bool {
-    let is_proved = assessment.assumed.is_none() && assessment.exception(policies).is_none();
+pub(crate) fn is_denied_by_policy(policies: &Policies, assessment: &Assessment) -> bool {
+    let is_proved = assessment.assumed_fact.is_none() && assessment.find_exception_title(policies).is_none();
     is_proved && assessment.policy.action_on(&assessment.violation).0 == Action::Deny
 }
 
 /// Restores each owned maxmemory that would be replaced by a value which the policy denies. Returns a warning for each
 /// restored value.
-pub(super) fn overrule_denied(
+pub(super) fn keep_owned_maxmemory_over_denied_value(
     policies: &Policies,
     review: &Review,
-    prior_maxmemory: &Bounds,
+    prior_maxmemory: &PriorMaxmemory,
     rollout: &mut Rollout,
 ) -> Vec<String> {
     let mut warnings = Vec::new();
@@ -65,24 +65,27 @@ pub(super) fn overrule_denied(
         scope: Scope::Staged,
         ..Assessor::new(policies, surroundings)
     };
-    for assessment in find_unfit_maxmemory(&assessor, &rollout.object, &model) {
+    for assessment in find_excessive_external_maxmemory(&assessor, &rollout.object, &model) {
         let key = Key::directive(&assessment.violation.subject, MAXMEMORY);
         let Some(server) = model.servers().find(|server| server.name == key.container) else { continue };
         if !rollout.carried.entries.contains_key(&key)
-            || !is_denied(policies, &assessment)
-            || has_run(review, &model, server)
+            || !is_denied_by_policy(policies, &assessment)
+            || is_rollback_to_same_external_maxmemory(review, &model, server)
         {
             continue;
         }
-        let Some(Bound { bytes, derived }) = prior_maxmemory.to_keep(rollout, &model, server) else { continue };
+        let Some(MaxmemoryValue { bytes, derived }) = prior_maxmemory.find_maxmemory_to_keep(rollout, &model, server)
+        else {
+            continue;
+        };
         let (mut object, mut mark) = (rollout.object.clone(), rollout.mark.clone());
         let kept = size::directive(bytes);
         // The error is ignored, because a directive that can't be written also fails the check below.
-        let _ = patch::deliver_directive((&mut object, &mut mark), &model, &key, &kept, derived.as_ref());
-        let effective = bound_of(surroundings.read_draft(&object).as_deref(), &server.name);
+        let _ = patch::add_and_record_directive((&mut object, &mut mark), &model, &key, &kept, derived.as_ref());
+        let effective = find_maxmemory_and_limit(surroundings.read_draft(&object).as_deref(), &server.name);
         if effective.is_some_and(|(effective, _)| effective == bytes) {
             (rollout.object, rollout.mark) = (object, mark);
-            warnings.extend(describe_overruled(&assessment, server, &kept));
+            warnings.extend(format_overridden_maxmemory_warning(&assessment, server, &kept));
         }
     }
     warnings
@@ -95,17 +98,20 @@ fn has_external_maxmemory(model: &Workload, server: &Container) -> bool {
 
 /// Returns true if the update rolls back to a revision that ran with the maxmemory that `server` reads from another
 /// object.
-fn has_run(review: &Review, model: &Workload, server: &Container) -> bool {
+fn is_rollback_to_same_external_maxmemory(review: &Review, model: &Workload, server: &Container) -> bool {
     let Some(stored) = review.stored() else { return false };
     let Some(record) = Record::from_mark(&stored.mark.content) else { return false };
     let facts = model.outside_facts();
     let Some(maxmemory) = facts.iter().find(|fact| fact.container == server.name && fact.name == MAXMEMORY) else {
         return false;
     };
-    record.settings_that_ran(stored, review.received()).iter().any(|settings| settings.contains(maxmemory))
+    record
+        .list_recorded_settings_for_pod_spec(stored, review.received())
+        .iter()
+        .any(|settings| settings.contains(maxmemory))
 }
 
-fn describe_overruled(assessment: &Assessment, server: &Container, kept: &str) -> Option<String> {
+fn format_overridden_maxmemory_warning(assessment: &Assessment, server: &Container, kept: &str) -> Option<String> {
     let written = size::as_written(server, server.config.as_ref()?.maxmemory.value()?.value);
     let source = &assessment.violation.at.object;
     Some(format!(

@@ -3,7 +3,7 @@
 
 use serde_json::Value;
 
-use crate::engine::message::overridden::replaces_directive;
+use crate::engine::message::overridden::replaces_users_directive;
 use crate::patch::ownership::{self, ObjectStates, Rollout};
 use crate::patch::{self, DeliveryPath, Entry, Key, Mark};
 use crate::policy::Policy;
@@ -13,14 +13,16 @@ use crate::workload::{Container, LastWord, Surroundings, Workload};
 
 /// Returns true if the fix of `finding` only wrote the previously owned values again, even if they were derived
 /// differently. Such a fix is not reported.
-pub(super) fn restores_previous(finding: &Finding, object: &Value, previous_mark: &Mark, mark: &Mark) -> bool {
+pub(super) fn only_restores_owned_values(finding: &Finding, object: &Value, previous_mark: &Mark, mark: &Mark) -> bool {
     let edits: Vec<&Edit> = finding.fix.iter().flat_map(|fix| &fix.edits).collect();
-    let overrides = finding.fix.as_ref().is_some_and(replaces_directive);
-    !overrides && !edits.is_empty() && edits.into_iter().all(|edit| is_kept(edit, object, previous_mark, mark))
+    let overrides = finding.fix.as_ref().is_some_and(replaces_users_directive);
+    !overrides
+        && !edits.is_empty()
+        && edits.into_iter().all(|edit| is_owned_value_unchanged(edit, object, previous_mark, mark))
 }
 
 /// Returns true if the value that `edit` sets is owned, and identical, in both `previous_mark` and `mark`.
-fn is_kept(edit: &Edit, object: &Value, previous_mark: &Mark, mark: &Mark) -> bool {
+fn is_owned_value_unchanged(edit: &Edit, object: &Value, previous_mark: &Mark, mark: &Mark) -> bool {
     let key = match edit {
         Edit::Directive { container, name, .. } => Some(Key::directive(container, name)),
         Edit::Set { at, .. } => patch::key_of(object, at),
@@ -35,7 +37,7 @@ fn is_kept(edit: &Edit, object: &Value, previous_mark: &Mark, mark: &Mark) -> bo
 /// Restores each owned directive whose effective value is unknown because the Redis configuration is unreadable. A
 /// maxmemory is lowered to fit a new memory limit if necessary. A directive that would no longer reach the server is
 /// not restored.
-pub(super) fn restore_unseen(
+pub(super) fn restore_directives_if_config_unreadable(
     policy: &Policy,
     rollout: &mut Rollout,
     states: &ObjectStates,
@@ -50,7 +52,7 @@ pub(super) fn restore_unseen(
     for (key, entry) in previous_mark.entries.iter().filter(|(_, entry)| entry.via.is_some()) {
         let Some(server) = workload.containers.iter().find(|server| server.name == key.container) else { continue };
         if server.config.as_ref().is_some_and(|config| config.directive(&key.path).is_known())
-            || is_outgrown(key, server)
+            || is_directive_obsolete(key, server)
         {
             continue;
         }
@@ -64,7 +66,9 @@ pub(super) fn restore_unseen(
         }
         let adjusted_value = match Buffer::of_directive(&key.path) {
             Some(buffer) => buffer.derive(server).map(|(value, _)| value),
-            None => lower_maxmemory(policy, &workload, server, entry).filter(|_| key.path == size::MAXMEMORY),
+            None => {
+                lower_maxmemory_to_fit_limit(policy, &workload, server, entry).filter(|_| key.path == size::MAXMEMORY)
+            }
         };
         rollout.restore(states, key, adjusted_value.as_deref());
     }
@@ -72,7 +76,7 @@ pub(super) fn restore_unseen(
 
 /// Returns true if an owned directive is no longer needed: `save ""` if the server may have a volume for snapshots, or
 /// an output buffer limit if the memory limit is large enough.
-pub(super) fn is_outgrown(key: &Key, server: &Container) -> bool {
+pub(super) fn is_directive_obsolete(key: &Key, server: &Container) -> bool {
     match Buffer::of_directive(&key.path) {
         Some(buffer) => server.memory.limit_bytes().is_some_and(|limit| !buffer.is_sized_under(limit)),
         None => key.path == SAVE && !is_on_no_volume(server),
@@ -81,7 +85,12 @@ pub(super) fn is_outgrown(key: &Key, server: &Container) -> bool {
 
 /// Returns a lower maxmemory if the owned value exceeds what a lowered memory limit allows; otherwise `None`. A changed
 /// derivation alone lowers the value only if the policy sets `override`.
-fn lower_maxmemory(policy: &Policy, workload: &Workload, server: &Container, entry: &Entry) -> Option<String> {
+fn lower_maxmemory_to_fit_limit(
+    policy: &Policy,
+    workload: &Workload,
+    server: &Container,
+    entry: &Entry,
+) -> Option<String> {
     let limit = server.memory.limit_bytes()?;
     if !policy.derivation.override_ && entry.limit_bytes().is_some_and(|previous_limit| previous_limit <= limit) {
         return None;

@@ -4,7 +4,7 @@ use json_patch::PatchOperation;
 use serde_json::Value;
 
 use crate::engine::assess::assessment::Assessment;
-use crate::engine::verdict::{FIXED, Judged, Verdict};
+use crate::engine::verdict::{FIXED_RULES_ANNOTATION, Judged, Verdict};
 use crate::patch;
 use crate::policy::Action;
 use crate::rules::Violation;
@@ -17,24 +17,24 @@ pub(crate) struct Mutation<'p> {
     /// The fixed findings to report to the user. Fixes that only restore a previously owned value are omitted.
     pub(crate) fixed: Vec<Violation>,
     /// The findings that remain after the fixes are applied.
-    pub(crate) left: Vec<Assessment<'p>>,
+    pub(crate) unfixed: Vec<Assessment<'p>>,
     pub(crate) warnings: Vec<String>,
 }
 
 impl Mutation<'_> {
     /// Returns a mutation that stores `object` and reports no findings.
-    pub(crate) fn storing(object: Value) -> Self {
+    pub(crate) fn from_object_to_store(object: Value) -> Self {
         Self { object: Some(object), ..Self::default() }
     }
 
     /// Returns the JSON patch that turns `received` into the object to store.
-    pub(crate) fn diff(&self, received: &Value) -> Vec<PatchOperation> {
+    pub(crate) fn to_json_patch(&self, received: &Value) -> Vec<PatchOperation> {
         self.object.as_ref().map_or_else(Vec::new, |object| patch::diff(received, object))
     }
 }
 
 /// Returns a verdict with `patch` that records the `applied` findings as fixed. The caller adds the warnings.
-pub(crate) fn patched(patch: Vec<PatchOperation>, applied: &[Violation]) -> Verdict {
+pub(crate) fn verdict_from_patch(patch: Vec<PatchOperation>, applied: &[Violation]) -> Verdict {
     let mut verdict = Verdict { patch, ..Verdict::default() };
     for violation in applied {
         verdict.judged.push(Judged::new(violation.clone().into_finding(), Action::Mutate, None));
@@ -43,7 +43,7 @@ pub(crate) fn patched(patch: Vec<PatchOperation>, applied: &[Violation]) -> Verd
         let mut ids: Vec<&str> = applied.iter().map(|finding| finding.rule.as_str()).collect();
         ids.sort_unstable();
         ids.dedup();
-        verdict.audit_annotations.insert(FIXED.to_owned(), ids.join(","));
+        verdict.audit_annotations.insert(FIXED_RULES_ANNOTATION.to_owned(), ids.join(","));
     }
     verdict
 }

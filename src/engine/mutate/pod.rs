@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use crate::engine::capacity::scheduling::{autoscaler_lookup, find_autoscaler};
 use crate::engine::request::review::Review;
-use crate::engine::verdict::{FIXED, Verdict};
+use crate::engine::verdict::{FIXED_RULES_ANNOTATION, Verdict};
 use crate::kubernetes::Lookup;
 use crate::patch::{self, Key, Mark, ownership, plan};
 use crate::policy::{Policies, Target};
@@ -17,36 +17,38 @@ use crate::rules::maxmemory::headroom::most_data_under;
 use crate::rules::{self, Buffer, Derivation, maxmemory::size};
 use crate::workload::{Container, Fact, Topology, VolumeSource, Workload};
 
-pub(crate) fn patch_pod(policies: &Policies, review: &Review) -> Verdict {
+pub(crate) fn patch_controller_created_pod(policies: &Policies, review: &Review) -> Verdict {
     let request = review.request;
     let Some((pod, owner)) = find_pod_and_owner(review) else { return Verdict::default() };
     let derivation = policies.of(&Target::workload(pod, &request.object)).derivation;
-    let (mut object, mark) = ((*request.object).clone(), read_mark(review, owner));
+    let (mut object, mark) = ((*request.object).clone(), read_mark_of_plan_or_owner(review, owner));
     let is_adjusted = ownership::follow_limits(&mut object, &mark, &|key, _| {
         if let Some(buffer) = Buffer::of_directive(&key.path) {
             let server = pod.servers().find(|server| server.name == key.container)?;
             return server.memory.limit_bytes().map(|limit| buffer.value(limit));
         }
-        let server = find_resized(pod, &mark, key)?;
+        let server = find_server_with_changed_limit(pod, &mark, key)?;
         let owned = mark.entries.get(key)?.maxmemory_bytes()?;
-        choose_maxmemory(review, derivation, pod, server, owned).map(size::directive)
+        choose_maxmemory_for_changed_limit(review, derivation, pod, server, owned).map(size::directive)
     });
     let mut verdict = Verdict { patch: patch::diff(&request.object, &object), ..Verdict::default() };
     if is_adjusted {
         let rules_following_limit = rules::entries().filter(|entry| entry.info.follows_limit == Some(size::MAXMEMORY));
         let ids: Vec<&str> = rules_following_limit.map(|entry| entry.info.id).collect();
-        verdict.audit_annotations.insert(FIXED.to_owned(), ids.join(","));
+        verdict.audit_annotations.insert(FIXED_RULES_ANNOTATION.to_owned(), ids.join(","));
     }
     verdict
 }
 
 /// Returns the look-up of the namespace's VerticalPodAutoscalers if the Pod's memory limit was changed and its server
 /// may load data at startup.
-pub(crate) fn resize_lookup(review: &Review) -> Option<Lookup> {
+pub(crate) fn autoscaler_lookup_if_limit_changed(review: &Review) -> Option<Lookup> {
     let (pod, owner) = find_pod_and_owner(review)?;
-    let mark = read_mark(review, owner);
-    let mut resized = mark.entries.keys().filter_map(|key| find_resized(pod, &mark, key));
-    resized.any(|server| may_load_data(pod, server)).then(|| autoscaler_lookup(&review.request.target.namespace))
+    let mark = read_mark_of_plan_or_owner(review, owner);
+    let mut resized = mark.entries.keys().filter_map(|key| find_server_with_changed_limit(pod, &mark, key));
+    resized
+        .any(|server| may_load_data_at_startup(pod, server))
+        .then(|| autoscaler_lookup(&review.request.target.namespace))
 }
 
 fn find_pod_and_owner<'r>(review: &'r Review) -> Option<(&'r Workload, &'r Value)> {
@@ -57,18 +59,22 @@ fn find_pod_and_owner<'r>(review: &'r Review) -> Option<(&'r Workload, &'r Value
 
 /// Returns the mark from the Pod's plan, which matches the Pod's own revision. Falls back to the mark of `owner` if the
 /// Pod has no plan.
-fn read_mark(review: &Review, owner: &Value) -> Mark {
-    if plan::is_unfolded(&review.request.object) { review.received().listed().clone() } else { Mark::of(owner) }
+fn read_mark_of_plan_or_owner(review: &Review, owner: &Value) -> Mark {
+    if plan::has_expanded_plan(&review.request.object) {
+        review.received().listed_entries().clone()
+    } else {
+        Mark::of(owner)
+    }
 }
 
 /// Returns the server container for `key` if `key` is an owned maxmemory that was derived from a memory limit other
 /// than the container's current limit.
-fn find_resized<'w>(pod: &'w Workload, mark: &Mark, key: &Key) -> Option<&'w Container> {
+fn find_server_with_changed_limit<'w>(pod: &'w Workload, mark: &Mark, key: &Key) -> Option<&'w Container> {
     let server = pod.servers().find(|server| server.name == key.container && key.path == size::MAXMEMORY)?;
     (server.memory.limit_bytes()? != mark.entries.get(key)?.limit_bytes()?).then_some(server)
 }
 
-fn choose_maxmemory(
+fn choose_maxmemory_for_changed_limit(
     review: &Review,
     derivation: Derivation,
     pod: &Workload,
@@ -77,7 +83,7 @@ fn choose_maxmemory(
 ) -> Option<u64> {
     let limit = server.memory.limit_bytes()?;
     let derived = derivation.maxmemory_for(pod, server, limit)?;
-    if !may_load_data(pod, server) {
+    if !may_load_data_at_startup(pod, server) {
         return Some(derived);
     }
     // A previous Pod may have had a higher maxmemory than the template sets. The memory request that the autoscaler
@@ -90,7 +96,7 @@ fn choose_maxmemory(
 }
 
 /// Returns false if the server is known to start empty: it is standalone, and has no volume that outlives the Pod.
-fn may_load_data(pod: &Workload, server: &Container) -> bool {
+fn may_load_data_at_startup(pod: &Workload, server: &Container) -> bool {
     let is_empty = match server.storage.as_ref().map(|storage| &storage.volume) {
         Some(Fact::Set(volume)) => matches!(volume.source, VolumeSource::EmptyDir | VolumeSource::Memory),
         Some(Fact::Unset) => true,

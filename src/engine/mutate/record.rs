@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use crate::engine::request::review::Review;
-use crate::engine::validate::recorded_findings::record_findings;
+use crate::engine::validate::recorded_findings::list_denied_findings_for_record;
 use crate::patch::Key;
 use crate::patch::ownership::{self, MarkedObject, Record};
 use crate::policy::Policies;
@@ -12,7 +12,7 @@ use crate::workload::Workload;
 
 /// Returns the record of the rollout to `patched`, whose model is `workload`; `None` for a bare Pod, which never rolls
 /// out again. A record in the received object is ignored.
-pub(super) fn record_rollout(
+pub(super) fn build_rollout_record(
     policies: &Policies,
     review: &Review,
     patched: MarkedObject,
@@ -23,10 +23,11 @@ pub(super) fn record_rollout(
     }
     // If the stored object ran no Redis, the mutating webhook never checked its mark, so that mark is not trusted.
     let ran_redis =
-        review.past.object.as_ref().is_some_and(|stored| review.surroundings.read_workload(stored).is_some());
+        review.prior.object.as_ref().is_some_and(|stored| review.surroundings.read_workload(stored).is_some());
     let stored = if ran_redis { review.stored() } else { None };
     let previous_record = stored.and_then(|stored| Record::from_mark(&stored.mark.content));
-    if previous_record.is_some() && stored.is_some_and(|stored| ownership::same_template(stored.object, patched.object))
+    if previous_record.is_some()
+        && stored.is_some_and(|stored| ownership::have_same_pod_template(stored.object, patched.object))
     {
         return previous_record; // After the fixes, the Pod template equals the stored template.
     }
@@ -34,10 +35,10 @@ pub(super) fn record_rollout(
     let mut facts = workload.outside_facts();
     // Owned values are part of the Pod template itself, so they need no record.
     facts.retain(|fact| !owned.entries.contains_key(&Key::directive(&fact.container, &fact.name)));
-    let findings = record_findings(policies, review, patched, workload);
+    let findings = list_denied_findings_for_record(policies, review, patched, workload);
     let record = Record::of_rollout(patched.object, owned, facts, previous_record).with_findings(findings);
     Some(match stored {
-        Some(stored) => record.replacing(stored),
+        Some(stored) => record.with_replaced_revision(stored),
         None => record,
     })
 }

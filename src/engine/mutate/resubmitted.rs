@@ -9,13 +9,13 @@
 use serde_json::Value;
 
 use crate::engine::request::review::Review;
-use crate::patch::ownership::receipt::has_receipt;
+use crate::patch::ownership::receipt::has_valid_receipt;
 use crate::patch::ownership::{self, MarkedObject, ParsedMark, Record, Update, WithoutResubmitted};
 use crate::patch::{Entry, Key, resource};
 
 /// The interpretation of an update whose mark claims new owned values. It selects the object that is mutated.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Reading {
+pub(super) enum ClaimInterpretation {
     /// The claimed values are Plimsoll's own patch, so the mutation starts from the received object without them.
     WithoutClaimedValues,
     /// The claimed values are the user's, so the mutation starts from the object as received.
@@ -24,7 +24,7 @@ pub(super) enum Reading {
 
 /// The effect that an interpretation of the update has on the running Pods.
 #[derive(Clone, Copy)]
-enum Effect {
+enum EffectOnPods {
     KeepsPods,
     RollsOut,
 }
@@ -33,48 +33,48 @@ enum Effect {
 pub(super) fn remove_claimed_values(review: &Review) -> Option<WithoutResubmitted> {
     let (stored, received) = (review.stored()?, review.received());
     match review.operator {
-        Some(operator) => resource::take_out_resubmitted(operator, received, stored),
-        None if claims_users_directive(stored, received) => None,
-        None => ownership::remove_resubmitted(received, stored.mark),
+        Some(operator) => resource::remove_values_not_owned_in_stored(operator, received, stored),
+        None if claims_directive_taken_over_by_user(stored, received) => None,
+        None => ownership::remove_values_not_owned_in_stored(received, stored.mark),
     }
 }
 
 /// Returns true if the received mark has no receipt and claims a directive that the user has taken over. The first
 /// apply of a copied manifest makes its directives the user's, whereas Plimsoll's own patch would have a receipt.
-fn claims_users_directive(stored: MarkedObject, received: MarkedObject) -> bool {
+fn claims_directive_taken_over_by_user(stored: MarkedObject, received: MarkedObject) -> bool {
     let claimed = &received.mark.owned;
     let is_taken_over = claimed.entries.iter().any(|(key, entry)| {
         entry.is_directive()
-            && stored.listed().entries.get(key) == Some(&Entry::awaited())
-            && ownership::holds(stored.object, claimed, key)
+            && stored.listed_entries().entries.get(key) == Some(&Entry::awaited())
+            && ownership::has_marked_value(stored.object, claimed, key)
     });
-    is_taken_over && !has_receipt(stored.object, received.mark)
+    is_taken_over && !has_valid_receipt(stored.object, received.mark)
 }
 
 /// Decides whether the `claimed` values are Plimsoll's or the user's. `repatched` is the result of removing those
 /// values from the update and patching it again.
-pub(super) fn choose_reading(review: &Review, claimed: &[Key], repatched: &Value) -> Reading {
-    let Some(stored) = review.stored() else { return Reading::AsReceived };
+pub(super) fn choose_claim_interpretation(review: &Review, claimed: &[Key], repatched: &Value) -> ClaimInterpretation {
+    let Some(stored) = review.stored() else { return ClaimInterpretation::AsReceived };
     let is_resource = review.operator.is_some();
-    let keeps_template = !is_resource && ownership::same_template(repatched, stored.object);
+    let keeps_template = !is_resource && ownership::have_same_pod_template(repatched, stored.object);
     let as_received = match review.update {
-        Some(Update::Unchanged(_)) => Effect::KeepsPods,
-        Some(Update::Rollout(_)) | None => Effect::RollsOut,
+        Some(Update::Unchanged(_)) => EffectOnPods::KeepsPods,
+        Some(Update::Rollout(_)) | None => EffectOnPods::RollsOut,
     };
-    let without_claimed = if keeps_template { Effect::KeepsPods } else { Effect::RollsOut };
+    let without_claimed = if keeps_template { EffectOnPods::KeepsPods } else { EffectOnPods::RollsOut };
     match (without_claimed, as_received) {
         // Prefer the interpretation that keeps the Pods running, except in a rollback, which is meant to restart them.
-        (Effect::KeepsPods, _) if Record::revision_returned_to(stored, &review.request.object).is_none() => {
-            Reading::WithoutClaimedValues
+        (EffectOnPods::KeepsPods, _) if Record::find_rollback_target(stored, &review.request.object).is_none() => {
+            ClaimInterpretation::WithoutClaimedValues
         }
-        (Effect::RollsOut, Effect::KeepsPods) => Reading::AsReceived,
+        (EffectOnPods::RollsOut, EffectOnPods::KeepsPods) => ClaimInterpretation::AsReceived,
         // The effect on the Pods does not decide, so accept the claim if the new patch owns every claimed value.
-        _ if owns_all(repatched, claimed, is_resource) => Reading::WithoutClaimedValues,
-        _ => Reading::AsReceived,
+        _ if are_all_keys_owned(repatched, claimed, is_resource) => ClaimInterpretation::WithoutClaimedValues,
+        _ => ClaimInterpretation::AsReceived,
     }
 }
 
-fn owns_all(object: &Value, keys: &[Key], is_resource: bool) -> bool {
-    let owned = resource::still_owned(ParsedMark::read(object).on(object), is_resource);
+fn are_all_keys_owned(object: &Value, keys: &[Key], is_resource: bool) -> bool {
+    let owned = resource::read_owned_entries(ParsedMark::read(object).with_object(object), is_resource);
     keys.iter().all(|key| owned.entries.contains_key(key))
 }

@@ -6,26 +6,27 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::bounds::Bounds;
-use super::default_limit::keep_default_limits;
-use super::kept::keep_owned;
-use super::order::{order_as_for_new_server, warn_of_order};
-use super::overruled::overrule_denied;
-use super::owned::{restore_unseen, restores_previous};
+use super::bounds::PriorMaxmemory;
+use super::default_limit::keep_limit_range_default_limits;
+use super::kept::rewrite_owned_values;
+use super::order::{sort_fixes_as_for_new_server, warn_of_reordered_options};
+use super::overruled::keep_owned_maxmemory_over_denied_value;
+use super::owned::{only_restores_owned_values, restore_directives_if_config_unreadable};
 use super::patched::Mutation;
-use super::record::record_rollout;
+use super::record::build_rollout_record;
 use crate::engine::assess::assessment::Assessment;
-use crate::engine::assess::assessor::{Assessor, Owned};
-use crate::engine::capacity::default_limit::demands_request;
-use crate::engine::findings::charts::ChartWording;
+use crate::engine::assess::assessor::{Assessor, OwnedValueSource};
+use crate::engine::capacity::default_limit::denies_low_memory_request;
+use crate::engine::findings::charts::ChartMessages;
 use crate::engine::findings::evaluate::Scope;
 use crate::engine::request::intent::is_opted_out;
 use crate::engine::request::review::Review;
-use crate::engine::resource::{Part, Resource};
-use crate::engine::validate::ratchet::part_at_last_rollout;
+use crate::engine::resource::{ComponentModel, Resource};
+use crate::engine::validate::ratchet::component_at_last_rollout;
 use crate::kubernetes::{Inventory, KindRole, Lookup, is_updated_in_place, json};
 use crate::patch::ownership::{
-    self, MarkContent, MarkedObject, ObjectStates, ParsedMark, PastRevision, REQUEST, Record, Rollout, Update,
+    self, EarlierRevision, MEMORY_REQUEST_PATH, MarkContent, MarkedObject, ObjectStates, ParsedMark, Record, Rollout,
+    Update,
 };
 use crate::patch::{self, Entry, Key, Mark};
 use crate::policy::{Mode, Policies, Policy};
@@ -33,38 +34,43 @@ use crate::rules::{Edit, Lifecycle, SAVE, Violation};
 use crate::workload::{Surroundings, Workload};
 
 /// Returns the changes to a workload; `None` if the fixes do not converge.
-pub(super) fn patch_template<'p>(
+pub(super) fn patch_pod_template<'p>(
     policies: &'p Policies,
     review: &Review,
     update: Option<Update>,
 ) -> Option<Mutation<'p>> {
     let received = &review.request.object;
     let component = review.new.first().filter(|component| !component.model.is_dragonfly());
-    let Some(component) = component else { return Some(take_back(policies, review, update)) };
+    let Some(component) = component else {
+        return Some(remove_owned_values_from_non_redis_workload(policies, review, update));
+    };
     let policy = component.policy(policies, received);
-    if !may_be_patched(&component.model) || (policies.mode(policy) != Mode::Enforce && !review.has_owned_values()) {
+    if !can_be_patched(&component.model) || (policies.mode(policy) != Mode::Enforce && !review.has_owned_values()) {
         return Some(Mutation::default());
     }
     let rollout = match update {
         Some(Update::Unchanged(kept)) => {
-            let warnings =
-                if policies.mode(policy) == Mode::Observe { Vec::new() } else { warn_of_order(received, &kept) };
-            return Some(Mutation { warnings, ..Mutation::storing(kept) });
+            let warnings = if policies.mode(policy) == Mode::Observe {
+                Vec::new()
+            } else {
+                warn_of_reordered_options(received, &kept)
+            };
+            return Some(Mutation { warnings, ..Mutation::from_object_to_store(kept) });
         }
         Some(Update::Rollout(rollout)) => rollout,
-        None => begin_rollout(review.received(), review.past.lifecycle),
+        None => rollout_without_stored_object(review.received(), review.prior.lifecycle),
     };
     let mutation = patch_rollout(policies, policy, review, Arc::clone(&component.model), rollout)?;
-    Some(find_needless_rollout(review, &mutation).map_or(mutation, Mutation::storing))
+    Some(object_without_needless_rollout(review, &mutation).map_or(mutation, Mutation::from_object_to_store))
 }
 
 /// Returns the object with its stored Pod template if the update only asked to remove owned values and `mutation` keeps
 /// them all. The Pods then need no restart.
-fn find_needless_rollout(review: &Review, mutation: &Mutation) -> Option<Value> {
-    if !review.intent.may_roll_out() {
+fn object_without_needless_rollout(review: &Review, mutation: &Mutation) -> Option<Value> {
+    if !review.intent.may_force_rollout() {
         return None;
     }
-    let stored = review.intent.before(review.stored()?);
+    let stored = review.intent.stored_after_takeover(review.stored()?);
     let kept = ownership::still_owned(mutation.object.as_ref()?);
     let keeps_all = stored.mark.owned.entries.keys().all(|key| kept.entries.contains_key(key));
     match ownership::classify_update(stored, review.received()) {
@@ -85,17 +91,18 @@ fn patch_rollout<'p>(
     let stored = review.stored();
 
     // A rollback and an opt-out are handled first, because they apply in every mode.
-    let revision = stored.and_then(|stored| Record::revision_returned_to(stored, received));
-    follow_way_back(&mut rollout, review, revision.as_ref());
+    let revision = stored.and_then(|stored| Record::find_rollback_target(stored, received));
+    apply_rollback_and_opt_out(&mut rollout, review, revision.as_ref());
 
     // The servers run with the settings of their last rollout, although their ConfigMap may have changed since.
-    let at_rollout = part_at_last_rollout(review);
+    let at_rollout = component_at_last_rollout(review);
     let old = at_rollout.as_ref().map_or(review.old.as_slice(), std::slice::from_ref);
-    let prior_maxmemory = Bounds {
+    let prior_maxmemory = PriorMaxmemory {
         policy,
-        old: old.first().map(|old| &*old.model),
-        is_old_uncertain: at_rollout.is_none() && old.iter().any(|old| !old.model.outside_facts().is_empty()),
-        revision: revision.as_ref(),
+        stored_workload: old.first().map(|old| &*old.model),
+        is_stored_workload_uncertain: at_rollout.is_none()
+            && old.iter().any(|old| !old.model.outside_facts().is_empty()),
+        rollback_revision: revision.as_ref(),
         is_marked: stored.is_some_and(MarkedObject::has_mark),
     };
 
@@ -105,35 +112,48 @@ fn patch_rollout<'p>(
         mode != Mode::Enforce || stored.is_some_and(|stored| is_updated_in_place(stored.object, &rollout.object));
     let mut warnings = Vec::new();
     if mode == Mode::Enforce || !is_opted_out(received) {
-        warnings = overrule_denied(policies, review, &prior_maxmemory, &mut rollout);
+        warnings = keep_owned_maxmemory_over_denied_value(policies, review, &prior_maxmemory, &mut rollout);
     }
     if mode == Mode::Observe {
         warnings.clear();
     }
     if only_keeps_owned {
-        return Some(Mutation { warnings, ..keep_without_rules(policies, review, mode, prior_maxmemory, rollout)? });
+        return Some(Mutation {
+            warnings,
+            ..keep_owned_values_without_fixes(policies, review, mode, prior_maxmemory, rollout)?
+        });
     }
 
     // The next steps change the object and its owned values, so the model is read again after them.
-    await_directives(&mut rollout, review, &prior_maxmemory, &workload);
-    review.assessor(policies).return_requests(&mut rollout, &workload);
-    if !is_opted_out(received) || demands_request(policy) {
+    add_waiting_directives(&mut rollout, review, &prior_maxmemory, &workload);
+    review.assessor(policies).restore_users_requests_if_over_capacity(&mut rollout, &workload);
+    if !is_opted_out(received) || denies_low_memory_request(policy) {
         let in_object = rollout.mark.clone();
-        keep_default_limits(&mut rollout, states_of(review).stored, &in_object, review.surroundings.inventory);
+        keep_limit_range_default_limits(
+            &mut rollout,
+            received_and_stored_objects(review).stored,
+            &in_object,
+            review.surroundings.inventory,
+        );
     }
     if !is_opted_out(received) {
-        restore_unseen(policy, &mut rollout, &states_of(review), review.surroundings);
+        restore_directives_if_config_unreadable(
+            policy,
+            &mut rollout,
+            &received_and_stored_objects(review),
+            review.surroundings,
+        );
     }
-    let model = read_again(workload, received, &rollout, review.surroundings);
+    let model = reread_model_if_changed(workload, received, &rollout, review.surroundings);
 
     let owned = rollout.owned_values();
     let assessor = Assessor {
         policy: Some(policy),
         scope: Scope::Patching,
-        old,
-        revision: prior_maxmemory.revision,
-        owned: Owned::InTemplate(&owned),
-        bounds: stored.and(Some(&prior_maxmemory)),
+        old_components: old,
+        rollback_revision: prior_maxmemory.rollback_revision,
+        owned: OwnedValueSource::InTemplate(&owned),
+        prior_maxmemory: stored.and(Some(&prior_maxmemory)),
         ..review.assessor(policies)
     };
     let mut mutation = apply_fixes(&assessor, review, model, rollout)?;
@@ -141,58 +161,64 @@ fn patch_rollout<'p>(
     Some(mutation)
 }
 
-fn states_of<'a>(review: &'a Review) -> ObjectStates<'a> {
+fn received_and_stored_objects<'a>(review: &'a Review) -> ObjectStates<'a> {
     let received = &*review.request.object;
-    ObjectStates { received, stored: review.past.object.as_deref().unwrap_or(received) }
+    ObjectStates { received, stored: review.prior.object.as_deref().unwrap_or(received) }
 }
 
 /// Applies a rollback and then an opt-out. In this order, the opt-out also removes the values that the rollback
 /// restored.
-fn follow_way_back(rollout: &mut Rollout, review: &Review, revision: Option<&PastRevision>) {
+fn apply_rollback_and_opt_out(rollout: &mut Rollout, review: &Review, revision: Option<&EarlierRevision>) {
     if let Some(revision) = revision
-        && !review.intent.has_written(&revision.mark)
+        && !review.intent.manifest_has_directive_of(&revision.mark)
     {
-        rollout.keep_revision(&states_of(review), revision);
+        rollout.keep_values_restored_by_rollback(&received_and_stored_objects(review), revision);
     }
     if is_opted_out(&review.request.object) {
-        rollout.return_replaced();
+        rollout.restore_users_replaced_values();
     }
 }
 
 /// Restores the owned values without running any rule, so no new value is added. Values that the user opts out of or
 /// overrides are not restored.
-fn keep_without_rules<'p>(
+fn keep_owned_values_without_fixes<'p>(
     policies: &Policies,
     review: &Review,
     mode: Mode,
-    mut prior_maxmemory: Bounds,
+    mut prior_maxmemory: PriorMaxmemory,
     mut rollout: Rollout,
 ) -> Option<Mutation<'p>> {
     let is_opted_out = is_opted_out(&review.request.object);
     let releases_all = is_opted_out && mode != Mode::Enforce;
-    let releases_request = review.obeys_request();
-    rollout.release(|key| releases_all || (releases_request && key.path == REQUEST));
+    let releases_request = review.lowers_request_for_pending_pod();
+    rollout.release_ownership(|key| releases_all || (releases_request && key.path == MEMORY_REQUEST_PATH));
     if is_opted_out {
-        prior_maxmemory.revision = None;
+        prior_maxmemory.rollback_revision = None;
     }
-    let states = states_of(review);
+    let states = received_and_stored_objects(review);
     // Adding a memory limit would turn an in-place update (OpenKruise) into a restart of the Pods.
     if !is_updated_in_place(states.stored, &rollout.object) {
-        let staying = prior_maxmemory.revision.map_or(&rollout.carried, |revision| &revision.mark).clone();
-        keep_default_limits(&mut rollout, states.stored, &staying, review.surroundings.inventory);
+        let staying = prior_maxmemory.rollback_revision.map_or(&rollout.carried, |revision| &revision.mark).clone();
+        keep_limit_range_default_limits(&mut rollout, states.stored, &staying, review.surroundings.inventory);
     }
-    let model = keep_owned(&mut rollout, &prior_maxmemory, &states, review.surroundings);
-    write_mark(policies, &mut rollout, model.as_ref(), review)?;
-    Some(Mutation::storing(rollout.object))
+    let model = rewrite_owned_values(&mut rollout, &prior_maxmemory, &states, review.surroundings);
+    write_mark_and_record(policies, &mut rollout, model.as_ref(), review)?;
+    Some(Mutation::from_object_to_store(rollout.object))
 }
 
 /// Adds waiting entries for the directives that a running server may still get: directives that a new workload can't
 /// get until its configuration is readable, and directives that the target revision of a rollback owned.
-fn await_directives(rollout: &mut Rollout, review: &Review, prior_maxmemory: &Bounds, workload: &Workload) {
-    if review.past.lifecycle == Lifecycle::Creating {
-        rollout.waiting = awaited_directives(prior_maxmemory.policy, workload, review.surroundings.inventory);
+fn add_waiting_directives(
+    rollout: &mut Rollout,
+    review: &Review,
+    prior_maxmemory: &PriorMaxmemory,
+    workload: &Workload,
+) {
+    if review.prior.lifecycle == Lifecycle::Creating {
+        rollout.waiting =
+            list_directives_awaiting_configuration(prior_maxmemory.policy, workload, review.surroundings.inventory);
     }
-    for (key, entry) in prior_maxmemory.returning_directives() {
+    for (key, entry) in prior_maxmemory.list_rollback_directives() {
         rollout.waiting.entries.entry(key).or_insert(entry);
     }
 }
@@ -207,30 +233,34 @@ fn apply_fixes<'p>(
     let mut unfixed = Vec::new();
     let Rollout { object, carried: preserved, mark, .. } = &mut rollout;
     let mut fixed: Vec<Violation> = Vec::new();
-    let is_settled = patch::apply_until_settled(object, mark, preserved, &mut fixed, &mut |object, fixed| {
+    let is_settled = patch::apply_fixes_until_converged(object, mark, preserved, &mut fixed, &mut |object, fixed| {
         if !fixed.is_empty() {
             model = model.take().and_then(|model| model_after_fixes(model, fixed, object, assessor.surroundings));
         }
-        let components = Vec::from_iter(model.clone().map(Part::plain));
-        let resource = Resource { object, parts: &components };
+        let components = Vec::from_iter(model.clone().map(ComponentModel::from_plain_workload));
+        let resource = Resource { object, components: &components };
         unfixed = assessor.assess(resource);
-        let applicable = unfixed.extract_if(.., |assessment| assessment.is_due(assessor.policies));
+        let applicable = unfixed.extract_if(.., |assessment| assessment.should_apply(assessor.policies));
         let mut applicable: Vec<Violation> = applicable.map(Assessment::into_violation).collect();
-        order_as_for_new_server(&mut applicable, fixed);
-        unfixed.retain(|assessment| assessment.reported_with().is_some());
+        sort_fixes_as_for_new_server(&mut applicable, fixed);
+        unfixed.retain(|assessment| assessment.directive_that_triggers_report().is_some());
         (model.clone(), applicable)
     });
     if !is_settled {
         return None;
     }
     if !review.is_simulation() {
-        let components = Vec::from_iter(model.clone().map(Part::plain));
-        ChartWording::rewrite_all(assessor, Resource { object: &rollout.object, parts: &components }, &mut unfixed);
+        let components = Vec::from_iter(model.clone().map(ComponentModel::from_plain_workload));
+        ChartMessages::rewrite_all_as_helm_values(
+            assessor,
+            Resource { object: &rollout.object, components: &components },
+            &mut unfixed,
+        );
     }
-    let mark = write_mark(assessor.policies, &mut rollout, model.as_ref(), review)?;
-    fixed.retain(|finding| !restores_previous(finding, &rollout.object, &rollout.carried, &mark));
-    let warnings = assessor.warn_of_unmeasured(&fixed, &review.request.object);
-    Some(Mutation { fixed, left: unfixed, warnings, ..Mutation::storing(rollout.object) })
+    let mark = write_mark_and_record(assessor.policies, &mut rollout, model.as_ref(), review)?;
+    fixed.retain(|finding| !only_restores_owned_values(finding, &rollout.object, &rollout.carried, &mark));
+    let warnings = assessor.warn_of_unmeasured_first_maxmemory(&fixed, &review.request.object);
+    Some(Mutation { fixed, unfixed, warnings, ..Mutation::from_object_to_store(rollout.object) })
 }
 
 /// Returns the model after the fixes of `fixed` were applied. Most fixes change only resource amounts that the Redis
@@ -251,30 +281,30 @@ fn model_after_fixes(
 
 /// Writes the mark, including the rollout's record, into `rollout.object`, and returns the mark. Returns `None` if the
 /// mark is too large to be read back, because the next update would then drop the owned values.
-fn write_mark(
+fn write_mark_and_record(
     policies: &Policies,
     rollout: &mut Rollout,
     model: Option<&Arc<Workload>>,
     review: &Review,
 ) -> Option<Mark> {
     let received = &review.received().mark.content;
-    let listed = rollout.mark_to_store(&|key| may_be_set(model.map(Arc::as_ref), key));
+    let listed = rollout.mark_to_store(&|key| is_directive_set_or_unknown(model.map(Arc::as_ref), key));
     let mut content = MarkContent { listed, ..received.clone() };
     // A simulation skips the record, because only later requests read it and a simulated object is never stored.
     if let Some(model) = model
         && !review.is_simulation()
     {
-        let patched = ParsedMark::new(&rollout.object, content.clone());
-        if let Some(record) = record_rollout(policies, review, patched.on(&rollout.object), model) {
+        let patched = ParsedMark::from_content(&rollout.object, content.clone());
+        if let Some(record) = build_rollout_record(policies, review, patched.with_object(&rollout.object), model) {
             content.record = Some(record.to_json());
         }
     }
-    let is_readable = content == *received || content.write(&mut rollout.object);
+    let is_readable = content == *received || content.write_to_object(&mut rollout.object);
     is_readable.then_some(content.listed)
 }
 
 /// Returns the initial `Rollout` for a request that has no stored object.
-fn begin_rollout(received: MarkedObject, lifecycle: Lifecycle) -> Rollout {
+fn rollout_without_stored_object(received: MarkedObject, lifecycle: Lifecycle) -> Rollout {
     let mark = received.mark.owned.clone();
     match lifecycle {
         Lifecycle::Creating => ownership::roll_out(received.object, mark),
@@ -288,15 +318,19 @@ fn begin_rollout(received: MarkedObject, lifecycle: Lifecycle) -> Rollout {
 }
 
 /// Removes the owned values and the mark if, after an update, the workload no longer runs Redis.
-fn take_back<'p>(policies: &Policies, review: &Review, update: Option<Update>) -> Mutation<'p> {
+fn remove_owned_values_from_non_redis_workload<'p>(
+    policies: &Policies,
+    review: &Review,
+    update: Option<Update>,
+) -> Mutation<'p> {
     let is_enforced =
         review.old.iter().any(|old| policies.mode(old.policy(policies, &review.request.object)) == Mode::Enforce);
     match update {
         // The image may only have been removed from the policy's `images`, which must not restart the server.
-        Some(Update::Unchanged(kept)) => Mutation::storing(kept),
-        Some(Update::Rollout(Rollout { mut object, .. })) if is_enforced && !review.is_undecided() => {
+        Some(Update::Unchanged(kept)) => Mutation::from_object_to_store(kept),
+        Some(Update::Rollout(Rollout { mut object, .. })) if is_enforced && !review.needs_lookups_to_detect_redis() => {
             Mark::remove(&mut object);
-            Mutation::storing(object)
+            Mutation::from_object_to_store(object)
         }
         _ => Mutation::default(),
     }
@@ -305,7 +339,7 @@ fn take_back<'p>(policies: &Policies, review: &Review, update: Option<Update>) -
 /// Returns false if an operator manages the workload, because the operator would overwrite the patch. Also returns
 /// false if a container name is empty, duplicated or contains `/`: the mark can't tell such containers apart, and the
 /// API server rejects them anyway.
-fn may_be_patched(workload: &Workload) -> bool {
+fn can_be_patched(workload: &Workload) -> bool {
     let mut seen = BTreeSet::new();
     let mut names = workload.containers.iter().map(|container| &container.name);
     workload.operator.is_none() && names.all(|name| !name.is_empty() && !name.contains('/') && seen.insert(name))
@@ -313,9 +347,9 @@ fn may_be_patched(workload: &Workload) -> bool {
 
 /// Returns waiting entries for the directives that a new workload would get if all of its configuration were readable.
 /// Its ConfigMap may be created a moment later, and Plimsoll may then add the directives at the next rollout.
-fn awaited_directives(policy: &Policy, workload: &Workload, inventory: &dyn Inventory) -> Mark {
+fn list_directives_awaiting_configuration(policy: &Policy, workload: &Workload, inventory: &dyn Inventory) -> Mark {
     let mut awaited = Mark::default();
-    if !workload.references.iter().any(|lookup| is_unseen_configuration(lookup, inventory)) {
+    if !workload.references.iter().any(|lookup| is_unreadable_configuration_object(lookup, inventory)) {
         return awaited;
     }
     for setting in policy.fixing() {
@@ -331,20 +365,20 @@ fn awaited_directives(policy: &Policy, workload: &Workload, inventory: &dyn Inve
 }
 
 /// Returns true if `lookup` names a configuration object, such as a ConfigMap, that was not found.
-fn is_unseen_configuration(lookup: &Lookup, inventory: &dyn Inventory) -> bool {
+fn is_unreadable_configuration_object(lookup: &Lookup, inventory: &dyn Inventory) -> bool {
     let is_configuration = lookup.kind().is_some_and(|kind| kind.role == KindRole::Configuration);
     matches!(lookup, Lookup::Object(_)) && is_configuration && inventory.look(lookup).found().is_none()
 }
 
 /// Returns true unless the directive that `key` names is known to be unset in its container.
-fn may_be_set(workload: Option<&Workload>, key: &Key) -> bool {
+fn is_directive_set_or_unknown(workload: Option<&Workload>, key: &Key) -> bool {
     let server = workload.and_then(|workload| workload.containers.iter().find(|server| server.name == key.container));
     server.and_then(|server| server.config.as_ref()).is_none_or(|config| !config.directive(&key.path).is_unset())
 }
 
 /// Returns the model of `rollout.object`, reusing `workload` if the object equals `received`. `workload` is the model
 /// of `received`, and the two objects differ only in owned values.
-fn read_again(
+fn reread_model_if_changed(
     workload: Arc<Workload>,
     received: &Value,
     rollout: &Rollout,

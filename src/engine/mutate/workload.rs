@@ -5,8 +5,8 @@ use std::sync::Arc;
 use json_patch::PatchOperation;
 
 use super::patched::Mutation;
-use super::resubmitted::{Reading, choose_reading, remove_claimed_values};
-use super::template::patch_template;
+use super::resubmitted::{ClaimInterpretation, choose_claim_interpretation, remove_claimed_values};
+use super::template::patch_pod_template;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::findings::evaluate::Scope;
 use crate::engine::message::mutation::format_mutation;
@@ -26,10 +26,10 @@ pub(super) fn mutate_workload(policies: &Policies, mut review: Review) -> Verdic
         return Verdict::default();
     }
     let update = review.update.take();
-    match (reinvocation_patch, patch_workload(policies, &review, update)) {
+    match (reinvocation_patch, compute_workload_mutation(policies, &review, update)) {
         // The mark does not record how the first request spelled a value, so an object that needs no change is not
         // patched.
-        (Some(_), Some(mutation)) if mutation.diff(&review.request.object).is_empty() => Verdict::default(),
+        (Some(_), Some(mutation)) if mutation.to_json_patch(&review.request.object).is_empty() => Verdict::default(),
         // The response to the first invocation already included the warnings.
         (Some(patch), _) => Verdict { patch, ..Verdict::default() },
         (None, Some(mutation)) => format_mutation(policies, &review, mutation),
@@ -53,20 +53,24 @@ fn answer_reinvocation(policies: &Policies, review: &Review) -> Option<Vec<Patch
     let mut first_review = Review::read(Hook::Mutate, &first_request, review.surroundings, options, cached);
     let update = first_review.update.take();
     let mut repatched = (*first_request.object).clone();
-    if let Some(mutation) = patch_workload(policies, &first_review, update) {
-        json_patch::patch(&mut repatched, &mutation.diff(&first_request.object)).ok()?;
+    if let Some(mutation) = compute_workload_mutation(policies, &first_review, update) {
+        json_patch::patch(&mut repatched, &mutation.to_json_patch(&first_request.object)).ok()?;
     }
-    match choose_reading(review, &without_claimed.keys, &repatched) {
-        Reading::WithoutClaimedValues => Some(patch::diff(&review.request.object, &repatched)),
-        Reading::AsReceived => None,
+    match choose_claim_interpretation(review, &without_claimed.keys, &repatched) {
+        ClaimInterpretation::WithoutClaimedValues => Some(patch::diff(&review.request.object, &repatched)),
+        ClaimInterpretation::AsReceived => None,
     }
 }
 
 /// Computes the changes to a workload or an operator's resource; `None` if the fixes do not converge.
-fn patch_workload<'p>(policies: &'p Policies, review: &Review, update: Option<Update>) -> Option<Mutation<'p>> {
-    let Some(operator) = review.operator else { return patch_template(policies, review, update) };
+fn compute_workload_mutation<'p>(
+    policies: &'p Policies,
+    review: &Review,
+    update: Option<Update>,
+) -> Option<Mutation<'p>> {
+    let Some(operator) = review.operator else { return patch_pod_template(policies, review, update) };
     let assessor = review.assessor(policies);
-    let stored = assessor.stored.map(|stored| review.intent.before(stored));
+    let stored = assessor.stored.map(|stored| review.intent.stored_after_takeover(stored));
     let assessor = Assessor { scope: Scope::Builtin, stored, ..assessor };
     FieldChanges::new(&assessor, operator, review.received()).map(FieldChanges::into_mutation)
 }

@@ -11,8 +11,8 @@ use crate::kubernetes::capacity::bytes;
 use crate::kubernetes::{Snapshot, json};
 use crate::operators::{CONTAINER, Component, Field, Operator, expand, operator_of, same_meaning};
 use crate::patch::ownership::MarkedObject;
-use crate::patch::ownership::report::lowest_limit;
-use crate::patch::resource::{Draft, Marked, has_original, holds};
+use crate::patch::ownership::report::lowest_memory_limit_for_field;
+use crate::patch::resource::{FieldMark, ResourceDraft, has_marked_value, has_users_original_value};
 use crate::patch::{Entry, Mark};
 use crate::rules::maxmemory::size::MAXMEMORY;
 
@@ -21,38 +21,39 @@ const PROBE_DEFAULTS: [(&str, u64); 4] =
     [("timeoutSeconds", 1), ("periodSeconds", 10), ("successThreshold", 1), ("failureThreshold", 3)];
 
 /// The received resource with its owned values restored, and the components that the request restarts.
-pub(crate) struct Carried {
-    pub(super) draft: Draft,
+pub(crate) struct PreservedResource {
+    pub(super) draft: ResourceDraft,
     /// The mark of the stored resource or, on a create, of the received resource.
-    pub(super) before: Marked,
+    pub(super) mark_before: FieldMark,
     /// The names of the components that are new, or that the user's change restarts.
-    pub(crate) rolling: BTreeSet<String>,
+    pub(crate) restarting_components: BTreeSet<String>,
     /// The fields that the operator applies to running servers, and that the rules recompute even if no Pod restarts.
-    reopened: Vec<Field>,
+    live_fields_to_recompute: Vec<Field>,
     /// The names of all components of the resource.
-    names: Vec<String>,
+    component_names: Vec<String>,
 }
 
-impl Carried {
+impl PreservedResource {
     pub(crate) fn new(operator: &'static dyn Operator, stored: Option<MarkedObject>, received: MarkedObject) -> Self {
-        let mut before = Marked::from_parsed(stored.unwrap_or(received));
+        let mut before = FieldMark::from_marked_object(stored.unwrap_or(received));
         let (stored, received) = (stored.map(|stored| stored.object), received.object);
         if stored.is_none() {
             before.waiting.clear();
         }
-        let mut draft = Draft::new(operator, received.clone());
-        draft.marked.waiting.clone_from(&before.waiting);
-        let without_owned = draft.clone().without(&before.owned).object;
-        let names: Vec<String> = read_templates(&without_owned).into_iter().map(|template| template.name).collect();
+        let mut draft = ResourceDraft::new(operator, received.clone());
+        draft.field_mark.waiting.clone_from(&before.waiting);
+        let without_owned = draft.clone().with_entries_reverted(&before.owned).object;
+        let names: Vec<String> =
+            expand_components_without_lookups(&without_owned).into_iter().map(|template| template.name).collect();
         for (field, entry) in &before.owned {
             let is_read = names.iter().any(|name| operator.reads(&without_owned, name, field));
-            carry(&mut draft, field, entry, is_read);
+            preserve_owned_value(&mut draft, field, entry, is_read);
         }
         let rolling = match stored {
             // An opt-out restarts the components that have owned values.
             Some(stored) if is_opted_out(received) && !is_opted_out(stored) => {
-                draft.restore_order(stored);
-                let mut rolling = find_restarted(operator, stored, &draft.object);
+                draft.restore_stored_directive_order(stored);
+                let mut rolling = find_restarted_components(operator, stored, &draft.object);
                 let readers = names
                     .iter()
                     .filter(|name| before.owned.keys().any(|field| operator.reads(&without_owned, name, field)));
@@ -60,44 +61,49 @@ impl Carried {
                 rolling
             }
             Some(stored) => {
-                draft.restore_order(stored);
-                find_restarted(operator, stored, &draft.object)
+                draft.restore_stored_directive_order(stored);
+                find_restarted_components(operator, stored, &draft.object)
             }
             None => names.iter().cloned().collect(),
         };
-        let reopened = stored.map(|stored| find_reopened(&draft, stored)).unwrap_or_default();
-        Self { draft, before, rolling, reopened, names }
+        let reopened = stored.map(|stored| find_live_fields_to_recompute(&draft, stored)).unwrap_or_default();
+        Self {
+            draft,
+            mark_before: before,
+            restarting_components: rolling,
+            live_fields_to_recompute: reopened,
+            component_names: names,
+        }
     }
 
     /// Returns true if fixes may change at least one field, because a component restarts or a live field must be
     /// recomputed.
-    pub(crate) fn may_be_fixed(&self) -> bool {
-        !self.rolling.is_empty() || !self.reopened.is_empty()
+    pub(crate) fn has_fixable_fields(&self) -> bool {
+        !self.restarting_components.is_empty() || !self.live_fields_to_recompute.is_empty()
     }
 
     /// Returns true if changing `field` restarts no Pod that would otherwise keep running.
-    pub(super) fn may_change(&self, field: &Field) -> bool {
-        self.reopened.contains(field)
-            || self
-                .names
-                .iter()
-                .all(|name| self.rolling.contains(name) || !self.draft.operator.reads(&self.draft.object, name, field))
+    pub(super) fn can_change_without_extra_restart(&self, field: &Field) -> bool {
+        self.live_fields_to_recompute.contains(field)
+            || self.component_names.iter().all(|name| {
+                self.restarting_components.contains(name) || !self.draft.operator.reads(&self.draft.object, name, field)
+            })
     }
 }
 
 /// Lists the live fields to recompute: fields from which the user removes a value that had replaced an owned value, and
 /// owned maxmemory fields that were derived from a lower memory limit than the current limit.
-fn find_reopened(draft: &Draft, stored: &Value) -> Vec<Field> {
+fn find_live_fields_to_recompute(draft: &ResourceDraft, stored: &Value) -> Vec<Field> {
     let mut reopened = Vec::new();
-    for field in draft.marked.waiting.keys() {
+    for field in draft.field_mark.waiting.keys() {
         if field.is_live() && field.get(stored).is_some() && field.get(&draft.object).is_none() {
             reopened.push(field.clone());
         }
     }
-    for (field, entry) in &draft.marked.owned {
+    for (field, entry) in &draft.field_mark.owned {
         if field.is_live()
             && field.name() == MAXMEMORY
-            && lowest_limit(&draft.object, field).as_ref().and_then(bytes) > entry.limit_bytes()
+            && lowest_memory_limit_for_field(&draft.object, field).as_ref().and_then(bytes) > entry.limit_bytes()
         {
             reopened.push(field.clone());
         }
@@ -107,48 +113,55 @@ fn find_reopened(draft: &Draft, stored: &Value) -> Vec<Field> {
 
 /// Keeps or restores an owned value in `draft`, unless the user has set a different value. `is_read` is true if any
 /// component reads `field`.
-fn carry(draft: &mut Draft, field: &Field, entry: &Entry, is_read: bool) {
-    let is_present = holds(&draft.object, field, entry);
+fn preserve_owned_value(draft: &mut ResourceDraft, field: &Field, entry: &Entry, is_read: bool) {
+    let is_present = has_marked_value(&draft.object, field, entry);
     // If the directive appears twice, the operator sends both lines at each reconciliation, and the lower value evicts
     // keys.
     let is_doubled = field.is_live() && entry.was.is_none() && field.values(&draft.object).len() > 1;
     if is_present && is_read && !is_doubled {
-        draft.marked.owned.insert(field.clone(), entry.clone());
+        draft.field_mark.owned.insert(field.clone(), entry.clone());
         return;
     }
-    if !is_present && is_read && has_original(&draft.object, field, entry) && draft.put_back(field, entry) {
+    if !is_present
+        && is_read
+        && has_users_original_value(&draft.object, field, entry)
+        && draft.restore_owned_value(field, entry)
+    {
         return;
     }
-    draft.take_out(field, entry);
+    draft.revert_owned_value(field, entry);
     if entry.is_directive() {
-        draft.marked.waiting.insert(field.clone(), entry.clone());
+        draft.field_mark.waiting.insert(field.clone(), entry.clone());
     }
 }
 
 /// Expands `resource` into its components without any look-up, because other objects do not affect a component's image,
 /// resources or probes.
-fn read_templates(resource: &Value) -> Vec<Component> {
+fn expand_components_without_lookups(resource: &Value) -> Vec<Component> {
     expand(resource, &Snapshot::new()).map_or_else(Vec::new, |expansion| expansion.components)
 }
 
 /// Returns true if updating a resource from `old` to `new` is certain to restart the Pods of `component`.
 pub(crate) fn restarts_component(old: &Value, new: &Value, component: &Component) -> bool {
     operator_of(&component.resource)
-        .is_some_and(|operator| find_restarted(operator, old, new).contains(&component.name))
+        .is_some_and(|operator| find_restarted_components(operator, old, new).contains(&component.name))
 }
 
 /// Returns the names of the components of `new` that `stored` lacks, or whose Pod template is certain to differ.
-fn find_restarted(operator: &dyn Operator, stored: &Value, new: &Value) -> BTreeSet<String> {
+fn find_restarted_components(operator: &dyn Operator, stored: &Value, new: &Value) -> BTreeSet<String> {
     let [stored, new] = [stored, new].map(|resource| {
         let mut resource = resource.clone();
         Mark::remove(&mut resource);
         resource
     });
-    let old = read_templates(&stored);
+    let old = expand_components_without_lookups(&stored);
     let mut restarted = BTreeSet::new();
-    for template in read_templates(&new) {
-        let before = old.iter().find(|old| old.name == template.name).map(|old| fingerprint(operator, &stored, old));
-        if !before.is_some_and(|before| same_meaning(&before, &fingerprint(operator, &new, &template))) {
+    for template in expand_components_without_lookups(&new) {
+        let before = old
+            .iter()
+            .find(|old| old.name == template.name)
+            .map(|old| pod_template_fingerprint(operator, &stored, old));
+        if !before.is_some_and(|before| same_meaning(&before, &pod_template_fingerprint(operator, &new, &template))) {
             restarted.insert(template.name);
         }
     }
@@ -156,7 +169,7 @@ fn find_restarted(operator: &dyn Operator, stored: &Value, new: &Value) -> BTree
 }
 
 /// Returns the values that are known to go into a component's Pod template, so that two templates can be compared.
-fn fingerprint(operator: &dyn Operator, resource: &Value, template: &Component) -> Value {
+fn pod_template_fingerprint(operator: &dyn Operator, resource: &Value, template: &Component) -> Value {
     let container = json::at(&template.object, CONTAINER).unwrap_or(&Value::Null);
     let mut probes = ["/livenessProbe", "/readinessProbe", "/startupProbe"].map(|at| json::at(container, at).cloned());
     for probe in probes.iter_mut().flatten().filter_map(Value::as_object_mut) {

@@ -3,15 +3,15 @@
 
 use serde_json::Value;
 
-use crate::engine::assess::assessment::{Assessment, Write};
+use crate::engine::assess::assessment::{Assessment, FieldWrite};
 use crate::engine::assess::assessor::Assessor;
-use crate::engine::assess::hold::Hold;
-use crate::engine::mutate::bounds::{Bound, bound_of, derive};
-use crate::engine::resource::{Part, Resource, find_readers};
+use crate::engine::assess::hold::WithholdReason;
+use crate::engine::mutate::bounds::{MaxmemoryValue, derive_maxmemory, find_maxmemory_and_limit};
+use crate::engine::resource::{ComponentModel, Resource, find_components_reading_field};
 use crate::kubernetes::capacity::{bytes, count_updated};
 use crate::kubernetes::{Lookup, ObjectRef, json, shell_word};
 use crate::operators::Field;
-use crate::patch::resource::Marked;
+use crate::patch::resource::FieldMark;
 use crate::patch::{self, earlier_maxmemory};
 use crate::policy::Action;
 use crate::rules::maxmemory::headroom::most_data_under;
@@ -20,39 +20,49 @@ use crate::rules::{self, Buffer, Derivation, Derived, Edit};
 
 impl Assessor<'_, '_> {
     /// Restricts a fix to a live field to a value that is safe for the running servers, or withholds the fix.
-    pub(super) fn bound_live_field(&self, assessment: &mut Assessment, resource: Resource, marked: &Marked) {
-        let Some(write) = assessment.writes.first().filter(|write| write.field.is_live()).cloned() else { return };
+    pub(super) fn restrict_fix_to_live_field(
+        &self,
+        assessment: &mut Assessment,
+        resource: Resource,
+        marked: &FieldMark,
+    ) {
+        let Some(write) = assessment.field_writes.first().filter(|write| write.field.is_live()).cloned() else {
+            return;
+        };
         // New resources and undelivered fixes affect no running server, and an output buffer limit evicts no keys.
-        if self.is_new() || !assessment.is_delivered() || Buffer::of_directive(write.field.name()).is_some() {
+        if self.is_new_workload()
+            || !assessment.is_directive_delivery_allowed()
+            || Buffer::of_directive(write.field.name()).is_some()
+        {
             return;
         }
-        if !assessment.is_safe() {
-            for reason in &mut assessment.holds {
-                if let Hold::Risk(withheld) = reason {
+        if !assessment.has_safe_fix() {
+            for reason in &mut assessment.withhold_reasons {
+                if let WithholdReason::Risk(withheld) = reason {
                     withheld.is_adoptable = false;
                 }
             }
             return;
         }
-        let safe_write = match write.maxmemory() {
-            Some(_) => self.bound_maxmemory(&write, resource, assessment.policy.derivation, marked),
+        let safe_write = match write.maxmemory_bytes() {
+            Some(_) => self.choose_safe_live_maxmemory(&write, resource, assessment.policy.derivation, marked),
             None => self
-                .stored_value()
+                .stored_json()
                 .filter(|old| write.field.get(old).as_ref() == Some(&write.value))
                 .map(|_| write.clone()),
         };
         let Some(safe_write) =
             safe_write.filter(|safe_write| write.field.get(resource.object).as_ref() != Some(&safe_write.value))
         else {
-            assessment.withhold("it would reach running servers at once", false);
+            assessment.withhold_fix_as_risky("it would reach running servers at once", false);
             return;
         };
         if let Some((kept, wanted)) =
-            safe_write.maxmemory().zip(write.maxmemory()).filter(|(kept, wanted)| kept < wanted)
+            safe_write.maxmemory_bytes().zip(write.maxmemory_bytes()).filter(|(kept, wanted)| kept < wanted)
         {
             let [kept, wanted] = [kept, wanted].map(size::directive);
             let target = ObjectRef::of(resource.object);
-            assessment.hold(Hold::KeptLower(format!(
+            assessment.add_withhold_reason(WithholdReason::MaxmemoryKeptLower(format!(
                 "{name}: maxmemory is {kept}, not {wanted}: {} reaches the old Pods at once. After the rollout, \
                  run: kubectl patch {} {name} -n {} --type=merge -p '{{}}'",
                 write.field.path(),
@@ -63,37 +73,43 @@ impl Assessor<'_, '_> {
         }
         if let Some(fix) = &mut assessment.violation.fix
             && let [Edit::Directive { value, .. }] = fix.edits.as_mut_slice()
-            && let Some(bytes) = safe_write.maxmemory()
+            && let Some(bytes) = safe_write.maxmemory_bytes()
         {
             *value = size::directive(bytes);
         }
-        assessment.writes = vec![safe_write];
+        assessment.field_writes = vec![safe_write];
     }
 
     /// Returns true if the finding asks a live maxmemory to follow the memory limit, and that maxmemory is owned.
     /// Plimsoll then delays the change on purpose.
-    pub(super) fn holds_back(assessment: &Assessment, resource: Resource, marked: &Marked) -> bool {
-        find_following_field(assessment, resource).is_some_and(|field| marked.owned.contains_key(&field))
+    pub(super) fn is_maxmemory_change_delayed_by_plimsoll(
+        assessment: &Assessment,
+        resource: Resource,
+        marked: &FieldMark,
+    ) -> bool {
+        find_live_maxmemory_field_for_finding(assessment, resource)
+            .is_some_and(|field| marked.owned.contains_key(&field))
     }
 
     /// Returns true if the finding asks a live maxmemory to follow the memory limit, and the update does not lower that
     /// limit. The maxmemory must then not change in the same update as the limit.
-    pub(super) fn is_early(&self, assessment: &Assessment, resource: Resource) -> bool {
-        find_following_field(assessment, resource).is_some_and(|field| !self.lowers_limit(resource, &field))
+    pub(super) fn must_change_maxmemory_after_rollout(&self, assessment: &Assessment, resource: Resource) -> bool {
+        find_live_maxmemory_field_for_finding(assessment, resource)
+            .is_some_and(|field| !self.lowers_memory_limit(resource, &field))
     }
 
     /// Returns a warning if the update raises a live maxmemory to or above the memory limit of the running Pods, which
     /// get the new value immediately.
-    pub(crate) fn warn_of_early_raise(&self, resource: &Value) -> Option<String> {
-        let stored = self.stored_value()?;
-        for old in self.old {
-            let Some(memory) = old.server().map(|server| &server.memory) else { continue };
+    pub(crate) fn warn_of_maxmemory_above_running_limit(&self, resource: &Value) -> Option<String> {
+        let stored = self.stored_json()?;
+        for old in self.old_components {
+            let Some(memory) = old.operator_server().map(|server| &server.memory) else { continue };
             let fields = old.directive_fields(resource, MAXMEMORY);
             let Some(field) = fields.iter().find(|field| field.is_live()) else { continue };
             let [before, now] = [stored, resource].map(|object| size::of_directive(field.get(object)?.as_str()?));
-            let is_reported = self.policies.mode(self.policy_of(resource, old)).cap() >= Action::Warn;
+            let is_reported = self.policies.mode(self.policy_for_component(resource, old)).cap() >= Action::Warn;
             if is_reported && now > before && memory.limit_bytes().is_some_and(|limit| now >= Some(limit)) {
-                let ending = if Marked::of(resource).owned.contains_key(field) {
+                let ending = if FieldMark::read(resource).owned.contains_key(field) {
                     "a Pod that fills up before the rollout replaces it can be OOM-killed"
                 } else {
                     "raise the limit first, and maxmemory after the rollout"
@@ -112,13 +128,17 @@ impl Assessor<'_, '_> {
 
     /// Lists the look-ups of the child workloads whose status decides whether an owned live maxmemory may be raised to
     /// match its memory limit, or be rolled back to an earlier value.
-    pub(crate) fn lookups_for_live(&self, marked: &Marked) -> Vec<Lookup> {
+    pub(crate) fn list_lookups_for_live_maxmemory(&self, marked: &FieldMark) -> Vec<Lookup> {
         let Some(stored) = self.stored else { return Vec::new() };
         let mut lookups = Vec::new();
         for (field, entry) in marked.owned.iter().filter(|(field, _)| field.is_live() && field.name() == MAXMEMORY) {
-            let readers = find_readers(stored.object, self.old, field);
-            if lowest_limit(&readers) > entry.limit_bytes() || earlier_maxmemory::read(stored, field).is_some() {
-                lookups.extend(readers.iter().flat_map(|(_, component)| component.children()).map(Lookup::Object));
+            let readers = find_components_reading_field(stored.object, self.old_components, field);
+            if lowest_memory_limit(&readers) > entry.limit_bytes()
+                || earlier_maxmemory::read_highest_maxmemory(stored, field).is_some()
+            {
+                lookups.extend(
+                    readers.iter().flat_map(|(_, component)| component.list_child_workloads()).map(Lookup::Object),
+                );
             }
         }
         lookups
@@ -126,43 +146,59 @@ impl Assessor<'_, '_> {
 
     /// Returns true if the update lowers the smallest memory limit of the components that read `field`, or sets their
     /// first limit.
-    pub(super) fn lowers_limit(&self, resource: Resource, field: &Field) -> bool {
-        let before = self.stored_value().and_then(|stored| lowest_limit(&find_readers(stored, self.old, field)));
-        lowest_limit(&find_readers(resource.object, resource.parts, field))
+    pub(super) fn lowers_memory_limit(&self, resource: Resource, field: &Field) -> bool {
+        let before = self
+            .stored_json()
+            .and_then(|stored| lowest_memory_limit(&find_components_reading_field(stored, self.old_components, field)));
+        lowest_memory_limit(&find_components_reading_field(resource.object, resource.components, field))
             .is_some_and(|now| before.is_none_or(|before| now < before))
     }
 
     /// Returns the maxmemory nearest to `write` that is safe for the running servers; `None` if one of them has no
     /// known maxmemory.
-    fn bound_maxmemory(&self, write: &Write, new: Resource, derivation: Derivation, marked: &Marked) -> Option<Write> {
-        let (field, wanted) = (&write.field, write.maxmemory()?);
-        let old = find_readers(self.stored_value()?, self.old, field);
+    fn choose_safe_live_maxmemory(
+        &self,
+        write: &FieldWrite,
+        new: Resource,
+        derivation: Derivation,
+        marked: &FieldMark,
+    ) -> Option<FieldWrite> {
+        let (field, wanted) = (&write.field, write.maxmemory_bytes()?);
+        let old = find_components_reading_field(self.stored_json()?, self.old_components, field);
         let running_values: Option<Vec<u64>> = old
             .iter()
-            .map(|(_, component)| Some(bound_of(Some(&component.model), &component.server()?.name)?.0))
+            .map(|(_, component)| {
+                Some(find_maxmemory_and_limit(Some(&component.model), &component.operator_server()?.name)?.0)
+            })
             .collect();
         let running = running_values?.into_iter().max()?;
-        if wanted == running || (wanted < running && self.lowers_limit(new, field)) {
+        if wanted == running || (wanted < running && self.lowers_memory_limit(new, field)) {
             return Some(write.clone());
         }
         if (wanted > running || !marked.owned.contains_key(field))
-            && let Some(earlier_value) = self.return_to_earlier(write, running)
+            && let Some(earlier_value) = self.choose_maxmemory_for_rollback(write, running)
         {
             return Some(earlier_value);
         }
-        let is_rollout_complete = old
-            .iter()
-            .all(|(_, component)| component.children().iter().all(|child| self.is_rolled_out(component, child)));
-        let within_old_limit = derive_lowest(&old, derivation, field)
-            .filter(|within_old_limit| is_rollout_complete && within_old_limit.maxmemory() > Some(running));
+        let is_rollout_complete = old.iter().all(|(_, component)| {
+            component.list_child_workloads().iter().all(|child| self.all_pods_have_stored_limit(component, child))
+        });
+        let within_old_limit = derive_lowest_maxmemory(&old, derivation, field)
+            .filter(|within_old_limit| is_rollout_complete && within_old_limit.maxmemory_bytes() > Some(running));
         match within_old_limit.filter(|_| wanted > running) {
-            Some(within_old_limit) if within_old_limit.maxmemory() < Some(wanted) => Some(within_old_limit),
+            Some(within_old_limit) if within_old_limit.maxmemory_bytes() < Some(wanted) => Some(within_old_limit),
             Some(_) => Some(write.clone()),
             None => {
                 // If the new limit allows more than the earlier, higher maxmemory, restore at least that earlier value.
-                let earlier_value = earlier_maxmemory::read(self.stored?, field).unwrap_or(0).min(wanted).max(running);
-                let restored = self.return_to_earlier(&hold_at(earlier_value, field, marked), running);
-                Some(restored.unwrap_or_else(|| hold_at(running, field, marked)))
+                let earlier_value = earlier_maxmemory::read_highest_maxmemory(self.stored?, field)
+                    .unwrap_or(0)
+                    .min(wanted)
+                    .max(running);
+                let restored = self.choose_maxmemory_for_rollback(
+                    &maxmemory_write_with_previous_limit(earlier_value, field, marked),
+                    running,
+                );
+                Some(restored.unwrap_or_else(|| maxmemory_write_with_previous_limit(running, field, marked)))
             }
         }
     }
@@ -173,45 +209,49 @@ impl Assessor<'_, '_> {
     /// The old Pods get the value immediately, because they may refuse writes until they do. The exception is if all
     /// Pods are ready and run under a memory limit that is too low for the value. They then get the highest maxmemory
     /// that fits.
-    pub(super) fn return_to_earlier(&self, write: &Write, running: u64) -> Option<Write> {
+    pub(super) fn choose_maxmemory_for_rollback(&self, write: &FieldWrite, running: u64) -> Option<FieldWrite> {
         let stored = self.stored?;
-        let wanted = write.maxmemory()?;
-        let earlier_value = earlier_maxmemory::read(stored, &write.field)?;
+        let wanted = write.maxmemory_bytes()?;
+        let earlier_value = earlier_maxmemory::read_highest_maxmemory(stored, &write.field)?;
         if wanted > earlier_value || (wanted < running && wanted != earlier_value) {
             return None;
         }
-        let old = find_readers(stored.object, self.old, &write.field);
+        let old = find_components_reading_field(stored.object, self.old_components, &write.field);
         // While a rollout that raises the memory limit is unfinished, the old Pods do not have the stored limit yet.
-        let lags = Marked::from_parsed(stored)
+        let lags = FieldMark::from_marked_object(stored)
             .owned
             .get(&write.field)
-            .is_some_and(|entry| lowest_limit(&old) > entry.limit_bytes());
-        if write.field.is_live() && lags && old.iter().any(|(_, component)| self.has_older_pods(component)) {
+            .is_some_and(|entry| lowest_memory_limit(&old) > entry.limit_bytes());
+        if write.field.is_live() && lags && old.iter().any(|(_, component)| self.has_unfinished_rollout(component)) {
             return None;
         }
-        let most = lowest_limit(&old).map_or(wanted, most_data_under).max(running);
+        let most = lowest_memory_limit(&old).map_or(wanted, most_data_under).max(running);
         if write.field.is_live()
             && wanted > most
-            && old.iter().all(|(_, component)| self.serves_under_stored_limit(component))
+            && old.iter().all(|(_, component)| self.are_all_pods_ready_with_stored_limit(component))
         {
-            return Some(hold_at(most, &write.field, &Marked::from_parsed(stored)));
+            return Some(maxmemory_write_with_previous_limit(
+                most,
+                &write.field,
+                &FieldMark::from_marked_object(stored),
+            ));
         }
         Some(write.clone())
     }
 
-    fn has_older_pods(&self, component: &Part) -> bool {
+    fn has_unfinished_rollout(&self, component: &ComponentModel) -> bool {
         let inventory = self.surroundings.inventory;
         component
-            .children()
+            .list_child_workloads()
             .iter()
-            .any(|name| inventory.object(name).found().is_some() && !self.is_rolled_out(component, name))
+            .any(|name| inventory.object(name).found().is_some() && !self.all_pods_have_stored_limit(component, name))
     }
 
-    fn serves_under_stored_limit(&self, component: &Part) -> bool {
-        for name in &component.children() {
+    fn are_all_pods_ready_with_stored_limit(&self, component: &ComponentModel) -> bool {
+        for name in &component.list_child_workloads() {
             let Some(child) = self.surroundings.inventory.object(name).found() else { return false };
             let is_ready = json::at(child, "/status/readyReplicas") == json::at(child, "/status/replicas");
-            if !is_ready || !self.is_rolled_out(component, name) {
+            if !is_ready || !self.all_pods_have_stored_limit(component, name) {
                 return false;
             }
         }
@@ -219,9 +259,9 @@ impl Assessor<'_, '_> {
     }
 
     /// Returns true if all Pods of the workload `child` are known to have the memory limit of the stored `component`.
-    fn is_rolled_out(&self, component: &Part, child: &ObjectRef) -> bool {
+    fn all_pods_have_stored_limit(&self, component: &ComponentModel, child: &ObjectRef) -> bool {
         let Some(child) = self.surroundings.inventory.object(child).found() else { return false };
-        let Some(server) = component.server() else { return false };
+        let Some(server) = component.operator_server() else { return false };
         let limit = patch::container_at(child, &server.name).map(|at| at.join("resources/limits/memory"));
         limit.and_then(|at| bytes(at.find(child)?)) == server.memory.limit_bytes()
             && json::at(child, "/status/replicas").and_then(Value::as_u64) == Some(count_updated(child))
@@ -230,39 +270,52 @@ impl Assessor<'_, '_> {
 
 /// Returns a write that sets maxmemory to `bytes` but keeps the previous memory limit in the mark's entry. A later
 /// update uses that limit to detect that the maxmemory still has to be raised.
-fn hold_at(bytes: u64, field: &Field, marked: &Marked) -> Write {
+fn maxmemory_write_with_previous_limit(bytes: u64, field: &Field, marked: &FieldMark) -> FieldWrite {
     let entry = marked.owned.get(field);
     let derived = entry.and_then(|entry| Some(Derived { limit: entry.limit.clone()?, by: entry.derive.clone()? }));
-    Write { field: field.clone(), value: size::directive(bytes).into(), derived }
+    FieldWrite { field: field.clone(), value: size::directive(bytes).into(), derived }
 }
 
 /// Returns the live field that sets maxmemory, if the finding's rule requires maxmemory to follow the memory limit.
-fn find_following_field(assessment: &Assessment, resource: Resource) -> Option<Field> {
+fn find_live_maxmemory_field_for_finding(assessment: &Assessment, resource: Resource) -> Option<Field> {
     let name = rules::entry(&assessment.violation.rule)?.info.follows_limit?;
-    let fields = resource.parts.get(assessment.part)?.directive_fields(resource.object, name);
+    let fields = resource.components.get(assessment.component_index)?.directive_fields(resource.object, name);
     fields.into_iter().find(|field| field.is_live() && field.get(resource.object).is_some())
 }
 
-fn lowest_limit(readers: &[(usize, &Part)]) -> Option<u64> {
-    readers.iter().filter_map(|(_, component)| component.limit_bytes()).min()
+fn lowest_memory_limit(readers: &[(usize, &ComponentModel)]) -> Option<u64> {
+    readers.iter().filter_map(|(_, component)| component.server_memory_limit_bytes()).min()
 }
 
 /// Derives a maxmemory for each component in `readers` and returns the lowest, which fits all their memory limits.
-pub(super) fn derive_lowest(readers: &[(usize, &Part)], derivation: Derivation, field: &Field) -> Option<Write> {
-    derive_each(readers, derivation, field)?.into_iter().min_by_key(Write::maxmemory)
+pub(super) fn derive_lowest_maxmemory(
+    readers: &[(usize, &ComponentModel)],
+    derivation: Derivation,
+    field: &Field,
+) -> Option<FieldWrite> {
+    derive_maxmemory_per_component(readers, derivation, field)?.into_iter().min_by_key(FieldWrite::maxmemory_bytes)
 }
 
 /// Derives a maxmemory for each component in `readers` and returns the highest. A lower value would evict keys that fit
 /// in the largest component.
-pub(super) fn derive_highest(readers: &[(usize, &Part)], derivation: Derivation, field: &Field) -> Option<Write> {
-    derive_each(readers, derivation, field)?.into_iter().max_by_key(Write::maxmemory)
+pub(super) fn derive_highest_maxmemory(
+    readers: &[(usize, &ComponentModel)],
+    derivation: Derivation,
+    field: &Field,
+) -> Option<FieldWrite> {
+    derive_maxmemory_per_component(readers, derivation, field)?.into_iter().max_by_key(FieldWrite::maxmemory_bytes)
 }
 
-fn derive_each(readers: &[(usize, &Part)], derivation: Derivation, field: &Field) -> Option<Vec<Write>> {
+fn derive_maxmemory_per_component(
+    readers: &[(usize, &ComponentModel)],
+    derivation: Derivation,
+    field: &Field,
+) -> Option<Vec<FieldWrite>> {
     let mut writes = Vec::new();
     for (_, component) in readers {
-        let Bound { bytes, derived } = derive(derivation, &component.model, component.server()?)?;
-        writes.push(Write { field: field.clone(), value: size::directive(bytes).into(), derived });
+        let MaxmemoryValue { bytes, derived } =
+            derive_maxmemory(derivation, &component.model, component.operator_server()?)?;
+        writes.push(FieldWrite { field: field.clone(), value: size::directive(bytes).into(), derived });
     }
     Some(writes)
 }

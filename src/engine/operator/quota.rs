@@ -8,26 +8,30 @@ use serde_json::{Value, json};
 
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
-use crate::engine::assess::hold::Hold;
-use crate::engine::resource::{Part, Resource, expand_parts, find_part, find_readers};
+use crate::engine::assess::hold::WithholdReason;
+use crate::engine::resource::{
+    ComponentModel, Resource, expand_components, find_component, find_components_reading_field,
+};
 use crate::kubernetes::capacity::{bytes, count_updated};
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Seen};
 use crate::operators::Field;
 use crate::patch;
+use crate::patch::ownership::MEMORY_REQUEST_PATH;
 use crate::patch::ownership::ParsedMark;
-use crate::patch::ownership::REQUEST;
 
 /// An inventory whose list of StatefulSets also contains the components that do not exist yet.
-struct WithComponents<'a> {
-    below: &'a dyn Inventory,
-    list: Option<Lookup>,
+struct InventoryWithNewComponents<'a> {
+    inner: &'a dyn Inventory,
+    stateful_set_lookup: Option<Lookup>,
     workloads: Vec<Arc<Value>>,
 }
 
-impl Inventory for WithComponents<'_> {
+impl Inventory for InventoryWithNewComponents<'_> {
     fn look(&self, lookup: &Lookup) -> Seen<&[Arc<Value>]> {
-        match self.below.look(lookup) {
-            Seen::Found(_) | Seen::Absent if self.list.as_ref() == Some(lookup) => Seen::Found(&self.workloads),
+        match self.inner.look(lookup) {
+            Seen::Found(_) | Seen::Absent if self.stateful_set_lookup.as_ref() == Some(lookup) => {
+                Seen::Found(&self.workloads)
+            }
             seen => seen,
         }
     }
@@ -36,98 +40,118 @@ impl Inventory for WithComponents<'_> {
 impl Assessor<'_, '_> {
     /// Withholds each fix that raises memory beyond the namespace's capacity. The fixes that precede it count as
     /// applied.
-    pub(super) fn check_quotas(&self, assessments: &mut [Assessment], resource: Resource) {
-        let mut objects: Vec<Arc<Value>> =
-            resource.parts.iter().filter_map(Part::component).map(|component| Arc::clone(&component.object)).collect();
+    pub(super) fn withhold_fixes_exceeding_quota(&self, assessments: &mut [Assessment], resource: Resource) {
+        let mut objects: Vec<Arc<Value>> = resource
+            .components
+            .iter()
+            .filter_map(ComponentModel::component)
+            .map(|component| Arc::clone(&component.object))
+            .collect();
         let mut refusals: BTreeMap<Field, Option<String>> = BTreeMap::new();
         // If raising a shared field would make one component unschedulable, the field is not raised for any component.
         for assessment in assessments.iter().filter(|assessment| assessment.is_unschedulable()) {
-            let reason = assessment.no_room().map(str::to_owned);
-            refusals.extend(assessment.writes.first().map(|write| (write.field.clone(), reason)));
+            let reason = assessment.capacity_shortage_reason().map(str::to_owned);
+            refusals.extend(assessment.field_writes.first().map(|write| (write.field.clone(), reason)));
         }
         for assessment in assessments {
             let refused =
-                assessment.writes.first().map(|write| &write.field).filter(|field| refusals.contains_key(field));
-            let Some(field) = refused.cloned().or_else(|| self.raised_amount(assessment)) else { continue };
+                assessment.field_writes.first().map(|write| &write.field).filter(|field| refusals.contains_key(field));
+            let Some(field) = refused.cloned().or_else(|| self.find_raised_resource_field(assessment)) else {
+                continue;
+            };
             let refusal = refusals.entry(field.clone()).or_insert_with(|| {
-                let readers = find_readers(resource.object, resource.parts, &field);
-                let refusal = self.refusal(assessment, &readers, &objects);
-                if refusal.is_none() && assessment.is_due(self.policies) {
-                    apply_to_readers(&mut objects, assessment, &readers);
+                let readers = find_components_reading_field(resource.object, resource.components, &field);
+                let refusal = self.find_capacity_shortage(assessment, &readers, &objects);
+                if refusal.is_none() && assessment.should_apply(self.policies) {
+                    apply_fix_to_components(&mut objects, assessment, &readers);
                 }
                 refusal
             });
             if let Some(reason) = refusal {
-                assessment.hold(Hold::NoRoom(reason.clone()));
+                assessment.add_withhold_reason(WithholdReason::NoCapacity(reason.clone()));
             }
         }
     }
 
     /// Returns true if `field` is a memory request that makes one of the components that read it unschedulable.
-    pub(super) fn must_return_field(&self, object: &Value, field: &Field) -> bool {
-        if field.name() != REQUEST {
+    pub(super) fn is_unschedulable_memory_request(&self, object: &Value, field: &Field) -> bool {
+        if field.name() != MEMORY_REQUEST_PATH {
             return false;
         }
-        let components = expand_parts(object, self.surroundings);
-        let resource = Resource { object, parts: &components };
-        find_readers(object, &components, field).iter().any(|(_, component)| {
-            component.container().is_some_and(|container| self.is_unschedulable(resource, component, &container.name))
+        let components = expand_components(object, self.surroundings);
+        let resource = Resource { object, components: &components };
+        find_components_reading_field(object, &components, field).iter().any(|(_, component)| {
+            component
+                .operator_container()
+                .is_some_and(|container| self.is_unschedulable_or_autoscaled(resource, component, &container.name))
         })
     }
 
     /// Returns the resource field that the fix raises above its stored value; `None` if the fix raises no amount.
-    fn raised_amount(&self, assessment: &Assessment) -> Option<Field> {
-        let write = assessment.writes.first().filter(|write| write.field.name().starts_with("resources."))?;
-        let stored = self.stored_value().and_then(|stored| bytes(&write.field.get(stored)?));
+    fn find_raised_resource_field(&self, assessment: &Assessment) -> Option<Field> {
+        let write = assessment.field_writes.first().filter(|write| write.field.name().starts_with("resources."))?;
+        let stored = self.stored_json().and_then(|stored| bytes(&write.field.get(stored)?));
         (bytes(&write.value) > stored).then(|| write.field.clone())
     }
 
     /// Returns the reason why the namespace lacks capacity for the fix; `None` if the fix fits. The components in
     /// `readers` share the field, so they are checked as one workload.
-    fn refusal(&self, assessment: &Assessment, readers: &[(usize, &Part)], objects: &[Arc<Value>]) -> Option<String> {
-        let (_, component) = readers.iter().find(|(index, _)| *index == assessment.part)?;
+    fn find_capacity_shortage(
+        &self,
+        assessment: &Assessment,
+        readers: &[(usize, &ComponentModel)],
+        objects: &[Arc<Value>],
+    ) -> Option<String> {
+        let (_, component) = readers.iter().find(|(index, _)| *index == assessment.component_index)?;
         let below = self.surroundings.inventory;
         let namespace = component.model.object.namespace.clone();
         let list = Kind::find("apps", "StatefulSet").map(|kind| Lookup::All(kind, namespace));
         let existing = list.as_ref().and_then(|list| below.look(list).found()).unwrap_or_default();
-        let names: BTreeSet<ObjectRef> = readers.iter().flat_map(|(_, reader)| reader.children()).collect();
+        let names: BTreeSet<ObjectRef> = readers.iter().flat_map(|(_, reader)| reader.list_child_workloads()).collect();
         let (children, others): (Vec<_>, Vec<_>) =
             existing.iter().cloned().partition(|workload| names.contains(&ObjectRef::of(workload)));
-        let mut inventory = WithComponents { below, list, workloads: others };
+        let mut inventory = InventoryWithNewComponents { inner: below, stateful_set_lookup: list, workloads: others };
         for (index, object) in objects.iter().enumerate() {
             let name = ObjectRef::of(object);
-            let exists =
-                find_part(self.old, &name.name).is_some() || existing.iter().any(|other| ObjectRef::of(other) == name);
+            let exists = find_component(self.old_components, &name.name).is_some()
+                || existing.iter().any(|other| ObjectRef::of(other) == name);
             if !exists && readers.iter().all(|(reader, _)| *reader != index) {
                 inventory.workloads.push(Arc::clone(object));
             }
         }
-        let object = with_pods_of(objects.get(assessment.part)?, readers.iter().map(|(_, reader)| *reader));
-        let stored = find_part(self.old, component.name()).and_then(Part::component).map(|old| {
-            let old_readers = readers.iter().filter_map(|(_, reader)| find_part(self.old, reader.name()));
-            let mut stored = with_pods_of(&old.object, old_readers);
-            stored["status"] =
-                json!({"updatedReplicas": children.iter().map(|child| count_updated(child)).sum::<u64>()});
-            stored
-        });
+        let object =
+            with_total_replicas_of(objects.get(assessment.component_index)?, readers.iter().map(|(_, reader)| *reader));
+        let stored =
+            find_component(self.old_components, component.name()).and_then(ComponentModel::component).map(|old| {
+                let old_readers =
+                    readers.iter().filter_map(|(_, reader)| find_component(self.old_components, reader.name()));
+                let mut stored = with_total_replicas_of(&old.object, old_readers);
+                stored["status"] =
+                    json!({"updatedReplicas": children.iter().map(|child| count_updated(child)).sum::<u64>()});
+                stored
+            });
         let no_mark = ParsedMark::default();
-        let stored = stored.as_ref().map(|stored| no_mark.on(stored));
+        let stored = stored.as_ref().map(|stored| no_mark.with_object(stored));
         let assessor = Assessor { surroundings: self.surroundings.with(&inventory), stored, ..*self };
         let mut assessment = assessment.clone();
-        assessor.check_room(std::slice::from_mut(&mut assessment), &object, &component.model);
-        assessment.no_room().map(str::to_owned)
+        assessor.withhold_fixes_over_namespace_capacity(
+            std::slice::from_mut(&mut assessment),
+            &object,
+            &component.model,
+        );
+        assessment.capacity_shortage_reason().map(str::to_owned)
     }
 }
 
 /// Returns a copy of the workload `object` whose `spec.replicas` is the total number of Pods of `components`.
-fn with_pods_of<'p>(object: &Value, components: impl Iterator<Item = &'p Part>) -> Value {
-    let replicas = components.map(|component| component.pods().unwrap_or(1)).fold(0, u64::saturating_add);
+fn with_total_replicas_of<'p>(object: &Value, components: impl Iterator<Item = &'p ComponentModel>) -> Value {
+    let replicas = components.map(|component| component.pod_count().unwrap_or(1)).fold(0, u64::saturating_add);
     let mut object = object.clone();
     object["spec"]["replicas"] = replicas.into();
     object
 }
 
-fn apply_to_readers(objects: &mut [Arc<Value>], assessment: &Assessment, readers: &[(usize, &Part)]) {
+fn apply_fix_to_components(objects: &mut [Arc<Value>], assessment: &Assessment, readers: &[(usize, &ComponentModel)]) {
     for (index, _) in readers {
         let Some(object) = objects.get_mut(*index) else { continue };
         let mut finding = assessment.violation.clone();

@@ -5,22 +5,27 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use super::carry::Carried;
-use super::keep::{fit_amounts, keep_default_limits, keep_released, list_open_limits};
-use crate::engine::assess::assessment::{Assessment, Write};
-use crate::engine::assess::assessor::{Assessor, Owned};
-use crate::engine::assess::hold::Hold;
+use super::carry::PreservedResource;
+use super::keep::{
+    keep_limit_range_default_limits, keep_requests_within_limits, list_unset_limit_fields, restore_needed_owned_values,
+};
+use crate::engine::assess::assessment::{Assessment, FieldWrite};
+use crate::engine::assess::assessor::{Assessor, OwnedValueSource};
+use crate::engine::assess::hold::WithholdReason;
 use crate::engine::mutate::patched::Mutation;
 use crate::engine::request::intent::is_opted_out;
-use crate::engine::request::past::find_orphan;
-use crate::engine::resource::{Part, Resource, expand_parts};
+use crate::engine::request::past::find_orphaned_workload;
+use crate::engine::resource::{ComponentModel, Resource, expand_components};
 use crate::kubernetes::Pointer;
 use crate::operators::{Field, Operator, same_meaning};
 use crate::patch;
-use crate::patch::first_limits::{self, FirstLimits};
-use crate::patch::ownership::{LIMIT, MarkContent, MarkedObject};
-use crate::patch::resource::{Draft, Entries, Marked, exposes_mark, hide_mark, holds, order_hidden_annotations};
-use crate::patch::stages::{by_stage, settle, stage_of};
+use crate::patch::first_limits::{self, InitialLimits};
+use crate::patch::ownership::{MEMORY_LIMIT_PATH, MarkContent, MarkedObject};
+use crate::patch::resource::{
+    FieldEntries, FieldMark, ResourceDraft, copies_mark_to_pod_templates, exclude_mark_from_pod_templates,
+    has_marked_value, restore_order_of_excluded_annotations,
+};
+use crate::patch::stages::{group_by_stage, repeat_until_unchanged, stage_of_finding};
 use crate::rules::{SettingGroup, ruleset, settings_of};
 
 /// The result of mutating an operator's resource.
@@ -28,13 +33,13 @@ pub(crate) struct FieldChanges<'p> {
     /// The resource to store.
     object: Value,
     /// The entries of the mark before the mutation.
-    before: Marked,
+    mark_before: FieldMark,
     /// The mark of `object`.
-    after: Marked,
+    mark_after: FieldMark,
     /// The findings that were fixed, including those whose fix only restored a previously owned value.
     pub(crate) applied: Vec<Assessment<'p>>,
     /// The findings that remain after the fixes. Empty if the request allows no field to be fixed.
-    left: Vec<Assessment<'p>>,
+    unfixed: Vec<Assessment<'p>>,
 }
 
 impl<'p> FieldChanges<'p> {
@@ -44,96 +49,104 @@ impl<'p> FieldChanges<'p> {
         operator: &'static dyn Operator,
         received: MarkedObject,
     ) -> Option<Self> {
-        let hidden = assessor.hide_annotations(operator, received.object);
-        let received = received.mark.on(hidden.as_ref().unwrap_or(received.object));
-        let mut preserved = Carried::new(operator, assessor.stored, received);
-        let before = preserved.before.clone();
-        let assessor = Assessor { owned: Owned::InFields(&before), ..*assessor };
+        let hidden = assessor.add_annotations_to_ignore_list(operator, received.object);
+        let received = received.mark.with_object(hidden.as_ref().unwrap_or(received.object));
+        let mut preserved = PreservedResource::new(operator, assessor.stored, received);
+        let before = preserved.mark_before.clone();
+        let assessor = Assessor { owned: OwnedValueSource::InFields(&before), ..*assessor };
         let (mut applied, mut unfixed) = (Vec::new(), Vec::new());
-        if preserved.may_be_fixed() {
-            let released = release(&assessor, &mut preserved, received.object);
-            let mut limits = list_open_limits(&preserved.draft, &released);
-            limits.retain(|limit| preserved.may_change(limit) && (assessor.stored.is_some() || assessor.is_new()));
-            keep_default_limits(&assessor, &mut preserved.draft, &released, &limits);
+        if preserved.has_fixable_fields() {
+            let released = remove_owned_values_of_restarting_components(&assessor, &mut preserved, received.object);
+            let mut limits = list_unset_limit_fields(&preserved.draft, &released);
+            limits.retain(|limit| {
+                preserved.can_change_without_extra_restart(limit)
+                    && (assessor.stored.is_some() || assessor.is_new_workload())
+            });
+            keep_limit_range_default_limits(&assessor, &mut preserved.draft, &released, &limits);
             unfixed = apply_fixes(&assessor, &mut preserved, &mut applied)?;
-            keep_released(&assessor, &mut preserved.draft, &released, &unfixed);
+            restore_needed_owned_values(&assessor, &mut preserved.draft, &released, &unfixed);
             if let Some(stored) = assessor.stored
-                && preserved.rolling.is_empty()
+                && preserved.restarting_components.is_empty()
             {
-                keep_reopened(&mut preserved.draft, &released, stored.object);
+                restore_values_not_rewritten(&mut preserved.draft, &released, stored.object);
             }
         }
         let mut object = preserved.draft.object;
-        let mut mark = MarkContent { listed: preserved.draft.marked.to_mark(), ..received.mark.content.clone() };
-        let after = Marked::new(&object, &mark.listed);
+        let mut mark = MarkContent { listed: preserved.draft.field_mark.to_mark(), ..received.mark.content.clone() };
+        let after = FieldMark::from_listed_entries(&object, &mark.listed);
         if let Some(stored) = assessor.stored {
-            mark.record = patch::earlier_maxmemory::record_after_update(stored, &after);
+            mark.record = patch::earlier_maxmemory::build_record_after_update(stored, &after);
         }
         if operator.raises_generation() {
-            let is_patched = !preserved.rolling.is_empty() || assessor.lists_new_annotation(operator, received.object);
-            first_limits::write(&mut mark, find_first_limits(&assessor, &object, is_patched).as_ref());
+            let is_patched = !preserved.restarting_components.is_empty()
+                || assessor.has_newly_ignored_annotation(operator, received.object);
+            first_limits::write_initial_limits(
+                &mut mark,
+                compute_initial_limits_record(&assessor, &object, is_patched).as_ref(),
+            );
         }
         if mark != received.mark.content {
-            mark.write(&mut object);
+            mark.write_to_object(&mut object);
         }
         // If the mark is already copied into the Pod templates, excluding it would restart the Pods, so that waits for
         // a rollout.
-        if !preserved.rolling.is_empty()
-            || !assessor.stored_value().is_some_and(|stored| exposes_mark(operator, stored))
+        if !preserved.restarting_components.is_empty()
+            || !assessor.stored_json().is_some_and(|stored| copies_mark_to_pod_templates(operator, stored))
         {
-            hide_mark(operator, &mut object);
+            exclude_mark_from_pod_templates(operator, &mut object);
         }
-        if let Some(stored) = assessor.stored_value()
+        if let Some(stored) = assessor.stored_json()
             && hidden.is_some()
         {
-            order_hidden_annotations(operator, stored, &mut object);
+            restore_order_of_excluded_annotations(operator, stored, &mut object);
         }
-        Some(Self { object, before, after, applied, left: unfixed })
+        Some(Self { object, mark_before: before, mark_after: after, applied, unfixed })
     }
 
     /// Converts the changes into a `Mutation`. A fix is reported once for each rule and field, and only if it writes a
     /// value that was not owned before or replaces a different value of the user's.
     pub(crate) fn into_mutation(self) -> Mutation<'p> {
         let mut warnings = Vec::new();
-        for reason in self.applied.iter().flat_map(|assessment| &assessment.holds) {
-            if let Hold::KeptLower(warning) = reason {
+        for reason in self.applied.iter().flat_map(|assessment| &assessment.withhold_reasons) {
+            if let WithholdReason::MaxmemoryKeptLower(warning) = reason {
                 warnings.push(warning.clone());
             }
         }
         let mut fixed: Vec<Assessment> = Vec::new();
         for assessment in self.applied {
-            let is_already_reported = assessment.writes.iter().all(|write| {
-                restores(write, &self.before.owned, &self.after.owned)
-                    || fixed
-                        .iter()
-                        .any(|other| other.violation.rule == assessment.violation.rule && other.writes_to(&write.field))
+            let is_already_reported = assessment.field_writes.iter().all(|write| {
+                only_restores_owned_value(write, &self.mark_before.owned, &self.mark_after.owned)
+                    || fixed.iter().any(|other| {
+                        other.violation.rule == assessment.violation.rule && other.writes_to_field(&write.field)
+                    })
             });
             if !is_already_reported {
                 fixed.push(assessment);
             }
         }
         let fixed = fixed.into_iter().map(Assessment::into_violation).collect();
-        Mutation { object: Some(self.object), fixed, left: self.left, warnings }
+        Mutation { object: Some(self.object), fixed, unfixed: self.unfixed, warnings }
     }
 }
 
 /// Returns the record of the memory limits that the resource was created with. The record changes only in an update
 /// that is patched anyway, and a record in the received object is ignored.
-fn find_first_limits(assessor: &Assessor, object: &Value, is_patched: bool) -> Option<FirstLimits> {
+fn compute_initial_limits_record(assessor: &Assessor, object: &Value, is_patched: bool) -> Option<InitialLimits> {
     let Some(stored) = assessor.stored else {
         // A resource that is recreated over existing data gets no record, because it may roll back to its predecessor's
         // limit.
-        let components = if assessor.is_new() { expand_parts(object, assessor.surroundings) } else { Vec::new() };
+        let components =
+            if assessor.is_new_workload() { expand_components(object, assessor.surroundings) } else { Vec::new() };
         return assessor
-            .may_patch(object, &components, ruleset::records_first_limits)
-            .then(|| FirstLimits::of_new(object));
+            .is_patch_feature_enabled(object, &components, ruleset::records_first_limits)
+            .then(|| InitialLimits::for_new_resource(object));
     };
-    let limits = FirstLimits::of(&stored.mark.content).filter(|_| !is_opted_out(object))?;
-    if is_patched { limits.after_update(stored.object, object) } else { Some(limits) }
+    let limits = InitialLimits::from_mark(&stored.mark.content).filter(|_| !is_opted_out(object))?;
+    if is_patched { limits.advance_if_limits_unchanged(stored.object, object) } else { Some(limits) }
 }
 
 /// Returns true if `write` sets the previously owned value, and replaces the same value of the user's as before.
-fn restores(write: &Write, before: &Entries, after: &Entries) -> bool {
+fn only_restores_owned_value(write: &FieldWrite, before: &FieldEntries, after: &FieldEntries) -> bool {
     let Some(before) = before.get(&write.field).filter(|entry| entry.set == write.value) else { return false };
     let replaced = after.get(&write.field).and_then(|entry| entry.was.as_ref()).filter(|was| !was.is_array());
     replaced.is_none_or(|replaced| before.was.as_ref().is_some_and(|was| same_meaning(was, replaced)))
@@ -141,114 +154,133 @@ fn restores(write: &Write, before: &Entries, after: &Entries) -> bool {
 
 /// Removes the owned values of the restarting components from the draft, and returns their entries. An owned resource
 /// amount or probe timing that replaced the user's value stays if the received object contains it.
-fn release(assessor: &Assessor, preserved: &mut Carried, received: &Value) -> Entries {
-    let mut released = Entries::new();
+fn remove_owned_values_of_restarting_components(
+    assessor: &Assessor,
+    preserved: &mut PreservedResource,
+    received: &Value,
+) -> FieldEntries {
+    let mut released = FieldEntries::new();
     // A resource that is recreated over existing data already ran with the values in the request, so they stay.
-    if assessor.stored.is_none() && !assessor.is_new() {
+    if assessor.stored.is_none() && !assessor.is_new_workload() {
         return released;
     }
-    for (field, entry) in preserved.draft.marked.owned.clone() {
-        let stays = entry.via.is_none() && entry.was.is_some() && holds(received, &field, &entry);
-        let stays = stays && !is_opted_out(received) && !assessor.must_return_field(received, &field);
-        if !stays && preserved.may_change(&field) {
-            preserved.draft.take_out(&field, &entry);
+    for (field, entry) in preserved.draft.field_mark.owned.clone() {
+        let stays = entry.via.is_none() && entry.was.is_some() && has_marked_value(received, &field, &entry);
+        let stays = stays && !is_opted_out(received) && !assessor.is_unschedulable_memory_request(received, &field);
+        if !stays && preserved.can_change_without_extra_restart(&field) {
+            preserved.draft.revert_owned_value(&field, &entry);
             released.insert(field, entry);
         }
     }
-    fit_amounts(&mut preserved.draft);
+    keep_requests_within_limits(&mut preserved.draft);
     released
 }
 
 /// Restores the `released` values that no fix wrote again, in their stored order, because only a rollout may remove a
 /// value.
-fn keep_reopened(draft: &mut Draft, released: &Entries, stored: &Value) {
+fn restore_values_not_rewritten(draft: &mut ResourceDraft, released: &FieldEntries, stored: &Value) {
     for (field, entry) in released {
-        if !draft.marked.owned.contains_key(field) {
-            draft.put_back(field, entry);
+        if !draft.field_mark.owned.contains_key(field) {
+            draft.restore_owned_value(field, entry);
         }
     }
-    if draft.marked.owned.iter().all(|(field, entry)| holds(stored, field, entry)) {
-        draft.restore_order(stored);
+    if draft.field_mark.owned.iter().all(|(field, entry)| has_marked_value(stored, field, entry)) {
+        draft.restore_stored_directive_order(stored);
     }
 }
 
 /// Applies the fixes stage by stage, and returns the remaining findings; `None` if the fixes do not converge.
 fn apply_fixes<'p>(
     assessor: &Assessor<'p, '_>,
-    preserved: &mut Carried,
+    preserved: &mut PreservedResource,
     applied: &mut Vec<Assessment<'p>>,
 ) -> Option<Vec<Assessment<'p>>> {
     let (mut assessments, mut ineffective_fields) = (Vec::new(), BTreeSet::new());
-    let is_settled = settle(|_| {
-        let components = expand_parts(&preserved.draft.object, assessor.surroundings);
-        assessments = assessor.assess(Resource { object: &preserved.draft.object, parts: &components });
-        let mut applicable: Vec<&Assessment> =
-            assessments.iter().filter(|assessment| may_apply(assessor, preserved, &components, assessment)).collect();
-        applicable
-            .retain(|assessment| assessment.writes.iter().all(|write| !ineffective_fields.contains(&write.field)));
-        let Some(applicable) = by_stage(applicable, |assessment| stage_of(&assessment.violation)).next() else {
+    let is_settled = repeat_until_unchanged(|_| {
+        let components = expand_components(&preserved.draft.object, assessor.surroundings);
+        assessments = assessor.assess(Resource { object: &preserved.draft.object, components: &components });
+        let mut applicable: Vec<&Assessment> = assessments
+            .iter()
+            .filter(|assessment| can_apply_fix(assessor, preserved, &components, assessment))
+            .collect();
+        applicable.retain(|assessment| {
+            assessment.field_writes.iter().all(|write| !ineffective_fields.contains(&write.field))
+        });
+        let Some(applicable) = group_by_stage(applicable, |assessment| stage_of_finding(&assessment.violation)).next()
+        else {
             return false;
         };
-        ineffective_fields.extend(write_stage(&mut preserved.draft, applicable, applied));
+        ineffective_fields.extend(write_fixes_of_stage(&mut preserved.draft, applicable, applied));
         true
     });
     is_settled.then_some(assessments)
 }
 
 /// Writes the fixes of one stage into `draft`. Returns the fields that could not be written or that had no effect.
-fn write_stage<'p>(
-    draft: &mut Draft,
+fn write_fixes_of_stage<'p>(
+    draft: &mut ResourceDraft,
     applicable: Vec<&Assessment<'p>>,
     applied: &mut Vec<Assessment<'p>>,
 ) -> Vec<Field> {
     let mut ineffective_fields = Vec::new();
     // If a finding remains after its fix was written, the field's value does not reach the server.
-    let (still_failing, applicable): (Vec<&Assessment>, Vec<&Assessment>) = applicable
-        .into_iter()
-        .partition(|assessment| assessment.writes.iter().all(|write| is_written(&draft.object, write)));
-    for write in still_failing.iter().flat_map(|assessment| &assessment.writes) {
-        if let Some(entry) = draft.marked.owned.get(&write.field).cloned() {
-            draft.take_out(&write.field, &entry);
+    let (still_failing, applicable): (Vec<&Assessment>, Vec<&Assessment>) =
+        applicable.into_iter().partition(|assessment| {
+            assessment.field_writes.iter().all(|write| resource_already_has_value(&draft.object, write))
+        });
+    for write in still_failing.iter().flat_map(|assessment| &assessment.field_writes) {
+        if let Some(entry) = draft.field_mark.owned.get(&write.field).cloned() {
+            draft.revert_owned_value(&write.field, &entry);
         }
-        applied.retain(|assessment| !assessment.writes_to(&write.field));
+        applied.retain(|assessment| !assessment.writes_to_field(&write.field));
         ineffective_fields.push(write.field.clone());
     }
     for assessment in applicable {
         let mut fixed = draft.clone();
         let is_of_request = settings_of(&assessment.violation.rule) == Some(SettingGroup::Request);
-        let mut put = |Write { field, value, derived }: &Write| {
-            if is_of_request && field.name() == LIMIT {
-                fixed.put_default_limit(field, value)
+        let mut put = |FieldWrite { field, value, derived }: &FieldWrite| {
+            if is_of_request && field.name() == MEMORY_LIMIT_PATH {
+                fixed.write_limit_from_limit_range(field, value)
             } else {
-                fixed.put(field, value, derived.as_ref())
+                fixed.write_owned_value(field, value, derived.as_ref())
             }
         };
-        if assessment.writes.iter().all(&mut put) {
+        if assessment.field_writes.iter().all(&mut put) {
             *draft = fixed;
             applied.push(assessment.clone());
         } else {
-            ineffective_fields.extend(assessment.writes.iter().map(|write| write.field.clone()));
+            ineffective_fields.extend(assessment.field_writes.iter().map(|write| write.field.clone()));
         }
     }
     ineffective_fields
 }
 
-fn may_apply(assessor: &Assessor, preserved: &Carried, components: &[Part], assessment: &Assessment) -> bool {
-    let Some(component) = components.get(assessment.part) else { return false };
-    let orphan = if assessor.stored.is_none() { find_orphan(component, assessor.surroundings.inventory) } else { None };
-    assessment.is_due(assessor.policies)
-        && assessment.writes.iter().all(|write| {
-            preserved.may_change(&write.field) && orphan.is_none_or(|orphan| runs_with(orphan, component, write))
+fn can_apply_fix(
+    assessor: &Assessor,
+    preserved: &PreservedResource,
+    components: &[ComponentModel],
+    assessment: &Assessment,
+) -> bool {
+    let Some(component) = components.get(assessment.component_index) else { return false };
+    let orphan = if assessor.stored.is_none() {
+        find_orphaned_workload(component, assessor.surroundings.inventory)
+    } else {
+        None
+    };
+    assessment.should_apply(assessor.policies)
+        && assessment.field_writes.iter().all(|write| {
+            preserved.can_change_without_extra_restart(&write.field)
+                && orphan.is_none_or(|orphan| workload_already_has_value(orphan, component, write))
         })
 }
 
 /// Returns true if `workload` already has the value of `write`, so that writing the value restarts no Pod.
-fn runs_with(workload: &Value, component: &Part, write: &Write) -> bool {
-    let container = component.container().and_then(|container| patch::container_at(workload, &container.name));
+fn workload_already_has_value(workload: &Value, component: &ComponentModel, write: &FieldWrite) -> bool {
+    let container = component.operator_container().and_then(|container| patch::container_at(workload, &container.name));
     let at = container.map(|at: Pointer| at.join(&write.field.container_path().replace('.', "/")));
     at.and_then(|at| at.find(workload)).is_some_and(|value| same_meaning(value, &write.value))
 }
 
-fn is_written(resource: &Value, write: &Write) -> bool {
+fn resource_already_has_value(resource: &Value, write: &FieldWrite) -> bool {
     write.field.get(resource).as_ref() == Some(&write.value)
 }

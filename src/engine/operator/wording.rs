@@ -3,10 +3,10 @@
 
 use serde_json::Value;
 
-use crate::engine::assess::assessment::{Assessment, Write};
+use crate::engine::assess::assessment::{Assessment, FieldWrite};
 use crate::engine::assess::assessor::Assessor;
-use crate::engine::assess::hold::Obstacle;
-use crate::engine::resource::{Expanded, Part, Resource};
+use crate::engine::assess::hold::FieldBlocker;
+use crate::engine::resource::{ComponentModel, OperatorComponent, Resource};
 use crate::kubernetes::{Place, Pointer, plain};
 use crate::operators::{Component, Switch, field_name};
 use crate::rules::{self, ALSO_HERE, Cost, Door, Edit, Finding, Fix, Remark, ResourceFix, Violation};
@@ -14,23 +14,23 @@ use crate::rules::{self, ALSO_HERE, Cost, Door, Edit, Finding, Fix, Remark, Reso
 impl Assessor<'_, '_> {
     /// Rewrites a finding's location and text in terms of the operator's resource. The edits of its fix still refer to
     /// the component.
-    pub(super) fn word_for_resource(&self, assessment: &mut Assessment, resource: Resource) {
-        let Some(component_model) = resource.parts.get(assessment.part) else { return };
+    pub(super) fn format_finding_for_resource(&self, assessment: &mut Assessment, resource: Resource) {
+        let Some(component_model) = resource.components.get(assessment.component_index) else { return };
         let Some(expanded) = component_model.expanded.as_deref() else { return };
         for remark in &mut assessment.violation.remarks {
             if let Remark::MoreToSchedule { pods, .. } = remark {
-                *pods = component_model.pods();
+                *pods = component_model.pod_count();
             }
         }
-        let description = match assessment.writes.first().cloned() {
-            Some(write) => self.describe_write(assessment, &write, resource, component_model),
-            None => self.advise(assessment, resource, component_model),
+        let description = match assessment.field_writes.first().cloned() {
+            Some(write) => self.describe_field_write(assessment, &write, resource, component_model),
+            None => self.describe_manual_fix(assessment, resource, component_model),
         };
-        if !assessment.is_delivered() {
-            assessment.writes.clear();
+        if !assessment.is_directive_delivery_allowed() {
+            assessment.field_writes.clear();
         }
         if let (Some(fix), Some(description)) = (&mut assessment.violation.fix, description) {
-            *fix = if assessment.writes.is_empty() {
+            *fix = if assessment.field_writes.is_empty() {
                 Fix { needs: fix.needs.take(), ..Fix::display(&description) }
             } else {
                 Fix { description, by_hand: None, ..fix.clone() }
@@ -38,39 +38,42 @@ impl Assessor<'_, '_> {
         }
         // At admission, the message omits the field if the fix already names it, because the API server truncates long
         // warnings.
-        let names_field = self.door != Door::Admission || assessment.writes.is_empty();
-        move_to_resource(&mut assessment.violation, &expanded.component, names_field);
+        let names_field = self.door != Door::Admission || assessment.field_writes.is_empty();
+        relocate_finding_to_resource(&mut assessment.violation, &expanded.component, names_field);
     }
 
     /// Returns the description of a fix that sets a resource field, and updates the finding's remarks to match that
     /// field.
-    fn describe_write(
+    fn describe_field_write(
         &self,
         assessment: &mut Assessment,
-        write: &Write,
+        write: &FieldWrite,
         resource: Resource,
-        component_model: &Part,
+        component_model: &ComponentModel,
     ) -> Option<String> {
         let fix = assessment.violation.fix.as_ref()?;
-        let Expanded { operator, component, .. } = component_model.expanded.as_deref()?;
-        if !assessment.is_delivered() && fix.by_hand.is_some() && reads_own_file_last(component_model, component) {
+        let OperatorComponent { operator, component, .. } = component_model.expanded.as_deref()?;
+        if !assessment.is_directive_delivery_allowed()
+            && fix.by_hand.is_some()
+            && reads_users_config_map_last(component_model, component)
+        {
             assessment.violation.leave_to_user();
             return None;
         }
         let field = &write.field;
         let path = field.path();
-        let description = match (&write.value, assessment.added_directive()) {
+        let description = match (&write.value, assessment.missing_directive()) {
             (Value::String(value), Some(name)) => {
                 // The value for the field may differ from the value proposed for the component, so the explanation is
                 // rebuilt.
-                let reasons = explain_sum(assessment, write, component_model).unwrap_or_default();
+                let reasons = explain_maxmemory_derivation(assessment, write, component_model).unwrap_or_default();
                 assessment.violation.drop_explanations();
                 assessment.violation.remarks.splice(..0, reasons);
                 let option = if field.is_live() { "" } else { "--" };
                 format!("add `{option}{name} {value}` to {path}")
             }
             _ if field.via().is_some() => format!("in {path}, {}", fix.description),
-            _ => self.describe(assessment, &format!(" in {path}"), resource, component_model)?,
+            _ => self.describe_fix_from_rule(assessment, &format!(" in {path}"), resource, component_model)?,
         };
         if let Some(gap) = operator.gap_at_start(resource.object, field) {
             let origin = &assessment.violation.at.object;
@@ -89,47 +92,52 @@ impl Assessor<'_, '_> {
 
     /// Returns the description of a fix that the user must apply manually, and removes the remarks that do not apply to
     /// it.
-    fn advise(&self, assessment: &mut Assessment, resource: Resource, component_model: &Part) -> Option<String> {
-        let blocker = assessment.obstacle().cloned();
-        let in_fields = match (&blocker, assessment.edits()) {
-            (Some(Obstacle::RefusedLine(line)), _) => {
+    fn describe_manual_fix(
+        &self,
+        assessment: &mut Assessment,
+        resource: Resource,
+        component_model: &ComponentModel,
+    ) -> Option<String> {
+        let blocker = assessment.field_blocker().cloned();
+        let in_fields = match (&blocker, assessment.fix_edits()) {
+            (Some(FieldBlocker::RefusedLine(line)), _) => {
                 assessment.violation.remarks.retain(|remark| !remark.is_about_fix());
                 return Some(format!("first correct {}: it is refused, and no later line is sent", field_name(line)));
             }
-            (Some(Obstacle::Other(_)), [Edit::Directive { name, value, .. }])
-                if assessment.added_directive().is_some() =>
+            (Some(FieldBlocker::Other(_)), [Edit::Directive { name, value, .. }])
+                if assessment.missing_directive().is_some() =>
             {
                 Some(format!("set `{name} {value}`"))
             }
-            (Some(Obstacle::Other(_)), _) => None,
+            (Some(FieldBlocker::Other(_)), _) => None,
             (None, []) if assessment.violation.remedies.iter().any(|remedy| remedy.suggestion().is_some()) => None,
-            (None, _) => list_steps(assessment, component_model.component()?),
+            (None, _) => format_fields_to_set(assessment, component_model.component()?),
         };
         if in_fields.is_some() {
             assessment.violation.drop_explanations();
         }
-        if let Some(Obstacle::Other(reason)) = blocker {
+        if let Some(FieldBlocker::Other(reason)) = blocker {
             assessment.violation.remarks.push(Remark::Caveat(reason));
         }
-        in_fields.or_else(|| self.describe(assessment, "", resource, component_model))
+        in_fields.or_else(|| self.describe_fix_from_rule(assessment, "", resource, component_model))
     }
 
     /// Returns the rule's own description of the fix. `field_suffix` is empty, or names the field that the fix sets.
-    fn describe(
+    fn describe_fix_from_rule(
         &self,
         assessment: &Assessment,
         field_suffix: &str,
         resource: Resource,
-        component_model: &Part,
+        component_model: &ComponentModel,
     ) -> Option<String> {
         let fix = assessment.violation.fix.as_ref()?;
 
         let terms = ResourceFix {
-            context: &self.context(resource.object, component_model),
+            context: &self.build_rule_context(resource.object, component_model),
             workload: &component_model.model,
             finding: &assessment.violation,
 
-            is_early: self.is_early(assessment, resource),
+            is_early: self.must_change_maxmemory_after_rollout(assessment, resource),
         };
         let setting =
             assessment.policy.active_at(self.door).find(|setting| assessment.violation.rule == *setting.info.id);
@@ -148,28 +156,32 @@ impl Assessor<'_, '_> {
 
 /// Returns true if the last configuration file that the server reads is in a ConfigMap that the operator does not
 /// generate.
-fn reads_own_file_last(component_model: &Part, component: &Component) -> bool {
-    let last = component_model.server().and_then(|server| server.config.as_ref()?.files.last());
+fn reads_users_config_map_last(component_model: &ComponentModel, component: &Component) -> bool {
+    let last = component_model.operator_server().and_then(|server| server.config.as_ref()?.files.last());
     last.is_some_and(|file| file.object.kind == "ConfigMap" && !component.makes(&file.object))
 }
 
-fn explain_sum(assessment: &Assessment, write: &Write, component_model: &Part) -> Option<Vec<Remark>> {
+fn explain_maxmemory_derivation(
+    assessment: &Assessment,
+    write: &FieldWrite,
+    component_model: &ComponentModel,
+) -> Option<Vec<Remark>> {
     let limit = &write.derived.as_ref()?.limit;
     Some(assessment.policy.derivation.explain(
         &component_model.model,
-        component_model.server()?,
-        write.maxmemory()?,
+        component_model.operator_server()?,
+        write.maxmemory_bytes()?,
         limit,
     ))
 }
 
 /// Returns instructions that name the resource fields to set; `None` if the fix has no edits or an edit has no field.
-fn list_steps(assessment: &Assessment, component: &Component) -> Option<String> {
-    if let Some(Switch { field, value, .. }) = find_switch(&assessment.violation, component) {
+fn format_fields_to_set(assessment: &Assessment, component: &Component) -> Option<String> {
+    if let Some(Switch { field, value, .. }) = find_field_enabling_feature(&assessment.violation, component) {
         return Some(format!("set {} to {value}", field_name(field)));
     }
     let mut steps = Vec::new();
-    for edit in assessment.edits() {
+    for edit in assessment.fix_edits() {
         steps.push(describe_edit(edit, component)?);
     }
     if steps.is_empty() { None } else { Some(steps.join(", and ")) }
@@ -187,9 +199,9 @@ fn describe_edit(edit: &Edit, component: &Component) -> Option<String> {
     }
 }
 
-fn locate(finding: &Finding, component: &Component) -> Place {
+fn locate_finding_in_resource(finding: &Finding, component: &Component) -> Place {
     let in_resource = |field: &Pointer| Place::new(component.resource.clone(), field.clone());
-    if let Some(switch) = find_switch(finding, component) {
+    if let Some(switch) = find_field_enabling_feature(finding, component) {
         return in_resource(&switch.field);
     }
     let place = component.locate(&finding.at);
@@ -203,18 +215,18 @@ fn locate(finding: &Finding, component: &Component) -> Place {
 
 /// Returns the resource field that enables the feature which `finding` reports as missing; `None` if the operator has
 /// no such field.
-pub(crate) fn find_switch<'c>(finding: &Finding, component: &'c Component) -> Option<&'c Switch> {
+pub(crate) fn find_field_enabling_feature<'c>(finding: &Finding, component: &'c Component) -> Option<&'c Switch> {
     let feature = rules::entry(&finding.rule)?.traits.feature?;
     component.switches.iter().find(|switch| switch.feature == feature)
 }
 
 /// Points a finding's identity and places at the operator's resource. The message then begins with the component and
 /// the field, instead of a container name that the user never wrote.
-fn move_to_resource(finding: &mut Violation, component: &Component, names_field: bool) {
+fn relocate_finding_to_resource(finding: &mut Violation, component: &Component, names_field: bool) {
     if finding.workload == component.resource {
         return; // Findings of the rule group `operators` already refer to the resource.
     }
-    finding.at = locate(finding, component);
+    finding.at = locate_finding_in_resource(finding, component);
     for related in &mut finding.related {
         related.place = component.locate(&related.place);
     }

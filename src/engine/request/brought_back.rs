@@ -27,28 +27,28 @@ const VELERO_NAMESPACES: [&str; 2] = ["velero", "openshift-adp"];
 
 /// The source from which a tool copied an object.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum BroughtBack {
+pub(crate) enum CopyOrigin {
     /// The object comes from a backup, which contains the object as it ran.
     Restored,
     /// The object comes from another cluster, whose original lacks Plimsoll's patch. Every copy gets the same patch.
     Synced,
 }
 
-impl BroughtBack {
+impl CopyOrigin {
     /// Returns the origin if a backup or sync tool creates a workload with this request; otherwise `None`.
-    pub(crate) fn of_request(request: &Request) -> Option<Self> {
-        if request.operation != Operation::Create || RequestKind::of(request) != RequestKind::Workload {
+    pub(crate) fn from_request(request: &Request) -> Option<Self> {
+        if request.operation != Operation::Create || RequestKind::from_request(request) != RequestKind::Workload {
             return None;
         }
-        if is_restored_by_velero(request) { Some(Self::Restored) } else { Self::of_object(&request.object) }
+        if is_restored_by_velero(request) { Some(Self::Restored) } else { Self::from_object(&request.object) }
     }
 
     /// Returns the origin of a copied Pod or ReplicaSet from the object alone, regardless of the requesting user.
-    pub(crate) fn of_object(object: &Value) -> Option<Self> {
+    pub(crate) fn from_object(object: &Value) -> Option<Self> {
         match text(object, "/kind") {
-            "Pod" | "ReplicaSet" | "ReplicationController" if is_restored(object) => Some(Self::Restored),
+            "Pod" | "ReplicaSet" | "ReplicationController" if has_restore_metadata(object) => Some(Self::Restored),
             "ReplicaSet" if is_old_revision(object) => Some(Self::Restored),
-            "Pod" if has_key(object, &SYNC_KEYS) => Some(Self::Synced),
+            "Pod" if has_any_label_or_annotation(object, &SYNC_KEYS) => Some(Self::Synced),
             _ => None,
         }
     }
@@ -64,20 +64,23 @@ impl BroughtBack {
 
 /// Returns true if Velero creates the object from a backup.
 pub(crate) fn is_restored_by_velero(request: &Request) -> bool {
-    request.operation == Operation::Create && is_velero(&request.user) && has_key(&request.object, &RESTORE_KEYS)
+    request.operation == Operation::Create
+        && is_velero_service_account(&request.user)
+        && has_any_label_or_annotation(&request.object, &RESTORE_KEYS)
 }
 
 /// Returns true if `object` is a Pod from a backup. Such a Pod is never patched, because it already has the values that
 /// it ran with.
 pub(crate) fn is_restored_pod(object: &Value) -> bool {
-    text(object, "/kind") == "Pod" && is_restored(object)
+    text(object, "/kind") == "Pod" && has_restore_metadata(object)
 }
 
 /// Returns true if `object` has a label or annotation of a known backup tool. Other tools are recognised by a key such
 /// as `example.com/restore-id` on an object that a controller created.
-fn is_restored(object: &Value) -> bool {
-    let mut names = keys(object).filter_map(|key| Some(key.split_once('/')?.1));
-    has_key(object, &RESTORE_KEYS) || (has_key(object, &CONTROLLER_KEYS) && names.any(|name| name.contains("restore")))
+fn has_restore_metadata(object: &Value) -> bool {
+    let mut names = label_and_annotation_keys(object).filter_map(|key| Some(key.split_once('/')?.1));
+    has_any_label_or_annotation(object, &RESTORE_KEYS)
+        || (has_any_label_or_annotation(object, &CONTROLLER_KEYS) && names.any(|name| name.contains("restore")))
 }
 
 /// Returns true if a ReplicaSet is an old revision of a Deployment or Argo Rollout, scaled to zero replicas.
@@ -87,17 +90,17 @@ fn is_old_revision(object: &Value) -> bool {
         && revisions.iter().any(|key| field(object, "/metadata/annotations", key).is_some())
 }
 
-fn is_velero(user: &str) -> bool {
+fn is_velero_service_account(user: &str) -> bool {
     let account = user.strip_prefix("system:serviceaccount:").and_then(|account| account.split_once(':'));
     account.is_some_and(|(namespace, name)| VELERO_NAMESPACES.contains(&namespace) && name.starts_with("velero"))
 }
 
-fn has_key(object: &Value, wanted: &[&str]) -> bool {
-    keys(object).any(|key| wanted.contains(&key))
+fn has_any_label_or_annotation(object: &Value, wanted: &[&str]) -> bool {
+    label_and_annotation_keys(object).any(|key| wanted.contains(&key))
 }
 
 /// Lists the keys of an object's labels and annotations.
-fn keys(object: &Value) -> impl Iterator<Item = &str> {
+fn label_and_annotation_keys(object: &Value) -> impl Iterator<Item = &str> {
     let maps = ["/metadata/labels", "/metadata/annotations"].map(|at| json::at(object, at).and_then(Value::as_object));
     maps.into_iter().flatten().flat_map(|map| map.keys()).map(String::as_str)
 }

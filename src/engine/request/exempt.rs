@@ -6,7 +6,7 @@ use crate::policy::{Policies, Policy, Target};
 
 /// Returns true if the workload's policy exempts the requesting user. For a ConfigMap, Service or claim, the policies
 /// of all related workloads must exempt the user.
-pub(crate) fn is_exempt(policies: &Policies, review: &Review) -> bool {
+pub(crate) fn is_user_exempt(policies: &Policies, review: &Review) -> bool {
     let request = review.request;
     let exempts = |policy: &Policy| policy.exempts(&request.user);
     if !policies.any(exempts) {

@@ -11,8 +11,8 @@ use crate::engine::verdict::Request;
 use crate::kubernetes::capacity::bytes;
 use crate::kubernetes::field;
 use crate::operators::{Field, operator_of};
-use crate::patch::ownership::owned::value_of;
-use crate::patch::ownership::{self, MarkContent, MarkedObject, ParsedMark, REQUEST, Update};
+use crate::patch::ownership::owned::read_field_at_key;
+use crate::patch::ownership::{self, MEMORY_REQUEST_PATH, MarkContent, MarkedObject, ParsedMark, Update};
 use crate::patch::{Entry, Mark, resource};
 
 /// The annotation by which a user has Plimsoll's values removed from a workload, if set to `true`.
@@ -35,7 +35,7 @@ pub(crate) struct Intent {
     /// True if the update lowers an owned memory request. Applying the original manifest again doesn't count.
     pub(crate) lowers_request: bool,
     /// The stored mark without the values that the user has written since; `None` if there are no such values.
-    taken_over: Option<Arc<ParsedMark>>,
+    mark_after_takeover: Option<Arc<ParsedMark>>,
     /// The user's manifest, once for each source that reveals it, such as kubectl's last applied configuration or
     /// `managedFields`.
     manifests: Arc<[Value]>,
@@ -43,29 +43,40 @@ pub(crate) struct Intent {
 
 impl Intent {
     pub(crate) fn read(request: &Request, marks: &RequestMarks, sender: Option<&Sender>) -> Self {
-        Self::read_with(request, marks, sender, None)
+        Self::read_from_sender_and_manifest(request, marks, sender, None)
     }
 
     /// Reads the intent for a workload with a plan. `manifest` is the received object if the user wrote all of it.
-    pub(crate) fn read_planned(request: &Request, marks: &RequestMarks, manifest: Option<Value>) -> Self {
-        Self { is_planned: true, ..Self::read_with(request, marks, None, manifest) }
+    pub(crate) fn read_for_workload_with_plan(
+        request: &Request,
+        marks: &RequestMarks,
+        manifest: Option<Value>,
+    ) -> Self {
+        Self { is_planned: true, ..Self::read_from_sender_and_manifest(request, marks, None, manifest) }
     }
 
-    fn read_with(request: &Request, marks: &RequestMarks, sender: Option<&Sender>, manifest: Option<Value>) -> Self {
+    fn read_from_sender_and_manifest(
+        request: &Request,
+        marks: &RequestMarks,
+        sender: Option<&Sender>,
+        manifest: Option<Value>,
+    ) -> Self {
         let Some(stored) = marks.stored(request) else { return Self::default() };
         let (received, is_resource) = (&*request.object, operator_of(&request.target).is_some());
-        let owned = resource::still_owned(stored, is_resource);
-        let (mut mark, received_mark) = (stored.listed().clone(), marks.received(request).listed());
+        let owned = resource::read_owned_entries(stored, is_resource);
+        let (mut mark, received_mark) = (stored.listed_entries().clone(), marks.received(request).listed_entries());
         if owned.entries.is_empty() && mark.entries.is_empty() {
             return Self::default();
         }
-        let is_edit = sender.is_some_and(|sender| sender.edits(request));
+        let is_edit = sender.is_some_and(|sender| sender.is_editing_stored_object(request));
         let opts_out = is_opted_out(received) && !is_opted_out(stored.object);
         let mut manifests: Vec<Value> = read_last_applied(received).into_iter().chain(manifest).collect();
         if !is_resource {
-            manifests.extend(sender.and_then(|sender| sender.manifest(stored, marks.received(request), opts_out)));
+            manifests.extend(
+                sender.and_then(|sender| sender.extract_users_manifest(stored, marks.received(request), opts_out)),
+            );
         }
-        let mut is_taken_over = !is_resource && forget_written(&mut mark, &owned, &manifests);
+        let mut is_taken_over = !is_resource && clear_awaited_values_set_by_user(&mut mark, &owned, &manifests);
         if owned.entries.is_empty() && !is_taken_over {
             return Self::default();
         }
@@ -73,24 +84,28 @@ impl Intent {
         for (key, entry) in &owned.entries {
             let field = Field::parse(&key.container, &key.path, entry.via.as_deref()).filter(|_| is_resource);
             let is_written = manifests.iter().any(|manifest| match &field {
-                Some(field) => resource::holds(manifest, field, entry) && resource::holds(received, field, entry),
-                None => ownership::is_in_manifest(manifest, received, &owned, key),
+                Some(field) => {
+                    resource::has_marked_value(manifest, field, entry)
+                        && resource::has_marked_value(received, field, entry)
+                }
+                None => ownership::manifest_has_owned_value(manifest, received, &owned, key),
             });
             // On reinvocation, the received mark may come from Plimsoll's own earlier answer to this request.
             if is_written
                 || (received_mark.entries.get(key) == Some(&Entry::awaited())
-                    && ownership::holds(received, &owned, key))
+                    && ownership::has_marked_value(received, &owned, key))
             {
                 is_taken_over = true;
                 mark.entries.remove(key);
                 // A directive, request or limit stays in the mark as awaited, in case the user removes it later. Other
                 // fixes are always safe and need no entry.
-                if entry.is_directive() || key.is_amount() {
+                if entry.is_directive() || key.is_request_or_limit() {
                     let via = if is_resource { entry.via.clone() } else { None };
                     mark.entries.insert(key.clone(), Entry { via, ..Entry::awaited() });
                 }
-            } else if key.path == REQUEST {
-                let requested = field.map_or_else(|| value_of(received, key).cloned(), |field| field.get(received));
+            } else if key.path == MEMORY_REQUEST_PATH {
+                let requested =
+                    field.map_or_else(|| read_field_at_key(received, key).cloned(), |field| field.get(received));
                 let requested = requested.as_ref().and_then(bytes);
                 let is_original = requested == entry.was.as_ref().and_then(bytes);
                 // A copy of the object from before its limit was raised has the request that Plimsoll set at that time.
@@ -102,38 +117,47 @@ impl Intent {
         }
         let taken_over = is_taken_over.then(|| {
             let content = MarkContent { listed: mark, ..stored.mark.content.clone() };
-            Arc::new(ParsedMark::new(stored.object, content))
+            Arc::new(ParsedMark::from_content(stored.object, content))
         });
-        Self { is_edit, is_planned: false, opts_out, lowers_request, taken_over, manifests: manifests.into() }
+        Self {
+            is_edit,
+            is_planned: false,
+            opts_out,
+            lowers_request,
+            mark_after_takeover: taken_over,
+            manifests: manifests.into(),
+        }
     }
 
     /// Returns true if Plimsoll may change the Pod template even though the user left it unchanged.
-    pub(crate) fn may_roll_out(&self) -> bool {
+    pub(crate) fn may_force_rollout(&self) -> bool {
         self.opts_out || self.lowers_request
     }
 
     /// Returns true if the user's manifest contains any directive that `mark` lists.
-    pub(crate) fn has_written(&self, mark: &Mark) -> bool {
+    pub(crate) fn manifest_has_directive_of(&self, mark: &Mark) -> bool {
         let mut directives = mark.entries.iter().filter(|(_, entry)| entry.is_directive());
-        directives.any(|(key, _)| self.manifests.iter().any(|manifest| ownership::holds(manifest, mark, key)))
+        directives
+            .any(|(key, _)| self.manifests.iter().any(|manifest| ownership::has_marked_value(manifest, mark, key)))
     }
 
     /// Returns the stored object with a mark that no longer owns the values that the user takes over in this update.
-    pub(crate) fn before<'a>(&'a self, stored: MarkedObject<'a>) -> MarkedObject<'a> {
-        self.taken_over.as_ref().map_or(stored, |mark| mark.on(stored.object))
+    pub(crate) fn stored_after_takeover<'a>(&'a self, stored: MarkedObject<'a>) -> MarkedObject<'a> {
+        self.mark_after_takeover.as_ref().map_or(stored, |mark| mark.with_object(stored.object))
     }
 
     /// Classifies the update as a rollout, or as an update that leaves the Pod template unchanged.
-    pub(crate) fn update(&self, stored: MarkedObject, received: MarkedObject) -> Update {
-        let stored = self.before(stored);
-        if self.may_roll_out() {
-            return Update::Rollout(ownership::begin_update(stored.mark, received.object));
+    pub(crate) fn classify_update(&self, stored: MarkedObject, received: MarkedObject) -> Update {
+        let stored = self.stored_after_takeover(stored);
+        if self.may_force_rollout() {
+            return Update::Rollout(ownership::begin_rollout_from_stored_mark(stored.mark, received.object));
         }
         match ownership::classify_update(stored, received) {
             // Moving values from a plan into the Pod template restarts the Pods anyway, so keeping the stored order
             // only helps without a plan.
             Update::Rollout(rollout) if !self.is_planned => {
-                ownership::order::keep_order(stored, received).map_or(Update::Rollout(rollout), Update::Unchanged)
+                ownership::order::restore_stored_option_order(stored, received)
+                    .map_or(Update::Rollout(rollout), Update::Unchanged)
             }
             update => update,
         }
@@ -142,11 +166,11 @@ impl Intent {
 
 /// Clears the recorded value of each awaited directive that the user's manifest contains, because the directive would
 /// otherwise count as owned again. Returns true if `mark` changed.
-fn forget_written(mark: &mut Mark, owned: &Mark, manifests: &[Value]) -> bool {
+fn clear_awaited_values_set_by_user(mark: &mut Mark, owned: &Mark, manifests: &[Value]) -> bool {
     let before = mark.clone();
     for (key, entry) in &mut mark.entries {
         let is_waiting = entry.via.is_some() && !owned.entries.contains_key(key);
-        if is_waiting && manifests.iter().any(|manifest| ownership::holds(manifest, &before, key)) {
+        if is_waiting && manifests.iter().any(|manifest| ownership::has_marked_value(manifest, &before, key)) {
             *entry = Entry::awaited();
         }
     }

@@ -26,15 +26,17 @@ pub(crate) enum RequestKind {
 }
 
 impl RequestKind {
-    pub(crate) fn of(request: &Request) -> Self {
+    pub(crate) fn from_request(request: &Request) -> Self {
         let Some(kind) = Kind::of(&request.target) else { return Self::Other };
         match (kind.role, kind.name, request.subresource.as_deref()) {
             (KindRole::Workload, "Pod", Some("resize")) => Self::Resize,
             (KindRole::Workload, "Pod", Some(_)) => Self::Other,
-            (KindRole::Workload, _, None) if Maker::of(&request.object, &request.user).is_some() => Self::Child,
+            (KindRole::Workload, _, None) if Maker::from_owner_and_user(&request.object, &request.user).is_some() => {
+                Self::Child
+            }
             (KindRole::Workload, _, None) => Self::Workload,
             (KindRole::Workload, _, Some("scale")) => Self::Scale,
-            (KindRole::Controller, _, None) if is_orphaning(request) => Self::Other,
+            (KindRole::Controller, _, None) if is_orphaning_update(request) => Self::Other,
             (KindRole::Controller, _, None) if !is_made_from_another(&request.object) => Self::Workload,
             (_, "ConfigMap", None) => Self::ConfigMap,
             (_, "Service", None) => Self::Service,
@@ -57,20 +59,20 @@ impl RequestKind {
 
 /// Returns true if an update removes the object's owner reference, as the garbage collector does, and leaves `spec`
 /// unchanged.
-fn is_orphaning(request: &Request) -> bool {
+fn is_orphaning_update(request: &Request) -> bool {
     let spec = request.object.get("spec");
     request.old.as_deref().is_some_and(|old| is_made_from_another(old) && old.get("spec") == spec)
 }
 
 /// Returns true if a Redis operator sends an object that it generates from a custom resource. The custom resource is
 /// judged instead.
-pub(crate) fn is_by_operator(request: &Request) -> bool {
-    Maker::of(&request.object, &request.user) == Some(Maker::Operator)
+pub(crate) fn is_sent_by_redis_operator(request: &Request) -> bool {
+    Maker::from_owner_and_user(&request.object, &request.user) == Some(Maker::Operator)
 }
 
 /// Returns a message if no mutating webhook is registered for this kind of workload; otherwise `None`. A Deployment
 /// identifies its ReplicaSet by the Pod template, and would not recognise a patched ReplicaSet.
-pub(crate) fn why_never_patched(workload: &ObjectRef) -> Option<String> {
+pub(crate) fn reason_kind_is_never_patched(workload: &ObjectRef) -> Option<String> {
     let kind = Kind::of(workload).filter(|kind| kind.role == KindRole::Controller)?;
     Some(format!("admission does not patch a {}", kind.name))
 }

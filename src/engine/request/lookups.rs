@@ -4,63 +4,70 @@ use std::collections::BTreeSet;
 
 use super::kind::RequestKind;
 use super::needs::{self, LookupNeeds};
-use super::past::{has_seen_claims, last_run_lookups, past_lookups, pending_lookups, request_for};
+use super::past::{
+    are_claims_looked_up, last_pod_or_revision_lookups, prior_state_lookups, request_for_component,
+    unscheduled_pod_lookups,
+};
 use super::related::{self, RelatedWorkload};
 use super::review::Review;
 use super::sentinels::OtherWorkloads;
-use crate::engine::capacity::lookups::{capacity_lookups, scheduling_lookups, shortage_lookup};
+use crate::engine::capacity::lookups::{
+    namespace_capacity_lookups, quota_lookup_for_growing_update, scheduling_lookups,
+};
 use crate::engine::capacity::namespace::namespace_lookups;
-use crate::engine::mutate::pod::resize_lookup;
-use crate::engine::operator::carry::Carried;
-use crate::engine::resource::{Part, expand_parts, find_part};
+use crate::engine::mutate::pod::autoscaler_lookup_if_limit_changed;
+use crate::engine::operator::carry::PreservedResource;
+use crate::engine::resource::{ComponentModel, expand_components, find_component};
 use crate::engine::verdict::Hook;
 use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen};
 use crate::patch::ownership::Update;
-use crate::patch::resource::{Marked, take_out_resubmitted};
+use crate::patch::resource::{FieldMark, remove_values_not_owned_in_stored};
 use crate::policy::{Mode, Policies, Policy, Target};
 use crate::rules::{Context, Derivation, Door, Existing, Lifecycle, Scene};
 
 impl Review<'_> {
     /// Lists the look-ups that are still needed to decide this review; they may run concurrently. Only objects that can
     /// affect this webhook's verdict under `policies` are listed. The results may lead to further look-ups.
-    pub(crate) fn missing(&self, policies: &Policies) -> Vec<Lookup> {
-        if self.passes || (self.hook == Hook::Mutate && !self.may_be_fixed(policies)) {
+    pub(crate) fn list_missing_lookups(&self, policies: &Policies) -> Vec<Lookup> {
+        if self.is_allowed_unchanged || (self.hook == Hook::Mutate && !self.may_apply_new_fixes(policies)) {
             return Vec::new();
         }
-        let mut wanted: BTreeSet<Lookup> = self.undecided.iter().chain(&self.sentinel_lookups).cloned().collect();
+        let mut wanted: BTreeSet<Lookup> =
+            self.undecided_lookups.iter().chain(&self.sentinel_lookups).cloned().collect();
         if self.kind.is_workload() {
             for component in &self.new {
-                self.component_lookups(policies, component, &mut wanted);
+                self.add_component_lookups(policies, component, &mut wanted);
             }
             if self.operator.is_some() {
-                self.field_lookups(policies, &mut wanted);
+                self.add_operator_field_lookups(policies, &mut wanted);
             }
         } else if self.kind.is_judged_by_workloads() {
-            self.neighbour_lookups(policies, &mut wanted);
+            self.add_related_workload_lookups(policies, &mut wanted);
         }
         wanted.remove(&Lookup::Object(ObjectRef::of(&self.request.object)));
         wanted.retain(|lookup| matches!(self.surroundings.look(lookup), Seen::Unknown(_)));
         if self.hook == Hook::Mutate && !wanted.is_empty() {
-            wanted.extend(self.service_lookup(policies));
+            wanted.extend(self.governing_service_lookup(policies));
         }
         wanted.into_iter().collect()
     }
 
     /// Returns the look-up of a new StatefulSet's governing Service. The mutation fetches the Service so that the
     /// validation can reuse the result and save a round.
-    fn service_lookup(&self, policies: &Policies) -> Option<Lookup> {
+    fn governing_service_lookup(&self, policies: &Policies) -> Option<Lookup> {
         if self.kind != RequestKind::Workload || self.request.old.is_some() || self.operator.is_some() {
             return None;
         }
         let mut references = self.new.first()?.model.references.iter();
         let lookup = references.find(|lookup| lookup.kind() == Some(&Kind::SERVICE))?.clone();
         let needs =
-            LookupNeeds::of_hook(Hook::Validate, policies, self.policy(policies)?, self.request, self.received());
-        (needs.include(&lookup) && matches!(self.surroundings.look(&lookup), Seen::Unknown(_))).then_some(lookup)
+            LookupNeeds::for_hook(Hook::Validate, policies, self.policy(policies)?, self.request, self.received());
+        (needs.includes_lookup(&lookup) && matches!(self.surroundings.look(&lookup), Seen::Unknown(_)))
+            .then_some(lookup)
     }
 
     /// Returns true if the mutation may apply new fixes, beyond restoring owned values.
-    fn may_be_fixed(&self, policies: &Policies) -> bool {
+    fn may_apply_new_fixes(&self, policies: &Policies) -> bool {
         let request = self.request;
         if !needs::may_be_patched(self.kind, request, policies) {
             return false;
@@ -68,39 +75,41 @@ impl Review<'_> {
         let Some(operator) = self.operator else { return true };
         let (stored, received) = (self.marks.stored(request), self.received());
         // On reinvocation the object contains Plimsoll's own patch, which is then computed again.
-        Carried::new(operator, stored, received).may_be_fixed()
-            || stored.is_some_and(|stored| take_out_resubmitted(operator, received, stored).is_some())
+        PreservedResource::new(operator, stored, received).has_fixable_fields()
+            || stored.is_some_and(|stored| remove_values_not_owned_in_stored(operator, received, stored).is_some())
     }
 
-    fn component_lookups(&self, policies: &Policies, component: &Part, wanted: &mut BTreeSet<Lookup>) {
-        let (inventory, request) = (self.surroundings.inventory, request_for(component, self.request));
+    fn add_component_lookups(&self, policies: &Policies, component: &ComponentModel, wanted: &mut BTreeSet<Lookup>) {
+        let (inventory, request) = (self.surroundings.inventory, request_for_component(component, self.request));
         let policy = component.policy(policies, &self.request.object);
-        let mut needs = LookupNeeds::of_hook(self.hook, policies, policy, self.request, self.received());
+        let mut needs = LookupNeeds::for_hook(self.hook, policies, policy, self.request, self.received());
         match self.hook {
-            Hook::Mutate => wanted.extend(self.owners.iter().cloned().map(Lookup::Object).chain(resize_lookup(self))),
-            Hook::Validate => wanted.extend(shortage_lookup(self.kind, self.request)),
+            Hook::Mutate => wanted.extend(
+                self.owners.iter().cloned().map(Lookup::Object).chain(autoscaler_lookup_if_limit_changed(self)),
+            ),
+            Hook::Validate => wanted.extend(quota_lookup_for_growing_update(self.kind, self.request)),
         }
         if self.hook == Hook::Mutate && policies.mode(policy) != Mode::Enforce && !self.has_owned_values() {
             // Outside `enforce`, only owned values are written. They may come from the Pod's owner, or from the
             // revision of orphaned Pods that still run.
             if self.kind == RequestKind::Workload && self.operator.is_none() {
                 needs.claims = false;
-                wanted.extend(past_lookups(&request, inventory, &needs));
+                wanted.extend(prior_state_lookups(&request, inventory, &needs));
             }
             return;
         }
-        let is_judged = self.hook == Hook::Validate || needs::judges_at_mutation(policy);
-        let reads_old = is_judged || self.depends_on_old(policy, &needs);
-        let old = if reads_old { find_part(&self.old, component.name()) } else { None };
+        let is_judged = self.hook == Hook::Validate || needs::runs_denying_rules_at_mutation(policy);
+        let reads_old = is_judged || self.patch_depends_on_stored_config(policy, &needs);
+        let old = if reads_old { find_component(&self.old, component.name()) } else { None };
         for component in old.into_iter().chain([component]) {
-            wanted.extend(component.lookups(inventory, |lookup| needs.include(lookup)));
+            wanted.extend(component.list_lookups(inventory, |lookup| needs.includes_lookup(lookup)));
         }
-        wanted.extend(needs.lists(&request.target.namespace));
+        wanted.extend(needs.neighbour_list_lookups(&request.target.namespace));
         if self.kind != RequestKind::Workload {
             return;
         }
-        wanted.extend(past_lookups(&request, inventory, &needs));
-        if needs.services && self.has_open_server(component) {
+        wanted.extend(prior_state_lookups(&request, inventory, &needs));
+        if needs.services && self.has_server_without_password(component) {
             wanted.insert(Lookup::All(&Kind::SERVICE, request.target.namespace.clone()));
         }
         if self.hook == Hook::Mutate && is_judged && component.model.needs_more_sentinels() {
@@ -110,18 +119,18 @@ impl Review<'_> {
             wanted.insert(Lookup::All(&Kind::LIMIT_RANGE, request.target.namespace.clone()));
         }
         if self.intent.lowers_request {
-            wanted.extend(pending_lookups(&request, inventory));
+            wanted.extend(unscheduled_pod_lookups(&request, inventory));
         }
-        if needs.claims && self.is_created_again() && has_seen_claims(&request, inventory) {
-            wanted.extend(last_run_lookups(&request, inventory));
+        if needs.claims && self.is_recreated_over_existing_data() && are_claims_looked_up(&request, inventory) {
+            wanted.extend(last_pod_or_revision_lookups(&request, inventory));
             let references = self.last_runs.iter().flat_map(|run| &run.model.references);
-            wanted.extend(references.filter(|lookup| is_configuration(lookup)).cloned());
+            wanted.extend(references.filter(|lookup| is_configuration_lookup(lookup)).cloned());
         }
         if self.operator.is_some() && self.request.old.is_none() && needs.pods {
             wanted.insert(Lookup::Object(request.target.clone())); // The child may have outlived a deleted resource.
         }
-        if !matches!(self.update, Some(Update::Unchanged(_))) && needs::fixes_amounts(policy) {
-            wanted.extend(capacity_lookups(self, &request, &component.model));
+        if !matches!(self.update, Some(Update::Unchanged(_))) && needs::fixes_requests_or_limits(policy) {
+            wanted.extend(namespace_capacity_lookups(self, &request, &component.model));
             wanted.extend(scheduling_lookups(policies, self, component));
         }
     }
@@ -130,60 +139,61 @@ impl Review<'_> {
     /// default. The model then has no reference to a LimitRange, so the look-up must be added.
     fn may_need_default_limit(&self) -> bool {
         let mut objects = self.stored().into_iter().chain([self.received()]);
-        !matches!(self.update, Some(Update::Unchanged(_))) && objects.any(|object| object.listed().has_default_limit())
+        !matches!(self.update, Some(Update::Unchanged(_)))
+            && objects.any(|object| object.listed_entries().has_limit_from_limit_range())
     }
 
-    fn has_open_server(&self, component: &Part) -> bool {
+    fn has_server_without_password(&self, component: &ComponentModel) -> bool {
         let context = Context::new(Door::Admission, Lifecycle::Creating, Derivation::default());
         Scene::new(&context, &component.model, component.object(&self.request.object), self.surroundings.inventory)
             .has_open_server()
     }
 
     /// Adds the look-ups for the owned fields of an operator's resource.
-    fn field_lookups(&self, policies: &Policies, wanted: &mut BTreeSet<Lookup>) {
+    fn add_operator_field_lookups(&self, policies: &Policies, wanted: &mut BTreeSet<Lookup>) {
         let request = self.request;
-        let marked = Marked::from_parsed(self.marks.stored(request).unwrap_or(self.received()));
-        let received = Marked::from_parsed(self.received());
+        let marked = FieldMark::from_marked_object(self.marks.stored(request).unwrap_or(self.received()));
+        let received = FieldMark::from_marked_object(self.received());
         // An owned amount is taken out and fixed again, so the components as received don't tell what is raised.
         if marked.owned.keys().chain(received.owned.keys()).any(|field| field.name().starts_with("resources.")) {
             wanted.extend(namespace_lookups(&request.target.namespace, self.surroundings.inventory));
         }
         if self.hook == Hook::Mutate {
-            wanted.extend(self.assessor(policies).lookups_for_live(&marked));
+            wanted.extend(self.assessor(policies).list_lookups_for_live_maxmemory(&marked));
         }
     }
 
     /// Returns true if the patch depends on the stored workload's configuration: an awaited directive is written only
     /// once the old setting is gone, and a new directive must not lower the old value.
-    fn depends_on_old(&self, policy: &Policy, needs: &LookupNeeds) -> bool {
+    fn patch_depends_on_stored_config(&self, policy: &Policy, needs: &LookupNeeds) -> bool {
         let waits = matches!(&self.update, Some(Update::Rollout(rollout)) if !rollout.waiting.entries.is_empty());
         waits || self.operator.is_some() || (needs.claims && policy.derivation.existing != Existing::Keep)
     }
 
-    fn neighbour_lookups(&self, policies: &Policies, wanted: &mut BTreeSet<Lookup>) {
+    fn add_related_workload_lookups(&self, policies: &Policies, wanted: &mut BTreeSet<Lookup>) {
         wanted.extend(related::workload_lookups(&self.request.target.namespace));
         for RelatedWorkload { workload, object } in &self.related {
             let policy = policies.of(&Target::workload(workload, object));
-            let needs = LookupNeeds::of_hook(self.hook, policies, policy, self.request, self.received());
-            wanted.extend(workload.references.iter().filter(|lookup| needs.include(lookup)).cloned());
+            let needs = LookupNeeds::for_hook(self.hook, policies, policy, self.request, self.received());
+            wanted.extend(workload.references.iter().filter(|lookup| needs.includes_lookup(lookup)).cloned());
         }
         if self.hook == Hook::Mutate {
             return;
         }
         let inventory = self.surroundings.inventory;
-        for name in related::exposed_resources(self.request, &self.related) {
+        for name in related::list_exposed_custom_resources(self.request, &self.related) {
             for component in inventory
                 .object(&name)
                 .found()
-                .map_or_else(Vec::new, |resource| expand_parts(resource, self.surroundings))
+                .map_or_else(Vec::new, |resource| expand_components(resource, self.surroundings))
             {
-                wanted.extend(component.lookups(inventory, is_configuration));
+                wanted.extend(component.list_lookups(inventory, is_configuration_lookup));
             }
             wanted.insert(Lookup::Object(name));
         }
     }
 }
 
-fn is_configuration(lookup: &Lookup) -> bool {
+fn is_configuration_lookup(lookup: &Lookup) -> bool {
     lookup.kind().is_some_and(|kind| kind.role == KindRole::Configuration)
 }

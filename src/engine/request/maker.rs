@@ -23,7 +23,7 @@ pub enum Maker {
 
 /// The service account of each built-in controller, by the kind that it manages (kubernetes.io, "Using RBAC
 /// Authorization", "Roles for built-in controllers").
-const ACCOUNTS: [(&str, &str); 7] = [
+const CONTROLLER_ACCOUNTS: [(&str, &str); 7] = [
     ("StatefulSet", "statefulset-controller"),
     ("ReplicaSet", "replicaset-controller"),
     ("DaemonSet", "daemon-set-controller"),
@@ -39,13 +39,13 @@ const SERVICE_ACCOUNT: &str = "system:serviceaccount:";
 
 impl Maker {
     /// Finds the maker from the object's owners and the requesting user; `None` if that user wrote the object.
-    pub(crate) fn of(object: &Value, user: &str) -> Option<Self> {
+    pub(crate) fn from_owner_and_user(object: &Value, user: &str) -> Option<Self> {
         if let Some(owner) = CustomOwner::of(object).filter(|_| user.starts_with(SERVICE_ACCOUNT)) {
             return Some(if owner.is_redis_operator { Self::Operator } else { Self::Controller });
         }
         let owner = controller(object)?;
         let is_owners_controller =
-            find_account(&owner).is_some_and(|account| account == user || user == CONTROLLER_MANAGER);
+            find_controller_account(&owner).is_some_and(|account| account == user || user == CONTROLLER_MANAGER);
         is_owners_controller.then_some(Self::Controller)
     }
 
@@ -66,21 +66,21 @@ pub fn usual_user(object: &Value) -> Option<String> {
     if CustomOwner::of(object).is_some() {
         return Some(format!("{SERVICE_ACCOUNT}operators:operator"));
     }
-    controller(object).as_ref().and_then(find_account)
+    controller(object).as_ref().and_then(find_controller_account)
 }
 
 /// Returns the kind of the owner from which a controller or operator creates `object`; `None` if a user writes the
 /// object.
-pub(crate) fn maker_kind(object: &Value) -> Option<String> {
+pub(crate) fn find_managing_owner_kind(object: &Value) -> Option<String> {
     if let Some(owner) = CustomOwner::of(object) {
         return Some(owner.kind.to_owned());
     }
-    controller(object).filter(|owner| find_account(owner).is_some()).map(|owner| owner.kind)
+    controller(object).filter(|owner| find_controller_account(owner).is_some()).map(|owner| owner.kind)
 }
 
 /// Returns `workload`, with its Redis configuration marked as incomplete if a Redis operator owns `object`. The
 /// operator gives its servers further settings from the custom resource.
-pub(crate) fn as_its_maker_leaves_it<'w>(workload: &'w Workload, object: &Value) -> Cow<'w, Workload> {
+pub(crate) fn with_operator_settings_unknown<'w>(workload: &'w Workload, object: &Value) -> Cow<'w, Workload> {
     let Some(CustomOwner { kind, is_redis_operator: true }) = CustomOwner::of(object) else {
         return Cow::Borrowed(workload);
     };
@@ -95,14 +95,14 @@ pub(crate) fn as_its_maker_leaves_it<'w>(workload: &'w Workload, object: &Value)
 
 /// Returns the user name of the controller of a built-in `owner`. Static Pods are owned by their Node, and created by
 /// that node's kubelet.
-fn find_account(owner: &ObjectRef) -> Option<String> {
+fn find_controller_account(owner: &ObjectRef) -> Option<String> {
     if (owner.group(), owner.kind.as_str()) == ("", "Node") {
         return Some(format!("system:node:{}", owner.name));
     }
     if !matches!(owner.group(), "" | "apps" | "batch") {
         return None;
     }
-    let (_, account) = ACCOUNTS.iter().find(|(kind, _)| *kind == owner.kind)?;
+    let (_, account) = CONTROLLER_ACCOUNTS.iter().find(|(kind, _)| *kind == owner.kind)?;
     Some(format!("{SERVICE_ACCOUNT}kube-system:{account}"))
 }
 
@@ -120,7 +120,7 @@ mod tests {
     #[test]
     fn owner_reference_counts_only_with_its_controllers_account() {
         let set = owned_by("apps/v1", "StatefulSet", true);
-        let maker_for = |user: &str| Maker::of(&set, user);
+        let maker_for = |user: &str| Maker::from_owner_and_user(&set, user);
         assert_eq!(maker_for("system:serviceaccount:kube-system:statefulset-controller"), Some(Maker::Controller));
         assert_eq!(maker_for("system:kube-controller-manager"), Some(Maker::Controller));
         for other in [
@@ -131,19 +131,25 @@ mod tests {
             assert_eq!(maker_for(other), None, "{other}");
         }
         let node = owned_by("v1", "Node", true);
-        assert_eq!(Maker::of(&node, "system:node:n1"), Some(Maker::Controller));
-        assert_eq!(Maker::of(&node, "system:node:n2"), None);
+        assert_eq!(Maker::from_owner_and_user(&node, "system:node:n1"), Some(Maker::Controller));
+        assert_eq!(Maker::from_owner_and_user(&node, "system:node:n2"), None);
     }
 
     #[test]
     fn an_operator_is_any_service_account_with_a_custom_resource() {
         for controller in [true, false] {
             let resource = owned_by("example.com/v1", "Redis", controller);
-            assert_eq!(Maker::of(&resource, "system:serviceaccount:redis:operator"), Some(Maker::Operator));
-            assert_eq!(Maker::of(&resource, "jane"), None);
+            assert_eq!(
+                Maker::from_owner_and_user(&resource, "system:serviceaccount:redis:operator"),
+                Some(Maker::Operator)
+            );
+            assert_eq!(Maker::from_owner_and_user(&resource, "jane"), None);
         }
         let set = owned_by("apps.kruise.io/v1beta1", "StatefulSet", true);
-        assert_eq!(Maker::of(&set, "system:serviceaccount:kruise-system:kruise-manager"), Some(Maker::Controller));
+        assert_eq!(
+            Maker::from_owner_and_user(&set, "system:serviceaccount:kruise-system:kruise-manager"),
+            Some(Maker::Controller)
+        );
     }
 
     #[test]
@@ -151,10 +157,13 @@ mod tests {
         for (version, kind) in [("v1", "ConfigMap"), ("apps.example/v1", "StatefulSet"), ("storage.k8s.io/v1", "Lease")]
         {
             let object = owned_by(version, kind, true);
-            assert_eq!(Maker::of(&object, "jane"), None, "{kind}");
-            assert_eq!(Maker::of(&object, "system:kube-controller-manager"), None, "{kind}");
+            assert_eq!(Maker::from_owner_and_user(&object, "jane"), None, "{kind}");
+            assert_eq!(Maker::from_owner_and_user(&object, "system:kube-controller-manager"), None, "{kind}");
         }
-        assert_eq!(Maker::of(&owned_by("apps/v1", "StatefulSet", false), "system:kube-controller-manager"), None);
+        assert_eq!(
+            Maker::from_owner_and_user(&owned_by("apps/v1", "StatefulSet", false), "system:kube-controller-manager"),
+            None
+        );
     }
 
     #[test]
@@ -163,7 +172,7 @@ mod tests {
             [("apps/v1", "ReplicaSet"), ("batch/v1", "Job"), ("v1", "Node"), ("example.com/v1", "Valkey")]
         {
             let object = owned_by(version, kind, true);
-            assert!(Maker::of(&object, &usual_user(&object).unwrap()).is_some(), "{kind}");
+            assert!(Maker::from_owner_and_user(&object, &usual_user(&object).unwrap()).is_some(), "{kind}");
         }
         assert_eq!(usual_user(&owned_by("v1", "ConfigMap", true)), None);
         assert_eq!(usual_user(&json!({})), None);

@@ -21,12 +21,12 @@ impl RequestMarks {
 
     /// Returns the received object with its mark. `request` must be the request that these marks were read from.
     pub(crate) fn received<'a>(&'a self, request: &'a Request) -> MarkedObject<'a> {
-        self.received.on(&request.object)
+        self.received.with_object(&request.object)
     }
 
     /// Returns the stored object with its mark; `None` for a create. `request` must be the request that these marks
     /// were read from.
     pub(crate) fn stored<'a>(&'a self, request: &'a Request) -> Option<MarkedObject<'a>> {
-        Some(self.stored.as_ref()?.on(request.old.as_ref()?))
+        Some(self.stored.as_ref()?.with_object(request.old.as_ref()?))
     }
 }

@@ -28,7 +28,7 @@ pub(crate) struct LookupNeeds {
 
 impl LookupNeeds {
     /// Returns the needs of `hook` under `policy`, for the workload under review or for a related workload.
-    pub(crate) fn of_hook(
+    pub(crate) fn for_hook(
         hook: Hook,
         policies: &Policies,
         policy: &Policy,
@@ -37,14 +37,14 @@ impl LookupNeeds {
     ) -> Self {
         match hook {
             Hook::Mutate => {
-                let mut needs = Self::of_fixes(policy, received);
-                if judges_at_mutation(policy) {
-                    needs.add_denials(policy);
+                let mut needs = Self::for_mutation(policy, received);
+                if runs_denying_rules_at_mutation(policy) {
+                    needs.add_needs_of_denying_rules(policy);
                 }
                 needs
             }
             Hook::Validate => {
-                let mut needs = Self::of_findings(policy, policies.mode(policy));
+                let mut needs = Self::for_validation(policy, policies.mode(policy));
                 // Argo Rollouts are not looked up for an update: Argo itself scales down the Deployment whose template
                 // a Rollout takes over.
                 if request.operation == Operation::Create {
@@ -56,7 +56,7 @@ impl LookupNeeds {
     }
 
     /// Returns the needs of the fixes that a mutation may apply.
-    fn of_fixes(policy: &Policy, received: MarkedObject) -> Self {
+    fn for_mutation(policy: &Policy, received: MarkedObject) -> Self {
         let mut needs = Self::default();
         for setting in policy.fixing() {
             // No fix may restart Pods that are already running.
@@ -70,7 +70,7 @@ impl LookupNeeds {
     }
 
     /// Adds the needs of the rules that may deny.
-    fn add_denials(&mut self, policy: &Policy) {
+    fn add_needs_of_denying_rules(&mut self, policy: &Policy) {
         for setting in policy.active_at(Door::Admission).filter(|setting| setting.may_deny()) {
             self.kinds.extend(setting.info.needs);
             self.services |= rules::entry(setting.info.id).is_some_and(|entry| entry.traits.lists_services);
@@ -80,8 +80,8 @@ impl LookupNeeds {
 
     /// Returns the needs of a validation. Running Pods affect denials, and data in claims is needed to explain why a
     /// fix was withheld.
-    fn of_findings(policy: &Policy, mode: Mode) -> Self {
-        let claims = mode == Mode::Enforce && fixes_new_data(policy);
+    fn for_validation(policy: &Policy, mode: Mode) -> Self {
+        let claims = mode == Mode::Enforce && has_fixes_safe_only_on_create(policy);
         let mut needs = Self { pods: claims, claims, ..Self::default() };
         for setting in policy.active_at(Door::Admission) {
             if !setting.info.needs.is_empty() && setting.may_respond(|response| response.action != Action::Off) {
@@ -107,27 +107,27 @@ impl LookupNeeds {
     }
 
     /// Returns a list look-up for each kind of neighbouring object that the active rules declare.
-    pub(crate) fn lists(&self, namespace: &str) -> impl Iterator<Item = Lookup> {
+    pub(crate) fn neighbour_list_lookups(&self, namespace: &str) -> impl Iterator<Item = Lookup> {
         let neighbours = Kind::all().iter().filter(|kind| kind.listed && kind.role == KindRole::Neighbour);
         neighbours.filter(|kind| self.kinds.contains(&kind.name)).map(|kind| Lookup::All(kind, namespace.to_owned()))
     }
 
     /// Returns true if a look-up from the model's references is needed. Configuration is always needed, because it
     /// determines what the containers run.
-    pub(crate) fn include(&self, lookup: &Lookup) -> bool {
-        lookup.kind().is_none_or(|kind| self.include_kind(kind))
+    pub(crate) fn includes_lookup(&self, lookup: &Lookup) -> bool {
+        lookup.kind().is_none_or(|kind| self.includes_kind(kind))
     }
 
     /// Returns true if a missing input matters. An unreadable object that no active rule reads doesn't matter.
-    pub(crate) fn include_unseen(&self, unseen: &workload::Needs) -> bool {
+    pub(crate) fn includes_missing_input(&self, unseen: &workload::Needs) -> bool {
         match unseen {
-            workload::Needs::Lookup(lookup) => self.include(lookup),
-            workload::Needs::Absent(name) => Kind::of(name).is_none_or(|kind| self.include_kind(kind)),
+            workload::Needs::Lookup(lookup) => self.includes_lookup(lookup),
+            workload::Needs::Absent(name) => Kind::of(name).is_none_or(|kind| self.includes_kind(kind)),
             _ => true,
         }
     }
 
-    fn include_kind(&self, kind: &Kind) -> bool {
+    fn includes_kind(&self, kind: &Kind) -> bool {
         let is_read_by_custom_rules = self.custom_rules && custom_rules::can_read(kind);
         is_read_by_custom_rules || kind.role == KindRole::Configuration || self.kinds.contains(&kind.name)
     }
@@ -135,7 +135,7 @@ impl LookupNeeds {
 
 /// Returns true if the mutation also runs the rules that may deny, to record their findings in the mark and to omit
 /// warnings for a request that will be denied.
-pub(crate) fn judges_at_mutation(policy: &Policy) -> bool {
+pub(crate) fn runs_denying_rules_at_mutation(policy: &Policy) -> bool {
     ruleset::records_findings(policy.ruleset) || ruleset::denies_alone(policy.ruleset)
 }
 
@@ -147,17 +147,17 @@ pub(crate) fn may_be_patched(kind: RequestKind, request: &Request, policies: &Po
         RequestKind::Workload if request.target.kind == "Pod" => request.operation == Operation::Create,
         RequestKind::Workload => true,
         RequestKind::Child => request.operation == Operation::Create && request.target.kind == "Pod",
-        RequestKind::ConfigMap => may_get_line(request, policies),
+        RequestKind::ConfigMap => may_change_config_map_lines(request, policies),
         RequestKind::Service => request.operation == Operation::Create && policies.any(fixes_other_objects),
         RequestKind::Claim | RequestKind::Resize | RequestKind::Scale | RequestKind::Other => false,
     }
 }
 
 /// Returns true if the mutation may add an owned line to the ConfigMap, or remove such a line.
-fn may_get_line(request: &Request, policies: &Policies) -> bool {
+fn may_change_config_map_lines(request: &Request, policies: &Policies) -> bool {
     let is_created = request.operation == Operation::Create;
     let stored = request.old.as_deref().unwrap_or(&request.object);
-    !patch::marked_lines(stored).is_empty()
+    !patch::list_lines_in_mark(stored).is_empty()
         || (is_created && policies.any(|policy| policy.adds_to_config_map("maxmemory")))
 }
 
@@ -168,12 +168,12 @@ fn fixes_other_objects(policy: &Policy) -> bool {
 }
 
 /// Returns true if `policy` applies a fix that is safe only for a workload without existing data.
-fn fixes_new_data(policy: &Policy) -> bool {
+fn has_fixes_safe_only_on_create(policy: &Policy) -> bool {
     policy.fixing().any(|setting| setting.info.fix == FixSafety::SafeOnCreate)
 }
 
 /// Returns true if `policy` applies fixes to memory requests or limits. The namespace's capacity must then be checked.
-pub(crate) fn fixes_amounts(policy: &Policy) -> bool {
+pub(crate) fn fixes_requests_or_limits(policy: &Policy) -> bool {
     policy
         .fixing()
         .any(|setting| matches!(settings_of(setting.info.id), Some(SettingGroup::Limit | SettingGroup::Request)))

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::intent::Intent;
 use super::marks::RequestMarks;
-use super::past::Past;
+use super::past::PriorState;
 use crate::engine::findings::evaluate::Scope;
 use crate::patch::ownership::Update;
 use crate::rules::Lifecycle;
@@ -35,7 +35,7 @@ pub(crate) enum PriorSource {
     /// Like `Inventory`, but with the lifecycle that a simulation has derived from the manifests.
     InventoryWithLifecycle(Lifecycle),
     /// A simulation supplies the prior state. Only an operator's orphaned workloads are still read from the inventory.
-    Simulated(Past),
+    Simulated(PriorState),
 }
 
 /// Values from a previous round of the same request that no look-up can change; empty by default.

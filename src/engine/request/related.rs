@@ -17,7 +17,7 @@ use crate::rules::{Finding, exposes};
 use crate::workload::{Needs, Role, Surroundings, Workload};
 
 /// The maximum total size of the related models in one review, in bytes. About a hundred typical workloads fit.
-const MAX_BYTES: usize = 2 << 20;
+const MAX_RELATED_MODEL_BYTES: usize = 2 << 20;
 
 /// A Redis workload that uses the ConfigMap, Service or claim under review.
 pub(crate) struct RelatedWorkload {
@@ -34,7 +34,11 @@ pub(crate) fn workload_lookups(namespace: &str) -> impl Iterator<Item = Lookup> 
 
 /// Returns the namespace's workloads, Redis or not, that refer to the object under review; `None` if any list is
 /// unknown. This cheap filter leaves few workloads whose model has to be read.
-pub(crate) fn candidates(kind: RequestKind, request: &Request, inventory: &dyn Inventory) -> Option<Vec<Arc<Value>>> {
+pub(crate) fn find_candidate_workloads(
+    kind: RequestKind,
+    request: &Request,
+    inventory: &dyn Inventory,
+) -> Option<Vec<Arc<Value>>> {
     let reviewed = ObjectRef::of(&request.object);
     let mut candidates = Vec::new();
     for lookup in workload_lookups(&request.target.namespace) {
@@ -45,7 +49,7 @@ pub(crate) fn candidates(kind: RequestKind, request: &Request, inventory: &dyn I
         };
         for object in objects {
             let refers_to_object = match kind {
-                RequestKind::ConfigMap => reads_config_map(object, &reviewed.name),
+                RequestKind::ConfigMap => mentions_config_map(object, &reviewed.name),
                 RequestKind::Service => {
                     json::at(object, "/spec/serviceName").and_then(Value::as_str) == Some(&reviewed.name)
                         || exposes(&request.object, object)
@@ -64,7 +68,7 @@ pub(crate) fn candidates(kind: RequestKind, request: &Request, inventory: &dyn I
 
 /// Returns true if a Pod template mentions `name` in a ConfigMap or projected volume, in `envFrom` or in `valueFrom`.
 /// No other field is searched, because a namespace may have a thousand workloads.
-fn reads_config_map(object: &Value, name: &str) -> bool {
+fn mentions_config_map(object: &Value, name: &str) -> bool {
     let Some(spec) = json::at(object, "/spec/template/spec") else { return false };
     let mentions_name = |value: &Value, field: &str| member(value, field).is_some_and(|value| json::holds(value, name));
     if list(spec, "/volumes")
@@ -82,7 +86,7 @@ fn reads_config_map(object: &Value, name: &str) -> bool {
 
 /// Returns the `candidates` that run Redis and use the object under review. The flag is true if some were not fully
 /// read because they exceed the budget, alone or together.
-pub(crate) fn related(
+pub(crate) fn read_related_workloads(
     kind: RequestKind,
     request: &Request,
     surroundings: Surroundings,
@@ -94,13 +98,16 @@ pub(crate) fn related(
     let (mut related, mut bytes, mut has_unread) = (Vec::new(), 0, false);
     for object in candidates {
         let Some(workload) = after.read_workload(object) else { continue };
-        if bytes > MAX_BYTES || workload.is_cut_short {
+        if bytes > MAX_RELATED_MODEL_BYTES || workload.is_cut_short {
             return (related, true);
         }
         bytes += workload.size();
         has_unread |= workload.unknown.iter().any(|unknown| unknown.needs == Needs::Budget);
         let is_matched = kind == RequestKind::Claim || is_external_service(request);
-        if is_matched || workload.references.contains(&reviewed) || hides_its_start(&workload, &after) {
+        if is_matched
+            || workload.references.contains(&reviewed)
+            || needs_lookups_to_identify_containers(&workload, &after)
+        {
             related.push(RelatedWorkload { workload, object: Arc::clone(object) });
         }
     }
@@ -115,7 +122,7 @@ pub(crate) fn is_external_service(request: &Request) -> bool {
 
 /// Lists the operators' custom resources whose Pods the Service under review exposes. Only the custom resource shows
 /// whether a password is set.
-pub(crate) fn exposed_resources(request: &Request, related: &[RelatedWorkload]) -> BTreeSet<ObjectRef> {
+pub(crate) fn list_exposed_custom_resources(request: &Request, related: &[RelatedWorkload]) -> BTreeSet<ObjectRef> {
     if request.target.kind != "Service" {
         return BTreeSet::new();
     }
@@ -125,29 +132,29 @@ pub(crate) fn exposed_resources(request: &Request, related: &[RelatedWorkload]) 
 
 /// Returns true if a finding is located in a Service other than the workload's governing Service. Admission can find
 /// such a Service only by listing Services.
-pub(crate) fn is_in_unnamed_service(finding: &Finding, workload: &Workload) -> bool {
+pub(crate) fn is_in_non_governing_service(finding: &Finding, workload: &Workload) -> bool {
     let object = &finding.at.object;
     object.kind == "Service" && workload.governing.as_ref().is_none_or(|governing| governing.name != object.name)
 }
 
 /// Returns true if more look-ups are needed to know what a container runs, and therefore which objects the workload
 /// reads.
-fn hides_its_start(workload: &Workload, inventory: &dyn Inventory) -> bool {
+fn needs_lookups_to_identify_containers(workload: &Workload, inventory: &dyn Inventory) -> bool {
     workload.containers.iter().any(|container| container.role == Role::Unknown)
         && workload.references.iter().any(|lookup| matches!(inventory.look(lookup), Seen::Unknown(_)))
 }
 
 /// Returns the known chain of a Pod's owners: its controller, that controller's owner, and the Deployment whose
 /// template an Argo Rollout refers to.
-pub(crate) fn owners(request: &Request, inventory: &dyn Inventory) -> Vec<ObjectRef> {
+pub(crate) fn list_owner_chain(request: &Request, inventory: &dyn Inventory) -> Vec<ObjectRef> {
     let namespace = &request.target.namespace;
-    let Some(first) = find_owner(&request.object, namespace) else { return Vec::new() };
-    let second = inventory.object(&first).found().and_then(|object| find_owner(object, namespace));
+    let Some(first) = find_controlling_workload(&request.object, namespace) else { return Vec::new() };
+    let second = inventory.object(&first).found().and_then(|object| find_controlling_workload(object, namespace));
     let referenced = second.as_ref().and_then(|owner| referenced_deployment(inventory.object(owner).found()?));
     std::iter::once(first).chain(second).chain(referenced).collect()
 }
 
-fn find_owner(object: &Value, namespace: &str) -> Option<ObjectRef> {
+fn find_controlling_workload(object: &Value, namespace: &str) -> Option<ObjectRef> {
     let mut owner = controller(object).filter(|owner| Kind::of(owner).is_some_and(|kind| kind.template.is_some()))?;
     namespace.clone_into(&mut owner.namespace); // A Pod under review may not have a namespace yet.
     Some(owner)

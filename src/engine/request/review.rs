@@ -8,20 +8,22 @@ use serde_json::Value;
 
 use super::intent::Intent;
 use super::kind::RequestKind;
-use super::maker::{Maker, as_its_maker_leaves_it};
+use super::maker::{Maker, with_operator_settings_unknown};
 use super::marks::RequestMarks;
 use super::options::{CachedReads, PriorSource, ReviewOptions};
-use super::past::{Past, find_last_run, has_orphan, has_pending_pod, request_for};
+use super::past::{
+    PriorState, find_last_pod_or_revision, has_orphaned_workload, may_have_unscheduled_pod, request_for_component,
+};
 use super::related::{self, RelatedWorkload};
 use super::sentinels::OtherWorkloads;
-use crate::engine::assess::assessor::{Assessor, Compared, LastRun, Owned, Room};
+use crate::engine::assess::assessor::{Assessor, CapacityCheck, ComparisonBase, LeftoverModel, OwnedValueSource};
 use crate::engine::findings::evaluate::Scope;
-use crate::engine::resource::{Part, Resource, expand_parts};
+use crate::engine::resource::{ComponentModel, Resource, expand_components};
 use crate::engine::verdict::{Hook, Operation, Request};
 use crate::kubernetes::{Lookup, ObjectRef, is_being_deleted, json};
 use crate::operators::{Operator, operator_of, same_meaning};
 use crate::patch::ownership::{MarkedObject, ParsedMark, Update};
-use crate::patch::resource::Marked;
+use crate::patch::resource::FieldMark;
 use crate::policy::{Policies, Policy, Target, WriteTo};
 use crate::rules::{Lifecycle, ruleset};
 use crate::workload::{Reading, Surroundings, Workload};
@@ -38,17 +40,17 @@ pub(crate) struct Review<'a> {
     /// The operator whose resource is under review.
     pub(crate) operator: Option<&'static dyn Operator>,
     /// The components of the received object; empty if the object runs no Redis.
-    pub(crate) new: Vec<Part>,
+    pub(crate) new: Vec<ComponentModel>,
     /// The components of the prior object. The mutation of a plain workload reads them only for a rollout.
-    pub(crate) old: Vec<Part>,
+    pub(crate) old: Vec<ComponentModel>,
     /// The Redis workloads that use the ConfigMap, Service or claim under review.
     pub(crate) related: Vec<RelatedWorkload>,
     /// True if `related` may be incomplete, because the workloads could not be listed or were too many to read.
-    pub(crate) has_unread: bool,
+    pub(crate) has_unread_related: bool,
     /// The chain of a Pod's owners, starting with the direct owner.
     pub(crate) owners: Vec<ObjectRef>,
     /// The state of the workload before this request.
-    pub(crate) past: Past,
+    pub(crate) prior: PriorState,
     pub(crate) marks: RequestMarks,
     /// The mark of `prior.object`. For a create over orphaned Pods, that object is rebuilt from their revision and is
     /// not in the request.
@@ -60,9 +62,9 @@ pub(crate) struct Review<'a> {
     /// The changes to owned values that the user intends with an update.
     pub(crate) intent: Intent,
     /// For a create over existing data, the models of the deleted workloads that last ran on that data.
-    pub(super) last_runs: Vec<LastRun>,
+    pub(super) last_runs: Vec<LeftoverModel>,
     /// The look-ups that are needed to determine whether the received and prior objects run Redis.
-    pub(super) undecided: Vec<Lookup>,
+    pub(super) undecided_lookups: Vec<Lookup>,
     /// The look-ups that are needed to count the Sentinels of other workloads.
     pub(super) sentinel_lookups: Vec<Lookup>,
     /// True for the dry run of an apply, which may change other objects too.
@@ -72,7 +74,7 @@ pub(crate) struct Review<'a> {
     /// The rules that a validation runs. A simulation needs fewer rules than a real request.
     pub(crate) scope: Scope<'a>,
     /// True if the request is allowed unchanged, regardless of any look-up.
-    pub(crate) passes: bool,
+    pub(crate) is_allowed_unchanged: bool,
 }
 
 impl<'a> Review<'a> {
@@ -85,18 +87,18 @@ impl<'a> Review<'a> {
         cached: CachedReads<'_>,
     ) -> Self {
         let (candidates, model) = (cached.candidates, cached.model.cloned());
-        let mut review = Self::begin(hook, request, surroundings, &options, cached);
-        if !review.passes {
+        let mut review = Self::new_without_models(hook, request, surroundings, &options, cached);
+        if !review.is_allowed_unchanged {
             review.read_models(model, candidates, matches!(options.prior, PriorSource::NewWorkload));
         }
         match options.prior {
             PriorSource::Inventory | PriorSource::NewWorkload => review,
             PriorSource::InventoryWithLifecycle(lifecycle) => {
-                Self { past: Past { lifecycle, ..review.past }, ..review }
+                Self { prior: PriorState { lifecycle, ..review.prior }, ..review }
             }
             PriorSource::Simulated(prior) => {
-                let is_unseen = has_orphan(&review.new, surroundings.inventory);
-                Self { past: Past { is_unseen, ..prior }, ..review }
+                let is_unseen = has_orphaned_workload(&review.new, surroundings.inventory);
+                Self { prior: PriorState { may_have_unknown_pods: is_unseen, ..prior }, ..review }
             }
         }
     }
@@ -105,36 +107,37 @@ impl<'a> Review<'a> {
     fn read_models(&mut self, model: Option<Arc<Workload>>, candidates: Option<&[Arc<Value>]>, is_new: bool) {
         let Self { request, surroundings, .. } = *self;
         if self.operator.is_some() {
-            self.read_components(is_new);
+            self.read_operator_components(is_new);
         } else if let Some(model) = model {
-            self.new = vec![Part::plain(model)];
+            self.new = vec![ComponentModel::from_plain_workload(model)];
         } else if self.kind.is_workload() {
-            self.read_template();
+            self.read_plain_workload();
         } else if let Some(candidates) = candidates {
-            (self.related, self.has_unread) = related::related(self.kind, request, surroundings, candidates);
+            (self.related, self.has_unread_related) =
+                related::read_related_workloads(self.kind, request, surroundings, candidates);
         }
         if self.kind == RequestKind::Workload && !is_new {
-            self.past.assume_data_on_volumes(&request.object, &self.new);
+            self.prior.assume_data_on_volumes(&request.object, &self.new);
         }
-        self.read_last_runs();
+        self.read_models_of_deleted_workloads();
     }
 
     /// Builds a review with the fields that don't depend on any model.
-    fn begin(
+    fn new_without_models(
         hook: Hook,
         request: &'a Request,
         surroundings: Surroundings<'a>,
         options: &ReviewOptions<'a>,
         cached: CachedReads<'_>,
     ) -> Self {
-        let kind = RequestKind::of(request);
+        let kind = RequestKind::from_request(request);
         let operator = operator_of(&request.target);
         let marks = cached.marks.unwrap_or_else(|| RequestMarks::read(request));
         let intent = cached.intent.unwrap_or_else(|| Intent::read(request, &marks, None));
         let prior = match operator {
-            _ if matches!(options.prior, PriorSource::NewWorkload) => Past::nothing(),
-            Some(_) if request.operation == Operation::Create => Past::nothing(), // Set with the components.
-            _ => Past::read(request, surroundings.inventory, options.now),
+            _ if matches!(options.prior, PriorSource::NewWorkload) => PriorState::for_new_workload(),
+            Some(_) if request.operation == Operation::Create => PriorState::for_new_workload(), // Set with the components.
+            _ => PriorState::read(request, surroundings.inventory, options.now),
         };
         let prior_mark = match (&prior.object, request.operation) {
             (None, _) => None,
@@ -145,7 +148,7 @@ impl<'a> Review<'a> {
             (None, Some((old, mark)))
                 if hook == Hook::Mutate && kind == RequestKind::Workload && operator.is_none() =>
             {
-                Some(intent.update(mark.on(old), marks.received(request)))
+                Some(intent.classify_update(mark.with_object(old), marks.received(request)))
             }
             (known, _) => known,
         };
@@ -156,26 +159,32 @@ impl<'a> Review<'a> {
             request,
             surroundings,
             kind,
-            maker: if kind == RequestKind::Child { Maker::of(&request.object, &request.user) } else { None },
+            maker: if kind == RequestKind::Child {
+                Maker::from_owner_and_user(&request.object, &request.user)
+            } else {
+                None
+            },
             operator,
             new: Vec::new(),
             old: Vec::new(),
             related: Vec::new(),
-            has_unread: kind.is_judged_by_workloads(),
+            has_unread_related: kind.is_judged_by_workloads(),
             owners: Vec::new(),
-            past: prior,
+            prior,
             marks,
             prior_mark,
             now: options.now,
             update,
             intent,
             last_runs: Vec::new(),
-            undecided: Vec::new(),
+            undecided_lookups: Vec::new(),
             sentinel_lookups: Vec::new(),
             is_dry_run: options.is_dry_run,
             is_lone_edit: options.is_lone_edit,
             scope: options.scope,
-            passes: is_unchanged || is_part_of_deletion(request) || (operator.is_some() && is_bookkeeping(request)),
+            is_allowed_unchanged: is_unchanged
+                || is_part_of_deletion(request)
+                || (operator.is_some() && is_subresource_or_finalizer_update(request)),
         }
     }
 
@@ -185,19 +194,19 @@ impl<'a> Review<'a> {
     }
 
     /// Returns true if the policy's ruleset selects the brief style of warnings and denials.
-    pub(crate) fn answers_briefly(&self, policies: &Policies) -> bool {
-        ruleset::answers_briefly(self.answering_policy(policies).ruleset)
+    pub(crate) fn uses_brief_messages(&self, policies: &Policies) -> bool {
+        ruleset::answers_briefly(self.policy_for_message_style(policies).ruleset)
     }
 
     /// Returns the policy whose ruleset selects the style of the messages: the workload's policy, or else the
     /// namespace's.
-    pub(crate) fn answering_policy<'p>(&self, policies: &'p Policies) -> &'p Policy {
+    pub(crate) fn policy_for_message_style<'p>(&self, policies: &'p Policies) -> &'p Policy {
         self.policy(policies).unwrap_or_else(|| policies.of(&Target::namespace(&self.request.target.namespace)))
     }
 
     /// Returns true if more look-ups are needed to determine whether the objects run Redis.
-    pub(crate) fn is_undecided(&self) -> bool {
-        !self.undecided.is_empty()
+    pub(crate) fn needs_lookups_to_detect_redis(&self) -> bool {
+        !self.undecided_lookups.is_empty()
     }
 
     /// Returns the object under review with its mark.
@@ -208,20 +217,20 @@ impl<'a> Review<'a> {
     /// Returns the prior object with its mark: the stored object, or for a create the deleted workload whose Pods still
     /// run.
     pub(crate) fn stored(&self) -> Option<MarkedObject<'_>> {
-        Some(self.prior_mark.as_ref()?.on(self.past.object.as_ref()?))
+        Some(self.prior_mark.as_ref()?.with_object(self.prior.object.as_ref()?))
     }
 
     /// Returns true if the stored object's mark lists any value. For a new custom resource, the received mark counts
     /// instead.
     pub(crate) fn has_owned_values(&self) -> bool {
         match self.operator {
-            Some(_) => !Marked::from_parsed(self.stored().unwrap_or(self.received())).owned.is_empty(),
-            None => self.stored().is_some_and(|stored| !stored.listed().entries.is_empty()),
+            Some(_) => !FieldMark::from_marked_object(self.stored().unwrap_or(self.received())).owned.is_empty(),
+            None => self.stored().is_some_and(|stored| !stored.listed_entries().entries.is_empty()),
         }
     }
 
     pub(crate) fn resource(&self) -> Resource<'_> {
-        Resource { object: &self.request.object, parts: &self.new }
+        Resource { object: &self.request.object, components: &self.new }
     }
 
     /// Returns the policy of the first component; `None` if the object runs no Redis.
@@ -231,7 +240,7 @@ impl<'a> Review<'a> {
 
     /// Returns true if the policy stores this object's fixes in a plan. Bare Pods and custom resources never have a
     /// plan.
-    pub(crate) fn writes_to_pods(&self, policies: &Policies) -> bool {
+    pub(crate) fn should_write_plan(&self, policies: &Policies) -> bool {
         self.operator.is_none()
             && self.request.target.kind != "Pod"
             && self.policy(policies).is_some_and(|policy| policy.write_to == WriteTo::Pods)
@@ -239,7 +248,7 @@ impl<'a> Review<'a> {
 
     /// Returns the prior object and its model; `None` unless it is a plain workload, because only a plain workload's
     /// mark records rollouts.
-    pub(crate) fn old_template(&self) -> Option<(MarkedObject<'_>, &Workload)> {
+    pub(crate) fn prior_plain_workload(&self) -> Option<(MarkedObject<'_>, &Workload)> {
         let old = self.old.first().filter(|old| old.expanded.is_none())?;
         Some((self.stored()?, &old.model))
     }
@@ -251,78 +260,81 @@ impl<'a> Review<'a> {
             // The workload's current policy also applies to its prior states, even if their labels were different.
             policy: if self.operator.is_none() { self.policy(policies) } else { None },
             scope: self.scope,
-            lifecycle: self.past.lifecycle,
-            leftover: self.past.leftover.as_deref(),
+            lifecycle: self.prior.lifecycle,
+            leftover: self.prior.leftover.as_deref(),
             stored: self.stored(),
-            owned: Owned::Listed(self.received().listed()),
-            old: &self.old,
-            compared: if self.request.old.is_some() { Compared::Stored } else { Compared::Nothing },
-            keeps_requests: is_applied,
-            obeys_request: self.obeys_request(),
-            last_runs: &self.last_runs,
-            room: match self.request.old {
-                _ if !is_applied => Room::Unchecked,
-                Some(_) => Room::ForRollout,
-                None => Room::ForNewPods,
+            owned: OwnedValueSource::ParsedEntries(self.received().listed_entries()),
+            old_components: &self.old,
+            comparison_base: if self.request.old.is_some() { ComparisonBase::Stored } else { ComparisonBase::Nothing },
+            keeps_stored_memory_requests: is_applied,
+            accepts_lowered_memory_request: self.lowers_request_for_pending_pod(),
+            leftover_models: &self.last_runs,
+            capacity_check: match self.request.old {
+                _ if !is_applied => CapacityCheck::Unchecked,
+                Some(_) => CapacityCheck::ForRollout,
+                None => CapacityCheck::ForNewPods,
             },
             ..Assessor::new(policies, self.surroundings)
         }
     }
 
     /// Returns true if the user lowers an owned memory request while a Pod may be waiting for a node.
-    pub(crate) fn obeys_request(&self) -> bool {
+    pub(crate) fn lowers_request_for_pending_pod(&self) -> bool {
         let inventory = self.surroundings.inventory;
         self.intent.lowers_request
             && match self.operator {
-                Some(_) => {
-                    self.new.iter().any(|component| has_pending_pod(&request_for(component, self.request), inventory))
-                }
-                None => has_pending_pod(self.request, inventory),
+                Some(_) => self.new.iter().any(|component| {
+                    may_have_unscheduled_pod(&request_for_component(component, self.request), inventory)
+                }),
+                None => may_have_unscheduled_pod(self.request, inventory),
             }
     }
 
     /// Returns true for a create over existing data when the deleted workload's object is unknown.
-    pub(super) fn is_created_again(&self) -> bool {
-        let Past { object, lifecycle, .. } = &self.past;
+    pub(super) fn is_recreated_over_existing_data(&self) -> bool {
+        let PriorState { object, lifecycle, .. } = &self.prior;
         self.request.operation == Operation::Create && object.is_none() && *lifecycle == Lifecycle::MayHoldData
     }
 
-    fn read_last_runs(&mut self) {
-        if !self.is_created_again() {
+    fn read_models_of_deleted_workloads(&mut self) {
+        if !self.is_recreated_over_existing_data() {
             return;
         }
         for component in &self.new {
-            let last_run = find_last_run(&request_for(component, self.request), self.surroundings.inventory);
+            let last_run =
+                find_last_pod_or_revision(&request_for_component(component, self.request), self.surroundings.inventory);
             let model = last_run.and_then(|last_run| self.surroundings.read_workload(&last_run));
-            self.last_runs.extend(model.map(|model| LastRun { part: component.name().to_owned(), model }));
+            self.last_runs.extend(model.map(|model| LeftoverModel { component: component.name().to_owned(), model }));
         }
         if !self.last_runs.is_empty() {
-            self.past.recovery.get_or_insert_with(|| "it ran before".to_owned());
+            self.prior.recovery.get_or_insert_with(|| "it ran before".to_owned());
         }
     }
 
-    fn read_components(&mut self, is_new: bool) {
+    fn read_operator_components(&mut self, is_new: bool) {
         let Self { request, surroundings, .. } = *self;
-        self.new = expand_parts(&request.object, surroundings);
-        self.passes = self.new.is_empty();
+        self.new = expand_components(&request.object, surroundings);
+        self.is_allowed_unchanged = self.new.is_empty();
         if let Some(stored) = &request.old {
-            self.old = expand_parts(stored, surroundings);
+            self.old = expand_components(stored, surroundings);
         } else if !is_new {
-            self.past = Past::of_components(request, &self.new, surroundings.inventory, self.now);
+            self.prior = PriorState::read_for_custom_resource(request, &self.new, surroundings.inventory, self.now);
         }
     }
 
-    fn read_template(&mut self) {
+    fn read_plain_workload(&mut self) {
         let request = self.request;
-        self.new = Vec::from_iter(self.read_workload(&request.object).map(Part::plain));
+        self.new = Vec::from_iter(self.read_workload(&request.object).map(ComponentModel::from_plain_workload));
         if (self.hook == Hook::Validate || matches!(self.update, Some(Update::Rollout(_))))
-            && let Some(old) = self.past.object.clone()
+            && let Some(old) = self.prior.object.clone()
         {
-            self.old = Vec::from_iter(self.read_workload(&old).map(Part::plain));
+            self.old = Vec::from_iter(self.read_workload(&old).map(ComponentModel::from_plain_workload));
         }
         match self.kind {
-            RequestKind::Workload | RequestKind::Scale if self.hook == Hook::Validate => self.count_other_sentinels(),
-            RequestKind::Child => self.owners = related::owners(request, &self.surroundings),
+            RequestKind::Workload | RequestKind::Scale if self.hook == Hook::Validate => {
+                self.add_sentinels_of_other_workloads()
+            }
+            RequestKind::Child => self.owners = related::list_owner_chain(request, &self.surroundings),
             _ => {}
         }
     }
@@ -330,12 +342,12 @@ impl<'a> Review<'a> {
     fn read_workload(&mut self, object: &Arc<Value>) -> Option<Arc<Workload>> {
         match self.surroundings.read(object) {
             Reading::Workload(workload) if self.maker == Some(Maker::Operator) => {
-                Some(Arc::new(as_its_maker_leaves_it(&workload, object).into_owned()))
+                Some(Arc::new(with_operator_settings_unknown(&workload, object).into_owned()))
             }
             Reading::Workload(workload) => Some(workload),
             Reading::NotRedis => None,
             Reading::Undecided(needed) => {
-                self.undecided.extend(needed);
+                self.undecided_lookups.extend(needed);
                 None
             }
         }
@@ -343,7 +355,7 @@ impl<'a> Review<'a> {
 
     /// Adds the Sentinels of the namespace's other workloads to the models, but only if this workload has too few of
     /// its own.
-    fn count_other_sentinels(&mut self) {
+    fn add_sentinels_of_other_workloads(&mut self) {
         let Some(new) = self.new.first().filter(|new| new.model.needs_more_sentinels()) else { return };
         let others = OtherWorkloads::read(&new.model.object, self.surroundings);
         for component in self.new.iter_mut().chain(&mut self.old) {
@@ -354,7 +366,7 @@ impl<'a> Review<'a> {
 }
 
 /// Returns true for a request on a subresource, and for the update by which an operator adds or removes its finalizer.
-fn is_bookkeeping(request: &Request) -> bool {
+fn is_subresource_or_finalizer_update(request: &Request) -> bool {
     let Some(stored) = &request.old else { return request.subresource.is_some() };
     let is_same = |at| {
         let [old, new] = [stored, &request.object].map(|object| json::at(object, at).unwrap_or(&Value::Null));
@@ -421,7 +433,7 @@ mod tests {
         let policies = Policies::parse(&[("mine.yaml".to_owned(), spec)]).unwrap();
         let request = request(object, old);
         let mut kinds: Vec<String> = review(hook, &request, &Snapshot::new())
-            .missing(&policies)
+            .list_missing_lookups(&policies)
             .iter()
             .map(|lookup| lookup.kind().unwrap().name.to_owned())
             .collect();

@@ -8,11 +8,11 @@ use serde_json::{Map, Value, json};
 use crate::engine::verdict::Request;
 use crate::kubernetes::{field, parse_object, text, tree_bytes};
 use crate::patch::MARK_ANNOTATION;
-use crate::patch::ownership::{MarkedObject, Update, classify_update, mark_text, same_template};
+use crate::patch::ownership::{MarkedObject, Update, classify_update, have_same_pod_template, mark_text};
 
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 /// The field managers of the commands that change a stored object, and send no manifest.
-const EDITORS: [&str; 4] = ["kubectl-edit", "kubectl-patch", "kubectl-set", "kubectl-replace"];
+const EDITING_FIELD_MANAGERS: [&str; 4] = ["kubectl-edit", "kubectl-patch", "kubectl-set", "kubectl-replace"];
 
 /// The field manager of a request.
 #[derive(Debug, Default)]
@@ -30,7 +30,7 @@ impl Sender {
     pub(crate) const MAX_TREE_BYTES: usize = 512 << 10;
 
     /// Returns true if the JSON text of the stored object may have a mark. Without a mark, the sender is irrelevant.
-    pub(crate) fn matters_to(stored: &str) -> bool {
+    pub(crate) fn is_needed_for_stored_json(stored: &str) -> bool {
         stored.contains(MARK_ANNOTATION)
     }
 
@@ -41,8 +41,8 @@ impl Sender {
     }
 
     /// Returns true if a person changes the stored object, as opposed to applying a manifest again.
-    pub(crate) fn edits(&self, request: &Request) -> bool {
-        EDITORS.contains(&self.manager.as_str()) && mark_text(&request.object).is_some()
+    pub(crate) fn is_editing_stored_object(&self, request: &Request) -> bool {
+        EDITING_FIELD_MANAGERS.contains(&self.manager.as_str()) && mark_text(&request.object).is_some()
     }
 
     /// Returns the fields of a plain workload that come from the sender's manifest; `None` if they can't be determined.
@@ -50,9 +50,14 @@ impl Sender {
     /// On reinvocation, the sender's managed fields include Plimsoll's own patch. The fields are therefore used only
     /// for a rollout whose mark still equals the stored mark. An update that only lacks owned values doesn't count as a
     /// rollout, because another webhook may have just replaced an owned value.
-    pub(crate) fn manifest(&self, stored: MarkedObject, received: MarkedObject, opts_out: bool) -> Option<Value> {
+    pub(crate) fn extract_users_manifest(
+        &self,
+        stored: MarkedObject,
+        received: MarkedObject,
+        opts_out: bool,
+    ) -> Option<Value> {
         let object = received.object;
-        if same_template(stored.object, object) {
+        if have_same_pod_template(stored.object, object) {
             return None;
         }
         if !received.has_mark() && self.manager == "kubectl-replace" {
@@ -70,7 +75,7 @@ impl Sender {
         if !opts_out && matches!(classify_update(stored, received), Update::Unchanged(_)) {
             return None;
         }
-        Some(json!({"kind": object["kind"], "spec": select(&object["spec"], &self.fields["f:spec"])?}))
+        Some(json!({"kind": object["kind"], "spec": select_managed_fields(&object["spec"], &self.fields["f:spec"])?}))
     }
 }
 
@@ -85,14 +90,15 @@ pub(crate) fn read_last_applied(object: &Value) -> Option<Value> {
 }
 
 /// Returns a copy of `value` with only the fields that the `fieldsV1` tree `fields` lists.
-fn select(value: &Value, fields: &Value) -> Option<Value> {
+fn select_managed_fields(value: &Value, fields: &Value) -> Option<Value> {
     let fields = fields.as_object()?;
     match value {
         Value::Object(members) => {
             let mut selected = Map::new();
             for (key, member) in members {
-                if let Some(member) =
-                    fields.get(&format!("f:{key}")).and_then(|nested_fields| select(member, nested_fields))
+                if let Some(member) = fields
+                    .get(&format!("f:{key}"))
+                    .and_then(|nested_fields| select_managed_fields(member, nested_fields))
                 {
                     selected.insert(key.clone(), member);
                 }
@@ -104,7 +110,7 @@ fn select(value: &Value, fields: &Value) -> Option<Value> {
             let mut selected = Vec::new();
             for item in items {
                 let keys = ["name", "mountPath"].map(|key| format!("k:{}", json!({key: item[key]})));
-                selected.extend(keys.iter().find_map(|key| select(item, fields.get(key)?)));
+                selected.extend(keys.iter().find_map(|key| select_managed_fields(item, fields.get(key)?)));
             }
             Some(Value::Array(selected))
         }

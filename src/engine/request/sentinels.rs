@@ -36,13 +36,13 @@ impl OtherWorkloads {
             return Self::default();
         }
         for object in objects {
-            others.add(&surroundings.read(object), surroundings.inventory);
+            others.add_workload(&surroundings.read(object), surroundings.inventory);
         }
         others.is_complete &= others.unseen.is_empty();
         others
     }
 
-    fn add(&mut self, reading: &Reading, inventory: &dyn Inventory) {
+    fn add_workload(&mut self, reading: &Reading, inventory: &dyn Inventory) {
         for lookup in reading.references() {
             let is_config_map = lookup.kind().is_some_and(|kind| kind.name == "ConfigMap");
             if is_config_map && matches!(inventory.look(lookup), Seen::Unknown(_)) {

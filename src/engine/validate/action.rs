@@ -1,82 +1,82 @@
 //! Decides the action for a finding: the policy's action, limited by the kind of request and then by the ratchet.
 
-use super::bad_config_map::{is_edit_that_stops_start, is_in_config_map, may_be_refused};
-use super::caps::strongest_action;
-use super::ratchet::Before;
+use super::bad_config_map::{can_deny_config_map, is_config_map_edit_that_prevents_start, is_in_reviewed_config_map};
+use super::caps::strongest_allowed_action;
+use super::ratchet::PriorFindings;
 use crate::engine::assess::assessment::Assessment;
-use crate::engine::assess::hold::Hold;
-use crate::engine::request::brought_back::BroughtBack;
+use crate::engine::assess::hold::WithholdReason;
+use crate::engine::request::brought_back::CopyOrigin;
 use crate::engine::request::kind::RequestKind;
-use crate::engine::request::related::is_in_unnamed_service;
+use crate::engine::request::related::is_in_non_governing_service;
 use crate::engine::request::review::Review;
 use crate::engine::verdict::Operation;
 use crate::policy::{Action, OnRecovery, Replaces};
 
 /// Returns the policy's action, limited by the kind of request and by the ratchet. A ConfigMap, Service or claim gets
 /// `Off` for a finding that its workloads already had before the request.
-pub(super) fn action_at_admission(review: &Review, assessment: &Assessment, prior_findings: &Before) -> Action {
+pub(super) fn action_at_admission(review: &Review, assessment: &Assessment, prior_findings: &PriorFindings) -> Action {
     let is_new_workload = review.request.operation == Operation::Create && review.kind == RequestKind::Workload;
-    let existed_before = prior_findings.holds(&assessment.violation)
-        || (assessment.holds.contains(&Hold::RanAsItIs) && !review.past.is_forgeable);
+    let existed_before = prior_findings.contains_same_or_worse(&assessment.violation)
+        || (assessment.withhold_reasons.contains(&WithholdReason::RanWithSameRequest) && !review.prior.is_forgeable);
     if existed_before && review.kind.is_judged_by_workloads() {
         return Action::Off;
     }
-    if assessment.violation.needs.is_some() && (is_new_workload || is_in_config_map(review, assessment)) {
+    if assessment.violation.needs.is_some() && (is_new_workload || is_in_reviewed_config_map(review, assessment)) {
         return Action::Warn;
     }
-    let action = action_when_new(review, assessment);
-    let is_exempt_as_recovery = assessment.policy.on_recovery == OnRecovery::Warn && review.past.recovery.is_some();
+    let action = action_for_new_workload(review, assessment);
+    let is_exempt_as_recovery = assessment.policy.on_recovery == OnRecovery::Warn && review.prior.recovery.is_some();
     let may_have_run = existed_before
         || is_exempt_as_recovery
-        || review.past.is_unseen
-        || BroughtBack::of_request(review.request).is_some();
+        || review.prior.may_have_unknown_pods
+        || CopyOrigin::from_request(review.request).is_some();
     if may_have_run { action.min(Action::Warn) } else { action }
 }
 
 /// Returns the action that a finding would get if its workload had never run: the policy's action, limited only by the
 /// kind of request.
-pub(super) fn action_when_new(review: &Review, assessment: &Assessment) -> Action {
-    let mut action = action_without_fix(assessment);
-    if action == Action::Warn && is_edit_that_stops_start(review, assessment) {
+pub(super) fn action_for_new_workload(review: &Review, assessment: &Assessment) -> Action {
+    let mut action = action_for_unfixed_finding(assessment);
+    if action == Action::Warn && is_config_map_edit_that_prevents_start(review, assessment) {
         return Action::Deny;
     }
-    if !may_be_refused(review, assessment) {
-        action = action.min(strongest_action(review.kind, review.request, &assessment.violation));
+    if !can_deny_config_map(review, assessment) {
+        action = action.min(strongest_allowed_action(review.kind, review.request, &assessment.violation));
     }
     // A Service is never denied, so a finding in a Service doesn't deny the workload either. The answer then doesn't
     // depend on which of the two is applied second.
     let is_of_service = review
         .new
-        .get(assessment.part)
-        .is_some_and(|component| is_in_unnamed_service(&assessment.violation, &component.model));
+        .get(assessment.component_index)
+        .is_some_and(|component| is_in_non_governing_service(&assessment.violation, &component.model));
     if is_of_service { action.min(Action::Warn) } else { action }
 }
 
 /// Returns the policy's action for a finding that was not fixed. If that action is `mutate`, the policy's fallback
 /// `otherwise` applies.
-pub(super) fn action_without_fix(assessment: &Assessment) -> Action {
+pub(super) fn action_for_unfixed_finding(assessment: &Assessment) -> Action {
     if assessment.violation.needs.is_some() {
         return Action::Audit;
     }
-    let action = action_of_policy(assessment);
-    if assessment.assumed.is_some() || assessment.holds.contains(&Hold::OldData) {
+    let action = policy_action_or_fallback(assessment);
+    if assessment.assumed_fact.is_some() || assessment.withhold_reasons.contains(&WithholdReason::ExistingData) {
         action.min(Action::Warn)
     } else {
         action
     }
 }
 
-fn action_of_policy(assessment: &Assessment) -> Action {
+fn policy_action_or_fallback(assessment: &Assessment) -> Action {
     let Assessment { policy, violation, .. } = assessment;
     let (action, otherwise) = policy.action_on(violation);
     if action != Action::Mutate {
         return action;
     }
-    if assessment.no_room().is_some() {
+    if assessment.capacity_shortage_reason().is_some() {
         // The namespace has no capacity for the fix, so the user can't apply it by hand either.
         return otherwise.min(Action::Warn);
     }
-    let replaces = violation.fix.as_ref().is_some_and(|fix| fix.replaces) && assessment.is_safe();
+    let replaces = violation.fix.as_ref().is_some_and(|fix| fix.replaces) && assessment.has_safe_fix();
     if replaces && policy.replaces == Replaces::Deny { Action::Deny } else { otherwise }
 }
 
@@ -102,7 +102,7 @@ mod tests {
             let policies = Policies::pinned_profile("baseline", named).unwrap();
             let policy = policies.of(&Target::namespace("shop"));
             let assessment = Assessment::new(policy, violation.clone().since(since));
-            assert_eq!(action_without_fix(&assessment), action, "{since} under {named:?}");
+            assert_eq!(action_for_unfixed_finding(&assessment), action, "{since} under {named:?}");
             assert_eq!(policy.ruleset_to_count(&assessment.violation), waits_for, "{since} under {named:?}");
         }
     }

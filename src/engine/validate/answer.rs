@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::bad_config_map::explain_refusal;
-use super::denial::Denial;
-use super::stored_config::{explain_half_applied, explain_stored_config};
+use super::bad_config_map::explain_config_map_denial;
+use super::denial::DenialFormatter;
+use super::stored_config::{explain_already_stored_config_map, explain_half_applied_release};
 use crate::engine::message;
-use crate::engine::message::quotes::Quotes;
-use crate::engine::message::warning::{warn_of_unfixed, warn_of_worded};
-use crate::engine::notices::new_values;
+use crate::engine::message::quotes::Redactor;
+use crate::engine::message::warning::{warn_of_formatted_finding, warn_of_unfixed_violation};
+use crate::engine::notices::list_newly_owned_values;
 use crate::engine::request::review::Review;
 use crate::engine::verdict::{Judged, Verdict};
 use crate::kubernetes::{printable, shell_word};
@@ -18,68 +18,70 @@ use crate::rules::ruleset::denies_alone;
 use crate::rules::{self, Finding, SameCause, UNKNOWN_FACT, Violation};
 
 /// The maximum number of findings that a denial lists.
-const MAX_DENIAL_LINES: usize = 50;
+const MAX_FINDINGS_IN_DENIAL: usize = 50;
 
 /// Builds the verdict on a request. `violations` must contain the violation of each denied finding.
 pub(super) fn build_verdict(
     judged: Vec<Judged>,
     violations: &[Violation],
     mut warnings: Vec<String>,
-    denial: &Denial,
+    denial: &DenialFormatter,
     policies: &Policies,
 ) -> Verdict {
     let review = denial.review;
-    let is_brief = review.answers_briefly(policies);
-    let is_self_contained = denies_alone(review.answering_policy(policies).ruleset);
-    let denied = select_findings(&judged, Action::Deny, review);
-    let mut lines = list_denials(&denied, is_brief, &|finding, suffix| {
+    let is_brief = review.uses_brief_messages(policies);
+    let is_self_contained = denies_alone(review.policy_for_message_style(policies).ruleset);
+    let denied = select_findings_with_action(&judged, Action::Deny, review);
+    let mut lines = format_denied_findings(&denied, is_brief, &|finding, suffix| {
         if is_self_contained {
-            denial.list_lines(finding, find_violation(violations, finding), suffix).join("\n")
+            denial.format_finding_lines(finding, find_violation(violations, finding), suffix).join("\n")
         } else {
-            message::denial_line(finding, &review.request.target) + suffix
+            message::format_denial_line(finding, &review.request.target) + suffix
         }
     });
     if is_self_contained && !lines.is_empty() {
-        lines.insert(0, denial.write_opening());
+        lines.insert(0, denial.format_first_line());
         warnings.clear();
-    } else if is_self_contained && new_values(review.request).entries.is_empty() {
-        message::sign(&mut warnings); // Otherwise the mutation's first warning names Plimsoll.
+    } else if is_self_contained && list_newly_owned_values(review.request).entries.is_empty() {
+        message::prefix_with_plimsoll_name(&mut warnings); // Otherwise the mutation's first warning names Plimsoll.
     }
     if !lines.is_empty() {
-        lines.extend(explain_refusal(review, &denied));
-        let stored_config = explain_stored_config(policies, review, &judged);
+        lines.extend(explain_config_map_denial(review, &denied));
+        let stored_config = explain_already_stored_config_map(policies, review, &judged);
         if is_brief {
-            lines.extend(stored_config.or_else(|| explain_half_applied(review, &judged)));
-            lines.extend(offer_exception(&judged, review, policies));
+            lines.extend(stored_config.or_else(|| explain_half_applied_release(review, &judged)));
+            lines.extend(format_exception_command(&judged, review, policies));
         } else {
             lines.extend(stored_config);
         }
     }
     Verdict {
         denial: if lines.is_empty() { None } else { Some(lines.join("\n")) },
-        warnings: message::fit(warnings),
-        audit_annotations: annotate_findings(&judged),
+        warnings: message::fit_warnings_to_api_limits(warnings),
+        audit_annotations: build_audit_annotations(&judged),
         judged,
         ..Verdict::default()
     }
 }
 
 /// Formats a warning for each finding whose action is `Warn`. `violations` contains the findings that have remarks.
-pub(super) fn warn_of_findings(
+pub(super) fn format_finding_warnings(
     review: &Review,
-    quotes: &Quotes,
+    quotes: &Redactor,
     judged: &[Judged],
     violations: &[Violation],
 ) -> Vec<String> {
     let target = &review.request.target;
     let mut warnings = Vec::new();
-    for reported in message::group_findings(&select_findings(judged, Action::Warn, review)) {
+    for reported in message::group_findings(&select_findings_with_action(judged, Action::Warn, review)) {
         match reported {
             message::ReportedFinding::Unseen(text) => warnings.push(format!("{UNKNOWN_FACT}: {text}")),
             message::ReportedFinding::Finding(finding) => {
                 warnings.extend(match find_violation(violations, finding) {
-                    Some(violation) => warn_of_unfixed(violation, target, &|finding| quotes.hide(finding)),
-                    None => warn_of_worded(finding, target),
+                    Some(violation) => {
+                        warn_of_unfixed_violation(violation, target, &|finding| quotes.redact_finding(finding))
+                    }
+                    None => warn_of_formatted_finding(finding, target),
                 });
             }
         }
@@ -92,7 +94,7 @@ pub(super) fn find_violation<'v>(violations: &'v [Violation], finding: &Finding)
 }
 
 /// Returns true if a finding goes away when `cause` is fixed.
-pub(super) fn follows_from(finding: &Finding, cause: &Finding) -> bool {
+pub(super) fn is_caused_by(finding: &Finding, cause: &Finding) -> bool {
     let is_linked = match rules::entry(&finding.rule).and_then(|entry| entry.traits.same_cause) {
         Some(SameCause::AsInContainer(rule)) => cause.rule == *rule && cause.subject == finding.subject,
         Some(SameCause::AsInWorkload(rule)) => cause.rule == *rule,
@@ -102,8 +104,8 @@ pub(super) fn follows_from(finding: &Finding, cause: &Finding) -> bool {
 }
 
 /// Returns the last line of a denial: the command that creates an exception for the denied rules.
-fn offer_exception(judged: &[Judged], review: &Review, policies: &Policies) -> Option<String> {
-    let denied = select_findings(judged, Action::Deny, review);
+fn format_exception_command(judged: &[Judged], review: &Review, policies: &Policies) -> Option<String> {
+    let denied = select_findings_with_action(judged, Action::Deny, review);
     let workload = &denied.first()?.workload;
     let options: BTreeSet<String> = denied.iter().map(|finding| format!("--rule {}", finding.rule)).collect();
     let policy = review.policy(policies).unwrap_or_else(|| policies.of(&Target::namespace(&workload.namespace)));
@@ -122,20 +124,24 @@ fn offer_exception(judged: &[Judged], review: &Review, policies: &Policies) -> O
 }
 
 /// Returns the findings that have `action` and that no exception covers.
-pub(super) fn select_findings<'j>(judged: &'j [Judged], action: Action, review: &Review) -> Vec<&'j Finding> {
+pub(super) fn select_findings_with_action<'j>(
+    judged: &'j [Judged],
+    action: Action,
+    review: &Review,
+) -> Vec<&'j Finding> {
     let mut selected: Vec<&Finding> = Vec::new();
     for Judged { finding, .. } in
         judged.iter().filter(|judged| judged.action == action && judged.suppressed_by.is_none())
     {
         // Components that share a field would report the same finding twice.
-        if review.new.len() < 2 || !selected.iter().any(|other| is_repeated(finding, other)) {
+        if review.new.len() < 2 || !selected.iter().any(|other| is_duplicate_finding(finding, other)) {
             selected.push(finding);
         }
     }
     selected
 }
 
-fn is_repeated(first: &Finding, second: &Finding) -> bool {
+fn is_duplicate_finding(first: &Finding, second: &Finding) -> bool {
     let [first_advice, second_advice] = [first, second].map(|finding| finding.fix.as_ref().map(|fix| &fix.description));
     (&first.rule, &first.at, first.gap.to_bits(), first.fact, first_advice)
         == (&second.rule, &second.at, second.gap.to_bits(), second.fact, second_advice)
@@ -143,19 +149,24 @@ fn is_repeated(first: &Finding, second: &Finding) -> bool {
 
 /// Formats the denied findings, merging duplicates. `format_finding` gets a finding and a suffix that counts the other
 /// workloads with that finding.
-fn list_denials(denied: &[&Finding], is_brief: bool, format_finding: &dyn Fn(&Finding, &str) -> String) -> Vec<String> {
+fn format_denied_findings(
+    denied: &[&Finding],
+    is_brief: bool,
+    format_finding: &dyn Fn(&Finding, &str) -> String,
+) -> Vec<String> {
     let mut lines = Vec::new();
     let mut remaining = denied.to_vec();
     // A brief denial omits findings that another denied finding causes. The suggested exception still lists their
     // rules.
-    remaining.retain(|finding| !is_brief || !denied.iter().any(|cause| follows_from(finding, cause)));
+    remaining.retain(|finding| !is_brief || !denied.iter().any(|cause| is_caused_by(finding, cause)));
     while let Some(&first) = remaining.first()
-        && lines.len() < MAX_DENIAL_LINES
+        && lines.len() < MAX_FINDINGS_IN_DENIAL
     {
         remaining.remove(0);
         let count_before = remaining.len();
         remaining.retain(|other| {
-            !(is_same_in_another_workload(first, other) || (is_brief && is_same_in_another_component(first, other)))
+            !(is_same_finding_in_another_workload(first, other)
+                || (is_brief && is_same_fix_in_another_component(first, other)))
         });
         let suffix = match count_before - remaining.len() {
             0 => String::new(),
@@ -171,13 +182,13 @@ fn list_denials(denied: &[&Finding], is_brief: bool, format_finding: &dyn Fn(&Fi
 }
 
 /// Returns true if two workloads have the same finding, as happens when they share a ConfigMap with a wrong line.
-fn is_same_in_another_workload(first: &Finding, second: &Finding) -> bool {
-    first.workload != second.workload && first.message == second.message && is_repeated(first, second)
+fn is_same_finding_in_another_workload(first: &Finding, second: &Finding) -> bool {
+    first.workload != second.workload && first.message == second.message && is_duplicate_finding(first, second)
 }
 
 /// Returns true if two findings on an operator's resource have the same rule and fix. A single field may fix all
 /// components.
-fn is_same_in_another_component(first: &Finding, second: &Finding) -> bool {
+fn is_same_fix_in_another_component(first: &Finding, second: &Finding) -> bool {
     let (Some(first_fix), Some(second_fix)) = (&first.fix, &second.fix) else { return false };
     operator_of(&first.workload).is_some()
         && first.rule == second.rule
@@ -186,7 +197,7 @@ fn is_same_in_another_component(first: &Finding, second: &Finding) -> bool {
 
 /// Builds the audit annotations: `findings` lists each rule with its action, and `excepted` lists each rule with its
 /// exception.
-fn annotate_findings(judged: &[Judged]) -> BTreeMap<String, String> {
+fn build_audit_annotations(judged: &[Judged]) -> BTreeMap<String, String> {
     let mut lists: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
     for judged in judged {
         let (key, value) = match &judged.suppressed_by {

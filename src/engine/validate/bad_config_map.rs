@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 use crate::engine::assess::assessment::Assessment;
-use crate::engine::request::kind::{RequestKind, is_by_operator};
+use crate::engine::request::kind::{RequestKind, is_sent_by_redis_operator};
 use crate::engine::request::related::RelatedWorkload;
 use crate::engine::request::review::Review;
 use crate::kubernetes::{ObjectRef, json, printable};
@@ -13,52 +13,53 @@ use crate::rules::{self, Door, Finding, Harm, SettingGroup, Severity, WhenLoaded
 /// Words in the names of the annotations by which charts restart Pods when a ConfigMap changes.
 const CHECKSUM_WORDS: [&str; 4] = ["checksum", "hash", "sha", "digest"];
 
-const FIT_THE_LIMIT: &str = "Set one that fits the limit, or raise the limit first and then edit this ConfigMap";
+const FIT_LIMIT_ADVICE: &str = "Set one that fits the limit, or raise the limit first and then edit this ConfigMap";
 
 /// Returns true if the ConfigMap under review may be denied for a finding, even if the rule normally allows only a
 /// warning.
-pub(super) fn may_be_refused(review: &Review, assessment: &Assessment) -> bool {
-    if review.kind != RequestKind::ConfigMap || is_by_operator(review.request) {
+pub(super) fn can_deny_config_map(review: &Review, assessment: &Assessment) -> bool {
+    if review.kind != RequestKind::ConfigMap || is_sent_by_redis_operator(review.request) {
         return false;
     }
-    let when_loaded = if is_in_config_map(review, assessment) { assessment.violation.when_loaded } else { None };
+    let when_loaded =
+        if is_in_reviewed_config_map(review, assessment) { assessment.violation.when_loaded } else { None };
     if when_loaded == Some(WhenLoaded::Exits) {
         return true;
     }
     // A release may raise the memory limit in a later object, and an operator may set maxmemory itself.
     let has_no_operator =
-        find_reader(review, &assessment.violation).is_some_and(|reader| reader.workload.operator.is_none());
+        find_related_workload(review, &assessment.violation).is_some_and(|reader| reader.workload.operator.is_none());
     if !review.is_lone_edit || !has_no_operator {
         return false;
     }
     when_loaded == Some(WhenLoaded::OutgrowsLimit)
         || (ruleset::refuses_harmful_edits(assessment.policy.ruleset)
-            && (is_on_maxmemory(&assessment.violation) || stops_start(&assessment.violation)))
+            && (is_maxmemory_finding(&assessment.violation) || prevents_server_start(&assessment.violation)))
 }
 
 /// Returns true if an edit of the ConfigMap is proved to keep a server from starting. For a workload, profiles only
 /// warn of a missing file, because another webhook may still add the file. No webhook adds files to a workload that is
 /// already stored.
-pub(super) fn is_edit_that_stops_start(review: &Review, assessment: &Assessment) -> bool {
+pub(super) fn is_config_map_edit_that_prevents_start(review: &Review, assessment: &Assessment) -> bool {
     let is_checked_at_admission =
         rules::entry(&assessment.violation.rule).is_none_or(|entry| entry.info.doors.include(Door::Admission));
     !is_checked_at_admission
-        && assessment.assumed.is_none()
-        && stops_start(&assessment.violation)
-        && may_be_refused(review, assessment)
+        && assessment.assumed_fact.is_none()
+        && prevents_server_start(&assessment.violation)
+        && can_deny_config_map(review, assessment)
 }
 
-fn is_on_maxmemory(finding: &Finding) -> bool {
+fn is_maxmemory_finding(finding: &Finding) -> bool {
     matches!(settings_of(&finding.rule), Some(SettingGroup::MaxmemoryValue | SettingGroup::MaxmemoryDirective))
 }
 
-fn stops_start(finding: &Finding) -> bool {
+fn prevents_server_start(finding: &Finding) -> bool {
     let harm = rules::entry(&finding.rule).and_then(|entry| entry.traits.harm);
     harm == Some(Harm::FailedStart) && finding.severity == Severity::High
 }
 
 /// Returns true if the finding is in the ConfigMap under review, and the ruleset denies bad ConfigMaps.
-pub(super) fn is_in_config_map(review: &Review, assessment: &Assessment) -> bool {
+pub(super) fn is_in_reviewed_config_map(review: &Review, assessment: &Assessment) -> bool {
     let object = &assessment.violation.at.object;
     review.kind == RequestKind::ConfigMap
         && ruleset::refuses_bad_config_maps(assessment.policy.ruleset)
@@ -66,31 +67,31 @@ pub(super) fn is_in_config_map(review: &Review, assessment: &Assessment) -> bool
         && object.name == review.request.target.name
 }
 
-fn find_reader<'r>(review: &'r Review, finding: &Finding) -> Option<&'r RelatedWorkload> {
+fn find_related_workload<'r>(review: &'r Review, finding: &Finding) -> Option<&'r RelatedWorkload> {
     review.related.iter().find(|related| related.workload.object == finding.workload)
 }
 
 /// Returns the last lines of a ConfigMap's denial: how to get the ConfigMap admitted, and which restarts the denial
 /// doesn't prevent.
-pub(super) fn explain_refusal(review: &Review, denied: &[&Finding]) -> Vec<String> {
+pub(super) fn explain_config_map_denial(review: &Review, denied: &[&Finding]) -> Vec<String> {
     let mut lines = Vec::new();
     if review.kind != RequestKind::ConfigMap {
         return lines;
     }
-    if let Some(finding) = denied.iter().find(|finding| is_on_maxmemory(finding)) {
+    if let Some(finding) = denied.iter().find(|finding| is_maxmemory_finding(finding)) {
         let ObjectRef { kind, name, .. } = &finding.workload;
         lines.push(if finding.at.object.kind != "ConfigMap" {
             format!("Any Pod of {kind}/{name} that restarts would run without a maxmemory, even without a rollout")
-        } else if is_overridden(review, finding) {
-            format!("Only Plimsoll's argument would keep {kind}/{name} from loading this maxmemory. {FIT_THE_LIMIT}")
+        } else if is_maxmemory_overridden_by_other_object(review, finding) {
+            format!("Only Plimsoll's argument would keep {kind}/{name} from loading this maxmemory. {FIT_LIMIT_ADVICE}")
         } else {
-            format!("Any Pod of {kind}/{name} that restarts would load this maxmemory, even without a rollout. {FIT_THE_LIMIT}")
+            format!("Any Pod of {kind}/{name} that restarts would load this maxmemory, even without a rollout. {FIT_LIMIT_ADVICE}")
         });
     }
     if review.is_lone_edit {
         return lines.iter().map(|line| printable(line)).collect();
     }
-    if let Some(reader) = review.related.iter().find(|related| has_checksum(&related.object)) {
+    if let Some(reader) = review.related.iter().find(|related| has_checksum_in_pod_template(&related.object)) {
         let ObjectRef { kind, name, .. } = &reader.workload.object;
         lines.push(format!(
             "{kind}/{name} has a checksum in its Pod template. If this release changes it, the Pods restart anyway with the \
@@ -100,14 +101,14 @@ pub(super) fn explain_refusal(review: &Review, denied: &[&Finding]) -> Vec<Strin
     lines.iter().map(|line| printable(line)).collect()
 }
 
-fn is_overridden(review: &Review, finding: &Finding) -> bool {
-    let Some(RelatedWorkload { workload, .. }) = find_reader(review, finding) else { return false };
+fn is_maxmemory_overridden_by_other_object(review: &Review, finding: &Finding) -> bool {
+    let Some(RelatedWorkload { workload, .. }) = find_related_workload(review, finding) else { return false };
     let server = workload.servers().find(|server| server.name == finding.subject);
     let maxmemory = server.and_then(|server| server.config.as_ref()?.maxmemory.value());
     maxmemory.is_some_and(|maxmemory| maxmemory.origin.object != finding.at.object)
 }
 
-fn has_checksum(workload: &Value) -> bool {
+fn has_checksum_in_pod_template(workload: &Value) -> bool {
     for at in ["/spec/template/metadata/annotations", "/spec/template/metadata/labels"] {
         for key in json::at(workload, at).and_then(Value::as_object).into_iter().flat_map(|map| map.keys()) {
             let key = key.to_ascii_lowercase();
@@ -136,7 +137,7 @@ mod tests {
             ("shard", false),
         ] {
             let workload = json!({"spec": {"template": {"metadata": {"annotations": {key: "1"}}}}});
-            assert_eq!(has_checksum(&workload), is_checksum, "{key}");
+            assert_eq!(has_checksum_in_pod_template(&workload), is_checksum, "{key}");
         }
     }
 }

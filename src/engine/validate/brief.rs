@@ -2,11 +2,11 @@
 
 use std::cmp::Reverse;
 
-use super::answer::{find_violation, follows_from, select_findings};
-use crate::engine::message::quotes::Quotes;
-use crate::engine::message::warning::{name_object, pack_list, warn_briefly};
+use super::answer::{find_violation, is_caused_by, select_findings_with_action};
+use crate::engine::message::quotes::Redactor;
+use crate::engine::message::warning::{format_brief_violation_warnings, object_name_or_kind, pack_items_into_warnings};
 use crate::engine::message::{ReportedFinding, group_findings};
-use crate::engine::notices::new_values;
+use crate::engine::notices::list_newly_owned_values;
 use crate::engine::request::review::Review;
 use crate::engine::verdict::Judged;
 use crate::kubernetes::shell_word;
@@ -16,32 +16,37 @@ use crate::rules::ruleset::denies_alone;
 use crate::rules::{self, Finding, Harm, SameCause, Severity, UNKNOWN_FACT, Violation};
 
 /// The usual maximum number of warnings for a request, from both webhooks together.
-const WARNINGS: usize = 5;
+const USUAL_WARNING_COUNT: usize = 5;
 /// The number of warnings reserved for a mutation: one for its changes and one for their costs.
-const OF_MUTATION: usize = 2;
+const MUTATION_WARNING_COUNT: usize = 2;
 
 /// Formats full warnings for the worst findings, and lists the rules of the others. `violations` contains the findings
 /// that have remarks.
-pub(super) fn warn_of_worst(
+pub(super) fn format_brief_finding_warnings(
     policies: &Policies,
     review: &Review,
-    quotes: &Quotes,
+    quotes: &Redactor,
     judged: &[Judged],
     violations: &[Violation],
 ) -> Vec<String> {
     let target = &review.request.target;
-    let denied = select_findings(judged, Action::Deny, review);
+    let denied = select_findings_with_action(judged, Action::Deny, review);
     // Most users don't have the `plimsoll` command, so newer rulesets put the whole advice into the warning.
-    let shows_full_advice = denies_alone(review.answering_policy(policies).ruleset);
-    let mut warned = select_findings(judged, Action::Warn, review);
+    let shows_full_advice = denies_alone(review.policy_for_message_style(policies).ruleset);
+    let mut warned = select_findings_with_action(judged, Action::Warn, review);
     warned.sort_by_key(|finding| {
-        let is_urgent = shows_full_advice && may_stop_start(finding);
-        Reverse((is_only_told_here(finding), is_urgent, finding.severity, is_harmful(finding)))
+        let is_urgent = shows_full_advice && may_prevent_server_start(finding);
+        Reverse((
+            is_only_reported_at_admission(finding),
+            is_urgent,
+            finding.severity,
+            can_cause_outage_or_data_loss(finding),
+        ))
     });
     let reported = [denied.as_slice(), &warned].concat();
-    let written = new_values(review.request).entries;
+    let written = list_newly_owned_values(review.request).entries;
     let gets_maxmemory = written.keys().any(|key| key.path == MAXMEMORY);
-    let command = name_command(policies, review, denied.is_empty() && !review.is_dry_run);
+    let command = format_command_to_show_findings(policies, review, denied.is_empty() && !review.is_dry_run);
 
     let mut unseen = Vec::new();
     let mut causes: Vec<&Finding> = Vec::new();
@@ -50,40 +55,49 @@ pub(super) fn warn_of_worst(
         match grouped {
             ReportedFinding::Unseen(text) => unseen.push(format!("{UNKNOWN_FACT}: {text}")),
             ReportedFinding::Finding(finding) => {
-                let is_repeated = is_explained(finding, &reported, gets_maxmemory)
-                    || (!is_only_told_here(finding) && causes.iter().any(|cause| cause.rule == finding.rule));
+                let is_repeated = is_covered_by_other_message(finding, &reported, gets_maxmemory)
+                    || (!is_only_reported_at_admission(finding)
+                        && causes.iter().any(|cause| cause.rule == finding.rule));
                 if is_repeated { others.push(finding) } else { causes.push(finding) }
             }
         }
     }
 
     let mut max_warnings =
-        if written.is_empty() { WARNINGS } else { WARNINGS - OF_MUTATION }.saturating_sub(unseen.len());
+        if written.is_empty() { USUAL_WARNING_COUNT } else { USUAL_WARNING_COUNT - MUTATION_WARNING_COUNT }
+            .saturating_sub(unseen.len());
     if causes.len() > max_warnings || !others.is_empty() {
         max_warnings = max_warnings.saturating_sub(1); // The list of the other rules takes one warning.
     }
     let mut warnings = Vec::new();
     for finding in causes {
-        let must_show = is_only_told_here(finding);
+        let must_show = is_only_reported_at_admission(finding);
         if !must_show && warnings.len() >= max_warnings.max(1) {
             others.push(finding);
             continue;
         }
         let command = if must_show || shows_full_advice { None } else { Some(command.as_str()) };
         warnings.extend(match find_violation(violations, finding) {
-            Some(violation) => warn_briefly(violation, target, command, &|finding| quotes.hide(finding)),
-            None => warn_briefly(&finding.clone().into(), target, command, &|_| {}),
+            Some(violation) => {
+                format_brief_violation_warnings(violation, target, command, &|finding| quotes.redact_finding(finding))
+            }
+            None => format_brief_violation_warnings(&finding.clone().into(), target, command, &|_| {}),
         });
     }
     warnings.extend(unseen);
-    let opening = format!("also found: {}", name_object(target));
-    warnings.extend(pack_list(&opening, list_rules(others), ", ", &format!("; `{command} --all` shows them")));
+    let opening = format!("also found: {}", object_name_or_kind(target));
+    warnings.extend(pack_items_into_warnings(
+        &opening,
+        list_rule_ids_by_severity(others),
+        ", ",
+        &format!("; `{command} --all` shows them"),
+    ));
     warnings
 }
 
 /// Returns true if no `plimsoll` command can show the finding later: the finding is about this update, or explains why
 /// this request got no fix.
-fn is_only_told_here(finding: &Finding) -> bool {
+fn is_only_reported_at_admission(finding: &Finding) -> bool {
     let is_withheld = finding.fix.as_ref().is_some_and(|fix| fix.withheld.is_some() || fix.no_room.is_some());
     // A custom rule is defined in a policy that the user may not have.
     is_withheld || rules::entry(&finding.rule).is_none_or(|entry| !entry.info.doors.cluster)
@@ -91,28 +105,28 @@ fn is_only_told_here(finding: &Finding) -> bool {
 
 /// Returns true if the finding may keep the server from starting. Without proof its severity is below high, but the
 /// user must still see the finding.
-fn may_stop_start(finding: &Finding) -> bool {
+fn may_prevent_server_start(finding: &Finding) -> bool {
     let harm = rules::entry(&finding.rule).and_then(|entry| entry.traits.harm);
     finding.severity >= Severity::Medium && harm == Some(Harm::FailedStart)
 }
 
 /// Returns true if the finding can stop a server or lose its data, rather than only slow the server down.
-fn is_harmful(finding: &Finding) -> bool {
+fn can_cause_outage_or_data_loss(finding: &Finding) -> bool {
     rules::entry(&finding.rule).is_some_and(|entry| entry.traits.harm.is_some() || entry.info.group == "storage")
 }
 
 /// Returns true if another reported finding is the cause of `finding`, or if the warning on the cost of a new maxmemory
 /// already covers `finding`.
-fn is_explained(finding: &Finding, reported: &[&Finding], gets_maxmemory: bool) -> bool {
+fn is_covered_by_other_message(finding: &Finding, reported: &[&Finding], gets_maxmemory: bool) -> bool {
     match rules::entry(&finding.rule).and_then(|entry| entry.traits.same_cause) {
         Some(SameCause::After(rule)) => gets_maxmemory || reported.iter().any(|cause| cause.rule == *rule),
-        _ => reported.iter().any(|cause| follows_from(finding, cause)),
+        _ => reported.iter().any(|cause| is_caused_by(finding, cause)),
     }
 }
 
 /// Returns the command that shows the findings: `audit` if the object gets stored, and otherwise `check`, because the
 /// audit reads only stored objects.
-fn name_command(policies: &Policies, review: &Review, is_stored: bool) -> String {
+fn format_command_to_show_findings(policies: &Policies, review: &Review, is_stored: bool) -> String {
     let mut command = if is_stored {
         format!("plimsoll audit -n {}", shell_word(&review.request.target.namespace))
     } else {
@@ -128,7 +142,7 @@ fn name_command(policies: &Policies, review: &Review, is_stored: bool) -> String
     }
 }
 
-fn list_rules(mut findings: Vec<&Finding>) -> Vec<String> {
+fn list_rule_ids_by_severity(mut findings: Vec<&Finding>) -> Vec<String> {
     findings.sort_by_key(|finding| Reverse(finding.severity));
     let mut ids = Vec::new();
     for finding in findings {

@@ -1,9 +1,9 @@
 //! Formats a denied finding so that a developer needs nothing but the denial: the problem, each possible fix, and the
 //! YAML lines to write.
 
-use crate::engine::message::quotes::Quotes;
+use crate::engine::message::quotes::Redactor;
 use crate::engine::message::snippet::Snippet;
-use crate::engine::message::{describe_advice, describe_fault};
+use crate::engine::message::{format_fix_advice, format_problem_with_location};
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
 use crate::engine::verdict::Operation;
@@ -18,13 +18,13 @@ use crate::workload::{ChartRelease, Workload};
 const EXAMPLE_LIMIT: &str = "1Gi";
 
 /// The formatter of the denial of one request.
-pub(super) struct Denial<'a> {
+pub(super) struct DenialFormatter<'a> {
     pub(super) review: &'a Review<'a>,
-    pub(super) quotes: &'a Quotes<'a>,
+    pub(super) quotes: &'a Redactor<'a>,
 }
 
-impl Denial<'_> {
-    pub(super) fn write_opening(&self) -> String {
+impl DenialFormatter<'_> {
+    pub(super) fn format_first_line(&self) -> String {
         let target = &self.review.request.target;
         let object = format!("{} {}", target.kind, target.name);
         match self.review.request.operation {
@@ -34,28 +34,36 @@ impl Denial<'_> {
     }
 
     /// Returns the lines for one finding. `suffix` is appended to the first line.
-    pub(super) fn list_lines(&self, finding: &Finding, violation: Option<&Violation>, suffix: &str) -> Vec<String> {
-        let fault = describe_fault(finding, &self.review.request.target);
+    pub(super) fn format_finding_lines(
+        &self,
+        finding: &Finding,
+        violation: Option<&Violation>,
+        suffix: &str,
+    ) -> Vec<String> {
+        let fault = format_problem_with_location(finding, &self.review.request.target);
         let mut lines = vec![format!("{}: {fault}{suffix}", finding.rule)];
         match violation {
-            Some(violation) => self.add_ways_out(&mut lines, violation),
-            None => lines.extend(describe_advice(finding).map(|advice| format!("  Fix: {advice}"))),
+            Some(violation) => self.append_fix_alternatives(&mut lines, violation),
+            None => lines.extend(format_fix_advice(finding).map(|advice| format!("  Fix: {advice}"))),
         }
         lines.iter().map(|line| printable(line)).collect()
     }
 
-    fn add_ways_out(&self, lines: &mut Vec<String>, violation: &Violation) {
-        for (index, alternative) in self.split_into_ways(violation).iter().enumerate() {
+    fn append_fix_alternatives(&self, lines: &mut Vec<String>, violation: &Violation) {
+        for (index, alternative) in self.split_by_remedy(violation).iter().enumerate() {
             let mut finding = alternative.clone().into_finding();
-            self.quotes.hide(&mut finding);
-            let Some(advice) = describe_advice(&finding) else { continue };
+            self.quotes.redact_finding(&mut finding);
+            let Some(advice) = format_fix_advice(&finding) else { continue };
             lines.push(format!("  {}: {advice}", if index == 0 { "Fix" } else { "Or" }));
-            for snippet in self.list_snippets(alternative) {
-                lines.extend(snippet.list_lines().iter().map(|line| format!("    {line}")));
+            for snippet in self.build_fix_snippets(alternative) {
+                lines.extend(snippet.format_lines().iter().map(|line| format!("    {line}")));
             }
         }
-        if self.find_editable().is_some_and(|workload| self.needs_adoption(violation, workload)) {
-            let leftover = self.review.past.leftover.as_deref().unwrap_or_default();
+        if self
+            .find_directly_editable_workload()
+            .is_some_and(|workload| self.needs_adopt_annotation(violation, workload))
+        {
+            let leftover = self.review.prior.leftover.as_deref().unwrap_or_default();
             lines.push(format!(
                 "  Note: {leftover}, so Plimsoll adds a maxmemory only with {ADOPT}. Any data there must fit"
             ));
@@ -64,10 +72,10 @@ impl Denial<'_> {
     }
 
     /// Returns a copy of `violation` for each of its remedies, without the remarks that only explain a value.
-    fn split_into_ways(&self, violation: &Violation) -> Vec<Violation> {
+    fn split_by_remedy(&self, violation: &Violation) -> Vec<Violation> {
         let mut original = violation.clone();
         original.remarks.retain(|remark| !matches!(remark, Remark::WriteRate(_) | Remark::Reason(_)));
-        if original.remedies.is_empty() || self.find_editable().is_none() {
+        if original.remedies.is_empty() || self.find_directly_editable_workload().is_none() {
             return vec![original];
         }
         let mut alternatives = Vec::new();
@@ -86,7 +94,7 @@ impl Denial<'_> {
 
     /// Returns the workload if the user writes its fields directly. A known Helm chart and an operator's resource get
     /// advice in terms of their own settings.
-    fn find_editable(&self) -> Option<&Workload> {
+    fn find_directly_editable_workload(&self) -> Option<&Workload> {
         let review = self.review;
         let workload = &*review.new.first()?.model;
         let is_of_chart =
@@ -94,39 +102,40 @@ impl Denial<'_> {
         (review.kind == RequestKind::Workload && review.operator.is_none() && !is_of_chart).then_some(workload)
     }
 
-    fn list_snippets(&self, violation: &Violation) -> Vec<Snippet> {
+    fn build_fix_snippets(&self, violation: &Violation) -> Vec<Snippet> {
         if !violation.lines.is_empty() {
             let mut snippets = Vec::new();
             for lines in &violation.lines {
-                Snippet { heading: lines.heading.clone(), body: lines.body.clone() }.add_to(&mut snippets);
+                Snippet { heading: lines.heading.clone(), body: lines.body.clone() }
+                    .append_or_merge_into(&mut snippets);
             }
             return snippets;
         }
-        let Some(workload) = self.find_editable() else { return Vec::new() };
+        let Some(workload) = self.find_directly_editable_workload() else { return Vec::new() };
         let mut steps = match violation.remedies.first() {
             Some(Remedy::Suggestion(suggestion)) => suggestion.steps.clone(),
             Some(Remedy::Decision(Decision::ChooseLimit { .. })) => vec![Step::Memory(EXAMPLE_LIMIT.to_owned())],
             Some(Remedy::Decision(_)) => return Vec::new(),
             None => violation.steps.clone(),
         };
-        if !steps.iter().all(has_only_our_text) {
+        if !steps.iter().all(is_step_free_of_user_text) {
             return Vec::new();
         }
-        if self.needs_adoption(violation, workload) {
+        if self.needs_adopt_annotation(violation, workload) {
             steps.push(Step::field(Pointer::new("/metadata/annotations").key(ADOPT), "true"));
         }
         let (object, inventory) = (&self.review.request.object, self.review.surroundings.inventory);
         let recipient = Recipient::new(workload, object, inventory, violation.container.as_deref());
         let edits = recipient.and_then(|recipient| recipient.list_edits(&steps)).unwrap_or_default();
-        Snippet::of_edits(workload, &edits)
+        Snippet::from_edits(workload, &edits)
     }
 
     /// Returns true if adding a first memory limit would not make Plimsoll add a maxmemory, because the new server's
     /// volume may contain data.
-    fn needs_adoption(&self, violation: &Violation, workload: &Workload) -> bool {
+    fn needs_adopt_annotation(&self, violation: &Violation, workload: &Workload) -> bool {
         let server = workload.servers().find(|server| server.name == violation.subject);
         self.review.request.operation == Operation::Create
-            && self.review.past.lifecycle == Lifecycle::MayHoldData
+            && self.review.prior.lifecycle == Lifecycle::MayHoldData
             && settings_of(&violation.rule) == Some(SettingGroup::Limit)
             && server.is_some_and(is_unbounded)
     }
@@ -134,7 +143,7 @@ impl Denial<'_> {
 
 /// Returns false if the edit of `step` may repeat text from a command line or a ConfigMap, which can contain a
 /// password.
-fn has_only_our_text(step: &Step) -> bool {
+fn is_step_free_of_user_text(step: &Step) -> bool {
     match step {
         Step::Field { object, at, .. } => object.is_none() && at.as_str().contains("/resources/"),
         _ => matches!(

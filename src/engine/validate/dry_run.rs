@@ -7,35 +7,39 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::action::action_without_fix;
+use super::action::action_for_unfixed_finding;
 use crate::engine::assess::assessment::Assessment;
-use crate::engine::assess::assessor::{Assessor, Owned, Room};
+use crate::engine::assess::assessor::{Assessor, CapacityCheck, OwnedValueSource};
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
 use crate::engine::request::sentinels::OtherWorkloads;
-use crate::engine::resource::{Part, Resource, expand_parts};
+use crate::engine::resource::{ComponentModel, Resource, expand_components};
 use crate::engine::verdict::Judged;
 use crate::kubernetes::{Kind, Layered, Lookup, Seen, Snapshot};
 use crate::policy::{Action, Policies, Target};
 use crate::rules::{Finding, WhenLoaded};
 
 /// Turns the denials that depend on other objects into warnings, and returns a warning that explains this.
-pub(super) fn defer_denials(policies: &Policies, review: &Review, judged: &mut [Judged]) -> Option<String> {
+pub(super) fn downgrade_uncertain_dry_run_denials(
+    policies: &Policies,
+    review: &Review,
+    judged: &mut [Judged],
+) -> Option<String> {
     if !review.is_dry_run || !judged.iter().any(Judged::is_denied) {
         return None;
     }
-    let hidden = hide_objects(review);
+    let hidden = build_inventory_of_unknown_objects(review);
     let assessor = Assessor {
         surroundings: review.surroundings.with(&hidden),
         // Each workload that reads a ConfigMap has its own mark, so the owned values are read from there.
-        owned: Owned::AsMarked,
-        keeps_requests: false,
-        room: Room::Unchecked,
+        owned: OwnedValueSource::ObjectMark,
+        keeps_stored_memory_requests: false,
+        capacity_check: CapacityCheck::Unchecked,
         ..review.assessor(policies)
     };
     let certain_denials = match review.kind {
-        RequestKind::Workload => denials_of_workload_alone(&assessor, review),
-        RequestKind::ConfigMap => denials_in_any_version(&assessor, review),
+        RequestKind::Workload => list_denials_ignoring_other_objects(&assessor, review),
+        RequestKind::ConfigMap => list_denials_ignoring_image_tags(&assessor, review),
         _ => return None, // An apply contains no scale or resize request.
     };
     let mut rules = BTreeSet::new();
@@ -55,20 +59,20 @@ pub(super) fn defer_denials(policies: &Policies, review: &Review, judged: &mut [
 }
 
 /// Returns the denied findings that the workload under review has when all other objects are unknown.
-fn denials_of_workload_alone(assessor: &Assessor, review: &Review) -> Vec<Finding> {
+fn list_denials_ignoring_other_objects(assessor: &Assessor, review: &Review) -> Vec<Finding> {
     let object = &review.request.object;
-    let mut components = expand_parts(object, assessor.surroundings);
+    let mut components = expand_components(object, assessor.surroundings);
     if let Some(workload) = assessor.policies.read_workload(object, assessor.surroundings.inventory) {
         let mut workload = Arc::new(workload);
         OtherWorkloads::default().add_sentinels_to(&mut workload);
-        components.push(Part::plain(workload));
+        components.push(ComponentModel::from_plain_workload(workload));
     }
-    list_denials(assessor.assess(Resource { object, parts: &components }))
+    select_denied_findings(assessor.assess(Resource { object, components: &components }))
 }
 
 /// Returns the denied findings of the workloads that read the ConfigMap under review. Their image tags are ignored,
 /// because the same apply may upgrade the images.
-fn denials_in_any_version(assessor: &Assessor, review: &Review) -> Vec<Finding> {
+fn list_denials_ignoring_image_tags(assessor: &Assessor, review: &Review) -> Vec<Finding> {
     let policies = assessor.policies;
     let after = Layered::with(review.surroundings.inventory, Arc::clone(&review.request.object));
     let mut denials = Vec::new();
@@ -76,37 +80,40 @@ fn denials_in_any_version(assessor: &Assessor, review: &Review) -> Vec<Finding> 
         let mut untagged = Value::clone(&related.object);
         for container in related.workload.redis_containers() {
             if let Some(image) = untagged.pointer_mut(container.at.key("image").as_str()) {
-                *image = without_tag(&container.image).into();
+                *image = without_tag_and_digest(&container.image).into();
             }
         }
         if let Some(workload) = policies.read_workload(&Arc::new(untagged), &after) {
             let policy = Some(policies.of(&Target::workload(&related.workload, &related.object)));
-            let resource = Resource { object: &related.object, parts: &[Part::plain(Arc::new(workload))] };
+            let resource = Resource {
+                object: &related.object,
+                components: &[ComponentModel::from_plain_workload(Arc::new(workload))],
+            };
             let mut assessments = Assessor { policy, ..*assessor }.assess(resource);
             // The same apply may also raise the memory limit.
             assessments.retain(|assessment| assessment.violation.when_loaded != Some(WhenLoaded::OutgrowsLimit));
-            denials.extend(list_denials(assessments));
+            denials.extend(select_denied_findings(assessments));
         }
     }
     denials
 }
 
-fn without_tag(image: &str) -> &str {
+fn without_tag_and_digest(image: &str) -> &str {
     let image = image.split('@').next().unwrap_or(image);
     image.rsplit_once(':').filter(|(_, tag)| !tag.contains('/')).map_or(image, |(name, _)| name)
 }
 
-fn list_denials(assessments: Vec<Assessment>) -> Vec<Finding> {
+fn select_denied_findings(assessments: Vec<Assessment>) -> Vec<Finding> {
     assessments
         .into_iter()
-        .filter(|assessment| action_without_fix(assessment) == Action::Deny)
+        .filter(|assessment| action_for_unfixed_finding(assessment) == Action::Deny)
         .map(Assessment::into_finding)
         .collect()
 }
 
 /// Returns an inventory in which every object is unknown. Only the absence of LimitRanges stays known, because
 /// otherwise no dry run could deny a missing limit.
-fn hide_objects(review: &Review) -> Snapshot {
+fn build_inventory_of_unknown_objects(review: &Review) -> Snapshot {
     let inventory = review.surroundings.inventory;
     let mut hidden = Snapshot::new();
     if let Some(budget) = inventory.budget() {

@@ -1,11 +1,11 @@
 //! Warns of an update that lowers a maxmemory, whether Plimsoll or the user wrote the value.
 
-use super::ratchet::part_at_last_rollout;
-use crate::engine::message::warning::{name_object, pack_list};
-use crate::engine::mutate::bounds::bound_of;
+use super::ratchet::component_at_last_rollout;
+use crate::engine::message::warning::{object_name_or_kind, pack_items_into_warnings};
+use crate::engine::mutate::bounds::find_maxmemory_and_limit;
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
-use crate::engine::resource::{Part, find_part};
+use crate::engine::resource::{ComponentModel, find_component};
 use crate::kubernetes::shell_word;
 use crate::patch::ownership;
 use crate::patch::ownership::ParsedMark;
@@ -20,14 +20,14 @@ pub(super) fn warn_of_lower_maxmemory(policies: &Policies, review: &Review) -> V
     let (Some(stored), Some(policy)) = (review.stored(), review.policy(policies)) else {
         return warnings;
     };
-    let may_fall = review.operator.is_some() || !ownership::same_template(stored.object, &request.object);
+    let may_fall = review.operator.is_some() || !ownership::have_same_pod_template(stored.object, &request.object);
     if review.kind != RequestKind::Workload || !may_fall || policies.mode(policy).cap() < Action::Warn {
         return warnings;
     }
     // The same apply may have just changed a ConfigMap, so the old maxmemory comes from the last rollout.
-    let at_rollout = part_at_last_rollout(review);
+    let at_rollout = component_at_last_rollout(review);
     for component in &review.new {
-        let Some(old) = at_rollout.as_ref().or(find_part(&review.old, component.name())) else { continue };
+        let Some(old) = at_rollout.as_ref().or(find_component(&review.old, component.name())) else { continue };
         for server in component.model.servers() {
             if let Some(old_maxmemory) = read_maxmemory(stored.mark, old, server)
                 && let Some(new_maxmemory) = read_maxmemory(review.received().mark, component, server)
@@ -38,7 +38,7 @@ pub(super) fn warn_of_lower_maxmemory(policies: &Policies, review: &Review) -> V
                     format!(
                         "maxmemory falls from {} to {new_maxmemory}, and a server that holds more {}",
                         size::directive(old_maxmemory),
-                        describe_excess(server)
+                        describe_behaviour_above_maxmemory(server)
                     ),
                     format!(
                         "`plimsoll adopt -n {} --live-secrets` measures the data",
@@ -46,7 +46,12 @@ pub(super) fn warn_of_lower_maxmemory(policies: &Policies, review: &Review) -> V
                     ),
                     "the earlier manifest restores maxmemory".to_owned(),
                 ];
-                warnings.extend(pack_list(&format!("cost: {}", name_object(&request.target)), clauses, "; ", ""));
+                warnings.extend(pack_items_into_warnings(
+                    &format!("cost: {}", object_name_or_kind(&request.target)),
+                    clauses,
+                    "; ",
+                    "",
+                ));
             }
         }
     }
@@ -54,15 +59,15 @@ pub(super) fn warn_of_lower_maxmemory(policies: &Policies, review: &Review) -> V
 }
 
 /// Returns a server's maxmemory in bytes, from the mark if the configuration can't be read.
-fn read_maxmemory(mark: &ParsedMark, component: &Part, server: &Container) -> Option<u64> {
-    match bound_of(Some(&component.model), &server.name) {
+fn read_maxmemory(mark: &ParsedMark, component: &ComponentModel, server: &Container) -> Option<u64> {
+    match find_maxmemory_and_limit(Some(&component.model), &server.name) {
         Some((bytes, _)) => Some(bytes),
         None => Some(mark.owned.owned_values().maxmemory(&server.name)?.bytes),
     }
 }
 
 /// Describes what a server does when its data exceeds its maxmemory.
-fn describe_excess(server: &Container) -> &'static str {
+fn describe_behaviour_above_maxmemory(server: &Container) -> &'static str {
     const REFUSES: &str = "refuses every write";
     match server.config.as_ref().map(|config| &config.maxmemory_policy) {
         Some(Fact::Unset) => REFUSES,

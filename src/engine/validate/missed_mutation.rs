@@ -7,36 +7,39 @@
 //! to get the fix at that rollout.
 
 use crate::engine::assess::assessment::Assessment;
-use crate::engine::assess::hold::Hold;
+use crate::engine::assess::hold::WithholdReason;
 use crate::engine::operator::rollout::FieldChanges;
-use crate::engine::request::kind::{RequestKind, why_never_patched};
+use crate::engine::request::kind::{RequestKind, reason_kind_is_never_patched};
 use crate::engine::request::review::Review;
 use crate::engine::verdict::Operation;
 use crate::patch::ownership::Record;
-use crate::patch::resource::Marked;
+use crate::patch::resource::FieldMark;
 use crate::policy::Policies;
 use crate::rules::{self, Existing, FixSafety, Withheld};
 
-const NO_ANSWER: &str = "the mutating webhook gave no answer";
+const NO_ANSWER_REASON: &str = "the mutating webhook gave no answer";
 
 /// Adds a withhold reason to each fix that the mutating webhook should have applied to a new object, but didn't. A
 /// workload that takes over running Pods is skipped: it stays like those Pods, with or without a mark.
-pub(super) fn explain_unmutated(policies: &Policies, review: &Review, assessments: &mut [Assessment]) {
+pub(super) fn add_reasons_for_missed_mutation(policies: &Policies, review: &Review, assessments: &mut [Assessment]) {
     let request = review.request;
     let is_new =
-        review.kind == RequestKind::Workload && request.operation == Operation::Create && review.past.object.is_none();
-    if !is_new || !assessments.iter().any(|assessment| assessment.is_due(policies)) {
+        review.kind == RequestKind::Workload && request.operation == Operation::Create && review.prior.object.is_none();
+    if !is_new || !assessments.iter().any(|assessment| assessment.should_apply(policies)) {
         return;
     }
     if let Some(operator) = review.operator {
         let Some(changes) = FieldChanges::new(&review.assessor(policies), operator, review.received()) else { return };
-        let missing_fields = Marked::from_parsed(review.received()).waiting;
+        let missing_fields = FieldMark::from_marked_object(review.received()).waiting;
         for assessment in assessments
             .iter_mut()
             .filter(|assessment| changes.applied.iter().any(|fixed| fixed.violation.is_same(&assessment.violation)))
         {
-            let is_pruned = missing_fields.keys().any(|field| assessment.writes_to(field));
-            assessment.withhold(if is_pruned { "the operator's CRD has no such field" } else { NO_ANSWER }, false);
+            let is_pruned = missing_fields.keys().any(|field| assessment.writes_to_field(field));
+            assessment.withhold_fix_as_risky(
+                if is_pruned { "the operator's CRD has no such field" } else { NO_ANSWER_REASON },
+                false,
+            );
         }
         return;
     }
@@ -44,13 +47,15 @@ pub(super) fn explain_unmutated(policies: &Policies, review: &Review, assessment
     if request.target.kind == "Pod" || Record::from_mark(&review.received().mark.content).is_some() {
         return;
     }
-    for assessment in assessments.iter_mut().filter(|assessment| assessment.is_due(policies)) {
+    for assessment in assessments.iter_mut().filter(|assessment| assessment.should_apply(policies)) {
         let needs_adoption = rules::entry(&assessment.violation.rule)
             .is_some_and(|entry| entry.info.fix == FixSafety::SafeOnCreate)
             && assessment.policy.derivation.existing != Existing::AtRollout;
-        assessment.hold(Hold::NotMutated(match why_never_patched(&request.target) {
-            Some(why) => Withheld { why, is_adoptable: false },
-            None => Withheld { why: NO_ANSWER.to_owned(), is_adoptable: needs_adoption },
-        }));
+        assessment.add_withhold_reason(WithholdReason::MissedMutation(
+            match reason_kind_is_never_patched(&request.target) {
+                Some(why) => Withheld { why, is_adoptable: false },
+                None => Withheld { why: NO_ANSWER_REASON.to_owned(), is_adoptable: needs_adoption },
+            },
+        ));
     }
 }

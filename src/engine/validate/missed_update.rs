@@ -7,39 +7,43 @@
 
 use serde_json::Value;
 
-use super::ratchet::part_at_last_rollout;
+use super::ratchet::component_at_last_rollout;
 use crate::engine::findings::evaluate::Scope;
-use crate::engine::mutate::bounds::bound_of;
-use crate::engine::mutate::config_map::{choose_policy, patch_config_map};
+use crate::engine::mutate::bounds::find_maxmemory_and_limit;
+use crate::engine::mutate::config_map::{choose_config_map_policy, patch_config_map};
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::options::{CachedReads, PriorSource, ReviewOptions};
 use crate::engine::request::review::Review;
 use crate::engine::verdict::{Hook, Verdict};
 use crate::kubernetes::{printable, shell_word};
 use crate::operators::Operator;
-use crate::patch::ownership::receipt::{has_receipt, has_unbound_receipt};
+use crate::patch::ownership::receipt::{has_legacy_receipt_without_uid, has_valid_receipt};
 use crate::patch::ownership::{self, MarkedObject, ParsedMark, Record, mark_text};
-use crate::patch::resource::{Marked, exposes_mark, holds};
+use crate::patch::resource::{FieldMark, copies_mark_to_pod_templates, has_marked_value};
 use crate::patch::{self, plan};
 use crate::policy::{Mode, Policies};
 use crate::rules::maxmemory::size::MAXMEMORY;
 
 /// The response to an update that would drop owned values, with the message for the user.
 pub(super) enum MissedUpdate {
-    Refused(String),
+    Denied(String),
     Warned(String),
 }
 
 /// Denies an update that missed the mutating webhook and would drop owned values. The mode `warn` gives only a warning.
-pub(super) fn check_missed_update(policies: &Policies, review: &Review) -> Option<MissedUpdate> {
+pub(super) fn check_update_for_missed_mutation(policies: &Policies, review: &Review) -> Option<MissedUpdate> {
     let request = review.request;
-    if review.past.object.as_deref().is_some_and(|stored| has_receipt(stored, review.received().mark)) {
+    if review.prior.object.as_deref().is_some_and(|stored| has_valid_receipt(stored, review.received().mark)) {
         return None;
     }
     let (policy, mut dropped) = match (review.kind, review.policy(policies), review.operator) {
-        (RequestKind::Workload, Some(policy), None) => (policy, dropped_values(policies, review)),
-        (RequestKind::Workload, Some(policy), Some(operator)) => (policy, dropped_fields(policies, review, operator)),
-        (RequestKind::ConfigMap, ..) => (choose_policy(policies, review), dropped_lines(policies, review)),
+        (RequestKind::Workload, Some(policy), None) => (policy, list_dropped_owned_values(policies, review)),
+        (RequestKind::Workload, Some(policy), Some(operator)) => {
+            (policy, list_dropped_operator_fields(policies, review, operator))
+        }
+        (RequestKind::ConfigMap, ..) => {
+            (choose_config_map_policy(policies, review), list_dropped_config_map_directives(policies, review))
+        }
         _ => return None,
     };
     if dropped.is_empty() {
@@ -55,7 +59,7 @@ pub(super) fn check_missed_update(policies: &Policies, review: &Review) -> Optio
                  To store it as it is, suspend GitOps syncs, then: kubectl label namespace {} plimsoll.dev/mode=off --overwrite",
                 shell_word(&request.target.namespace)
             );
-            Some(MissedUpdate::Refused(printable(&denial)))
+            Some(MissedUpdate::Denied(printable(&denial)))
         }
         Mode::Warn => Some(MissedUpdate::Warned(format!(
             "the mutating webhook gave no answer, so this update drops what Plimsoll wrote: {dropped}"
@@ -65,21 +69,23 @@ pub(super) fn check_missed_update(policies: &Policies, review: &Review) -> Optio
 }
 
 /// Returns the names of the owned values that a mutation would keep, but that the workload under review lacks.
-fn dropped_values(policies: &Policies, review: &Review) -> Vec<String> {
+fn list_dropped_owned_values(policies: &Policies, review: &Review) -> Vec<String> {
     let new = review.received();
-    let Some(stored) = review.stored().filter(|stored| may_have_missed(*stored, new)) else { return Vec::new() };
-    let Some(mutated) = mutate_again(policies, review) else { return Vec::new() };
+    let Some(stored) = review.stored().filter(|stored| may_have_missed_mutation(*stored, new)) else {
+        return Vec::new();
+    };
+    let Some(mutated) = recompute_mutated_object(policies, review) else { return Vec::new() };
     let ParsedMark { content, owned, .. } = ParsedMark::read(&mutated);
-    let at_rollout = part_at_last_rollout(review);
+    let at_rollout = component_at_last_rollout(review);
     let old = at_rollout.as_ref().or(review.old.first()).map(|old| &*old.model);
     let mut dropped = Vec::new();
     for (key, entry) in content.listed.entries {
-        let had_maxmemory = key.path == MAXMEMORY && bound_of(old, &key.container).is_some();
-        let was_there = stored.listed().entries.contains_key(&key) || had_maxmemory;
-        let marked = new.listed().entries.get(&key);
+        let had_maxmemory = key.path == MAXMEMORY && find_maxmemory_and_limit(old, &key.container).is_some();
+        let was_there = stored.listed_entries().entries.contains_key(&key) || had_maxmemory;
+        let marked = new.listed_entries().entries.get(&key);
         let is_dropped = if !owned.entries.contains_key(&key) {
-            was_there && marked.is_none() && !key.is_amount() // An awaited directive exists only in the mark.
-        } else if ownership::holds(new.object, &owned, &key) {
+            was_there && marked.is_none() && !key.is_request_or_limit() // An awaited directive exists only in the mark.
+        } else if ownership::has_marked_value(new.object, &owned, &key) {
             // `kubectl rollout undo` restores values that the mark doesn't list, and the next sync would remove them.
             new.has_mark() && marked.is_none_or(|marked| marked.set != entry.set)
         } else {
@@ -94,25 +100,29 @@ fn dropped_values(policies: &Policies, review: &Review) -> Vec<String> {
 
 /// Returns the names of the owned fields that a mutation would keep, but that the operator's resource under review
 /// lacks.
-fn dropped_fields(policies: &Policies, review: &Review, operator: &dyn Operator) -> Vec<String> {
+fn list_dropped_operator_fields(policies: &Policies, review: &Review, operator: &dyn Operator) -> Vec<String> {
     let (new, Some(stored)) = (review.received(), review.stored()) else { return Vec::new() };
-    let (mut lacking, received_fields) = (Marked::from_parsed(stored).owned, Marked::from_parsed(new).owned);
+    let (mut lacking, received_fields) =
+        (FieldMark::from_marked_object(stored).owned, FieldMark::from_marked_object(new).owned);
     let mut dropped = Vec::new();
-    if !lacking.is_empty() && exposes_mark(operator, new.object) && !exposes_mark(operator, stored.object) {
+    if !lacking.is_empty()
+        && copies_mark_to_pod_templates(operator, new.object)
+        && !copies_mark_to_pod_templates(operator, stored.object)
+    {
         dropped.extend(operator.ignored_annotations().and_then(|at| at.rsplit('/').next()).map(str::to_owned));
     }
-    lacking.retain(|field, entry| !holds(new.object, field, entry) && !received_fields.contains_key(field));
+    lacking.retain(|field, entry| !has_marked_value(new.object, field, entry) && !received_fields.contains_key(field));
     if !lacking.is_empty()
-        && let Some(mutated) = mutate_again(policies, review)
+        && let Some(mutated) = recompute_mutated_object(policies, review)
     {
-        let kept = Marked::of(&mutated).owned;
+        let kept = FieldMark::read(&mutated).owned;
         dropped.extend(lacking.keys().filter(|field| kept.contains_key(field)).map(|field| field.name().to_owned()));
     }
     dropped
 }
 
 /// Returns the object under review as the mutating webhook would patch it; `None` if the patch is empty.
-fn mutate_again(policies: &Policies, review: &Review) -> Option<Value> {
+fn recompute_mutated_object(policies: &Policies, review: &Review) -> Option<Value> {
     let options = ReviewOptions {
         scope: Scope::All,
         now: review.now,
@@ -127,13 +137,15 @@ fn mutate_again(policies: &Policies, review: &Review) -> Option<Value> {
 
 /// Returns true if an update changes the Pod template or the mark of a marked workload, without proof that the update
 /// was mutated.
-fn may_have_missed(stored: MarkedObject, new: MarkedObject) -> bool {
+fn may_have_missed_mutation(stored: MarkedObject, new: MarkedObject) -> bool {
     let [stored_mark, new_mark] = [stored, new].map(|marked| mark_text(marked.object));
     match stored_mark {
         None => false,
         // The user may have copied the plan's values into the Pod template, and only a mutation can detect that.
-        _ if plan::is_unfolded(stored.object) && ownership::same_template(stored.object, new.object) => false,
-        _ if stored_mark == new_mark => !ownership::same_template(stored.object, new.object),
+        _ if plan::has_expanded_plan(stored.object) && ownership::have_same_pod_template(stored.object, new.object) => {
+            false
+        }
+        _ if stored_mark == new_mark => !ownership::have_same_pod_template(stored.object, new.object),
         _ => !is_mutated_by_earlier_release(stored, new),
     }
 }
@@ -142,16 +154,20 @@ fn may_have_missed(stored: MarkedObject, new: MarkedObject) -> bool {
 /// happens during an upgrade. A mark that was copied from another object may look the same, but then the object lacks
 /// the marked values.
 fn is_mutated_by_earlier_release(stored: MarkedObject, new: MarkedObject) -> bool {
-    let is_marked = has_unbound_receipt(stored.object, new.mark)
-        || Record::from_mark(&new.mark.content).is_some_and(|record| record.is_of_rollout(stored, new));
-    let mark = new.listed();
-    is_marked && mark.entries.iter().all(|(key, entry)| entry.set.is_null() || ownership::holds(new.object, mark, key))
+    let is_marked = has_legacy_receipt_without_uid(stored.object, new.mark)
+        || Record::from_mark(&new.mark.content).is_some_and(|record| record.was_written_for_rollout(stored, new));
+    let mark = new.listed_entries();
+    is_marked
+        && mark
+            .entries
+            .iter()
+            .all(|(key, entry)| entry.set.is_null() || ownership::has_marked_value(new.object, mark, key))
 }
 
 /// Returns the names of the owned directives that a mutation would keep, but that the ConfigMap under review lacks.
-fn dropped_lines(policies: &Policies, review: &Review) -> Vec<String> {
+fn list_dropped_config_map_directives(policies: &Policies, review: &Review) -> Vec<String> {
     let request = review.request;
-    if request.old.as_deref().is_none_or(|stored| patch::marked_lines(stored).is_empty()) {
+    if request.old.as_deref().is_none_or(|stored| patch::list_lines_in_mark(stored).is_empty()) {
         return Vec::new();
     }
     let Some(mutated) = apply_patch(&request.object, &patch_config_map(policies, review)) else { return Vec::new() };

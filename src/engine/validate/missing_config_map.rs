@@ -8,7 +8,7 @@ use serde_json::Value;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
-use crate::engine::resource::Part;
+use crate::engine::resource::ComponentModel;
 use crate::engine::verdict::Operation;
 use crate::kubernetes::{Inventory as _, Lookup, ObjectRef, Place, Pointer, Seen};
 use crate::policy::Policies;
@@ -17,13 +17,13 @@ use crate::rules::{self, Fix, Identity, Violation, ruleset};
 use crate::workload::FactName;
 
 /// The fields by which a Pod names a ConfigMap.
-const REFERENCES: [&str; 3] = ["configMap", "configMapRef", "configMapKeyRef"];
+const CONFIG_MAP_REFERENCE_FIELDS: [&str; 3] = ["configMap", "configMapRef", "configMapKeyRef"];
 
 /// Lists a finding for each component whose maxmemory depends on a missing ConfigMap, if the policy requires a
 /// maxmemory.
 pub(super) fn find_missing_config_maps<'p>(policies: &'p Policies, review: &Review) -> Vec<Assessment<'p>> {
     let mut assessments = Vec::new();
-    let is_new = review.request.operation == Operation::Create && review.past.recovery.is_none();
+    let is_new = review.request.operation == Operation::Create && review.prior.recovery.is_none();
     if !is_new || review.kind != RequestKind::Workload {
         return assessments;
     }
@@ -32,26 +32,26 @@ pub(super) fn find_missing_config_maps<'p>(policies: &'p Policies, review: &Revi
         if !ruleset::bounds_every_new_server(policy.ruleset) || !has_unknown_maxmemory(component) {
             continue;
         }
-        let Some(violation) = describe_missing(review, component) else { continue };
+        let Some(violation) = build_missing_config_map_violation(review, component) else { continue };
         if policy.may_deny(&violation) {
-            assessments.push(Assessment { part: index, ..Assessment::new(policy, violation) });
+            assessments.push(Assessment { component_index: index, ..Assessment::new(policy, violation) });
         }
     }
     assessments
 }
 
-fn has_unknown_maxmemory(component: &Part) -> bool {
+fn has_unknown_maxmemory(component: &ComponentModel) -> bool {
     component.model.unknown.iter().any(|unknown| matches!(unknown.fact, FactName::MaxmemoryBytes | FactName::Role))
 }
 
-fn describe_missing(review: &Review, component: &Part) -> Option<Violation> {
+fn build_missing_config_map_violation(review: &Review, component: &ComponentModel) -> Option<Violation> {
     let object = component.object(&review.request.object);
     let mut names = Vec::new();
     for lookup in &component.model.references {
         if let Lookup::Object(reference) = lookup
             && reference.kind == "ConfigMap"
             && review.surroundings.look(lookup) == Seen::Absent
-            && requires(object, reference)
+            && requires_config_map(object, reference)
         {
             names.push(reference.name.as_str());
         }
@@ -69,14 +69,14 @@ fn describe_missing(review: &Review, component: &Part) -> Option<Violation> {
 }
 
 /// Returns true if `value`, a subtree of a workload, refers to `config_map` without `optional: true`.
-fn requires(value: &Value, config_map: &ObjectRef) -> bool {
+fn requires_config_map(value: &Value, config_map: &ObjectRef) -> bool {
     match value {
-        Value::Array(items) => items.iter().any(|item| requires(item, config_map)),
+        Value::Array(items) => items.iter().any(|item| requires_config_map(item, config_map)),
         Value::Object(fields) => fields.iter().any(|(key, field)| {
-            if REFERENCES.contains(&key.as_str()) {
+            if CONFIG_MAP_REFERENCE_FIELDS.contains(&key.as_str()) {
                 field["name"] == config_map.name.as_str() && field["optional"] != true
             } else {
-                requires(field, config_map)
+                requires_config_map(field, config_map)
             }
         }),
         _ => false,

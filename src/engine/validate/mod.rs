@@ -25,32 +25,32 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use self::action::{action_at_admission, action_when_new, action_without_fix};
-use self::answer::{build_verdict, warn_of_findings};
-use self::brief::warn_of_worst;
+use self::action::{action_at_admission, action_for_new_workload, action_for_unfixed_finding};
+use self::answer::{build_verdict, format_finding_warnings};
+use self::brief::format_brief_finding_warnings;
 use self::copied_images::warn_of_copied_images;
-use self::denial::Denial;
-use self::dry_run::defer_denials;
+use self::denial::DenialFormatter;
+use self::dry_run::downgrade_uncertain_dry_run_denials;
 use self::lower_maxmemory::warn_of_lower_maxmemory;
-use self::missed_mutation::explain_unmutated;
-use self::missed_update::{MissedUpdate, check_missed_update};
+use self::missed_mutation::add_reasons_for_missed_mutation;
+use self::missed_update::{MissedUpdate, check_update_for_missed_mutation};
 use self::missing_config_map::find_missing_config_maps;
-use self::neighbours::{hidden_directives, neighbour_findings};
+use self::neighbours::{collect_findings_of_related_workloads, warn_of_overridden_directives};
 use self::next_rollout::warn_of_next_rollouts;
-use self::ratchet::{Before, Findings, RolloutHistory, part_at_last_rollout};
+use self::ratchet::{PriorFindings, RequestFindings, RolloutHistory, component_at_last_rollout};
 use self::recorded_findings::ConfigMapChange;
-use self::requests::advise_on_requests;
-use self::withheld::mark_withheld;
+use self::requests::replace_memory_request_advice;
+use self::withheld::add_reasons_for_existing_data;
 use super::assess::assessment::Assessment;
-use super::assess::assessor::{Assessor, Owned, Room};
-use super::capacity::shortage::warn_of_shortage;
-use super::findings::charts::ChartWording;
-use super::message::quotes::Quotes;
+use super::assess::assessor::{Assessor, CapacityCheck, OwnedValueSource};
+use super::capacity::shortage::list_quota_shortage_warnings;
+use super::findings::charts::ChartMessages;
+use super::message::quotes::Redactor;
 use super::notices::Notices;
 use super::request::kind::RequestKind;
 use super::request::needs::LookupNeeds;
 use super::request::review::Review;
-use super::resource::{Part, Resource, find_part};
+use super::resource::{ComponentModel, Resource, find_component};
 use super::verdict::{Answer, Hook, Judged, Verdict};
 use crate::patch::ownership::{self, Record};
 use crate::policy::{Action, Mode, Policies, Replaces, Target};
@@ -59,49 +59,52 @@ use crate::rules::{Finding, Violation};
 pub(crate) fn validate(policies: &Policies, review: &Review) -> Answer {
     let findings = match review.kind {
         RequestKind::Workload | RequestKind::Child | RequestKind::Scale | RequestKind::Resize => {
-            workload_findings(policies, review)
+            collect_workload_findings(policies, review)
         }
-        RequestKind::ConfigMap | RequestKind::Service | RequestKind::Claim => neighbour_findings(policies, review),
+        RequestKind::ConfigMap | RequestKind::Service | RequestKind::Claim => {
+            collect_findings_of_related_workloads(policies, review)
+        }
         RequestKind::Other => return Answer::default(),
     };
     if review.is_simulation() {
-        let mut judged = judge_findings(policies, review, findings, &mut Vec::new());
-        defer_denials(policies, review, &mut judged);
+        let mut judged = assign_actions_to_findings(policies, review, findings, &mut Vec::new());
+        downgrade_uncertain_dry_run_denials(policies, review, &mut judged);
         return Verdict { judged, ..Verdict::default() }.into();
     }
-    let waiver_warning = explain_waived_denial(policies, review, &findings);
-    let quotes = Quotes::of(review);
+    let waiver_warning = warn_of_denial_waived_for_leftovers(policies, review, &findings);
+    let quotes = Redactor::for_review(review);
     let mut violations = Vec::new();
-    let mut judged = judge_findings(policies, review, findings, &mut violations);
+    let mut judged = assign_actions_to_findings(policies, review, findings, &mut violations);
     for judged in &mut judged {
-        quotes.hide(&mut judged.finding);
+        quotes.redact_finding(&mut judged.finding);
     }
-    let dry_run_warning = defer_denials(policies, review, &mut judged);
-    let existing = review.past.leftover.clone().filter(|_| waiver_warning.is_some() || judged.iter().any(is_withheld));
+    let dry_run_warning = downgrade_uncertain_dry_run_denials(policies, review, &mut judged);
+    let existing =
+        review.prior.leftover.clone().filter(|_| waiver_warning.is_some() || judged.iter().any(has_withheld_fix));
 
-    let mut leading_warnings = match check_missed_update(policies, review) {
+    let mut leading_warnings = match check_update_for_missed_mutation(policies, review) {
         // The denial omits the findings, because the retry will be mutated and so have different findings.
-        Some(MissedUpdate::Refused(denial)) => return Verdict { denial: Some(denial), ..Verdict::default() }.into(),
+        Some(MissedUpdate::Denied(denial)) => return Verdict { denial: Some(denial), ..Verdict::default() }.into(),
         Some(MissedUpdate::Warned(warning)) => vec![warning],
         None => Vec::new(),
     };
-    leading_warnings.extend(warn_of_unread(policies, review));
+    leading_warnings.extend(warn_of_unchecked_workloads(policies, review));
     leading_warnings.extend(warn_of_lower_maxmemory(policies, review));
     let mut trailing_warnings = warn_of_side_effects(policies, review, &judged);
     trailing_warnings.extend(waiver_warning.into_iter().chain(dry_run_warning));
-    let is_brief = review.answers_briefly(policies);
+    let is_brief = review.uses_brief_messages(policies);
     let mut all_warnings = None;
     let finding_warnings = if is_brief && review.kind == RequestKind::Workload {
-        if Notices::are_wanted(review.request) {
-            let full_warnings = warn_of_findings(review, &quotes, &judged, &violations);
+        if Notices::are_needed_for_request(review.request) {
+            let full_warnings = format_finding_warnings(review, &quotes, &judged, &violations);
             all_warnings = Some([leading_warnings.as_slice(), &full_warnings, &trailing_warnings].concat());
         }
-        warn_of_worst(policies, review, &quotes, &judged, &violations)
+        format_brief_finding_warnings(policies, review, &quotes, &judged, &violations)
     } else {
-        warn_of_findings(review, &quotes, &judged, &violations)
+        format_finding_warnings(review, &quotes, &judged, &violations)
     };
 
-    let denial = Denial { review, quotes: &quotes };
+    let denial = DenialFormatter { review, quotes: &quotes };
     let mut verdict = build_verdict(
         judged,
         &violations,
@@ -110,7 +113,7 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Answer {
         policies,
     );
     verdict.audit_annotations.extend(existing.map(|leftover| ("existing".to_owned(), leftover)));
-    if review.has_unread {
+    if review.has_unread_related {
         verdict.audit_annotations.insert("unchecked".to_owned(), "workloads".to_owned());
     }
     Answer { verdict, all_warnings }
@@ -118,24 +121,24 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Answer {
 
 /// Gives each finding its action, and drops those whose action is `Off`. Adds to `violations` each denied finding, and
 /// each finding whose warning can be shortened by dropping remarks.
-fn judge_findings(
+fn assign_actions_to_findings(
     policies: &Policies,
     review: &Review,
-    findings: Findings,
+    findings: RequestFindings,
     violations: &mut Vec<Violation>,
 ) -> Vec<Judged> {
     let mut judged = Vec::new();
-    for mut assessment in findings.now {
+    for mut assessment in findings.current {
         let mode = policies.mode(assessment.policy);
-        let action = action_at_admission(review, &assessment, &findings.before).min(mode.cap());
+        let action = action_at_admission(review, &assessment, &findings.prior).min(mode.cap());
         if action == Action::Off {
             continue;
         }
-        if mode != Mode::Enforce || !assessment.is_asked_for() {
+        if mode != Mode::Enforce || !assessment.is_policy_action_mutate() {
             // The policy doesn't ask for the fix, so the message needs no reason for withholding it.
-            assessment.holds.retain(|reason| reason.to_withheld().is_none());
+            assessment.withhold_reasons.retain(|reason| reason.to_withheld().is_none());
         }
-        let suppressed_by = assessment.exception(policies);
+        let suppressed_by = assessment.find_exception_title(policies);
         let violation = assessment.into_violation();
         if !review.is_simulation()
             && action >= Action::Warn
@@ -149,12 +152,16 @@ fn judge_findings(
 }
 
 /// Returns a warning if a create escapes a denial only because Pods or claims of an earlier workload still exist.
-fn explain_waived_denial(policies: &Policies, review: &Review, findings: &Findings) -> Option<String> {
-    let leftover = review.past.leftover.as_ref().or(review.past.recovery.as_ref())?;
-    let is_waived = findings.now.iter().any(|assessment| {
+fn warn_of_denial_waived_for_leftovers(
+    policies: &Policies,
+    review: &Review,
+    findings: &RequestFindings,
+) -> Option<String> {
+    let leftover = review.prior.leftover.as_ref().or(review.prior.recovery.as_ref())?;
+    let is_waived = findings.current.iter().any(|assessment| {
         policies.mode(assessment.policy).cap() == Action::Deny
-            && action_when_new(review, assessment) == Action::Deny
-            && action_at_admission(review, assessment, &findings.before) < Action::Deny
+            && action_for_new_workload(review, assessment) == Action::Deny
+            && action_at_admission(review, assessment, &findings.prior) < Action::Deny
     });
     let kind = &review.request.target.kind;
     is_waived.then(|| format!("{leftover}: findings that would deny a new {kind} are only warnings"))
@@ -167,22 +174,24 @@ fn warn_of_side_effects(policies: &Policies, review: &Review, judged: &[Judged])
         if judged.iter().any(Judged::is_denied) {
             return Vec::new();
         }
-        return [hidden_directives(policies, review), warn_of_next_rollouts(policies, review, judged)].concat();
+        return [warn_of_overridden_directives(policies, review), warn_of_next_rollouts(policies, review, judged)]
+            .concat();
     }
-    let mut warnings = Vec::from_iter(review.assessor(policies).warn_of_early_raise(&review.request.object));
-    warnings.extend(warn_of_shortage(policies, review));
+    let mut warnings =
+        Vec::from_iter(review.assessor(policies).warn_of_maxmemory_above_running_limit(&review.request.object));
+    warnings.extend(list_quota_shortage_warnings(policies, review));
     warnings.extend(warn_of_copied_images(policies, review, judged));
-    warnings.extend(review.assessor(policies).warn_of_adoption(&review.request.object));
-    warnings.extend(review.assessor(policies).warn_of_copied_annotations(&review.request.object));
+    warnings.extend(review.assessor(policies).warn_of_adoption_without_measurement(&review.request.object));
+    warnings.extend(review.assessor(policies).warn_of_restart_by_copied_annotations(&review.request.object));
     warnings
 }
 
 /// Returns a warning if some workloads that may use the object under review could not be checked.
-fn warn_of_unread(policies: &Policies, review: &Review) -> Option<String> {
+fn warn_of_unchecked_workloads(policies: &Policies, review: &Review) -> Option<String> {
     // A claim or Service without a known Redis workload probably belongs to another application.
     let concerns_redis = review.kind == RequestKind::ConfigMap || !review.related.is_empty();
     let namespace = &review.request.target.namespace;
-    if !review.has_unread
+    if !review.has_unread_related
         || !concerns_redis
         || policies.mode(policies.of(&Target::namespace(namespace))).cap() < Action::Warn
     {
@@ -193,35 +202,35 @@ fn warn_of_unread(policies: &Policies, review: &Review) -> Option<String> {
 }
 
 /// Returns true if the finding's fix is withheld to protect the data of a server that may be running.
-fn is_withheld(judged: &Judged) -> bool {
+fn has_withheld_fix(judged: &Judged) -> bool {
     judged.finding.fix.as_ref().is_some_and(|fix| fix.withheld.is_some())
 }
 
-fn workload_findings<'p>(policies: &'p Policies, review: &Review) -> Findings<'p> {
-    let Some(policy) = review.policy(policies) else { return Findings::default() };
+fn collect_workload_findings<'p>(policies: &'p Policies, review: &Review) -> RequestFindings<'p> {
+    let Some(policy) = review.policy(policies) else { return RequestFindings::default() };
     let request = review.request;
     let stored = if review.operator.is_none() { review.stored() } else { None };
     // The same apply may have just changed a ConfigMap, so a rollout is compared with the settings of the last rollout.
     // A dry run has changed no ConfigMap.
-    let rolls_out =
-        stored.is_some_and(|stored| !review.is_dry_run && !ownership::same_template(stored.object, &request.object));
-    let at_rollout = if rolls_out { part_at_last_rollout(review) } else { None };
+    let rolls_out = stored
+        .is_some_and(|stored| !review.is_dry_run && !ownership::have_same_pod_template(stored.object, &request.object));
+    let at_rollout = if rolls_out { component_at_last_rollout(review) } else { None };
     let mut assessor = review.assessor(policies);
-    assessor.old = at_rollout.as_ref().map_or(assessor.old, std::slice::from_ref);
+    assessor.old_components = at_rollout.as_ref().map_or(assessor.old_components, std::slice::from_ref);
     // Under `replaces: deny`, no memory request in a Pod template is raised anyway, so only the ratchet decides.
-    assessor.keeps_requests &= policy.replaces != Replaces::Deny || review.operator.is_some();
-    let revision = stored.and_then(|stored| Record::revision_returned_to(stored, &request.object));
-    assessor.revision = revision.as_ref();
+    assessor.keeps_stored_memory_requests &= policy.replaces != Replaces::Deny || review.operator.is_some();
+    let revision = stored.and_then(|stored| Record::find_rollback_target(stored, &request.object));
+    assessor.rollback_revision = revision.as_ref();
     let mut assessments = assessor.assess(review.resource());
     // An object that no active rule needs was not looked up, so the user is not warned that it is unknown.
     assessments.retain(|assessment| {
         let unseen = assessment.violation.needs.as_ref();
         unseen.is_none_or(|needs| {
-            LookupNeeds::of_hook(Hook::Validate, policies, assessment.policy, request, review.received())
-                .include_unseen(needs)
+            LookupNeeds::for_hook(Hook::Validate, policies, assessment.policy, request, review.received())
+                .includes_missing_input(needs)
         })
     });
-    ChartWording::rewrite_all(&assessor, review.resource(), &mut assessments);
+    ChartMessages::rewrite_all_as_helm_values(&assessor, review.resource(), &mut assessments);
     let missing_config_maps = find_missing_config_maps(policies, review);
     if !missing_config_maps.is_empty() {
         // The advice on a memory limit also depends on the missing ConfigMap, and the next apply may not need that
@@ -229,79 +238,83 @@ fn workload_findings<'p>(policies: &'p Policies, review: &Review) -> Findings<'p
         assessments.retain(|assessment| assessment.violation.fix.as_ref().is_none_or(|fix| fix.needs.is_none()));
         assessments.splice(..0, missing_config_maps);
     }
-    mark_withheld(policies, review, &mut assessments);
-    let prior_findings = find_before(policies, review, &assessments);
-    explain_unmutated(policies, review, &mut assessments);
-    advise_on_requests(review, &prior_findings, &mut assessments);
-    Findings { now: assessments, before: prior_findings }
+    add_reasons_for_existing_data(policies, review, &mut assessments);
+    let prior_findings = collect_prior_findings(policies, review, &assessments);
+    add_reasons_for_missed_mutation(policies, review, &mut assessments);
+    replace_memory_request_advice(review, &prior_findings, &mut assessments);
+    RequestFindings { current: assessments, prior: prior_findings }
 }
 
 /// Returns the findings on the stored object, which the ratchet lets an update keep. The rules run with the current
 /// ConfigMaps. At a rollout they also run with the settings of the last rollout, and of any revision that the update
 /// rolls back to.
-fn find_before(policies: &Policies, review: &Review, assessments: &[Assessment]) -> Before {
-    let Some(stored) = review.stored() else { return Before::default() };
+fn collect_prior_findings(policies: &Policies, review: &Review, assessments: &[Assessment]) -> PriorFindings {
+    let Some(stored) = review.stored() else { return PriorFindings::default() };
     // The ratchet only downgrades denials, so prior findings are needed only if a finding is denied.
     let denied: Vec<&Assessment> =
-        assessments.iter().filter(|assessment| action_without_fix(assessment) == Action::Deny).collect();
-    if denied.is_empty() || review.past.is_forgeable {
-        return Before::default();
+        assessments.iter().filter(|assessment| action_for_unfixed_finding(assessment) == Action::Deny).collect();
+    if denied.is_empty() || review.prior.is_forgeable {
+        return PriorFindings::default();
     }
     let purpose_from = Some(review.resource());
     let assessor = Assessor {
         stored: None,
-        old: &[],
-        owned: Owned::Listed(stored.listed()),
+        old_components: &[],
+        owned: OwnedValueSource::ParsedEntries(stored.listed_entries()),
         purpose_from,
-        room: Room::Unchecked,
+        capacity_check: CapacityCheck::Unchecked,
         ..review.assessor(policies)
     };
     let mut old = review.old.clone();
     for old in &mut old {
-        if let Some(new) = find_part(&review.new, old.name()) {
+        if let Some(new) = find_component(&review.new, old.name()) {
             Arc::make_mut(&mut old.model).fill_unknown(&new.model);
         }
     }
-    let mut prior_findings = Before { found: find(&assessor, stored.object, &old), ..Before::default() };
+    let mut prior_findings = PriorFindings {
+        in_stored_objects: list_deniable_findings(&assessor, stored.object, &old),
+        ..PriorFindings::default()
+    };
     // A new component, such as embedded Sentinels, may keep a finding that the same field already caused in another
     // component.
-    for Assessment { part: component_index, violation, .. } in assessments {
+    for Assessment { component_index, violation, .. } in assessments {
         let is_added =
-            review.new.get(*component_index).is_some_and(|component| find_part(&old, component.name()).is_none());
+            review.new.get(*component_index).is_some_and(|component| find_component(&old, component.name()).is_none());
         if is_added
             && prior_findings
-                .found
+                .in_stored_objects
                 .iter()
                 .any(|old| old.rule == violation.rule && old.at == violation.at && violation.gap <= old.gap)
         {
-            prior_findings.returned.push(Finding::clone(violation));
+            prior_findings.inherited.push(Finding::clone(violation));
         }
     }
     if review.kind != RequestKind::Workload {
         return prior_findings;
     }
-    let (Some(rollout), Some(old)) = (RolloutHistory::of(review), old.first()) else { return prior_findings };
-    prior_findings.at_rollout =
-        rollout.part_at_rollout(&old.model).map(|component| find(&assessor, stored.object, &[component]));
+    let (Some(rollout), Some(old)) = (RolloutHistory::from_review(review), old.first()) else { return prior_findings };
+    prior_findings.at_last_rollout = rollout
+        .component_with_recorded_settings(&old.model)
+        .map(|component| list_deniable_findings(&assessor, stored.object, &[component]));
     // A harmful change to a ConfigMap also shows in the stored object, so its findings must not count as prior
     // findings.
     let change = ConfigMapChange::since_last_rollout(policies, review);
     if let Some(change) = &change {
-        prior_findings.found.retain(|finding| !change.has_brought(finding));
+        prior_findings.in_stored_objects.retain(|finding| !change.has_caused(finding));
     }
-    if denied.iter().any(|assessment| !prior_findings.holds(&assessment.violation)) {
-        let change = change.filter(|_| rollout.is_restart());
-        for (object, component) in rollout.returned_parts() {
-            let mut findings = find(&assessor, &object, &[component]);
-            findings.retain(|finding| change.as_ref().is_none_or(|change| !change.has_brought(finding)));
-            prior_findings.returned.extend(findings);
+    if denied.iter().any(|assessment| !prior_findings.contains_same_or_worse(&assessment.violation)) {
+        let change = change.filter(|_| rollout.is_pod_restart_only());
+        for (object, component) in rollout.list_rollback_targets() {
+            let mut findings = list_deniable_findings(&assessor, &object, &[component]);
+            findings.retain(|finding| change.as_ref().is_none_or(|change| !change.has_caused(finding)));
+            prior_findings.inherited.extend(findings);
         }
     }
     prior_findings
 }
 
-fn find(assessor: &Assessor, object: &Value, components: &[Part]) -> Vec<Finding> {
-    let mut assessments = assessor.assess(Resource { object, parts: components });
+fn list_deniable_findings(assessor: &Assessor, object: &Value, components: &[ComponentModel]) -> Vec<Finding> {
+    let mut assessments = assessor.assess(Resource { object, components });
     // A prior finding that is never denied must not excuse a new finding that is denied.
     assessments.retain(|assessment| !assessment.violation.is_never_denied);
     assessments.into_iter().map(Assessment::into_finding).collect()

@@ -4,18 +4,18 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::bad_config_map::is_in_config_map;
-use super::ratchet::Findings;
+use super::bad_config_map::is_in_reviewed_config_map;
+use super::ratchet::RequestFindings;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
-use crate::engine::findings::charts::ChartWording;
-use crate::engine::findings::evaluate::{Scope, unnamed_findings};
-use crate::engine::mutate::bounds::bound_of;
-use crate::engine::mutate::overruled::{find_unfit_maxmemory, is_denied};
+use crate::engine::findings::charts::ChartMessages;
+use crate::engine::findings::evaluate::{Scope, findings_for_unreferenced_object};
+use crate::engine::mutate::bounds::find_maxmemory_and_limit;
+use crate::engine::mutate::overruled::{find_excessive_external_maxmemory, is_denied_by_policy};
 use crate::engine::request::kind::RequestKind;
-use crate::engine::request::related::{RelatedWorkload, exposed_resources};
+use crate::engine::request::related::{RelatedWorkload, list_exposed_custom_resources};
 use crate::engine::request::review::Review;
-use crate::engine::resource::{Part, Resource, expand_parts};
+use crate::engine::resource::{ComponentModel, Resource, expand_components};
 use crate::engine::verdict::Operation;
 use crate::kubernetes::{Kind, Layered, Lookup, ObjectRef, plain};
 use crate::patch::{Key, ownership};
@@ -25,8 +25,11 @@ use crate::rules::{Door, Fix, Lifecycle};
 use crate::workload::Workload;
 
 /// Returns the findings on the workloads that use a ConfigMap, Service or claim, before and after the request.
-pub(super) fn neighbour_findings<'a>(policies: &'a Policies, review: &Review) -> Findings<'a> {
-    let mut before = before_request(review);
+pub(super) fn collect_findings_of_related_workloads<'a>(
+    policies: &'a Policies,
+    review: &Review,
+) -> RequestFindings<'a> {
+    let mut before = inventory_before_request(review);
     let mut after = Layered::with(review.surroundings.inventory, Arc::clone(&review.request.object));
     if review.kind == RequestKind::Service {
         // This request is not responsible for findings that other Services cause.
@@ -34,71 +37,73 @@ pub(super) fn neighbour_findings<'a>(policies: &'a Policies, review: &Review) ->
         (before, after) = (before.alone_in(services.clone()), after.alone_in(services));
     }
     let before = review.surroundings.with(&before);
-    let mut findings = Findings::default();
-    if review.related.is_empty() && review.past.object.is_none() {
-        findings.now = unnamed_findings(policies, &review.request.target.namespace, &review.request.object);
-        findings.now.retain(|assessment| !assessment.is_safe());
+    let mut findings = RequestFindings::default();
+    if review.related.is_empty() && review.prior.object.is_none() {
+        findings.current =
+            findings_for_unreferenced_object(policies, &review.request.target.namespace, &review.request.object);
+        findings.current.retain(|assessment| !assessment.has_safe_fix());
     }
     for RelatedWorkload { workload, object } in &review.related {
-        let components = [Part::plain(Arc::clone(workload))];
+        let components = [ComponentModel::from_plain_workload(Arc::clone(workload))];
         let assessor = Assessor {
             policy: Some(policies.of(&Target::workload(workload, object))),
             lifecycle: Lifecycle::MayHoldData,
-            old: &components,
+            old_components: &components,
             service_is_new: review.request.operation == Operation::Create,
             ..Assessor::new(policies, review.surroundings.with(&after))
         };
-        let resource = Resource { object, parts: &components };
+        let resource = Resource { object, components: &components };
         let mut assessments = assessor.assess(resource);
         // The ConfigMap's author should learn of a line that redis-server may reject. Other unknown facts are dropped.
         assessments.retain(|assessment| {
             assessment.violation.needs.is_none()
-                || (assessment.violation.fact.is_none() && is_in_config_map(review, assessment))
+                || (assessment.violation.fact.is_none() && is_in_reviewed_config_map(review, assessment))
         });
         if review.kind == RequestKind::ConfigMap
-            && let Some(without_owned_values) = without_owned(object)
+            && let Some(without_owned_values) = strip_owned_values(object)
         {
-            let mut hidden = find_hidden(&assessor, &without_owned_values);
+            let mut hidden = assess_overridden_maxmemory(&assessor, &without_owned_values);
             hidden.retain(|assessment| !assessments.iter().any(|other| other.violation.is_same(&assessment.violation)));
             assessments.extend(hidden);
-            let prior_assessments = find_hidden(&Assessor { surroundings: before, ..assessor }, &without_owned_values);
-            findings.before.found.extend(prior_assessments.into_iter().map(Assessment::into_finding));
+            let prior_assessments =
+                assess_overridden_maxmemory(&Assessor { surroundings: before, ..assessor }, &without_owned_values);
+            findings.prior.in_stored_objects.extend(prior_assessments.into_iter().map(Assessment::into_finding));
         }
-        ChartWording::rewrite_all(&assessor, resource, &mut assessments);
-        reword_added_maxmemory(review, &mut assessments);
-        findings.now.extend(assessments);
-        let prior_components = Vec::from_iter(before.read_workload(object).map(Part::plain));
+        ChartMessages::rewrite_all_as_helm_values(&assessor, resource, &mut assessments);
+        replace_maxmemory_fixes_with_advice(review, &mut assessments);
+        findings.current.extend(assessments);
+        let prior_components = Vec::from_iter(before.read_workload(object).map(ComponentModel::from_plain_workload));
         let prior_assessments =
-            Assessor { surroundings: before, ..assessor }.assess(Resource { object, parts: &prior_components });
-        findings.before.found.extend(prior_assessments.into_iter().map(Assessment::into_finding));
+            Assessor { surroundings: before, ..assessor }.assess(Resource { object, components: &prior_components });
+        findings.prior.in_stored_objects.extend(prior_assessments.into_iter().map(Assessment::into_finding));
         if review.kind == RequestKind::ConfigMap && workload.operator.is_none() {
             // An edit of the ConfigMap may remove a file or a key that the Pods need to start.
             let assessor = Assessor { door: Door::Files, scope: Scope::FailedStart, ..assessor };
-            findings.now.extend(assessor.assess(resource));
-            let prior_assessments =
-                Assessor { surroundings: before, ..assessor }.assess(Resource { object, parts: &prior_components });
-            findings.before.found.extend(prior_assessments.into_iter().map(Assessment::into_finding));
+            findings.current.extend(assessor.assess(resource));
+            let prior_assessments = Assessor { surroundings: before, ..assessor }
+                .assess(Resource { object, components: &prior_components });
+            findings.prior.in_stored_objects.extend(prior_assessments.into_iter().map(Assessment::into_finding));
         }
     }
-    for name in exposed_resources(review.request, &review.related) {
+    for name in list_exposed_custom_resources(review.request, &review.related) {
         let Some(object) = review.surroundings.inventory.object(&name).found() else { continue };
-        let components = expand_parts(object, review.surroundings);
-        let resource = Resource { object, parts: &components };
+        let components = expand_components(object, review.surroundings);
+        let resource = Resource { object, components: &components };
         let assessor =
             Assessor { lifecycle: Lifecycle::MayHoldData, ..Assessor::new(policies, review.surroundings.with(&after)) };
         findings
-            .now
+            .current
             .extend(assessor.assess(resource).into_iter().filter(|assessment| assessment.violation.needs.is_none()));
         let prior_assessments = Assessor { surroundings: before, ..assessor }.assess(resource);
-        findings.before.found.extend(prior_assessments.into_iter().map(Assessment::into_finding));
+        findings.prior.in_stored_objects.extend(prior_assessments.into_iter().map(Assessment::into_finding));
     }
     findings
 }
 
 /// Replaces each fix that would add maxmemory as an argument, which a request for a ConfigMap can't do.
-fn reword_added_maxmemory(review: &Review, findings: &mut [Assessment]) {
-    for assessment in findings.iter_mut().filter(|assessment| assessment.added_directive() == Some(MAXMEMORY)) {
-        if is_in_config_map(review, assessment) && assessment.violation.when_loaded.is_some() {
+fn replace_maxmemory_fixes_with_advice(review: &Review, findings: &mut [Assessment]) {
+    for assessment in findings.iter_mut().filter(|assessment| assessment.missing_directive() == Some(MAXMEMORY)) {
+        if is_in_reviewed_config_map(review, assessment) && assessment.violation.when_loaded.is_some() {
             assessment.replace_fix(Fix::display("correct the line").into());
         } else if review.kind == RequestKind::ConfigMap && review.is_lone_edit {
             assessment.replace_fix(Fix::display("keep the maxmemory line").into());
@@ -107,32 +112,32 @@ fn reword_added_maxmemory(review: &Review, findings: &mut [Assessment]) {
 }
 
 /// Warns of each directive that this request changes in a ConfigMap, but that an owned directive overrides.
-pub(super) fn hidden_directives(policies: &Policies, review: &Review) -> Vec<String> {
-    let before = before_request(review);
+pub(super) fn warn_of_overridden_directives(policies: &Policies, review: &Review) -> Vec<String> {
+    let before = inventory_before_request(review);
     let after = Layered::with(review.surroundings.inventory, Arc::clone(&review.request.object));
     let (before, after) = (review.surroundings.with(&before), review.surroundings.with(&after));
     let mut warnings = Vec::new();
     for RelatedWorkload { workload, object } in &review.related {
-        let Some(without_owned_values) = without_owned(object) else { continue };
+        let Some(without_owned_values) = strip_owned_values(object) else { continue };
         let (old, new) = (before.read_workload(&without_owned_values), after.read_workload(&without_owned_values));
         let policy = Some(policies.of(&Target::workload(workload, object)));
-        let unfit = find_hidden(
+        let unfit = assess_overridden_maxmemory(
             &Assessor { policy, scope: Scope::Staged, ..Assessor::new(policies, after) },
             &without_owned_values,
         );
         let ObjectRef { kind, name, .. } = &workload.object;
         for (key, entry) in ownership::still_owned(object).entries {
-            let value = read_value(new.as_deref(), &key);
+            let value = read_directive_value(new.as_deref(), &key);
             if entry.via.is_none()
-                || value == read_value(old.as_deref(), &key)
-                || value == read_value(Some(workload), &key)
+                || value == read_directive_value(old.as_deref(), &key)
+                || value == read_directive_value(Some(workload), &key)
             {
                 continue;
             }
-            let is_denied = unfit
-                .iter()
-                .any(|assessment| assessment.violation.subject == key.container && is_denied(policies, assessment));
-            let lacks_maxmemory = bound_of(new.as_deref(), &key.container).is_none();
+            let is_denied = unfit.iter().any(|assessment| {
+                assessment.violation.subject == key.container && is_denied_by_policy(policies, assessment)
+            });
+            let lacks_maxmemory = find_maxmemory_and_limit(new.as_deref(), &key.container).is_none();
             warnings.push(if key.path == MAXMEMORY && (is_denied || lacks_maxmemory) {
                 format!(
                     "{kind}/{name} keeps Plimsoll's maxmemory {} until this ConfigMap has one that fits its limit",
@@ -148,20 +153,23 @@ pub(super) fn hidden_directives(policies: &Policies, review: &Review) -> Vec<Str
 
 /// Returns a workload without its owned values, as at the start of its next rollout; `None` if it has no owned
 /// directive.
-fn without_owned(object: &Value) -> Option<Arc<Value>> {
+fn strip_owned_values(object: &Value) -> Option<Arc<Value>> {
     let owned = ownership::still_owned(object);
     let has_directives = owned.entries.values().any(|entry| entry.via.is_some());
     has_directives.then(|| Arc::new(ownership::roll_out(object, owned).object))
 }
 
 /// Lists the findings on the user's maxmemory, which an owned maxmemory may override and so hide.
-fn find_hidden<'p>(assessor: &Assessor<'p, '_>, without_owned_values: &Arc<Value>) -> Vec<Assessment<'p>> {
+fn assess_overridden_maxmemory<'p>(
+    assessor: &Assessor<'p, '_>,
+    without_owned_values: &Arc<Value>,
+) -> Vec<Assessment<'p>> {
     let Some(model) = assessor.surroundings.read_workload(without_owned_values) else { return Vec::new() };
-    find_unfit_maxmemory(assessor, without_owned_values, &model)
+    find_excessive_external_maxmemory(assessor, without_owned_values, &model)
 }
 
 /// Returns the inventory as it was before the request.
-fn before_request<'a>(review: &Review<'a>) -> Layered<'a> {
+fn inventory_before_request<'a>(review: &Review<'a>) -> Layered<'a> {
     match &review.request.old {
         Some(old) => Layered::with(review.surroundings.inventory, Arc::clone(old)),
         None => Layered::without(review.surroundings.inventory, ObjectRef::of(&review.request.object)),
@@ -169,7 +177,7 @@ fn before_request<'a>(review: &Review<'a>) -> Layered<'a> {
 }
 
 /// Returns the value of a directive in a server; `None` if the value is unset or unknown.
-fn read_value(workload: Option<&Workload>, key: &Key) -> Option<String> {
+fn read_directive_value(workload: Option<&Workload>, key: &Key) -> Option<String> {
     let server = workload?.servers().find(|server| server.name == key.container)?;
     let setting = server.config.as_ref()?.directive(&key.path);
     Some(setting.value()?.value.clone())

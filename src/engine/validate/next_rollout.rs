@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use crate::engine::request::related::RelatedWorkload;
 use crate::engine::request::review::Review;
-use crate::engine::simulate::ask;
+use crate::engine::simulate::simulate_admission;
 use crate::engine::verdict::Judged;
 use crate::kubernetes::{Layered, ObjectRef, json};
 use crate::operators::operator_of;
@@ -17,13 +17,13 @@ use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{self, SettingGroup, ruleset, settings_of};
 
 /// The annotation that `kubectl rollout restart` sets.
-const RESTARTED: &str = "kubectl.kubernetes.io/restartedAt";
+const RESTARTED_AT_ANNOTATION: &str = "kubectl.kubernetes.io/restartedAt";
 
 /// The maximum number of workloads whose rollout is simulated. A thousand workloads may read one ConfigMap.
-const MAX_WORKLOADS: usize = 8;
+const MAX_SIMULATED_WORKLOADS: usize = 8;
 /// The maximum size of a simulated workload in memory, in bytes. The simulation copies the workload a dozen times, and
 /// the review reserved memory only for its own object.
-const MAX_BYTES: usize = 256 << 10;
+const MAX_WORKLOAD_BYTES: usize = 256 << 10;
 
 /// Returns warnings for each workload whose next rollout will be denied or patched because of a reported finding.
 pub(crate) fn warn_of_next_rollouts(policies: &Policies, review: &Review, judged: &[Judged]) -> Vec<String> {
@@ -31,22 +31,24 @@ pub(crate) fn warn_of_next_rollouts(policies: &Policies, review: &Review, judged
     let mut warnings = Vec::new();
     let mut simulated_count = 0;
     for RelatedWorkload { workload, object } in &review.related {
-        let reported = judged.iter().filter(|judged| judged.finding.workload == workload.object && is_reported(judged));
+        let reported = judged
+            .iter()
+            .filter(|judged| judged.finding.workload == workload.object && is_unsuppressed_warning(judged));
         let rules: BTreeSet<&str> = reported.map(|judged| judged.finding.rule.as_str()).collect();
-        if rules.is_empty() || json::left_after(object, MAX_BYTES).is_none() {
+        if rules.is_empty() || json::left_after(object, MAX_WORKLOAD_BYTES).is_none() {
             continue;
         }
         simulated_count += 1;
-        if simulated_count > MAX_WORKLOADS {
+        if simulated_count > MAX_SIMULATED_WORKLOADS {
             break;
         }
-        let Some(restarted) = restart_pods(object) else { continue };
-        let outcome = ask(policies, &Arc::new(restarted), Some(object), &after);
+        let Some(restarted) = with_pod_restart_change(object) else { continue };
+        let outcome = simulate_admission(policies, &Arc::new(restarted), Some(object), &after);
         let ObjectRef { kind, name, .. } = &workload.object;
         // A release applies its ConfigMaps first, so a later object may still raise the memory limit.
         let ruleset = policies.of(&Target::workload(workload, object)).ruleset;
         let may_fit = ruleset::refuses_bad_config_maps(ruleset)
-            && rules.iter().all(|rule| is_too_high(rule) || !outcome.denied.contains(*rule));
+            && rules.iter().all(|rule| is_maxmemory_too_high_rule(rule) || !outcome.denied.contains(*rule));
         let denied = if may_fit { "will be denied unless it raises the limit" } else { "will be denied" };
         for (outcome_rules, consequence) in [(&outcome.denied, denied), (&outcome.patched, "fixes it")] {
             let matching: Vec<&str> = rules.iter().copied().filter(|rule| outcome_rules.contains(*rule)).collect();
@@ -54,7 +56,7 @@ pub(crate) fn warn_of_next_rollouts(policies: &Policies, review: &Review, judged
                 warnings.push(format!("{}: the next rollout of {kind}/{name} {consequence}", matching.join(", ")));
             }
         }
-        if rules.iter().any(|rule| outcome.denied.contains(*rule) || is_unbounded(rule)) {
+        if rules.iter().any(|rule| outcome.denied.contains(*rule) || is_maxmemory_missing_rule(rule)) {
             warnings
                 .push(format!("any Pod of {kind}/{name} that restarts loads this ConfigMap, even without a rollout"));
         }
@@ -62,20 +64,20 @@ pub(crate) fn warn_of_next_rollouts(policies: &Policies, review: &Review, judged
     warnings
 }
 
-fn is_too_high(rule: &str) -> bool {
+fn is_maxmemory_too_high_rule(rule: &str) -> bool {
     settings_of(rule) == Some(SettingGroup::MaxmemoryValue)
 }
 
-fn is_unbounded(rule: &str) -> bool {
+fn is_maxmemory_missing_rule(rule: &str) -> bool {
     rules::entry(rule).is_some_and(|entry| entry.info.adds_directive == Some(MAXMEMORY))
 }
 
-fn is_reported(judged: &Judged) -> bool {
+fn is_unsuppressed_warning(judged: &Judged) -> bool {
     judged.action == Action::Warn && judged.suppressed_by.is_none()
 }
 
 /// Returns a copy of `object` with a change that restarts its Pods; `None` if the object has no Pod template to change.
-pub(crate) fn restart_pods(object: &Value) -> Option<Value> {
+pub(crate) fn with_pod_restart_change(object: &Value) -> Option<Value> {
     let mut object = object.clone();
     if let Some(operator) = operator_of(&ObjectRef::of(&object)) {
         let change = operator.restart_patch(&object, &json!({"plimsoll.example/restarted": "true"}));
@@ -88,6 +90,6 @@ pub(crate) fn restart_pods(object: &Value) -> Option<Value> {
     if annotations.is_null() {
         *annotations = json!({});
     }
-    annotations.as_object_mut()?.insert(RESTARTED.to_owned(), json!("2006-01-02T15:04:05Z"));
+    annotations.as_object_mut()?.insert(RESTARTED_AT_ANNOTATION.to_owned(), json!("2006-01-02T15:04:05Z"));
     Some(object)
 }

@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::request::review::Review;
-use crate::engine::resource::Part;
+use crate::engine::resource::ComponentModel;
 use crate::kubernetes::json;
 use crate::patch;
 use crate::patch::ownership::{self, MarkedObject, Record};
@@ -20,34 +20,35 @@ use crate::workload::{ExternalSetting, Workload};
 
 /// The findings after a request and before it.
 #[derive(Default)]
-pub(crate) struct Findings<'a> {
-    pub(crate) now: Vec<Assessment<'a>>,
-    pub(crate) before: Before,
+pub(crate) struct RequestFindings<'a> {
+    pub(crate) current: Vec<Assessment<'a>>,
+    pub(crate) prior: PriorFindings,
 }
 
 /// The findings that existed before a request.
 #[derive(Debug, Default)]
-pub(crate) struct Before {
+pub(crate) struct PriorFindings {
     /// The findings with the other objects as they are stored.
-    pub(crate) found: Vec<Finding>,
+    pub(crate) in_stored_objects: Vec<Finding>,
     /// The findings with the settings of the last rollout; `None` if those settings are unknown, or the request is not
     /// a rollout.
-    pub(crate) at_rollout: Option<Vec<Finding>>,
+    pub(crate) at_last_rollout: Option<Vec<Finding>>,
     /// The findings of the revisions that the request rolls back to. Also the findings of new components, if the same
     /// field already caused them in another component.
-    pub(crate) returned: Vec<Finding>,
+    pub(crate) inherited: Vec<Finding>,
 }
 
-impl Before {
+impl PriorFindings {
     /// Returns true if `finding` existed before the request and has not become worse.
-    pub(crate) fn holds(&self, finding: &Finding) -> bool {
+    pub(crate) fn contains_same_or_worse(&self, finding: &Finding) -> bool {
         let held_at_rollout =
-            self.at_rollout.as_ref().is_none_or(|prior_findings| is_no_worse(prior_findings, finding));
-        (is_no_worse(&self.found, finding) && held_at_rollout) || is_no_worse(&self.returned, finding)
+            self.at_last_rollout.as_ref().is_none_or(|prior_findings| is_no_worse_than_prior(prior_findings, finding));
+        (is_no_worse_than_prior(&self.in_stored_objects, finding) && held_at_rollout)
+            || is_no_worse_than_prior(&self.inherited, finding)
     }
 }
 
-fn is_no_worse(prior_findings: &[Finding], finding: &Finding) -> bool {
+fn is_no_worse_than_prior(prior_findings: &[Finding], finding: &Finding) -> bool {
     prior_findings.iter().any(|prior| prior.is_same(finding) && finding.gap <= prior.gap)
 }
 
@@ -60,29 +61,29 @@ pub(crate) struct RolloutHistory<'a> {
 
 impl<'a> RolloutHistory<'a> {
     /// Returns `None` if the Pod template is unchanged, or if the mark has no record.
-    pub(crate) fn of(review: &'a Review) -> Option<Self> {
+    pub(crate) fn from_review(review: &'a Review) -> Option<Self> {
         // A record on a stored object that ran no Redis belongs to another workload, so it is ignored.
-        let (stored, _) = review.old_template()?;
+        let (stored, _) = review.prior_plain_workload()?;
         let record = Record::from_mark(&stored.mark.content)?;
-        let rolls_out = !ownership::same_template(stored.object, &review.request.object);
+        let rolls_out = !ownership::have_same_pod_template(stored.object, &review.request.object);
         rolls_out.then_some(Self { review, stored, record })
     }
 
     /// Returns true if the update changes only labels or annotations of the Pods, and is not a rollback.
-    pub(crate) fn is_restart(&self) -> bool {
-        Record::is_restart(self.stored, self.review.received())
+    pub(crate) fn is_pod_restart_only(&self) -> bool {
+        Record::is_restart_without_spec_change(self.stored, self.review.received())
     }
 
     /// Returns the stored workload with the external settings of its last rollout; `None` if no setting is known.
-    pub(crate) fn part_at_rollout(&self, old: &Workload) -> Option<Part> {
-        let mut settings = self.record.settings_of_stored(self.stored);
-        self.add_owned_lines(old, &mut settings);
-        if settings.is_empty() { None } else { Some(assume_settings(old.clone(), &settings)) }
+    pub(crate) fn component_with_recorded_settings(&self, old: &Workload) -> Option<ComponentModel> {
+        let mut settings = self.record.list_startup_settings_of_stored(self.stored);
+        self.add_owned_config_map_maxmemory(old, &mut settings);
+        if settings.is_empty() { None } else { Some(build_component_with_settings(old.clone(), &settings)) }
     }
 
     /// Adds to `settings` the maxmemory that Plimsoll wrote into a ConfigMap. The record of a workload that was created
     /// before its ConfigMap lacks that value.
-    fn add_owned_lines(&self, workload: &Workload, settings: &mut Vec<ExternalSetting>) {
+    fn add_owned_config_map_maxmemory(&self, workload: &Workload, settings: &mut Vec<ExternalSetting>) {
         for server in workload.servers() {
             let Some(maxmemory) = server.config.as_ref().and_then(|config| config.maxmemory.value()) else { continue };
             let is_recorded =
@@ -93,7 +94,7 @@ impl<'a> RolloutHistory<'a> {
             let Some(config_map) = self.review.surroundings.inventory.object(&maxmemory.origin.object).found() else {
                 continue;
             };
-            if let Some(line) = patch::marked_lines(config_map).into_iter().find(|line| line.name == MAXMEMORY) {
+            if let Some(line) = patch::list_lines_in_mark(config_map).into_iter().find(|line| line.name == MAXMEMORY) {
                 settings.push(ExternalSetting {
                     container: server.name.clone(),
                     name: line.name,
@@ -105,10 +106,10 @@ impl<'a> RolloutHistory<'a> {
 
     /// Returns an object and its model for each revision that the update rolls back to. Each object is the stored one
     /// with the revision's Pod template, because a rollback doesn't excuse a change in the number of replicas.
-    pub(crate) fn returned_parts(&self) -> Vec<(Arc<Value>, Part)> {
+    pub(crate) fn list_rollback_targets(&self) -> Vec<(Arc<Value>, ComponentModel)> {
         let new = &self.review.request.object;
         let mut models = Vec::new();
-        for mut settings in self.record.settings_that_ran(self.stored, self.review.received()) {
+        for mut settings in self.record.list_recorded_settings_for_pod_spec(self.stored, self.review.received()) {
             let mut object = self.stored.object.clone();
             let template = json::at(new, "/spec/template").cloned().unwrap_or_default();
             if let Some(spec) = object.get_mut("spec").and_then(Value::as_object_mut) {
@@ -116,9 +117,9 @@ impl<'a> RolloutHistory<'a> {
             }
             let object = Arc::new(object);
             if let Some(workload) = self.review.surroundings.read_workload(&object) {
-                self.add_owned_lines(&workload, &mut settings);
-                settings.retain(|setting| !is_in_template(&workload, setting));
-                models.push((object, assume_settings(Arc::unwrap_or_clone(workload), &settings)));
+                self.add_owned_config_map_maxmemory(&workload, &mut settings);
+                settings.retain(|setting| !is_maxmemory_set_in_pod_template(&workload, setting));
+                models.push((object, build_component_with_settings(Arc::unwrap_or_clone(workload), &settings)));
             }
         }
         models
@@ -126,22 +127,22 @@ impl<'a> RolloutHistory<'a> {
 }
 
 /// Returns the stored workload with the external settings of its last rollout; `None` if the mark doesn't record them.
-pub(crate) fn part_at_last_rollout(review: &Review) -> Option<Part> {
-    let (stored, old) = review.old_template()?;
+pub(crate) fn component_at_last_rollout(review: &Review) -> Option<ComponentModel> {
+    let (stored, old) = review.prior_plain_workload()?;
     let record = Record::from_mark(&stored.mark.content)?;
-    Some(assume_settings(old.clone(), record.external_settings_at_last_rollout(stored)?))
+    Some(build_component_with_settings(old.clone(), record.external_settings_at_last_rollout(stored)?))
 }
 
 /// Returns true if `setting` is a maxmemory, and the Pod template itself sets the effective value.
-fn is_in_template(workload: &Workload, setting: &ExternalSetting) -> bool {
+fn is_maxmemory_set_in_pod_template(workload: &Workload, setting: &ExternalSetting) -> bool {
     let server = workload.servers().find(|server| server.name == setting.container);
     let maxmemory = server.and_then(|server| server.config.as_ref()?.maxmemory.value());
     setting.name == MAXMEMORY && maxmemory.is_some_and(|maxmemory| maxmemory.origin.object == workload.object)
 }
 
-fn assume_settings(mut workload: Workload, settings: &[ExternalSetting]) -> Part {
+fn build_component_with_settings(mut workload: Workload, settings: &[ExternalSetting]) -> ComponentModel {
     for setting in settings {
         workload.assume(setting);
     }
-    Part::plain(Arc::new(workload))
+    ComponentModel::from_plain_workload(Arc::new(workload))
 }

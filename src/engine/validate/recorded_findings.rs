@@ -8,8 +8,8 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 
-use super::action::action_without_fix;
-use crate::engine::assess::assessor::{Assessor, Owned};
+use super::action::action_for_unfixed_finding;
+use crate::engine::assess::assessor::{Assessor, OwnedValueSource};
 use crate::engine::findings::evaluate::Scope;
 use crate::engine::request::review::Review;
 use crate::kubernetes::{Inventory as _, Kind, Lookup, Seen, field};
@@ -21,11 +21,11 @@ use crate::workload::{FactName, Workload};
 
 /// The number of hex digits that are kept of the ConfigMaps' digest. So few digits can't confirm a guess at a password
 /// in a ConfigMap.
-const CONFIG_MAP_DIGITS: usize = 4;
+const CONFIG_MAP_DIGEST_LENGTH: usize = 4;
 
 /// Lists the denied findings of a workload at a rollout; `None` if the workload reads no ConfigMap, or a ConfigMap
 /// can't be read.
-pub(crate) fn record_findings(
+pub(crate) fn list_denied_findings_for_record(
     policies: &Policies,
     review: &Review,
     patched: MarkedObject,
@@ -40,35 +40,41 @@ pub(crate) fn record_findings(
     let assessor = Assessor {
         policy: Some(policy),
         scope: Scope::Denying,
-        owned: Owned::Listed(patched.listed()),
+        owned: OwnedValueSource::ParsedEntries(patched.listed_entries()),
         lifecycle: Lifecycle::MayHoldData,
         ..Assessor::new(policies, review.surroundings)
     };
     let mut denied = Vec::new();
     for assessment in assessor.assess_workload(object, model) {
-        if action_without_fix(&assessment) == Action::Deny {
-            denied.push(name_finding(&assessment.violation));
+        if action_for_unfixed_finding(&assessment) == Action::Deny {
+            denied.push(format_recorded_finding_id(&assessment.violation));
         }
     }
     let services =
         digest_exposed_services(review, object, model).unwrap_or_else(|| digest_governing_service(review, model));
-    Some(RolloutFindings { denied, config_maps, services, settings: digest_settings(policy, object, object) })
+    Some(RolloutFindings {
+        denied,
+        config_maps,
+        services,
+        settings: digest_policy_replicas_and_purpose(policy, object, object),
+    })
 }
 
 /// A change to a workload's ConfigMaps since its last rollout.
 pub(super) struct ConfigMapChange {
     /// The findings that were denied at that rollout.
     denied: Vec<String>,
-    keeps_services: bool,
+    are_services_unchanged: bool,
 }
 
 impl ConfigMapChange {
     /// Returns `None` if the ConfigMaps are unchanged, or if the recorded findings can't be compared with the current
     /// findings.
     pub(super) fn since_last_rollout(policies: &Policies, review: &Review) -> Option<Self> {
-        let (stored, model) = review.old_template()?;
-        let recorded = Record::from_mark(&stored.mark.content)?.into_findings_of(stored)?;
-        let settings = digest_settings(review.policy(policies)?, stored.object, &review.request.object);
+        let (stored, model) = review.prior_plain_workload()?;
+        let recorded = Record::from_mark(&stored.mark.content)?.into_findings_if_template_unchanged(stored)?;
+        let settings =
+            digest_policy_replicas_and_purpose(review.policy(policies)?, stored.object, &review.request.object);
         if settings != recorded.settings || digest_config_maps(review, model)? == recorded.config_maps {
             return None;
         }
@@ -76,20 +82,20 @@ impl ConfigMapChange {
         // Service.
         let keeps_services = recorded.services == digest_governing_service(review, model)
             || Some(recorded.services) == digest_exposed_services(review, stored.object, model);
-        Some(Self { denied: recorded.denied, keeps_services })
+        Some(Self { denied: recorded.denied, are_services_unchanged: keeps_services })
     }
 
     /// Returns true if this ConfigMap change caused a finding on the stored workload.
-    pub(super) fn has_brought(&self, finding: &Finding) -> bool {
+    pub(super) fn has_caused(&self, finding: &Finding) -> bool {
         // A custom rule may read the governing Service.
         let reads_services = rules::entry(&finding.rule).is_none_or(|entry| !entry.info.needs.is_empty());
-        (self.keeps_services || !reads_services) && !self.denied.contains(&name_finding(finding))
+        (self.are_services_unchanged || !reads_services) && !self.denied.contains(&format_recorded_finding_id(finding))
     }
 }
 
 /// Returns a finding's id in the record: its rule and a digest of its subject. The subject is hashed because it may be
 /// text from a ConfigMap.
-fn name_finding(finding: &Finding) -> String {
+fn format_recorded_finding_id(finding: &Finding) -> String {
     format!("{}/{:.4}", finding.rule, digest(&json!(finding.subject)))
 }
 
@@ -108,12 +114,12 @@ fn digest_config_maps(review: &Review, model: &Workload) -> Option<String> {
             Seen::Absent | Seen::Unknown(_) => return None,
         }
     }
-    if contents.is_empty() { None } else { Some(format!("{:.CONFIG_MAP_DIGITS$}", digest(&json!(contents)))) }
+    if contents.is_empty() { None } else { Some(format!("{:.CONFIG_MAP_DIGEST_LENGTH$}", digest(&json!(contents)))) }
 }
 
 /// Digests the policy, the replicas of `scaled` and the purpose of `annotated`. Each of these inputs can change the
 /// findings without a rollout.
-fn digest_settings(policy: &Policy, scaled: &Value, annotated: &Value) -> String {
+fn digest_policy_replicas_and_purpose(policy: &Policy, scaled: &Value, annotated: &Value) -> String {
     let purposes =
         ["/metadata/annotations", "/spec/template/metadata/annotations"].map(|at| field(annotated, at, PURPOSE));
     let replicas = scaled["spec"]["replicas"].as_u64().unwrap_or(1);

@@ -1,14 +1,14 @@
 //! Advice on a low memory request, for the cases in which raising the request in the manifest would not help.
 
 use super::action::action_at_admission;
-use super::ratchet::Before;
+use super::ratchet::PriorFindings;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::request::review::Review;
-use crate::engine::resource::find_part;
+use crate::engine::resource::find_component;
 use crate::kubernetes::capacity::bytes;
 use crate::kubernetes::plain;
-use crate::patch::ownership::receipt::has_receipt;
-use crate::patch::ownership::{REQUEST, Record};
+use crate::patch::ownership::receipt::has_valid_receipt;
+use crate::patch::ownership::{MEMORY_REQUEST_PATH, Record};
 use crate::patch::{Key, resource};
 use crate::policy::Action;
 use crate::rules::{SettingGroup, settings_of};
@@ -16,28 +16,32 @@ use crate::workload::Amount;
 
 /// Replaces the advice on a low memory request if another webhook lowered the request, or if the user lowered it and is
 /// denied. The actions don't change.
-pub(super) fn advise_on_requests(review: &Review, prior_findings: &Before, assessments: &mut [Assessment]) {
+pub(super) fn replace_memory_request_advice(
+    review: &Review,
+    prior_findings: &PriorFindings,
+    assessments: &mut [Assessment],
+) {
     for assessment in assessments
         .iter_mut()
         .filter(|assessment| settings_of(&assessment.violation.rule) == Some(SettingGroup::Request))
     {
         let Some(component) = review
             .new
-            .get(assessment.part)
-            .filter(|_| !assessment.edits().is_empty() && assessment.no_room().is_none())
+            .get(assessment.component_index)
+            .filter(|_| !assessment.fix_edits().is_empty() && assessment.capacity_shortage_reason().is_none())
         else {
             continue;
         };
         let container =
             component.model.redis_containers().find(|container| container.name == assessment.violation.subject);
         let Some(request) = container.and_then(|container| container.memory.request.as_ref()) else { continue };
-        if let Some(raised) = find_overwritten(review, assessment, request) {
+        if let Some(raised) = find_overwritten_memory_request(review, assessment, request) {
             assessment.violation.advise_instead(format!(
                 "another mutating webhook changed it after Plimsoll had set {raised}: have that webhook skip this workload, \
                  or set the limit to {} too",
                 request.text
             ));
-        } else if is_lowered(review, assessment, request)
+        } else if is_memory_request_lowered(review, assessment, request)
             && action_at_admission(review, assessment, prior_findings) == Action::Deny
         {
             assessment.violation.advise_instead(format!(
@@ -50,8 +54,9 @@ pub(super) fn advise_on_requests(review: &Review, prior_findings: &Before, asses
 }
 
 /// Returns true if an update lowers the memory request to a value above zero.
-fn is_lowered(review: &Review, assessment: &Assessment, request: &Amount) -> bool {
-    let old = review.new.get(assessment.part).and_then(|component| find_part(&review.old, component.name()));
+fn is_memory_request_lowered(review: &Review, assessment: &Assessment, request: &Amount) -> bool {
+    let old =
+        review.new.get(assessment.component_index).and_then(|component| find_component(&review.old, component.name()));
     let container = old
         .and_then(|old| old.model.redis_containers().find(|container| container.name == assessment.violation.subject));
     let Some(memory) = container.map(|container| &container.memory) else { return false };
@@ -61,17 +66,17 @@ fn is_lowered(review: &Review, assessment: &Assessment, request: &Amount) -> boo
 
 /// Returns the memory request that Plimsoll wrote while mutating this admission request, if the object has a lower
 /// value at validation.
-fn find_overwritten(review: &Review, assessment: &Assessment, request: &Amount) -> Option<String> {
+fn find_overwritten_memory_request(review: &Review, assessment: &Assessment, request: &Amount) -> Option<String> {
     let received = review.received();
     // A mark that this request's mutation didn't write may be older than the user's own change.
     let is_mutated = match review.request.old.as_deref() {
-        Some(stored) => has_receipt(stored, received.mark),
+        Some(stored) => has_valid_receipt(stored, received.mark),
         None => review.operator.is_some() || Record::from_mark(&received.mark.content).is_some(),
     };
-    let key = match assessment.writes.first() {
-        Some(write) => resource::key_of(&write.field),
-        None => Key::directive(&assessment.violation.subject, REQUEST),
+    let key = match assessment.field_writes.first() {
+        Some(write) => resource::mark_key_for_field(&write.field),
+        None => Key::directive(&assessment.violation.subject, MEMORY_REQUEST_PATH),
     };
-    let set = &received.listed().entries.get(&key)?.set;
+    let set = &received.listed_entries().entries.get(&key)?.set;
     (is_mutated && bytes(set)? > request.bytes).then(|| plain(set))
 }

@@ -14,33 +14,37 @@ use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::workload::{ExternalSetting, Workload};
 
 /// The maximum number of ConfigMaps that the note names.
-const MAX_NAMES: usize = 3;
+const MAX_NAMED_CONFIG_MAPS: usize = 3;
 
 /// Returns the last line of a denial if the running Pods may load a ConfigMap that has changed since their rollout.
-pub(super) fn explain_stored_config(policies: &Policies, review: &Review, judged: &[Judged]) -> Option<String> {
+pub(super) fn explain_already_stored_config_map(
+    policies: &Policies,
+    review: &Review,
+    judged: &[Judged],
+) -> Option<String> {
     let (stored, old) = (review.stored()?, &*review.old.first()?.model);
     if review.kind != RequestKind::Workload {
         return None;
     }
-    let config_maps = stored_config_maps(review, old);
+    let config_maps = list_existing_config_maps(review, old);
     let denied = judged.iter().filter(|judged| judged.action == Action::Deny && judged.suppressed_by.is_none());
     let places: Vec<&ObjectRef> = denied.map(|judged| &judged.finding.at.object).collect();
     let blamed: BTreeSet<&ObjectRef> = config_maps.iter().copied().filter(|name| places.contains(name)).collect();
     let record = Record::from_mark(&stored.mark.content);
     let at_rollout = record.as_ref().and_then(|record| record.external_settings_at_last_rollout(stored));
-    let changed = at_rollout.map(|settings| changed_directives(settings, old));
+    let changed = at_rollout.map(|settings| list_changed_maxmemory_directives(settings, old));
     // Without a record, a change to a ConfigMap can't be detected. The note then names a ConfigMap only if a denied
     // finding is in it.
     let is_unchanged = changed.as_ref().map_or(blamed.is_empty(), Vec::is_empty);
     if is_unchanged && ConfigMapChange::since_last_rollout(policies, review).is_none() {
         return None;
     }
-    let names = if blamed.is_empty() { configuration_files(old, config_maps) } else { blamed };
-    let names: Vec<&str> = names.iter().take(MAX_NAMES).map(|name| name.name.as_str()).collect();
+    let names = if blamed.is_empty() { prefer_config_maps_with_config_files(old, config_maps) } else { blamed };
+    let names: Vec<&str> = names.iter().take(MAX_NAMED_CONFIG_MAPS).map(|name| name.name.as_str()).collect();
     if names.is_empty() {
         return None;
     }
-    let previous_maxmemory = changed.into_iter().flatten().find_map(describe_maxmemory).unwrap_or_default();
+    let previous_maxmemory = changed.into_iter().flatten().find_map(format_maxmemory_suffix).unwrap_or_default();
     Some(printable(&format!(
         "ConfigMap {} is already stored, and the next restart of any Pod will load it despite this denial. To go back, apply \
          its previous content{previous_maxmemory} or run `helm -n {} rollback`, then delete the Pods that have restarted since",
@@ -51,7 +55,7 @@ pub(super) fn explain_stored_config(policies: &Policies, review: &Review, judged
 
 /// Returns the line for a denied finding in a stored ConfigMap, which warns that the release may be half applied. The
 /// line doesn't depend on whether running Pods would load the faulty setting.
-pub(super) fn explain_half_applied(review: &Review, judged: &[Judged]) -> Option<String> {
+pub(super) fn explain_half_applied_release(review: &Review, judged: &[Judged]) -> Option<String> {
     if review.kind != RequestKind::Workload || review.request.old.is_none() {
         return None;
     }
@@ -66,7 +70,7 @@ pub(super) fn explain_half_applied(review: &Review, judged: &[Judged]) -> Option
 }
 
 /// Lists the ConfigMaps that a workload reads and that exist.
-fn stored_config_maps<'a>(review: &Review, workload: &'a Workload) -> BTreeSet<&'a ObjectRef> {
+fn list_existing_config_maps<'a>(review: &Review, workload: &'a Workload) -> BTreeSet<&'a ObjectRef> {
     let mut names = BTreeSet::new();
     for lookup in &workload.references {
         if let Lookup::Object(name) = lookup
@@ -80,7 +84,10 @@ fn stored_config_maps<'a>(review: &Review, workload: &'a Workload) -> BTreeSet<&
 }
 
 /// Returns the ConfigMaps in `names` that contain a server's configuration files, or all of `names` if none does.
-fn configuration_files<'a>(workload: &Workload, mut names: BTreeSet<&'a ObjectRef>) -> BTreeSet<&'a ObjectRef> {
+fn prefer_config_maps_with_config_files<'a>(
+    workload: &Workload,
+    mut names: BTreeSet<&'a ObjectRef>,
+) -> BTreeSet<&'a ObjectRef> {
     let configs = workload.servers().filter_map(|server| server.config.as_ref());
     let sources: Vec<&ObjectRef> = configs.flat_map(|config| &config.files).map(|file| &file.object).collect();
     if names.iter().any(|name| sources.contains(name)) {
@@ -90,7 +97,10 @@ fn configuration_files<'a>(workload: &Workload, mut names: BTreeSet<&'a ObjectRe
 }
 
 /// Lists the `maxmemory*` directives of the last rollout whose values differ in the stored ConfigMaps.
-fn changed_directives<'a>(at_rollout: &'a [ExternalSetting], old: &Workload) -> Vec<&'a ExternalSetting> {
+fn list_changed_maxmemory_directives<'a>(
+    at_rollout: &'a [ExternalSetting],
+    old: &Workload,
+) -> Vec<&'a ExternalSetting> {
     let current_settings = old.outside_facts();
     at_rollout
         .iter()
@@ -98,7 +108,7 @@ fn changed_directives<'a>(at_rollout: &'a [ExternalSetting], old: &Workload) -> 
         .collect()
 }
 
-fn describe_maxmemory(setting: &ExternalSetting) -> Option<String> {
+fn format_maxmemory_suffix(setting: &ExternalSetting) -> Option<String> {
     let bytes = size::of_directive(setting.value.as_deref().filter(|_| setting.name == MAXMEMORY)?)?;
     Some(format!(" (maxmemory {})", size::directive(bytes)))
 }

@@ -2,9 +2,9 @@
 //! for those missing fixes would leave no Redis at all after `kubectl replace --force`. A volume that only might
 //! contain data is no excuse, or else a new server on a `hostPath` would run without a maxmemory.
 
-use super::action::action_without_fix;
+use super::action::action_for_unfixed_finding;
 use crate::engine::assess::assessment::Assessment;
-use crate::engine::assess::hold::Hold;
+use crate::engine::assess::hold::WithholdReason;
 use crate::engine::findings::evaluate::Scope;
 use crate::engine::mutate::mutate;
 use crate::engine::request::kind::RequestKind;
@@ -15,18 +15,20 @@ use crate::policy::{Action, Policies};
 use crate::rules::{Lifecycle, ruleset};
 
 /// Adds `WithholdReason::ExistingData` to each finding that would have been fixed if the workload were entirely new.
-pub(super) fn mark_withheld(policies: &Policies, review: &Review, assessments: &mut [Assessment]) {
+pub(super) fn add_reasons_for_existing_data(policies: &Policies, review: &Review, assessments: &mut [Assessment]) {
     let is_over_old_data = review.kind == RequestKind::Workload
         && review.request.operation == Operation::Create
-        && review.past.lifecycle == Lifecycle::MayHoldData;
+        && review.prior.lifecycle == Lifecycle::MayHoldData;
     if !is_over_old_data
-        || !assessments
-            .iter()
-            .any(|assessment| assessment.is_asked_for() && action_without_fix(assessment) == Action::Deny)
+        || !assessments.iter().any(|assessment| {
+            assessment.is_policy_action_mutate() && action_for_unfixed_finding(assessment) == Action::Deny
+        })
     {
         return;
     }
-    if review.past.recovery.is_none() && ruleset::bounds_every_new_server(review.answering_policy(policies).ruleset) {
+    if review.prior.recovery.is_none()
+        && ruleset::bounds_every_new_server(review.policy_for_message_style(policies).ruleset)
+    {
         return;
     }
     let options = ReviewOptions {
@@ -42,7 +44,7 @@ pub(super) fn mark_withheld(policies: &Policies, review: &Review, assessments: &
     for assessment in assessments {
         let mut fixed = as_new.judged.iter().filter(|judged| judged.action == Action::Mutate);
         if fixed.any(|judged| judged.finding.rule == assessment.violation.rule) {
-            assessment.hold(Hold::OldData);
+            assessment.add_withhold_reason(WithholdReason::ExistingData);
         }
     }
 }

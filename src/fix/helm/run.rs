@@ -141,7 +141,7 @@ fn describe(Made { step, attempt, .. }: &Made) -> Applied {
     if let [Edit::Directive { name, value, .. }] = step.edits()
         && !attempt.values.is_empty()
     {
-        applied.chosen.words = format!("set `{name} {value}`");
+        applied.chosen.description = format!("set `{name} {value}`");
     }
     let keys = attempt.values.iter().map(|(at, _)| at);
     let shared = attempt
@@ -149,10 +149,10 @@ fn describe(Made { step, attempt, .. }: &Made) -> Applied {
         .first()
         .and_then(|(first, _)| first.ancestors().find(|above| keys.clone().all(|at| at.is_within(above))));
     if let Some(key) = shared.as_ref().map(name_key).filter(|key| !key.is_empty()) {
-        applied.chosen.words = match attempt.values.as_slice() {
+        applied.chosen.description = match attempt.values.as_slice() {
             // A chart may derive other numbers from this one.
             [(_, number @ Value::Number(_))] => format!("set {key} to {number}"),
-            _ => format!("{}, with {key}", applied.chosen.words),
+            _ => format!("{}, with {key}", applied.chosen.description),
         };
     }
     if step.sets_maxmemory() {

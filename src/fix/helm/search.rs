@@ -61,13 +61,14 @@ impl Search {
     /// Tries the next suggestion. Returns false if there is none.
     fn follow_next(&mut self, prover: &Prover, progress: &mut Progress, release: usize, sources: &Sources) -> bool {
         let Some(Some(state)) = progress.states.get(&release) else { return false };
-        let mark = |one: &Applied| (FindingId::of(&one.fixable.finding), one.chosen.words.clone());
+        let mark = |one: &Applied| (FindingId::of(&one.fixable.finding), one.chosen.description.clone());
         let Some(mut applied) = state.suggested.iter().find(|one| !self.tried.contains(&mark(one))).cloned() else {
             return false;
         };
         self.tried.push(mark(&applied));
         let id = FindingId::of(&applied.fixable.finding);
-        let tolerance = Tolerance { announced: &applied.fixable.announced, is_new: sources.selection.is_new() };
+        let tolerance =
+            Tolerance { announced: &applied.fixable.possible_follow_up_rules, is_new: sources.selection.is_new() };
         let mut reason = Unwritable::NoEffect;
         for attempt in sources.list_for_values(&applied.chosen.values, &progress.drafts) {
             let (Some(file), None) = (attempt.file, &attempt.obstacle) else {
@@ -76,8 +77,8 @@ impl Search {
             };
             match prover.prove(progress, &attempt.drafts, (release, std::slice::from_ref(&id)), Some(&tolerance)) {
                 Ok(_) => {
-                    (applied.changed_file, applied.chosen.words) =
-                        (file, attempt.words.unwrap_or(applied.chosen.words));
+                    (applied.changed_file, applied.chosen.description) =
+                        (file, attempt.words.unwrap_or(applied.chosen.description));
                     self.followed.push(applied);
                     self.next.retain(|id, _| !self.made.iter().any(|made| made.step.id == *id));
                     return true;

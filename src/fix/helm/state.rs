@@ -14,7 +14,7 @@ use crate::fix::round::config_maps;
 use crate::fix::selection::Selection;
 use crate::kubernetes::Pointer;
 use crate::manifests::{Document, DocumentId, ManifestSet, ManifestWorkload, list_subcharts};
-use crate::patch::stages::stage_of;
+use crate::patch::stages::stage_of_finding;
 use crate::policy::Policies;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{self, Applicability, Edit, Stage};
@@ -70,7 +70,7 @@ impl RenderedFix {
     }
 
     pub(super) fn stage(&self) -> Option<Stage> {
-        stage_of(&self.applied.fixable.finding)
+        stage_of_finding(&self.applied.fixable.finding)
     }
 }
 
@@ -212,5 +212,5 @@ fn is_left_to_fixes(suggested: &Applied, containers: &BTreeMap<(DocumentId, Stri
     let is_safe = finding.fix.as_ref().is_some_and(|fix| fix.applicability == Applicability::Safe);
     let has_stand_in = containers.iter().any(|((id, _), container)| *id == suggested.owner && container.has_stand_in);
     let is_sized = rules::entry(&finding.rule).is_some_and(|entry| entry.traits.follows_resources);
-    is_sized && (has_stand_in || (is_safe && stage_of(finding) != Some(Stage::Request)))
+    is_sized && (has_stand_in || (is_safe && stage_of_finding(finding) != Some(Stage::Request)))
 }

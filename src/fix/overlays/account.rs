@@ -44,7 +44,7 @@ pub(super) fn list_applied(subjects: Vec<Subject>, edits: &Edits, locks: &Locks)
                 applied.file = Arc::clone(&base.address.name);
             }
             if place.is_new {
-                applied.chosen.words.push_str(", by a new patch");
+                applied.chosen.description.push_str(", by a new patch");
             }
             if place.repeats_source && applied.note.is_none() {
                 applied.note =

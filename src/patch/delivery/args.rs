@@ -14,9 +14,13 @@ use crate::patch::edit::{self, TreeError};
 use crate::redis::{has_option, is_buffer_limit, to_arguments};
 
 /// Writes the image's default `command` into `args`, if the container has neither `command` nor `args`.
-pub(crate) fn start_with(object: &mut Value, container: &Pointer, command: Option<&Value>) -> Result<(), TreeError> {
+pub(crate) fn write_image_command_if_unset(
+    object: &mut Value,
+    container: &Pointer,
+    command: Option<&Value>,
+) -> Result<(), TreeError> {
     match command {
-        Some(command) if is_bare(object, container) => {
+        Some(command) if runs_image_default_command(object, container) => {
             edit::set(object, &container.key("args"), command.clone()).map(drop)
         }
         _ => Ok(()),
@@ -24,14 +28,14 @@ pub(crate) fn start_with(object: &mut Value, container: &Pointer, command: Optio
 }
 
 /// Returns true if the container has neither `command` nor `args`, and so runs its image's default command.
-pub(crate) fn is_bare(object: &Value, container: &Pointer) -> bool {
+pub(crate) fn runs_image_default_command(object: &Value, container: &Pointer) -> bool {
     container
         .find(object)
         .is_some_and(|container| list(container, "/command").is_empty() && list(container, "/args").is_empty())
 }
 
 /// Appends a directive to the container's `args`, and creates the list if it is missing.
-pub(crate) fn append(object: &mut Value, container: &Pointer, directive: Directive) -> Result<(), TreeError> {
+pub(crate) fn append_directive(object: &mut Value, container: &Pointer, directive: Directive) -> Result<(), TreeError> {
     let args = container.key("args");
     let words = to_arguments(directive.name, directive.value);
     if !args.find(object).is_some_and(Value::is_array) {
@@ -44,22 +48,22 @@ pub(crate) fn append(object: &mut Value, container: &Pointer, directive: Directi
 }
 
 /// Returns the index in `args` at which the directive's last occurrence starts; `None` if the directive is absent.
-pub(crate) fn position(object: &Value, container: &Pointer, directive: Directive) -> Option<usize> {
-    find_words(read_args(object, container)?, directive).map(|range| range.start)
+pub(crate) fn find_directive_index(object: &Value, container: &Pointer, directive: Directive) -> Option<usize> {
+    find_directive_range(read_args(object, container)?, directive).map(|range| range.start)
 }
 
 /// Returns true if `args` have the option `--<name>`, whether Plimsoll or the user wrote it.
-pub(crate) fn is_occupied(object: &Value, container: &Pointer, name: &str) -> bool {
+pub(crate) fn has_option_named(object: &Value, container: &Pointer, name: &str) -> bool {
     let words = read_args(object, container).unwrap_or_default();
     if is_buffer_limit(name) {
         return has_option(words.iter().filter_map(Value::as_str).flat_map(str::split_whitespace), name);
     }
     let option = format!("--{name}");
-    words.iter().any(|word| is_option(word, &option))
+    words.iter().any(|word| starts_with_option(word, &option))
 }
 
 /// Returns true if `word` starts with the whole option name: `--maxmemory-policy` does not match `--maxmemory`.
-fn is_option(word: &Value, option: &str) -> bool {
+fn starts_with_option(word: &Value, option: &str) -> bool {
     let word = word.as_str().unwrap_or_default().trim_start().to_lowercase();
     let rest = word.strip_prefix(option);
     rest.is_some_and(|rest| !rest.starts_with(|letter: char| letter == '-' || letter.is_alphanumeric()))
@@ -67,10 +71,15 @@ fn is_option(word: &Value, option: &str) -> bool {
 
 /// Removes a directive from `args`. Also removes `args` if the list is then empty, or contains only the `image_command`
 /// that Plimsoll wrote.
-pub(crate) fn take_out(object: &mut Value, container: &Pointer, directive: Directive, image_command: Option<&Value>) {
+pub(crate) fn remove_directive(
+    object: &mut Value,
+    container: &Pointer,
+    directive: Directive,
+    image_command: Option<&Value>,
+) {
     let args = container.key("args");
     let Some(words) = object.pointer_mut(args.as_str()).and_then(Value::as_array_mut) else { return };
-    let Some(range) = find_words(words, directive) else { return };
+    let Some(range) = find_directive_range(words, directive) else { return };
     words.drain(range);
     if words.is_empty() || image_command.and_then(Value::as_array) == Some(&*words) {
         edit::remove(object, &args);
@@ -78,10 +87,10 @@ pub(crate) fn take_out(object: &mut Value, container: &Pointer, directive: Direc
 }
 
 /// Changes the value of an existing directive.
-pub(crate) fn rewrite(object: &mut Value, container: &Pointer, directive: Directive, new_value: &str) {
+pub(crate) fn set_directive_value(object: &mut Value, container: &Pointer, directive: Directive, new_value: &str) {
     let words = object.pointer_mut(container.key("args").as_str()).and_then(Value::as_array_mut);
     if let Some(words) = words
-        && let Some(range) = find_words(words, directive)
+        && let Some(range) = find_directive_range(words, directive)
     {
         words.splice(range, to_arguments(directive.name, new_value).into_iter().map(Value::from));
     }
@@ -91,7 +100,7 @@ fn read_args<'a>(object: &'a Value, container: &Pointer) -> Option<&'a [Value]> 
     Some(container.key("args").find(object)?.as_array()?.as_slice())
 }
 
-fn find_words(words: &[Value], directive: Directive) -> Option<Range<usize>> {
+fn find_directive_range(words: &[Value], directive: Directive) -> Option<Range<usize>> {
     let directive_words = to_arguments(directive.name, directive.value);
     let start = words.windows(directive_words.len()).rposition(|window| window == directive_words.as_slice())?;
     Some(start..start + directive_words.len())
@@ -105,9 +114,9 @@ mod tests {
     fn an_option_does_not_match_a_longer_option_name() {
         let at = Pointer::new("/c");
         let object = json!({"c": {"args": ["--maxmemory-policy", "allkeys-lru"]}});
-        assert!(!is_occupied(&object, &at, "maxmemory"));
-        assert!(is_occupied(&object, &at, "maxmemory-policy"));
+        assert!(!has_option_named(&object, &at, "maxmemory"));
+        assert!(has_option_named(&object, &at, "maxmemory-policy"));
         let object = json!({"c": {"args": ["--MaxMemory 1gb"]}});
-        assert!(is_occupied(&object, &at, "maxmemory"));
+        assert!(has_option_named(&object, &at, "maxmemory"));
     }
 }

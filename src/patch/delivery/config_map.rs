@@ -5,14 +5,14 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use super::directive::Directive;
-use super::tail::{Form, Tail};
+use super::tail::{DirectiveSyntax, Tail};
 use crate::kubernetes::Pointer;
 use crate::patch::edit::{self, TreeError};
 use crate::patch::ownership::mark::{Entry, Key, Mark};
 use crate::rules::{Derived, OwnedValue};
 
 /// The value of `via` in the mark's entries for directives in a ConfigMap.
-const PATH: &str = "configmap";
+const VIA_CONFIG_MAP: &str = "configmap";
 
 /// An owned directive in a ConfigMap.
 #[derive(Debug, Clone, PartialEq)]
@@ -31,31 +31,31 @@ impl Line {
     /// Returns the line as an [`OwnedValue`] for the rules. `container` names the Redis container that reads the line.
     #[must_use]
     pub fn owned_by(&self, container: &str) -> OwnedValue {
-        self.entry().owned_value(&Key::directive(container, &self.name))
+        self.to_mark_entry().to_owned_value(&Key::directive(container, &self.name))
     }
 
-    fn of_entry(key: &Key, entry: &Entry) -> Option<Self> {
+    fn from_mark_entry(key: &Key, entry: &Entry) -> Option<Self> {
         let value = entry.set.as_str()?.to_owned();
         let derived = entry.limit.clone().zip(entry.derive.clone());
         let derived = derived.map(|(limit, by)| Derived { limit, by });
         Some(Self { key: key.container.clone(), name: key.path.clone(), value, derived })
     }
 
-    fn entry(&self) -> Entry {
-        Entry::delivered(PATH.to_owned(), &self.value, self.derived.as_ref())
+    fn to_mark_entry(&self) -> Entry {
+        Entry::for_delivered_directive(VIA_CONFIG_MAP.to_owned(), &self.value, self.derived.as_ref())
     }
 
-    fn directive(&self) -> Directive<'_> {
+    fn as_directive(&self) -> Directive<'_> {
         Directive { name: &self.name, value: &self.value }
     }
 }
 
 /// Lists the lines that a ConfigMap's mark records, even if the ConfigMap no longer contains them.
-pub(crate) fn marked_lines(config_map: &Value) -> Vec<Line> {
+pub(crate) fn list_lines_in_mark(config_map: &Value) -> Vec<Line> {
     let mut marked = Vec::new();
     for (key, entry) in Mark::of(config_map).entries {
-        if entry.via.as_deref() == Some(PATH) {
-            marked.extend(Line::of_entry(&key, &entry));
+        if entry.via.as_deref() == Some(VIA_CONFIG_MAP) {
+            marked.extend(Line::from_mark_entry(&key, &entry));
         }
     }
     marked
@@ -64,28 +64,29 @@ pub(crate) fn marked_lines(config_map: &Value) -> Vec<Line> {
 /// Lists the owned lines of a ConfigMap: the lines that its mark records and that are still at the end of their files.
 #[must_use]
 pub fn lines(config_map: &Value) -> Vec<Line> {
-    let marked = marked_lines(config_map);
+    let marked = list_lines_in_mark(config_map);
     let mut lines = marked.clone();
-    lines.retain(|line| has_line(config_map, line, &marked));
+    lines.retain(|line| has_trailing_line(config_map, line, &marked));
     lines
 }
 
-fn has_line(config_map: &Value, line: &Line, marked: &[Line]) -> bool {
-    text(config_map, &line.key).is_some_and(|text| read_tail(text, &line.key, marked).holds(line.directive()))
+fn has_trailing_line(config_map: &Value, line: &Line, marked: &[Line]) -> bool {
+    read_data_text(config_map, &line.key)
+        .is_some_and(|text| split_trailing_directives(text, &line.key, marked).contains_directive(line.as_directive()))
 }
 
 /// Removes the owned lines from a ConfigMap, together with the mark's entries.
 pub fn take_out_lines(config_map: &mut Value) {
-    let (marked, lines) = (marked_lines(config_map), lines(config_map));
-    for key in list_keys(&lines) {
-        let Some(text) = text(config_map, key) else { continue };
-        let mut tail = read_tail(text, key, &marked);
+    let (marked, lines) = (list_lines_in_mark(config_map), lines(config_map));
+    for key in list_data_keys(&lines) {
+        let Some(text) = read_data_text(config_map, key) else { continue };
+        let mut tail = split_trailing_directives(text, key, &marked);
         for line in lines.iter().filter(|line| line.key == key) {
-            tail.remove(&line.name);
+            tail.remove_directive(&line.name);
         }
-        let remaining_text = tail.text();
+        let remaining_text = tail.format_whole_text();
         // This can't fail, because the key was just read.
-        let _ = edit::set(config_map, &point_to_key(key), Value::from(remaining_text));
+        let _ = edit::set(config_map, &pointer_to_data_key(key), Value::from(remaining_text));
     }
     Mark::default().write(config_map);
 }
@@ -98,19 +99,21 @@ pub fn keep_lines(config_map: &mut Value, stored: &Value) {
     let lines = lines(stored);
     let stored_mark = Mark::of(stored);
     // The comparison ignores trailing line breaks, because Plimsoll may have added a break before its own line.
-    let trimmed = |object: &Value, key: &str| text(object, key).map(|text| text.trim_end_matches('\n').to_owned());
+    let trimmed =
+        |object: &Value, key: &str| read_data_text(object, key).map(|text| text.trim_end_matches('\n').to_owned());
     let mut mark = Mark::default();
-    for key in list_keys(&lines) {
-        let Some(text) = text(stored, key).filter(|_| trimmed(&stored_without_lines, key) == trimmed(config_map, key))
+    for key in list_data_keys(&lines) {
+        let Some(text) =
+            read_data_text(stored, key).filter(|_| trimmed(&stored_without_lines, key) == trimmed(config_map, key))
         else {
             continue;
         };
-        if edit::set(config_map, &point_to_key(key), Value::from(text)).is_err() {
+        if edit::set(config_map, &pointer_to_data_key(key), Value::from(text)).is_err() {
             continue;
         }
         for line in lines.iter().filter(|line| line.key == key) {
             let mark_key = Key::directive(key, &line.name);
-            let entry = stored_mark.entries.get(&mark_key).cloned().unwrap_or_else(|| line.entry());
+            let entry = stored_mark.entries.get(&mark_key).cloned().unwrap_or_else(|| line.to_mark_entry());
             mark.entries.insert(mark_key, entry);
         }
     }
@@ -124,36 +127,36 @@ pub fn keep_lines(config_map: &mut Value, stored: &Value) {
 /// Fails if the ConfigMap's `data` is not an object in which the key can be written.
 pub fn put_line(config_map: &mut Value, line: &Line) -> Result<(), TreeError> {
     let owned_lines = lines(config_map);
-    let mut old_text = text(config_map, &line.key).unwrap_or_default().to_owned();
+    let mut old_text = read_data_text(config_map, &line.key).unwrap_or_default().to_owned();
     if !old_text.is_empty() && !old_text.ends_with('\n') {
         old_text.push('\n');
     }
-    let mut tail = read_tail(&old_text, &line.key, &owned_lines);
-    tail.insert(line.directive());
-    edit::set(config_map, &point_to_key(&line.key), Value::from(tail.text()))?;
+    let mut tail = split_trailing_directives(&old_text, &line.key, &owned_lines);
+    tail.insert_sorted(line.as_directive());
+    edit::set(config_map, &pointer_to_data_key(&line.key), Value::from(tail.format_whole_text()))?;
     let mut mark = Mark::of(config_map);
-    mark.entries.insert(Key::directive(&line.key, &line.name), line.entry());
+    mark.entries.insert(Key::directive(&line.key, &line.name), line.to_mark_entry());
     mark.write(config_map);
     Ok(())
 }
 
 /// Lists the ConfigMap keys that `lines` belong to.
-fn list_keys(lines: &[Line]) -> BTreeSet<&str> {
+fn list_data_keys(lines: &[Line]) -> BTreeSet<&str> {
     lines.iter().map(|line| line.key.as_str()).collect()
 }
 
 /// Splits the `text` of the ConfigMap key `key` into the user's text and the trailing directives that `lines` name.
-fn read_tail<'t>(text: &'t str, key: &str, lines: &[Line]) -> Tail<'t> {
-    let owned: Vec<Directive> = lines.iter().filter(|line| line.key == key).map(Line::directive).collect();
-    Tail::read(Form::Lines, text, &owned)
+fn split_trailing_directives<'t>(text: &'t str, key: &str, lines: &[Line]) -> Tail<'t> {
+    let owned: Vec<Directive> = lines.iter().filter(|line| line.key == key).map(Line::as_directive).collect();
+    Tail::split_text(DirectiveSyntax::Lines, text, &owned)
 }
 
-fn point_to_key(key: &str) -> Pointer {
+fn pointer_to_data_key(key: &str) -> Pointer {
     Pointer::new("/data").key(key)
 }
 
-fn text<'a>(config_map: &'a Value, key: &str) -> Option<&'a str> {
-    point_to_key(key).find(config_map)?.as_str()
+fn read_data_text<'a>(config_map: &'a Value, key: &str) -> Option<&'a str> {
+    pointer_to_data_key(key).find(config_map)?.as_str()
 }
 
 #[cfg(test)]

@@ -5,8 +5,8 @@ use serde_json::Value;
 
 use super::args;
 use super::directive::Directive;
-use super::env::Variable;
-use super::overlay::{Mounted, Stored};
+use super::env::EnvVariable;
+use super::overlay::{OverlayMount, StoredContainer};
 use super::path::{DeliveryPath, Via};
 use super::script::Script;
 use crate::kubernetes::Pointer;
@@ -15,7 +15,7 @@ use crate::patch::edit::TreeError;
 
 /// The owned directives of a container that share a delivery path, such as `args` or an environment variable.
 #[derive(Debug, Clone)]
-pub(crate) struct Delivered<'a> {
+pub(crate) struct DeliveredDirectives<'a> {
     pub(crate) container: &'a str,
     pub(crate) path: Via,
     pub(crate) directives: Vec<Directive<'a>>,
@@ -24,73 +24,73 @@ pub(crate) struct Delivered<'a> {
 }
 
 /// The part of a container's spec in which the directives are stored.
-enum Place<'a> {
+enum DirectiveLocation<'a> {
     Args(&'a Pointer),
-    Env(Variable<'a>),
-    Overlay(Mounted<'a>),
+    Env(EnvVariable<'a>),
+    Overlay(OverlayMount<'a>),
     Script(Script<'a>),
 }
 
-impl Delivered<'_> {
+impl DeliveredDirectives<'_> {
     /// Returns true if `object` contains this directive with this value.
-    pub(crate) fn holds(&self, object: &Value, directive: Directive) -> bool {
-        self.position(object, directive).is_some()
+    pub(crate) fn contains_directive(&self, object: &Value, directive: Directive) -> bool {
+        self.find_directive_index(object, directive).is_some()
     }
 
     /// Returns a directive's index, which orders it among the directives on the same delivery path; `None` if `object`
     /// lacks the directive.
-    pub(crate) fn position(&self, object: &Value, directive: Directive) -> Option<usize> {
-        let container = self.container_in(object)?;
-        match self.place(&container) {
-            Place::Args(at) => args::position(object, at, directive),
-            Place::Env(variable) => variable.position(object, directive),
-            Place::Overlay(mounted) => mounted.position(object, directive),
-            Place::Script(script) => script.position(object, directive),
+    pub(crate) fn find_directive_index(&self, object: &Value, directive: Directive) -> Option<usize> {
+        let container = self.find_container(object)?;
+        match self.location_in_container(&container) {
+            DirectiveLocation::Args(at) => args::find_directive_index(object, at, directive),
+            DirectiveLocation::Env(variable) => variable.find_directive_index(object, directive),
+            DirectiveLocation::Overlay(mounted) => mounted.find_directive_index(object, directive),
+            DirectiveLocation::Script(script) => script.find_directive_index(object, directive),
         }
     }
 
     /// Returns true if this delivery path in `object` already sets the directive `name`, whether Plimsoll or the user
     /// wrote it.
-    pub(crate) fn is_occupied(&self, object: &Value, name: &str) -> bool {
-        let Some(container) = self.container_in(object) else { return false };
-        match self.place(&container) {
-            Place::Args(at) => args::is_occupied(object, at, name),
-            Place::Env(variable) => variable.is_occupied(object, name),
-            Place::Overlay(mounted) => mounted.is_occupied(object, name),
-            Place::Script(script) => script.is_occupied(object, name),
+    pub(crate) fn has_directive_named(&self, object: &Value, name: &str) -> bool {
+        let Some(container) = self.find_container(object) else { return false };
+        match self.location_in_container(&container) {
+            DirectiveLocation::Args(at) => args::has_option_named(object, at, name),
+            DirectiveLocation::Env(variable) => variable.has_option_named(object, name),
+            DirectiveLocation::Overlay(mounted) => mounted.has_conflicting_overlay(object, name),
+            DirectiveLocation::Script(script) => script.has_option_named(object, name),
         }
     }
 
     /// Returns the value for the `was` field of the mark's entry: the environment variable without the owned
     /// directives, or the image's default command that `args` would replace. Returns `None` if there is neither.
-    pub(crate) fn users_word(&self, object: &Value) -> Option<Value> {
-        let container = self.container_in(object)?;
-        match self.place(&container) {
-            Place::Env(variable) => variable.users_word(object),
-            Place::Args(at) if args::is_bare(object, at) => self.image_command.cloned(),
-            Place::Args(_) | Place::Overlay(_) | Place::Script(_) => None,
+    pub(crate) fn read_original_value(&self, object: &Value) -> Option<Value> {
+        let container = self.find_container(object)?;
+        match self.location_in_container(&container) {
+            DirectiveLocation::Env(variable) => variable.read_value_without_owned_directives(object),
+            DirectiveLocation::Args(at) if args::runs_image_default_command(object, at) => self.image_command.cloned(),
+            DirectiveLocation::Args(_) | DirectiveLocation::Overlay(_) | DirectiveLocation::Script(_) => None,
         }
     }
 
     /// Returns true if the user has overridden the directive `name`: `args` have that option, or the user's text in the
     /// environment variable differs from `was`, the text from before Plimsoll added the directive.
-    pub(crate) fn is_overruled(&self, object: &Value, name: &str, was: Option<&Value>) -> bool {
-        let Some(container) = self.container_in(object) else { return false };
-        match self.place(&container) {
-            Place::Args(at) => args::is_occupied(object, at, name),
-            Place::Env(variable) => !variable.is_users_as_before(object, was),
-            Place::Overlay(_) | Place::Script(_) => false,
+    pub(crate) fn is_overridden_by_user(&self, object: &Value, name: &str, was: Option<&Value>) -> bool {
+        let Some(container) = self.find_container(object) else { return false };
+        match self.location_in_container(&container) {
+            DirectiveLocation::Args(at) => args::has_option_named(object, at, name),
+            DirectiveLocation::Env(variable) => !variable.is_users_text_unchanged(object, was),
+            DirectiveLocation::Overlay(_) | DirectiveLocation::Script(_) => false,
         }
     }
 
     /// Removes a directive. Once the last owned directive is removed, `object` is as the user wrote it.
-    pub(crate) fn take_out(&self, object: &mut Value, directive: Directive, was: Option<&Value>) {
-        let Some(container) = self.container_in(object) else { return };
-        match self.place(&container) {
-            Place::Args(at) => args::take_out(object, at, directive, was),
-            Place::Env(variable) => variable.take_out(object, directive, was),
-            Place::Overlay(mounted) => mounted.take_out(object, directive),
-            Place::Script(script) => script.take_out(object, directive),
+    pub(crate) fn remove_directive(&self, object: &mut Value, directive: Directive, was: Option<&Value>) {
+        let Some(container) = self.find_container(object) else { return };
+        match self.location_in_container(&container) {
+            DirectiveLocation::Args(at) => args::remove_directive(object, at, directive, was),
+            DirectiveLocation::Env(variable) => variable.remove_directive(object, directive, was),
+            DirectiveLocation::Overlay(mounted) => mounted.remove_directive(object, directive),
+            DirectiveLocation::Script(script) => script.remove_directive(object, directive),
         }
     }
 
@@ -99,24 +99,36 @@ impl Delivered<'_> {
     ///
     /// # Errors
     /// Fails if `object` no longer has a field that can take the directive.
-    pub(crate) fn put_back(&self, object: &mut Value, stored: &Value, directive: Directive) -> Result<(), TreeError> {
-        let (Some(container), Some(stored_container)) = (self.container_in(object), self.container_in(stored)) else {
+    pub(crate) fn restore_directive(
+        &self,
+        object: &mut Value,
+        stored: &Value,
+        directive: Directive,
+    ) -> Result<(), TreeError> {
+        let (Some(container), Some(stored_container)) = (self.find_container(object), self.find_container(stored))
+        else {
             return Ok(());
         };
-        match self.place(&container) {
-            Place::Args(at) => {
-                args::start_with(object, at, self.image_command)?;
-                args::append(object, at, directive)
+        match self.location_in_container(&container) {
+            DirectiveLocation::Args(at) => {
+                args::write_image_command_if_unset(object, at, self.image_command)?;
+                args::append_directive(object, at, directive)
             }
-            Place::Script(script) => script.append(object, directive),
-            Place::Env(variable) if variable.is_given_anew(object, (stored, &stored_container)) => Ok(()),
-            Place::Env(variable) => {
-                let index = Variable { container: &stored_container, ..variable }.index(stored);
-                variable.put_back(object, index, directive)
+            DirectiveLocation::Script(script) => script.append_directive(object, directive),
+            DirectiveLocation::Env(variable)
+                if variable.may_be_set_by_changed_env_from(object, (stored, &stored_container)) =>
+            {
+                Ok(())
             }
-            Place::Overlay(mounted) => {
-                mounted.put_back(object, &Stored { object: stored, container: stored_container }, directive)
+            DirectiveLocation::Env(variable) => {
+                let index = EnvVariable { container: &stored_container, ..variable }.find_index_in_env(stored);
+                variable.restore_directive(object, index, directive)
             }
+            DirectiveLocation::Overlay(mounted) => mounted.restore_directive(
+                object,
+                &StoredContainer { object: stored, container: stored_container },
+                directive,
+            ),
         }
     }
 
@@ -124,44 +136,46 @@ impl Delivered<'_> {
     ///
     /// # Errors
     /// Fails if `object` has no field that can take the directive.
-    pub(crate) fn put(&self, object: &mut Value, directive: Directive) -> Result<(), TreeError> {
-        let Some(container) = self.container_in(object) else { return Ok(()) };
-        match (self.place(&container), &self.path) {
-            (Place::Args(at), _) => {
-                args::start_with(object, at, self.image_command)?;
-                args::append(object, at, directive)
+    pub(crate) fn add_directive(&self, object: &mut Value, directive: Directive) -> Result<(), TreeError> {
+        let Some(container) = self.find_container(object) else { return Ok(()) };
+        match (self.location_in_container(&container), &self.path) {
+            (DirectiveLocation::Args(at), _) => {
+                args::write_image_command_if_unset(object, at, self.image_command)?;
+                args::append_directive(object, at, directive)
             }
-            (Place::Script(script), _) => script.append(object, directive),
-            (Place::Env(variable), _) => variable.put_back(object, None, directive),
-            (Place::Overlay(mounted), Via::Path(DeliveryPath::Overlay { key, .. })) => {
-                mounted.put(object, key, directive)
+            (DirectiveLocation::Script(script), _) => script.append_directive(object, directive),
+            (DirectiveLocation::Env(variable), _) => variable.restore_directive(object, None, directive),
+            (DirectiveLocation::Overlay(mounted), Via::Path(DeliveryPath::Overlay { key, .. })) => {
+                mounted.add_directive(object, key, directive)
             }
-            (Place::Overlay(_), _) => Ok(()),
+            (DirectiveLocation::Overlay(_), _) => Ok(()),
         }
     }
 
     /// Changes the value of an existing directive in `object`.
-    pub(crate) fn rewrite(&self, object: &mut Value, directive: Directive, new_value: &str) {
-        let Some(container) = self.container_in(object) else { return };
-        match self.place(&container) {
-            Place::Args(at) => args::rewrite(object, at, directive, new_value),
-            Place::Env(variable) => variable.rewrite(object, directive, new_value),
-            Place::Overlay(mounted) => mounted.rewrite(object, directive, new_value),
-            Place::Script(script) => script.rewrite(object, directive, new_value),
+    pub(crate) fn set_directive_value(&self, object: &mut Value, directive: Directive, new_value: &str) {
+        let Some(container) = self.find_container(object) else { return };
+        match self.location_in_container(&container) {
+            DirectiveLocation::Args(at) => args::set_directive_value(object, at, directive, new_value),
+            DirectiveLocation::Env(variable) => variable.set_directive_value(object, directive, new_value),
+            DirectiveLocation::Overlay(mounted) => mounted.set_directive_value(object, directive, new_value),
+            DirectiveLocation::Script(script) => script.set_directive_value(object, directive, new_value),
         }
     }
 
-    fn container_in(&self, object: &Value) -> Option<Pointer> {
-        container_path::container(object, self.container)
+    fn find_container(&self, object: &Value) -> Option<Pointer> {
+        container_path::find_container_pointer(object, self.container)
     }
 
-    fn place<'a>(&'a self, container: &'a Pointer) -> Place<'a> {
+    fn location_in_container<'a>(&'a self, container: &'a Pointer) -> DirectiveLocation<'a> {
         match &self.path {
-            Via::Script => Place::Script(Script { container, owned: &self.directives }),
-            Via::Path(DeliveryPath::Args) => Place::Args(container),
-            Via::Path(DeliveryPath::Env(name)) => Place::Env(Variable { container, name, owned: &self.directives }),
+            Via::Script => DirectiveLocation::Script(Script { container, owned: &self.directives }),
+            Via::Path(DeliveryPath::Args) => DirectiveLocation::Args(container),
+            Via::Path(DeliveryPath::Env(name)) => {
+                DirectiveLocation::Env(EnvVariable { container, name, owned: &self.directives })
+            }
             Via::Path(DeliveryPath::Overlay { mount_path, .. }) => {
-                Place::Overlay(Mounted { container, mount_path, owned: &self.directives })
+                DirectiveLocation::Overlay(OverlayMount { container, mount_path, owned: &self.directives })
             }
         }
     }

@@ -4,8 +4,8 @@
 use serde_json::{Value, json};
 
 use super::directive::Directive;
-use super::list::insert;
-use super::tail::{Form, Tail};
+use super::list::insert_into_list;
+use super::tail::{DirectiveSyntax, Tail};
 use crate::kubernetes::Pointer;
 use crate::patch::edit::{self, TreeError};
 use crate::redis::has_option;
@@ -13,87 +13,90 @@ use crate::redis::has_option;
 static EMPTY: Value = Value::String(String::new());
 
 /// An environment variable of a container, with the owned directives in its value.
-pub(crate) struct Variable<'a> {
+pub(crate) struct EnvVariable<'a> {
     pub(crate) container: &'a Pointer,
     pub(crate) name: &'a str,
     pub(crate) owned: &'a [Directive<'a>],
 }
 
-impl Variable<'_> {
+impl EnvVariable<'_> {
     /// Appends a directive to the variable's value, and creates the variable if it is missing.
-    pub(crate) fn append(&self, object: &mut Value, directive: Directive) -> Result<(), TreeError> {
-        let option = Form::Words.write(directive);
-        if let Some((index, old_value)) = self.find(object) {
+    pub(crate) fn append_directive(&self, object: &mut Value, directive: Directive) -> Result<(), TreeError> {
+        let option = DirectiveSyntax::Options.format_directive(directive);
+        if let Some((index, old_value)) = self.find_index_and_value(object) {
             // A YAML block scalar ends in a line break, and some entrypoints ignore any text after a line break.
             let text = old_value.as_str().unwrap_or_default().trim_end();
             let joined = if text.is_empty() { option } else { format!("{text} {option}") };
-            return self.write(object, index, joined);
+            return self.write_value(object, index, joined);
         }
-        insert(object, &self.container.key("env"), usize::MAX, json!({"name": self.name, "value": option}))
+        insert_into_list(object, &self.container.key("env"), usize::MAX, json!({"name": self.name, "value": option}))
     }
 
     /// Restores a directive, unless the variable uses `valueFrom`. A missing variable is created at `stored_index`, its
     /// index in the stored object's `env`.
-    pub(crate) fn put_back(
+    pub(crate) fn restore_directive(
         &self,
         object: &mut Value,
         stored_index: Option<usize>,
         directive: Directive,
     ) -> Result<(), TreeError> {
-        match self.find(object) {
-            Some((index, _)) if self.comes_from_elsewhere(object, index) => Ok(()),
-            Some(_) => self.append(object, directive),
+        match self.find_index_and_value(object) {
+            Some((index, _)) if self.uses_value_from(object, index) => Ok(()),
+            Some(_) => self.append_directive(object, directive),
             None => {
-                let entry = json!({"name": self.name, "value": Form::Words.write(directive)});
-                insert(object, &self.container.key("env"), stored_index.unwrap_or(usize::MAX), entry)
+                let entry = json!({"name": self.name, "value": DirectiveSyntax::Options.format_directive(directive)});
+                insert_into_list(object, &self.container.key("env"), stored_index.unwrap_or(usize::MAX), entry)
             }
         }
     }
 
     /// Returns true if `env` lacks the variable, and a new or changed `envFrom` may set it. Restoring the owned `env`
     /// entry would then hide the value from `envFrom`.
-    pub(crate) fn is_given_anew(&self, object: &Value, stored: (&Value, &Pointer)) -> bool {
+    pub(crate) fn may_be_set_by_changed_env_from(&self, object: &Value, stored: (&Value, &Pointer)) -> bool {
         let sources = |object, container: &Pointer| container.key("envFrom").find(object)?.as_array();
         let current_sources = sources(object, self.container).filter(|sources| !sources.is_empty());
-        self.find(object).is_none() && current_sources.is_some() && current_sources != sources(stored.0, stored.1)
+        self.find_index_and_value(object).is_none()
+            && current_sources.is_some()
+            && current_sources != sources(stored.0, stored.1)
     }
 
     /// Returns the index of the variable in the container's `env`; `None` if the variable is missing.
-    pub(crate) fn index(&self, object: &Value) -> Option<usize> {
-        self.find(object).map(|(index, _)| index)
+    pub(crate) fn find_index_in_env(&self, object: &Value) -> Option<usize> {
+        self.find_index_and_value(object).map(|(index, _)| index)
     }
 
     /// Returns the index of a directive among the owned directives at the end of the value; `None` if it is absent.
-    pub(crate) fn position(&self, object: &Value, directive: Directive) -> Option<usize> {
-        let tail = self.tail(object).filter(|tail| tail.holds(directive))?;
-        tail.position(directive.name)
+    pub(crate) fn find_directive_index(&self, object: &Value, directive: Directive) -> Option<usize> {
+        let tail = self.split_trailing_directives(object).filter(|tail| tail.contains_directive(directive))?;
+        tail.find_directive_index(directive.name)
     }
 
     /// Returns true if the variable has the option `--<name>`, whether Plimsoll or the user wrote it.
-    pub(crate) fn is_occupied(&self, object: &Value, name: &str) -> bool {
-        let value = self.find(object).and_then(|(_, value)| value.as_str()).unwrap_or_default();
+    pub(crate) fn has_option_named(&self, object: &Value, name: &str) -> bool {
+        let value = self.find_index_and_value(object).and_then(|(_, value)| value.as_str()).unwrap_or_default();
         has_option(value.split_whitespace(), name)
     }
 
     /// Returns the variable's value without the owned directives; `None` if there is no such variable.
-    pub(crate) fn users_word(&self, object: &Value) -> Option<Value> {
-        let (_, value) = self.find(object)?;
-        let Some(mut tail) = self.tail(object) else { return Some(value.clone()) };
-        let owned: Vec<Directive> = self.owned.iter().copied().filter(|owned| tail.holds(*owned)).collect();
+    pub(crate) fn read_value_without_owned_directives(&self, object: &Value) -> Option<Value> {
+        let (_, value) = self.find_index_and_value(object)?;
+        let Some(mut tail) = self.split_trailing_directives(object) else { return Some(value.clone()) };
+        let owned: Vec<Directive> =
+            self.owned.iter().copied().filter(|owned| tail.contains_directive(*owned)).collect();
         if owned.is_empty() {
             return Some(value.clone());
         }
         for owned in owned {
-            tail.remove(owned.name);
+            tail.remove_directive(owned.name);
         }
-        Some(Value::from(tail.text()))
+        Some(Value::from(tail.format_whole_text()))
     }
 
     /// Returns true if the user's text in the variable still equals `was`, the value from before Plimsoll added
     /// directives. `was` is `None` if the variable did not exist.
-    pub(crate) fn is_users_as_before(&self, object: &Value, was: Option<&Value>) -> bool {
-        let users_text = self.users_word(object);
-        if !self.holds_any(object) {
+    pub(crate) fn is_users_text_unchanged(&self, object: &Value, was: Option<&Value>) -> bool {
+        let users_text = self.read_value_without_owned_directives(object);
+        if !self.has_any_owned_directive(object) {
             return users_text.as_ref() == was;
         }
         // Appending directives loses trailing whitespace, and the difference between an empty and a missing variable.
@@ -104,31 +107,34 @@ impl Variable<'_> {
 
     /// Removes a directive. If the value is then empty, also removes the variable, unless `was` shows that the user had
     /// declared an empty variable.
-    pub(crate) fn take_out(&self, object: &mut Value, directive: Directive, was: Option<&Value>) {
-        let Some(index) = self.index(object) else { return };
-        let Some(mut tail) = self.tail(object) else { return };
-        tail.remove(directive.name);
-        let text = tail.text();
+    pub(crate) fn remove_directive(&self, object: &mut Value, directive: Directive, was: Option<&Value>) {
+        let Some(index) = self.find_index_in_env(object) else { return };
+        let Some(mut tail) = self.split_trailing_directives(object) else { return };
+        tail.remove_directive(directive.name);
+        let text = tail.format_whole_text();
         let original_text = was.and_then(Value::as_str).filter(|was| was.trim_end() == text);
         if text.is_empty() && was.is_none_or(|was| was != "") {
             edit::remove(object, &self.container.key("env").key(index));
         } else {
             // This can't fail, because the `env` entry was just found.
-            let _ = self.write(object, index, original_text.unwrap_or(&text).to_owned());
+            let _ = self.write_value(object, index, original_text.unwrap_or(&text).to_owned());
         }
     }
 
     /// Changes the value of an existing directive.
-    pub(crate) fn rewrite(&self, object: &mut Value, directive: Directive, new_value: &str) {
-        let Some(index) = self.index(object) else { return };
-        let Some(mut tail) = self.tail(object).filter(|tail| tail.holds(directive)) else { return };
-        tail.rewrite(Directive { value: new_value, ..directive });
-        let text = tail.text();
+    pub(crate) fn set_directive_value(&self, object: &mut Value, directive: Directive, new_value: &str) {
+        let Some(index) = self.find_index_in_env(object) else { return };
+        let Some(mut tail) = self.split_trailing_directives(object).filter(|tail| tail.contains_directive(directive))
+        else {
+            return;
+        };
+        tail.replace_directive(Directive { value: new_value, ..directive });
+        let text = tail.format_whole_text();
         // This can't fail, because the `env` entry was just found.
-        let _ = self.write(object, index, text);
+        let _ = self.write_value(object, index, text);
     }
 
-    fn find<'o>(&self, object: &'o Value) -> Option<(usize, &'o Value)> {
+    fn find_index_and_value<'o>(&self, object: &'o Value) -> Option<(usize, &'o Value)> {
         let list = self.container.key("env").find(object)?.as_array()?;
         let index = list.iter().rposition(|entry| entry.get("name").and_then(Value::as_str) == Some(self.name))?;
         let entry = list.get(index)?;
@@ -137,20 +143,21 @@ impl Variable<'_> {
         Some((index, entry.get("value").filter(|value| !value.is_null()).unwrap_or(fallback)))
     }
 
-    fn tail<'o>(&self, object: &'o Value) -> Option<Tail<'o>> {
-        let (_, value) = self.find(object)?;
-        Some(Tail::read(Form::Words, value.as_str()?, self.owned))
+    fn split_trailing_directives<'o>(&self, object: &'o Value) -> Option<Tail<'o>> {
+        let (_, value) = self.find_index_and_value(object)?;
+        Some(Tail::split_text(DirectiveSyntax::Options, value.as_str()?, self.owned))
     }
 
-    fn holds_any(&self, object: &Value) -> bool {
-        self.tail(object).is_some_and(|tail| self.owned.iter().any(|owned| tail.holds(*owned)))
+    fn has_any_owned_directive(&self, object: &Value) -> bool {
+        self.split_trailing_directives(object)
+            .is_some_and(|tail| self.owned.iter().any(|owned| tail.contains_directive(*owned)))
     }
 
-    fn write(&self, object: &mut Value, index: usize, text: String) -> Result<(), TreeError> {
+    fn write_value(&self, object: &mut Value, index: usize, text: String) -> Result<(), TreeError> {
         edit::set(object, &self.container.key("env").key(index).key("value"), Value::from(text)).map(drop)
     }
 
-    fn comes_from_elsewhere(&self, object: &Value, index: usize) -> bool {
+    fn uses_value_from(&self, object: &Value, index: usize) -> bool {
         let value_from = self.container.key("env").key(index).key("valueFrom");
         value_from.find(object).is_some_and(|value_from| !value_from.is_null())
     }
@@ -163,8 +170,8 @@ mod tests {
     #[test]
     fn a_variable_without_a_value_counts_as_empty() {
         let container = Pointer::new("");
-        let variable = Variable { container: &container, name: "FLAGS", owned: &[] };
-        let read_users_value = |entry: Value| variable.users_word(&json!({"env": [entry]}));
+        let variable = EnvVariable { container: &container, name: "FLAGS", owned: &[] };
+        let read_users_value = |entry: Value| variable.read_value_without_owned_directives(&json!({"env": [entry]}));
         assert_eq!(read_users_value(json!({"name": "FLAGS"})), Some(json!("")));
         assert_eq!(read_users_value(json!({"name": "FLAGS", "value": null})), Some(json!("")));
         assert_eq!(read_users_value(json!({"name": "FLAGS", "valueFrom": {"secretKeyRef": {}}})), Some(Value::Null));

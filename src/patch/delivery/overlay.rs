@@ -10,8 +10,8 @@
 use serde_json::{Value, json};
 
 use super::directive::Directive;
-use super::list::insert;
-use super::tail::{Form, Tail};
+use super::list::insert_into_list;
+use super::tail::{DirectiveSyntax, Tail};
 use crate::kubernetes::{Pointer, text};
 use crate::patch::container_path;
 use crate::patch::edit::{self, TreeError};
@@ -20,113 +20,122 @@ use crate::workload::{OVERLAY_ANNOTATION, OVERLAY_FOLDER, Overlay, Workload, is_
 
 /// The most trailing lines of the overlay file that can count as owned. A user can write any number of lines into the
 /// annotation that contains the file.
-const MAX_LINES: usize = 16;
+const MAX_OWNED_LINES: usize = 16;
 /// The most volume names that are compared with the overlay volume's name, because each long name has to be hashed.
-const MAX_HASHED: usize = 16;
+const MAX_HASHED_NAMES: usize = 16;
 
 /// Adds a directive to the overlay file, and first creates the overlay's volume and annotation if they are missing.
 /// Returns true if `object` changed.
 ///
 /// # Errors
 /// Fails, and leaves `object` unchanged, if `object` has no field that can take the overlay.
-pub(crate) fn install(
+pub(crate) fn add_directive_to_overlay(
     object: &mut Value,
     workload: &Workload,
     overlay: &Overlay,
     directive: Directive,
 ) -> Result<bool, TreeError> {
-    install_in(object, &workload.template, overlay, directive)
+    add_overlay_directive_to_template(object, &workload.template, overlay, directive)
 }
 
-fn install_in(
+fn add_overlay_directive_to_template(
     object: &mut Value,
     template: &Pointer,
     overlay: &Overlay,
     directive: Directive,
 ) -> Result<bool, TreeError> {
     let volumes = template.join("spec/volumes");
-    let volume_list =
-        volumes.find(object).and_then(Value::as_array).ok_or_else(|| edit::error(&volumes, "it is not a list"))?;
+    let volume_list = volumes
+        .find(object)
+        .and_then(Value::as_array)
+        .ok_or_else(|| edit::unwritable_path_error(&volumes, "it is not a list"))?;
     let mount = overlay.mount.find(object).filter(|mount| mount.is_object());
-    let mount = mount.ok_or_else(|| edit::error(&overlay.mount, "there is no such mount"))?;
+    let mount = mount.ok_or_else(|| edit::unwritable_path_error(&overlay.mount, "there is no such mount"))?;
     let name = overlay_volume_name(&overlay.volume);
-    let volume_index = position(volume_list, &name);
-    let existing_text = read_annotation(object).filter(|_| mount.get("name").and_then(Value::as_str) == Some(&name));
-    let text = existing_text.map_or_else(|| new_text(overlay, directive), |text| with_line(text, directive));
+    let volume_index = find_volume_index(volume_list, &name);
+    let existing_text =
+        read_overlay_annotation(object).filter(|_| mount.get("name").and_then(Value::as_str) == Some(&name));
+    let text = existing_text.map_or_else(
+        || format_new_overlay_file(overlay, directive),
+        |text| format_file_with_directive(text, directive),
+    );
     let at = template.join("metadata/annotations").key(OVERLAY_ANNOTATION);
-    let mut is_changed = edit::put(object, &at, Value::from(text))?;
+    let mut is_changed = edit::set_and_detect_change(object, &at, Value::from(text))?;
     is_changed |= match volume_index {
-        Some(index) => edit::put(object, &volumes.key(index), build_volume(&name, overlay))?,
-        None => edit::put(object, &volumes.key("-"), build_volume(&name, overlay))?,
+        Some(index) => {
+            edit::set_and_detect_change(object, &volumes.key(index), build_projected_volume(&name, overlay))?
+        }
+        None => edit::set_and_detect_change(object, &volumes.key("-"), build_projected_volume(&name, overlay))?,
     };
-    is_changed |= edit::put(object, &overlay.mount.key("name"), Value::from(name))?;
+    is_changed |= edit::set_and_detect_change(object, &overlay.mount.key("name"), Value::from(name))?;
     Ok(is_changed)
 }
 
 /// Returns the text of a new overlay file: an `include` of the user's file, followed by the directive.
-fn new_text(overlay: &Overlay, directive: Directive) -> String {
+fn format_new_overlay_file(overlay: &Overlay, directive: Directive) -> String {
     let folder = overlay.mount_path.trim_end_matches('/');
-    format!("include {folder}/{OVERLAY_FOLDER}/{}\n{}", overlay.key, Form::Lines.write(directive))
+    format!("include {folder}/{OVERLAY_FOLDER}/{}\n{}", overlay.key, DirectiveSyntax::Lines.format_directive(directive))
 }
 
 /// Returns the overlay file's `text` with `directive` added or replaced. The first line, the `include` of the user's
 /// file, stays first.
-fn with_line(text: &str, directive: Directive) -> String {
+fn format_file_with_directive(text: &str, directive: Directive) -> String {
     let lines = text.split_once('\n').map_or("", |(_, lines)| lines);
     let mut known_directives = vec![directive];
-    for line in lines.lines().rev().take(MAX_LINES) {
+    for line in lines.lines().rev().take(MAX_OWNED_LINES) {
         let name = split_directive(line).map_or(line, |(name, _)| name);
         known_directives.push(Directive { name, value: "" });
     }
-    let mut tail = Tail::read(Form::Lines, text, &known_directives);
-    tail.insert(directive);
-    tail.text()
+    let mut tail = Tail::split_text(DirectiveSyntax::Lines, text, &known_directives);
+    tail.insert_sorted(directive);
+    tail.format_whole_text()
 }
 
 /// The stored object from which directives are restored, with the pointer to the Redis container in that object.
-pub(crate) struct Stored<'a> {
+pub(crate) struct StoredContainer<'a> {
     pub(crate) object: &'a Value,
     pub(crate) container: Pointer,
 }
 
 /// A volume mount that has or gets an overlay file, with the owned directives in that file.
-pub(crate) struct Mounted<'a> {
+pub(crate) struct OverlayMount<'a> {
     pub(crate) container: &'a Pointer,
     pub(crate) mount_path: &'a str,
     pub(crate) owned: &'a [Directive<'a>],
 }
 
-impl Mounted<'_> {
+impl OverlayMount<'_> {
     /// Returns the index of a directive among the owned lines of the overlay file; `None` if it is absent.
-    pub(crate) fn position(&self, object: &Value, directive: Directive) -> Option<usize> {
-        let tail = self.tail(object).filter(|tail| tail.holds(directive))?;
-        tail.position(directive.name)
+    pub(crate) fn find_directive_index(&self, object: &Value, directive: Directive) -> Option<usize> {
+        let tail = self.split_trailing_directives(object).filter(|tail| tail.contains_directive(directive))?;
+        tail.find_directive_index(directive.name)
     }
 
     /// Returns true if the mount has an overlay whose file already sets the directive `name`, or has none of the owned
     /// lines.
-    pub(crate) fn is_occupied(&self, object: &Value, name: &str) -> bool {
-        if !self.mount(object).is_some_and(|mount| is_swapped(object, &mount)) {
+    pub(crate) fn has_conflicting_overlay(&self, object: &Value, name: &str) -> bool {
+        if !self.find_volume_mount(object).is_some_and(|mount| mounts_overlay_volume(object, &mount)) {
             return false;
         }
-        let Some(tail) = self.tail(object) else { return true };
-        tail.position(name).is_some() || !self.owned.iter().any(|owned| tail.holds(*owned))
+        let Some(tail) = self.split_trailing_directives(object) else { return true };
+        tail.find_directive_index(name).is_some() || !self.owned.iter().any(|owned| tail.contains_directive(*owned))
     }
 
     /// Adds a directive to the overlay of the user's file `key`. Fails unless the mounted volume is a ConfigMap.
-    pub(crate) fn put(&self, object: &mut Value, key: &str, directive: Directive) -> Result<(), TreeError> {
-        let template = container_path::template(object);
-        let overlay = self.describe(object, &template, key);
-        let overlay = overlay.ok_or_else(|| edit::error(self.container, "no ConfigMap is mounted there"))?;
-        install_in(object, &template, &overlay, directive).map(drop)
+    pub(crate) fn add_directive(&self, object: &mut Value, key: &str, directive: Directive) -> Result<(), TreeError> {
+        let template = container_path::pod_template_pointer(object);
+        let overlay = self.read_overlay_target(object, &template, key);
+        let overlay =
+            overlay.ok_or_else(|| edit::unwritable_path_error(self.container, "no ConfigMap is mounted there"))?;
+        add_overlay_directive_to_template(object, &template, &overlay, directive).map(drop)
     }
 
-    fn describe(&self, object: &Value, template: &Pointer, key: &str) -> Option<Overlay> {
-        let mount = self.mount(object)?;
+    fn read_overlay_target(&self, object: &Value, template: &Pointer, key: &str) -> Option<Overlay> {
+        let mount = self.find_volume_mount(object)?;
         let volumes = template.join("spec/volumes").find(object)?.as_array()?;
         let mounted_name = text(mount.find(object)?, "/name");
         let volume = find_users_volume(volumes, mounted_name).unwrap_or(mounted_name);
-        let source = volumes.get(position(volumes, volume)?)?;
+        let source = volumes.get(find_volume_index(volumes, volume)?)?;
         Some(Overlay {
             volume: volume.to_owned(),
             source: source.clone(),
@@ -138,68 +147,81 @@ impl Mounted<'_> {
     }
 
     /// Removes a directive from the overlay file. Removing the last owned directive removes the whole overlay.
-    pub(crate) fn take_out(&self, object: &mut Value, directive: Directive) {
-        let (Some(mount), Some(mut tail)) = (self.mount(object), self.tail(object)) else { return };
-        tail.remove(directive.name);
+    pub(crate) fn remove_directive(&self, object: &mut Value, directive: Directive) {
+        let (Some(mount), Some(mut tail)) = (self.find_volume_mount(object), self.split_trailing_directives(object))
+        else {
+            return;
+        };
+        tail.remove_directive(directive.name);
         if tail.directives.is_empty() {
-            return remove(object, &mount);
+            return remove_overlay(object, &mount);
         }
-        let text = tail.text();
+        let text = tail.format_whole_text();
         // This can't fail, because the annotation was just read.
-        let _ = edit::set(object, &annotation_at(object), Value::from(text));
+        let _ = edit::set(object, &overlay_annotation_pointer(object), Value::from(text));
     }
 
     /// Restores a directive as it is in `stored`, and also the overlay's volume and mount if `object` lacks them.
-    pub(crate) fn put_back(&self, object: &mut Value, stored: &Stored, directive: Directive) -> Result<(), TreeError> {
-        let stored_overlay = Mounted { container: &stored.container, ..*self };
+    pub(crate) fn restore_directive(
+        &self,
+        object: &mut Value,
+        stored: &StoredContainer,
+        directive: Directive,
+    ) -> Result<(), TreeError> {
+        let stored_overlay = OverlayMount { container: &stored.container, ..*self };
         let stored = stored.object;
-        let (Some(mount), Some(stored_mount)) = (self.mount(object), stored_overlay.mount(stored)) else {
+        let (Some(mount), Some(stored_mount)) =
+            (self.find_volume_mount(object), stored_overlay.find_volume_mount(stored))
+        else {
             return Ok(());
         };
-        let Some(text) = self.text_as_stored(object, stored, directive) else { return Ok(()) };
+        let Some(text) = self.format_restored_file(object, stored, directive) else { return Ok(()) };
         let name = stored_mount.key("name").find(stored).cloned().unwrap_or_default();
-        let volumes = container_path::template(stored).join("spec/volumes");
-        let Some(index) = find_volume(stored, &volumes, &name) else { return Ok(()) };
+        let volumes = container_path::pod_template_pointer(stored).join("spec/volumes");
+        let Some(index) = find_volume_index_in_object(stored, &volumes, &name) else { return Ok(()) };
         let volume = volumes.key(index).find(stored).cloned().unwrap_or_default();
-        match find_volume(object, &volumes, &name) {
+        match find_volume_index_in_object(object, &volumes, &name) {
             Some(current_index) => edit::set(object, &volumes.key(current_index), volume).map(drop)?,
-            None => insert(object, &volumes, index, volume)?,
+            None => insert_into_list(object, &volumes, index, volume)?,
         }
-        edit::set(object, &annotation_at(object), Value::from(text))?;
+        edit::set(object, &overlay_annotation_pointer(object), Value::from(text))?;
         edit::set(object, &mount.key("name"), name).map(drop)
     }
 
     /// Changes the value of an existing directive in the overlay file.
-    pub(crate) fn rewrite(&self, object: &mut Value, directive: Directive, new_value: &str) {
-        let Some(mut tail) = self.tail(object).filter(|tail| tail.holds(directive)) else { return };
-        tail.rewrite(Directive { value: new_value, ..directive });
-        let text = tail.text();
+    pub(crate) fn set_directive_value(&self, object: &mut Value, directive: Directive, new_value: &str) {
+        let Some(mut tail) = self.split_trailing_directives(object).filter(|tail| tail.contains_directive(directive))
+        else {
+            return;
+        };
+        tail.replace_directive(Directive { value: new_value, ..directive });
+        let text = tail.format_whole_text();
         // This can't fail, because the annotation was just read.
-        let _ = edit::set(object, &annotation_at(object), Value::from(text));
+        let _ = edit::set(object, &overlay_annotation_pointer(object), Value::from(text));
     }
 
     /// Returns the overlay file of `stored`, without the owned lines that `object` lacks, except for `directive`.
-    fn text_as_stored(&self, object: &Value, stored: &Value, directive: Directive) -> Option<String> {
-        let current_tail = self.tail(object);
-        let mut tail = Tail::read(Form::Lines, read_annotation(stored)?, self.owned);
+    fn format_restored_file(&self, object: &Value, stored: &Value, directive: Directive) -> Option<String> {
+        let current_tail = self.split_trailing_directives(object);
+        let mut tail = Tail::split_text(DirectiveSyntax::Lines, read_overlay_annotation(stored)?, self.owned);
         tail.directives.retain(|line| {
             !self.owned.contains(line)
                 || *line == directive
-                || current_tail.as_ref().is_some_and(|current_tail| current_tail.holds(*line))
+                || current_tail.as_ref().is_some_and(|current_tail| current_tail.contains_directive(*line))
         });
-        Some(tail.text())
+        Some(tail.format_whole_text())
     }
 
     /// Splits the overlay file before its owned lines; `None` if the mount has no overlay.
-    fn tail<'o>(&self, object: &'o Value) -> Option<Tail<'o>> {
-        let mount = self.mount(object)?;
-        if !is_swapped(object, &mount) {
+    fn split_trailing_directives<'o>(&self, object: &'o Value) -> Option<Tail<'o>> {
+        let mount = self.find_volume_mount(object)?;
+        if !mounts_overlay_volume(object, &mount) {
             return None;
         }
-        Some(Tail::read(Form::Lines, read_annotation(object)?, self.owned))
+        Some(Tail::split_text(DirectiveSyntax::Lines, read_overlay_annotation(object)?, self.owned))
     }
 
-    fn mount(&self, object: &Value) -> Option<Pointer> {
+    fn find_volume_mount(&self, object: &Value) -> Option<Pointer> {
         let at = self.container.key("volumeMounts");
         let list = at.find(object)?.as_array()?;
         let path = Some(self.mount_path);
@@ -209,8 +231,8 @@ impl Mounted<'_> {
 }
 
 /// Removes the volume and the annotation of a mount's overlay, and points the mount at the user's volume again.
-fn remove(object: &mut Value, mount: &Pointer) {
-    let template = container_path::template(object);
+fn remove_overlay(object: &mut Value, mount: &Pointer) {
+    let template = container_path::pod_template_pointer(object);
     let Some(overlay_name) = mount.key("name").find(object).and_then(Value::as_str).map(str::to_owned) else {
         return;
     };
@@ -219,10 +241,10 @@ fn remove(object: &mut Value, mount: &Pointer) {
     let Some(users_volume) = find_users_volume(volume_list, &overlay_name).map(str::to_owned) else {
         return;
     };
-    if let Some(index) = position(volume_list, &overlay_name) {
+    if let Some(index) = find_volume_index(volume_list, &overlay_name) {
         edit::remove(object, &volumes.key(index));
     }
-    edit::remove(object, &annotation_at(object));
+    edit::remove(object, &overlay_annotation_pointer(object));
     // This can't fail, because the mount exists.
     let _ = edit::set(object, &mount.key("name"), Value::from(users_volume));
 }
@@ -230,8 +252,8 @@ fn remove(object: &mut Value, mount: &Pointer) {
 /// Removes the overlay volumes that no container mounts, and the annotation together with the last overlay volume. Such
 /// a volume remains when the mount is reset to the user's volume, while Plimsoll is down or by a reapplied manifest.
 /// The leftover volume would still refer to the user's old ConfigMap.
-pub(crate) fn sweep(object: &mut Value) {
-    let template = container_path::template(object);
+pub(crate) fn remove_unmounted_overlay_volumes(object: &mut Value) {
+    let template = container_path::pod_template_pointer(object);
     let volumes = template.join("spec/volumes");
     let Some(volume_list) = volumes.find(object).and_then(Value::as_array) else { return };
     let spec = template.join("spec").find(object).unwrap_or(&Value::Null);
@@ -246,7 +268,7 @@ pub(crate) fn sweep(object: &mut Value) {
         edit::remove(object, &volumes.key(index));
     }
     if unmounted_indices.len() == overlay_indices.len() {
-        edit::remove(object, &annotation_at(object));
+        edit::remove(object, &overlay_annotation_pointer(object));
     }
 }
 
@@ -257,9 +279,10 @@ fn is_mounted(spec: &Value, volume: &Value) -> bool {
 }
 
 /// Returns true if a mount refers to an overlay volume, and the user's volume that the overlay replaces still exists.
-fn is_swapped(object: &Value, mount: &Pointer) -> bool {
+fn mounts_overlay_volume(object: &Value, mount: &Pointer) -> bool {
     let name = mount.key("name").find(object).and_then(Value::as_str).unwrap_or_default();
-    let volumes = container_path::template(object).join("spec/volumes").find(object).and_then(Value::as_array);
+    let volumes =
+        container_path::pod_template_pointer(object).join("spec/volumes").find(object).and_then(Value::as_array);
     volumes.is_some_and(|volumes| find_users_volume(volumes, name).is_some())
 }
 
@@ -268,29 +291,29 @@ fn find_users_volume<'a>(volumes: &'a [Value], overlay_name: &str) -> Option<&'a
     const SHARED_PREFIX_BYTES: usize = 32;
     let names = volumes.iter().map(|volume| text(volume, "/name"));
     let candidates = names.filter(|name| overlay_name.starts_with(name.get(..SHARED_PREFIX_BYTES).unwrap_or(name)));
-    candidates.take(MAX_HASHED).find(|name| overlay_volume_name(name) == overlay_name)
+    candidates.take(MAX_HASHED_NAMES).find(|name| overlay_volume_name(name) == overlay_name)
 }
 
-fn annotation_at(object: &Value) -> Pointer {
-    container_path::template(object).join("metadata/annotations").key(OVERLAY_ANNOTATION)
+fn overlay_annotation_pointer(object: &Value) -> Pointer {
+    container_path::pod_template_pointer(object).join("metadata/annotations").key(OVERLAY_ANNOTATION)
 }
 
-fn read_annotation(object: &Value) -> Option<&str> {
-    annotation_at(object).find(object)?.as_str()
+fn read_overlay_annotation(object: &Value) -> Option<&str> {
+    overlay_annotation_pointer(object).find(object)?.as_str()
 }
 
 /// Returns the index of the volume `name` in the list that `volumes` points to.
-fn find_volume(object: &Value, volumes: &Pointer, name: &Value) -> Option<usize> {
+fn find_volume_index_in_object(object: &Value, volumes: &Pointer, name: &Value) -> Option<usize> {
     volumes.find(object)?.as_array()?.iter().position(|volume| volume.get("name") == Some(name))
 }
 
-fn position(volumes: &[Value], name: &str) -> Option<usize> {
+fn find_volume_index(volumes: &[Value], name: &str) -> Option<usize> {
     volumes.iter().position(|volume| volume.get("name").and_then(Value::as_str) == Some(name))
 }
 
 /// Builds the overlay's projected volume. It contains the files of the user's ConfigMap, a copy of the overridden file
 /// in a subfolder, and the overlay annotation under the overridden file's name.
-fn build_volume(name: &str, overlay: &Overlay) -> Value {
+fn build_projected_volume(name: &str, overlay: &Overlay) -> Value {
     let source = &overlay.source["configMap"];
     let items: &[Value] = source["items"].as_array().map_or(&[], Vec::as_slice);
     let is_overridden = |item: &&Value| item["key"] == overlay.key.as_str();
@@ -298,10 +321,10 @@ fn build_volume(name: &str, overlay: &Overlay) -> Value {
     let other_items: Vec<Value> = items.iter().filter(|item| !is_overridden(item)).cloned().collect();
     let mut sources = Vec::new();
     if items.is_empty() || !other_items.is_empty() {
-        sources.push(config_map_source(overlay, other_items));
+        sources.push(build_config_map_projection(overlay, other_items));
     }
     let original = json!({"key": overlay.key, "path": format!("{OVERLAY_FOLDER}/{}", overlay.key)});
-    sources.push(config_map_source(overlay, vec![original]));
+    sources.push(build_config_map_projection(overlay, vec![original]));
     let field = json!({"apiVersion": "v1", "fieldPath": format!("metadata.annotations['{OVERLAY_ANNOTATION}']")});
     let file = path_of_key.unwrap_or(&overlay.key);
     sources.push(json!({"downwardAPI": {"items": [{"path": file, "fieldRef": field}]}}));
@@ -309,7 +332,7 @@ fn build_volume(name: &str, overlay: &Overlay) -> Value {
     json!({"name": name, "projected": {"sources": sources, "defaultMode": mode}})
 }
 
-fn config_map_source(overlay: &Overlay, items: Vec<Value>) -> Value {
+fn build_config_map_projection(overlay: &Overlay, items: Vec<Value>) -> Value {
     let mut source = json!({"name": overlay.config_map});
     if !items.is_empty() {
         source["items"] = Value::from(items);
@@ -342,10 +365,10 @@ mod tests {
     #[test]
     fn removes_only_unmounted_overlay_volumes() {
         let mut object = with_overlay_volume("config-plimsoll");
-        sweep(&mut object);
+        remove_unmounted_overlay_volumes(&mut object);
         assert_eq!(object, with_overlay_volume("config-plimsoll"));
         let mut object = with_overlay_volume("config");
-        sweep(&mut object);
+        remove_unmounted_overlay_volumes(&mut object);
         let template = &object["spec"]["template"];
         assert_eq!(template["spec"]["volumes"], json!([{"name": "config", "configMap": {"name": "old"}}]));
         assert_eq!(template["metadata"]["annotations"], json!({"theirs": "y"}));
@@ -364,10 +387,13 @@ mod tests {
         let [maxmemory, policy] = [("maxmemory", "768mb"), ("maxmemory-policy", "allkeys-lru")]
             .map(|(name, value)| Directive { name, value });
         let include = "include /conf/plimsoll/master.conf\n";
-        assert_eq!(new_text(&overlay, maxmemory), format!("{include}maxmemory 768mb\n"));
+        assert_eq!(format_new_overlay_file(&overlay, maxmemory), format!("{include}maxmemory 768mb\n"));
         let both = format!("{include}maxmemory 768mb\nmaxmemory-policy allkeys-lru\n");
-        assert_eq!(with_line(&new_text(&overlay, maxmemory), policy), both);
-        assert_eq!(with_line(&new_text(&overlay, policy), maxmemory), both);
-        assert_eq!(with_line(&both, Directive { value: "1mb", ..maxmemory }), both.replace("768mb", "1mb"));
+        assert_eq!(format_file_with_directive(&format_new_overlay_file(&overlay, maxmemory), policy), both);
+        assert_eq!(format_file_with_directive(&format_new_overlay_file(&overlay, policy), maxmemory), both);
+        assert_eq!(
+            format_file_with_directive(&both, Directive { value: "1mb", ..maxmemory }),
+            both.replace("768mb", "1mb")
+        );
     }
 }

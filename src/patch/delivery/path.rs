@@ -62,7 +62,7 @@ impl Via {
     }
 
     /// Returns the text for the `via` field of an entry in the mark.
-    pub(crate) fn name(&self) -> String {
+    pub(crate) fn to_mark_text(&self) -> String {
         match self {
             Self::Path(path) => path.name(),
             Self::Script => "script".to_owned(),
@@ -77,7 +77,7 @@ mod tests {
     #[test]
     fn path_names_round_trip() {
         for name in ["args", "script", "env:REDIS_ARGS", "overlay:/opt/conf:master.conf"] {
-            assert_eq!(Via::parse(name).unwrap().name(), name);
+            assert_eq!(Via::parse(name).unwrap().to_mark_text(), name);
         }
         assert_eq!(DeliveryPath::parse("elsewhere"), None);
     }

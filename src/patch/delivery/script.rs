@@ -5,7 +5,7 @@ use std::ops::Range;
 use serde_json::Value;
 
 use super::directive::Directive;
-use super::tail::{Form, Tail};
+use super::tail::{DirectiveSyntax, Tail};
 use crate::kubernetes::Pointer;
 use crate::patch::edit::{self, TreeError};
 use crate::redis::{EMPTY_WORD, has_option};
@@ -22,66 +22,73 @@ impl Script<'_> {
     ///
     /// # Errors
     /// Fails if no command starts a server, or if the directive has characters that the shell would interpret.
-    pub(crate) fn append(&self, object: &mut Value, directive: Directive) -> Result<(), TreeError> {
-        let script =
-            self.find(object).ok_or_else(|| edit::error(self.container, "no inline script starts a server"))?;
-        if !are_plain_words(directive.name) || !are_plain_words(directive.value) {
-            return Err(edit::error(self.container, "the value is not a plain word"));
+    pub(crate) fn append_directive(&self, object: &mut Value, directive: Directive) -> Result<(), TreeError> {
+        let script = self
+            .find_inline_script(object)
+            .ok_or_else(|| edit::unwritable_path_error(self.container, "no inline script starts a server"))?;
+        if !are_shell_safe_words(directive.name) || !are_shell_safe_words(directive.value) {
+            return Err(edit::unwritable_path_error(self.container, "the value is not a plain word"));
         }
         let ends = script.commands.iter().map(|command| command.end..command.end).collect();
-        let (at, text) = self.replace(&script, ends, &format_option(directive));
+        let (at, text) = self.build_text_with_replacements(&script, ends, &format_option(directive));
         edit::set(object, &at, text).map(drop)
     }
 
     /// Returns the index of a directive among the owned options at the end of a server command; `None` if no command
     /// has the directive.
-    pub(crate) fn position(&self, object: &Value, directive: Directive) -> Option<usize> {
-        let script = self.find(object)?;
-        let mut tails = script.command_texts().map(|command| Tail::read(Form::Words, command, self.owned));
-        tails.find(|tail| tail.holds(directive))?.position(directive.name)
+    pub(crate) fn find_directive_index(&self, object: &Value, directive: Directive) -> Option<usize> {
+        let script = self.find_inline_script(object)?;
+        let mut tails =
+            script.command_texts().map(|command| Tail::split_text(DirectiveSyntax::Options, command, self.owned));
+        tails.find(|tail| tail.contains_directive(directive))?.find_directive_index(directive.name)
     }
 
     /// Returns true if a server command has the option `--<name>`, whether Plimsoll or the user wrote it.
-    pub(crate) fn is_occupied(&self, object: &Value, name: &str) -> bool {
-        let Some(script) = self.find(object) else { return false };
+    pub(crate) fn has_option_named(&self, object: &Value, name: &str) -> bool {
+        let Some(script) = self.find_inline_script(object) else { return false };
         let words = script.command_texts().flat_map(|command| command.split([' ', '\t', '\n', '"', '\'']));
         has_option(words, name)
     }
 
-    pub(crate) fn take_out(&self, object: &mut Value, directive: Directive) {
-        self.replace_owned(object, directive, "");
+    pub(crate) fn remove_directive(&self, object: &mut Value, directive: Directive) {
+        self.replace_owned_option(object, directive, "");
     }
 
     /// Changes the value of an existing directive.
-    pub(crate) fn rewrite(&self, object: &mut Value, directive: Directive, new_value: &str) {
-        if are_plain_words(new_value) {
-            self.replace_owned(object, directive, &format_option(Directive { value: new_value, ..directive }));
+    pub(crate) fn set_directive_value(&self, object: &mut Value, directive: Directive, new_value: &str) {
+        if are_shell_safe_words(new_value) {
+            self.replace_owned_option(object, directive, &format_option(Directive { value: new_value, ..directive }));
         }
     }
 
-    fn find<'o>(&self, object: &'o Value) -> Option<InlineScript<'o>> {
+    fn find_inline_script<'o>(&self, object: &'o Value) -> Option<InlineScript<'o>> {
         InlineScript::of(self.container.find(object)?)
     }
 
-    fn replace_owned(&self, object: &mut Value, directive: Directive, replacement: &str) {
-        let Some(script) = self.find(object) else { return };
+    fn replace_owned_option(&self, object: &mut Value, directive: Directive, replacement: &str) {
+        let Some(script) = self.find_inline_script(object) else { return };
         let option = format_option(directive);
         let mut ranges = Vec::new();
         for (range, command) in script.commands.iter().zip(script.command_texts()) {
-            if Tail::read(Form::Words, command, self.owned).holds(directive)
+            if Tail::split_text(DirectiveSyntax::Options, command, self.owned).contains_directive(directive)
                 && let Some(start) = command.rfind(&option)
             {
                 ranges.push(range.start + start..range.start + start + option.len());
             }
         }
-        let (at, text) = self.replace(&script, ranges, replacement);
+        let (at, text) = self.build_text_with_replacements(&script, ranges, replacement);
         // This can't fail, because the script was just read from `at`.
         let _ = edit::set(object, &at, text);
     }
 
     /// Returns the pointer to the script, and the script's text with `replacement` in place of each range. `ranges`
     /// must be in ascending order.
-    fn replace(&self, script: &InlineScript, ranges: Vec<Range<usize>>, replacement: &str) -> (Pointer, Value) {
+    fn build_text_with_replacements(
+        &self,
+        script: &InlineScript,
+        ranges: Vec<Range<usize>>,
+        replacement: &str,
+    ) -> (Pointer, Value) {
         let mut text = script.text.to_owned();
         for range in ranges.into_iter().rev() {
             text.replace_range(range, replacement);
@@ -91,14 +98,14 @@ impl Script<'_> {
 }
 
 fn format_option(directive: Directive) -> String {
-    format!(" {}", Form::Words.write(directive))
+    format!(" {}", DirectiveSyntax::Options.format_directive(directive))
 }
 
-fn are_plain_words(text: &str) -> bool {
-    text == EMPTY_WORD || text.split(' ').all(is_plain_word)
+fn are_shell_safe_words(text: &str) -> bool {
+    text == EMPTY_WORD || text.split(' ').all(is_shell_safe_word)
 }
 
-fn is_plain_word(word: &str) -> bool {
+fn is_shell_safe_word(word: &str) -> bool {
     !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-._".contains(&byte))
 }
 
@@ -124,16 +131,16 @@ mod tests {
         ] {
             let container_with = |options: &str| json!({"command": ["sh", "-c", template.replace('@', options)]});
             let mut container = container_with("");
-            assert_eq!(script.position(&container, OWNED[0]), None, "{template}");
+            assert_eq!(script.find_directive_index(&container, OWNED[0]), None, "{template}");
             for directive in OWNED {
-                script.append(&mut container, directive).unwrap();
+                script.append_directive(&mut container, directive).unwrap();
             }
             assert_eq!(container, container_with(" --maxmemory 384mb --maxmemory-policy allkeys-lru"));
-            assert_eq!(OWNED.map(|directive| script.position(&container, directive)), [Some(0), Some(1)]);
-            script.rewrite(&mut container, OWNED[0], "1gb");
+            assert_eq!(OWNED.map(|directive| script.find_directive_index(&container, directive)), [Some(0), Some(1)]);
+            script.set_directive_value(&mut container, OWNED[0], "1gb");
             assert_eq!(container, container_with(" --maxmemory 1gb --maxmemory-policy allkeys-lru"));
-            script.take_out(&mut container, Directive { value: "1gb", ..OWNED[0] });
-            script.take_out(&mut container, OWNED[1]);
+            script.remove_directive(&mut container, Directive { value: "1gb", ..OWNED[0] });
+            script.remove_directive(&mut container, OWNED[1]);
             assert_eq!(container, container_with(""));
         }
     }
@@ -143,7 +150,7 @@ mod tests {
         let at = Pointer::root();
         let mut container = json!({"command": ["sh", "-c", "redis-server"]});
         let directive = Directive { name: "maxmemory", value: "1; reboot" };
-        assert!(Script { container: &at, owned: &[] }.append(&mut container, directive).is_err());
+        assert!(Script { container: &at, owned: &[] }.append_directive(&mut container, directive).is_err());
         assert_eq!(container["command"][2], "redis-server");
     }
 }

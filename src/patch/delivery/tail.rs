@@ -7,13 +7,13 @@ use crate::redis::split_directive;
 
 /// The most bytes that are searched backwards for the start of a directive. Owned directives are short, and the text
 /// may have a million bytes.
-const MAX_BYTES: usize = 1024;
+const MAX_SEARCHED_BYTES: usize = 1024;
 
 /// The syntax in which a sequence of directives is written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Form {
+pub(crate) enum DirectiveSyntax {
     /// Command-line options, such as `--maxmemory 768mb --maxmemory-policy allkeys-lru`.
-    Words,
+    Options,
     /// One line for each directive, as in redis.conf.
     Lines,
 }
@@ -21,45 +21,45 @@ pub(crate) enum Form {
 /// A text that is split into the user's text and the directives at its end.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Tail<'t> {
-    form: Form,
+    form: DirectiveSyntax,
     /// The user's text, which precedes the directives.
-    pub(crate) users: &'t str,
+    pub(crate) users_text: &'t str,
     /// The trailing directives in the order of the text. No name occurs twice.
     pub(crate) directives: Vec<Directive<'t>>,
 }
 
 impl<'t> Tail<'t> {
     /// Splits off the directives at the end of `text` that have the name of a directive in `known_directives`.
-    pub(crate) fn read(form: Form, text: &'t str, known_directives: &[Directive]) -> Self {
-        let mut tail = Self { form, users: text, directives: Vec::new() };
-        while let Some((before, last)) = form.split_last(tail.users) {
+    pub(crate) fn split_text(form: DirectiveSyntax, text: &'t str, known_directives: &[Directive]) -> Self {
+        let mut tail = Self { form, users_text: text, directives: Vec::new() };
+        while let Some((before, last)) = form.split_last_directive(tail.users_text) {
             let is_known = known_directives.iter().any(|known| known.name == last.name);
-            if !is_known || tail.position(last.name).is_some() {
+            if !is_known || tail.find_directive_index(last.name).is_some() {
                 break;
             }
             tail.directives.insert(0, last);
-            tail.users = before;
+            tail.users_text = before;
         }
         tail
     }
 
     /// Returns true if the trailing directives include this directive with this value.
-    pub(crate) fn holds(&self, directive: Directive) -> bool {
+    pub(crate) fn contains_directive(&self, directive: Directive) -> bool {
         self.directives.contains(&directive)
     }
 
     /// Returns the index of the trailing directive named `name`; `None` if there is no such directive.
-    pub(crate) fn position(&self, name: &str) -> Option<usize> {
+    pub(crate) fn find_directive_index(&self, name: &str) -> Option<usize> {
         self.directives.iter().position(|directive| directive.name == name)
     }
 
     /// Removes the trailing directive named `name`.
-    pub(crate) fn remove(&mut self, name: &str) {
+    pub(crate) fn remove_directive(&mut self, name: &str) {
         self.directives.retain(|directive| directive.name != name);
     }
 
     /// Replaces the trailing directive that has the same name as `directive`.
-    pub(crate) fn rewrite(&mut self, directive: Directive<'t>) {
+    pub(crate) fn replace_directive(&mut self, directive: Directive<'t>) {
         for other in self.directives.iter_mut().filter(|other| other.name == directive.name) {
             *other = directive;
         }
@@ -67,41 +67,41 @@ impl<'t> Tail<'t> {
 
     /// Inserts or replaces a directive in alphabetical order, so that the text does not depend on the order of the
     /// fixes.
-    pub(crate) fn insert(&mut self, directive: Directive<'t>) {
-        self.remove(directive.name);
+    pub(crate) fn insert_sorted(&mut self, directive: Directive<'t>) {
+        self.remove_directive(directive.name);
         let index = self.directives.iter().position(|other| other.name > directive.name);
         self.directives.insert(index.unwrap_or(self.directives.len()), directive);
     }
 
     /// Returns the whole text: the user's text, followed by the directives.
-    pub(crate) fn text(&self) -> String {
-        let mut text = self.users.to_owned();
+    pub(crate) fn format_whole_text(&self) -> String {
+        let mut text = self.users_text.to_owned();
         for directive in &self.directives {
-            if self.form == Form::Words && !text.is_empty() {
+            if self.form == DirectiveSyntax::Options && !text.is_empty() {
                 text.push(' ');
             }
-            text.push_str(&self.form.write(*directive));
+            text.push_str(&self.form.format_directive(*directive));
         }
         text
     }
 }
 
-impl Form {
+impl DirectiveSyntax {
     /// Formats a directive as a command-line option, or as a line of redis.conf.
-    pub(crate) fn write(self, directive: Directive) -> String {
+    pub(crate) fn format_directive(self, directive: Directive) -> String {
         match self {
-            Self::Words => format!("--{} {}", directive.name, directive.value),
+            Self::Options => format!("--{} {}", directive.name, directive.value),
             Self::Lines => format!("{} {}\n", directive.name, directive.value),
         }
     }
 
     /// Splits `text` into the preceding text and the last directive; `None` if `text` does not end with a directive.
-    fn split_last(self, text: &str) -> Option<(&str, Directive<'_>)> {
-        let mut starts = (0..text.len()).rev().take(MAX_BYTES);
-        let start = starts.find(|start| self.begins_at(text.as_bytes(), *start))?;
+    fn split_last_directive(self, text: &str) -> Option<(&str, Directive<'_>)> {
+        let mut starts = (0..text.len()).rev().take(MAX_SEARCHED_BYTES);
+        let start = starts.find(|start| self.directive_starts_at(text.as_bytes(), *start))?;
         let (before, last) = text.split_at_checked(start)?;
         let (before, last) = match self {
-            Self::Words => (before.trim_end(), last.strip_prefix("--")?),
+            Self::Options => (before.trim_end(), last.strip_prefix("--")?),
             Self::Lines => (before, last.strip_suffix('\n')?),
         };
         let (name, value) = split_directive(last)?;
@@ -109,10 +109,10 @@ impl Form {
     }
 
     /// Returns true if an option or a line starts at the byte offset `start` of `text`.
-    fn begins_at(self, text: &[u8], start: usize) -> bool {
+    fn directive_starts_at(self, text: &[u8], start: usize) -> bool {
         let (before, rest) = text.split_at(start);
         match self {
-            Self::Words => rest.starts_with(b"--") && matches!(before, [] | [.., b' ']),
+            Self::Options => rest.starts_with(b"--") && matches!(before, [] | [.., b' ']),
             Self::Lines => matches!(before, [] | [.., b'\n']),
         }
     }
@@ -127,32 +127,36 @@ mod tests {
 
     #[test]
     fn splits_off_only_trailing_owned_directives() {
-        let words = Tail::read(Form::Words, "--io-threads 2 --maxmemory 768mb --maxmemory-policy allkeys-lru", &OWNED);
-        assert_eq!((words.users, words.directives.as_slice()), ("--io-threads 2", &OWNED[..]));
-        let lines = Tail::read(Form::Lines, "hz 10\nmaxmemory 1gb\nmaxmemory 768mb\n", &OWNED);
-        assert_eq!((lines.users, lines.directives.as_slice()), ("hz 10\nmaxmemory 1gb\n", &OWNED[..1]));
+        let words = Tail::split_text(
+            DirectiveSyntax::Options,
+            "--io-threads 2 --maxmemory 768mb --maxmemory-policy allkeys-lru",
+            &OWNED,
+        );
+        assert_eq!((words.users_text, words.directives.as_slice()), ("--io-threads 2", &OWNED[..]));
+        let lines = Tail::split_text(DirectiveSyntax::Lines, "hz 10\nmaxmemory 1gb\nmaxmemory 768mb\n", &OWNED);
+        assert_eq!((lines.users_text, lines.directives.as_slice()), ("hz 10\nmaxmemory 1gb\n", &OWNED[..1]));
         for foreign in ["", "\n", "maxmemory 768mb", "maxmemory 768mb\nhz 10\n", "maxmemory 768mb\n\n"] {
-            assert!(Tail::read(Form::Lines, foreign, &OWNED).directives.is_empty(), "{foreign:?}");
+            assert!(Tail::split_text(DirectiveSyntax::Lines, foreign, &OWNED).directives.is_empty(), "{foreign:?}");
         }
         for foreign in ["", "x--maxmemory 768mb", "--maxmemory 768mb --hz 10", "--maxmemory"] {
-            assert!(Tail::read(Form::Words, foreign, &OWNED).directives.is_empty(), "{foreign:?}");
+            assert!(Tail::split_text(DirectiveSyntax::Options, foreign, &OWNED).directives.is_empty(), "{foreign:?}");
         }
     }
 
     #[test]
     fn rewrites_removes_and_inserts_a_single_directive() {
         for (form, text) in [
-            (Form::Words, "--hz 10 --maxmemory 1mb --maxmemory-policy x"),
-            (Form::Lines, "hz 10\nmaxmemory 1mb\nmaxmemory-policy x\n"),
+            (DirectiveSyntax::Options, "--hz 10 --maxmemory 1mb --maxmemory-policy x"),
+            (DirectiveSyntax::Lines, "hz 10\nmaxmemory 1mb\nmaxmemory-policy x\n"),
         ] {
-            let mut tail = Tail::read(form, text, &OWNED);
-            assert_eq!(tail.text(), text);
-            tail.rewrite(Directive { name: "maxmemory", value: "2mb" });
-            assert_eq!(tail.text(), text.replace("1mb", "2mb"));
-            tail.remove("maxmemory");
-            assert!(!tail.text().contains("maxmemory "), "{}", tail.text());
-            tail.insert(Directive { name: "maxmemory", value: "1mb" });
-            assert_eq!(tail.text(), text);
+            let mut tail = Tail::split_text(form, text, &OWNED);
+            assert_eq!(tail.format_whole_text(), text);
+            tail.replace_directive(Directive { name: "maxmemory", value: "2mb" });
+            assert_eq!(tail.format_whole_text(), text.replace("1mb", "2mb"));
+            tail.remove_directive("maxmemory");
+            assert!(!tail.format_whole_text().contains("maxmemory "), "{}", tail.format_whole_text());
+            tail.insert_sorted(Directive { name: "maxmemory", value: "1mb" });
+            assert_eq!(tail.format_whole_text(), text);
         }
     }
 }

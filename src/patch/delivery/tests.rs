@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::directive::Directive;
 use crate::kubernetes::{Pointer, Snapshot};
 use crate::patch::ownership::mark::{Key, Mark};
-use crate::patch::ownership::owned::{delivered, directive, holds};
+use crate::patch::ownership::owned::{directives_with_same_delivery, entry_as_directive, has_marked_value};
 use crate::patch::ownership::{Update, roll_out, still_owned, update};
 use crate::patch::{Evaluation, apply_to_fixpoint};
 use crate::rules::{Context, Derivation, Door, Finding, Fix, Lifecycle, Severity};
@@ -136,8 +136,9 @@ fn read_delivered_text(object: &Value) -> String {
 fn remove_owned_directive(object: &mut Value, mark: &Mark, name: &str) {
     let key = Key::directive("redis", name);
     let entry = &mark.entries[&key];
-    let (delivered, directive) = (delivered(mark, &key).unwrap(), directive(&key, entry).unwrap());
-    delivered.take_out(object, directive, entry.was.as_ref());
+    let (delivered, directive) =
+        (directives_with_same_delivery(mark, &key).unwrap(), entry_as_directive(&key, entry).unwrap());
+    delivered.remove_directive(object, directive, entry.was.as_ref());
 }
 
 /// Returns `object` without the mark, and without the parent maps that were created for annotations.
@@ -191,18 +192,30 @@ fn rewriting_or_removing_a_directive_keeps_the_other() {
             let (key, other) = (Key::directive("redis", first), Key::directive("redis", second));
             let entry = &mark.entries[&key];
             let mut object = stored.clone();
-            delivered(&mark, &key).unwrap().rewrite(&mut object, directive(&key, entry).unwrap(), "other");
+            directives_with_same_delivery(&mark, &key).unwrap().set_directive_value(
+                &mut object,
+                entry_as_directive(&key, entry).unwrap(),
+                "other",
+            );
             assert_eq!(
                 read_delivered_text(&object),
                 read_delivered_text(&stored).replace(entry.set.as_str().unwrap(), "other"),
                 "{}",
                 server.name
             );
-            assert!(!holds(&object, &mark, &key) && holds(&object, &mark, &other), "{}", server.name);
+            assert!(
+                !has_marked_value(&object, &mark, &key) && has_marked_value(&object, &mark, &other),
+                "{}",
+                server.name
+            );
 
             let mut object = stored.clone();
             remove_owned_directive(&mut object, &mark, first);
-            assert!(!holds(&object, &mark, &key) && holds(&object, &mark, &other), "{}", server.name);
+            assert!(
+                !has_marked_value(&object, &mark, &key) && has_marked_value(&object, &mark, &other),
+                "{}",
+                server.name
+            );
             remove_owned_directive(&mut object, &mark, second);
             assert_eq!(without_annotations(&object), without_annotations(&server.object), "{}", server.name);
         }
@@ -329,8 +342,8 @@ proptest! {
         prop_assert_eq!(trimmed(&rollout.object), trimmed(&server.object));
         for (name, value) in wanted {
             let key = Key::directive("redis", name);
-            let delivered = delivered(&rollout.carried, &key).unwrap();
-            let is_present = delivered.holds(&rollout.object, Directive { name, value });
+            let delivered = directives_with_same_delivery(&rollout.carried, &key).unwrap();
+            let is_present = delivered.contains_directive(&rollout.object, Directive { name, value });
             prop_assert!(!is_present);
         }
     }

@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value, json};
 
-use super::mark::{ANNOTATION, Mark, parse_entry};
+use super::mark::{ANNOTATION, Mark, parse_mark_entry};
 use crate::kubernetes::{Pointer, field, parse_object, tree_bytes};
 use crate::patch::edit;
 
@@ -15,8 +15,8 @@ const MAX_TREE_BYTES: usize = 256 << 10;
 const MAX_DIRECTIVES: usize = 64;
 const MAX_DIRECTIVES_PER_CONTAINER: usize = 8;
 
-const RECORD: &str = "revisions";
-const RECEIPT: &str = "receipt";
+const RECORD_KEY: &str = "revisions";
+const RECEIPT_KEY: &str = "receipt";
 
 /// The parsed content of a mark: the entries, the record and the receipt.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -32,11 +32,11 @@ impl MarkContent {
     /// Parses the mark of an object. An unreadable mark counts as an empty one, so nothing is owned.
     pub(crate) fn read(object: &Value) -> Self {
         let mut content = Self::default();
-        for (name, value) in mark_text(object).and_then(parse_members).unwrap_or_default() {
+        for (name, value) in mark_text(object).and_then(parse_mark_json).unwrap_or_default() {
             match name.as_str() {
-                RECORD => content.record = Some(value),
-                RECEIPT => content.receipt = Some(value),
-                _ => content.listed.entries.extend(parse_entry(&name, value)),
+                RECORD_KEY => content.record = Some(value),
+                RECEIPT_KEY => content.receipt = Some(value),
+                _ => content.listed.entries.extend(parse_mark_entry(&name, value)),
             }
         }
         if has_too_many_directives(&content.listed) {
@@ -47,7 +47,7 @@ impl MarkContent {
 
     /// Writes the mark into `object`, or removes the annotation if the mark is empty. Returns false if the entries are
     /// too large or too many to be parsed again.
-    pub(crate) fn write(&self, object: &mut Value) -> bool {
+    pub(crate) fn write_to_object(&self, object: &mut Value) -> bool {
         let at = Pointer::new("/metadata/annotations").key(ANNOTATION);
         if *self == Self::default() {
             edit::remove(object, &at);
@@ -57,10 +57,10 @@ impl MarkContent {
         for (key, entry) in &self.listed.entries {
             members.insert(format!("{}/{}", key.container, key.path), json!(entry));
         }
-        members.extend(self.record.clone().map(|record| (RECORD.to_owned(), record)));
-        members.extend(self.receipt.clone().map(|receipt| (RECEIPT.to_owned(), receipt)));
+        members.extend(self.record.clone().map(|record| (RECORD_KEY.to_owned(), record)));
+        members.extend(self.receipt.clone().map(|receipt| (RECEIPT_KEY.to_owned(), receipt)));
         let text = Value::Object(members).to_string();
-        let is_readable = !is_too_large(&text) && !has_too_many_directives(&self.listed);
+        let is_readable = !is_too_large_to_parse(&text) && !has_too_many_directives(&self.listed);
         // This fails only if the metadata is not a map, and the API server refuses such an object anyway.
         let is_written = edit::set(object, &at, Value::from(text)).is_ok();
         (is_written && is_readable) || self.listed.entries.is_empty()
@@ -77,12 +77,12 @@ impl Mark {
     /// Replaces the entries in the mark of `object`, and keeps the record and the receipt. Removes the annotation if
     /// the mark ends up empty.
     pub fn write(&self, object: &mut Value) {
-        MarkContent { listed: self.clone(), ..MarkContent::read(object) }.write(object);
+        MarkContent { listed: self.clone(), ..MarkContent::read(object) }.write_to_object(object);
     }
 
     /// Removes the whole mark from an object, with its record and its receipt.
     pub fn remove(object: &mut Value) {
-        MarkContent::default().write(object);
+        MarkContent::default().write_to_object(object);
     }
 }
 
@@ -93,20 +93,20 @@ pub(crate) fn mark_text(object: &Value) -> Option<&str> {
 
 /// Returns the JSON members of a mark, except the version `v`; `None` if the text is too large, malformed or of another
 /// version.
-fn parse_members(text: &str) -> Option<Map<String, Value>> {
-    if is_too_large(text) {
+fn parse_mark_json(text: &str) -> Option<Map<String, Value>> {
+    if is_too_large_to_parse(text) {
         return None;
     }
     let Value::Object(mut members) = parse_object(text).ok()? else { return None };
     (members.shift_remove("v")?.as_u64() == Some(VERSION)).then_some(members)
 }
 
-fn is_too_large(text: &str) -> bool {
+fn is_too_large_to_parse(text: &str) -> bool {
     text.len() > MAX_TREE_BYTES / 4 || tree_bytes(text) > MAX_TREE_BYTES
 }
 
 fn has_too_many_directives(mark: &Mark) -> bool {
-    let directives = mark.entries.iter().filter(|(key, entry)| entry.is_directive() && !key.is_amount());
+    let directives = mark.entries.iter().filter(|(key, entry)| entry.is_directive() && !key.is_request_or_limit());
     let containers: Vec<&String> = directives.map(|(key, _)| &key.container).collect();
     containers.len() > MAX_DIRECTIVES
         || containers.chunk_by(PartialEq::eq).any(|same_container| same_container.len() > MAX_DIRECTIVES_PER_CONTAINER)
@@ -157,7 +157,7 @@ mod tests {
     fn new_entries_leave_the_record_and_the_receipt_in_place() {
         let text = r#"{"v":1,"a/b":{"set":1},"revisions":{"template":"9f"},"receipt":"41"}"#;
         let mut object = json!({"metadata": {"annotations": {ANNOTATION: text}}});
-        assert!(MarkContent::read(&object).write(&mut object));
+        assert!(MarkContent::read(&object).write_to_object(&mut object));
         assert_eq!(mark_text(&object), Some(text));
         Mark::default().write(&mut object);
         assert_eq!(mark_text(&object), Some(r#"{"v":1,"revisions":{"template":"9f"},"receipt":"41"}"#));
@@ -172,7 +172,7 @@ mod tests {
                 content.listed.entries.insert(Key::directive(&container, "maxmemory"), Entry::awaited());
             }
             let mut object = json!({"metadata": {}});
-            assert_eq!(content.write(&mut object), is_readable);
+            assert_eq!(content.write_to_object(&mut object), is_readable);
             assert_eq!(MarkContent::read(&object) == content, is_readable);
         }
     }

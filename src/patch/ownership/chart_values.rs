@@ -10,7 +10,7 @@ use crate::redis::Redacted;
 use crate::workload::Workload;
 
 /// The container fields that a chart copies whole from its values, each with the name of its Helm value.
-const VALUES: [(&str, &str); 4] = [
+const HELM_VALUE_NAMES: [(&str, &str); 4] = [
     ("resources", "resources"),
     ("livenessProbe", "customLivenessProbe"),
     ("readinessProbe", "customReadinessProbe"),
@@ -36,7 +36,12 @@ pub fn chart_values(workload: &Workload, object: &Value) -> Option<ChartValues> 
             let Some(fields) = container.as_object().filter(|fields| fields.len() > 1) else { continue };
             let name = container["name"].as_str().unwrap_or_default();
             let section = workload.flavour.values_section(object, name)?;
-            helm_values.add(section, &container_path::container(object, name)?, object, fields);
+            helm_values.add_container_fields(
+                section,
+                &container_path::find_container_pointer(object, name)?,
+                object,
+                fields,
+            );
         }
     }
     Some(helm_values)
@@ -45,11 +50,15 @@ pub fn chart_values(workload: &Workload, object: &Value) -> Option<ChartValues> 
 impl ChartValues {
     /// Adds the `fields` of the container at `at` to the Helm values under `section`, with their values from `object`.
     /// A field that has no Helm value or contains a secret is listed in `left` instead.
-    fn add(&mut self, section: &str, at: &Pointer, object: &Value, fields: &Map<String, Value>) {
+    fn add_container_fields(&mut self, section: &str, at: &Pointer, object: &Value, fields: &Map<String, Value>) {
         for field in fields.keys().filter(|field| *field != "name") {
             let value = at.key(field).find(object).unwrap_or(&Value::Null);
             let has_no_secret = Redacted::object(value).value() == value;
-            match VALUES.iter().find(|(container_field, _)| container_field == field).filter(|_| has_no_secret) {
+            match HELM_VALUE_NAMES
+                .iter()
+                .find(|(container_field, _)| container_field == field)
+                .filter(|_| has_no_secret)
+            {
                 Some((_, name)) => self.values[section][name] = value.clone(),
                 None => self.left.push((fields["name"].as_str().unwrap_or_default().to_owned(), field.clone())),
             }

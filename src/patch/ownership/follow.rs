@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 use super::mark::{Key, Mark};
-use super::owned::{delivered, directive};
+use super::owned::{directives_with_same_delivery, entry_as_directive};
 
 /// Updates each owned directive in `pod` that was derived from a memory limit. `new_value` gets the directive's key and
 /// that limit in bytes, and returns the new value, or `None` to keep the current value. Returns true if `pod` changed.
@@ -12,15 +12,15 @@ pub fn follow_limits(pod: &mut Value, mark: &Mark, new_value: &dyn Fn(&Key, u64)
     let mut is_changed = false;
     for (key, entry) in &mark.entries {
         let (Some(delivered), Some(directive), Some(limit)) =
-            (delivered(mark, key), directive(key, entry), entry.limit_bytes())
+            (directives_with_same_delivery(mark, key), entry_as_directive(key, entry), entry.limit_bytes())
         else {
             continue;
         };
-        if !delivered.holds(pod, directive) {
+        if !delivered.contains_directive(pod, directive) {
             continue;
         }
         if let Some(value) = new_value(key, limit).filter(|value| value != directive.value) {
-            delivered.rewrite(pod, directive, &value);
+            delivered.set_directive_value(pod, directive, &value);
             is_changed = true;
         }
     }

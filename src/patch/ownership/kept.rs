@@ -2,24 +2,24 @@
 
 use serde_json::Value;
 
-use super::mark::{Entry, Key, same};
+use super::mark::{Entry, Key, are_equal_values_or_quantities};
 use super::marked::MarkedObject;
-use super::owned::{holds, value_of};
-use super::past_revision::PastRevision;
-use super::rollout::{LIMIT, REQUEST, Rollout, lower_requests, read_amount};
-use super::startup_probe::is_stale;
+use super::owned::{has_marked_value, read_field_at_key};
+use super::past_revision::EarlierRevision;
+use super::rollout::{MEMORY_LIMIT_PATH, MEMORY_REQUEST_PATH, Rollout, lower_owned_requests_to_limits, read_quantity};
+use super::startup_probe::is_outdated_startup_probe;
 use crate::kubernetes::{Pointer, plain};
 use crate::patch::{container_path, edit};
 
 /// Returns true if the field at `key` is as the user wrote it before Plimsoll changed it: equal to `entry.was`, or
 /// unset if Plimsoll added the field.
-pub(super) fn has_original(object: &Value, key: &Key, entry: &Entry) -> bool {
-    match (value_of(object, key), &entry.was) {
+pub(super) fn has_users_original_value(object: &Value, key: &Key, entry: &Entry) -> bool {
+    match (read_field_at_key(object, key), &entry.was) {
         (None, None) => {
-            let parent = container_path::of_key(object, key).and_then(|at| at.parent());
-            key.is_amount() || parent.is_some_and(|parent| parent.find(object).is_some())
+            let parent = container_path::pointer_for_mark_key(object, key).and_then(|at| at.parent());
+            key.is_request_or_limit() || parent.is_some_and(|parent| parent.find(object).is_some())
         }
-        (Some(value), Some(was)) => same(value, was),
+        (Some(value), Some(was)) => are_equal_values_or_quantities(value, was),
         _ => false,
     }
 }
@@ -28,36 +28,44 @@ impl Rollout {
     /// Writes the owned values other than directives again, without running any rule. A rollback gets the requests and
     /// limits of `revision`. `maxmemory` returns the maxmemory that the user set for a container, in bytes: an owned
     /// limit is restored only if the limit is higher.
-    pub(crate) fn keep_values(&mut self, revision: Option<&PastRevision>, maxmemory: &dyn Fn(&str) -> Option<u64>) {
+    pub(crate) fn restore_owned_fields(
+        &mut self,
+        revision: Option<&EarlierRevision>,
+        maxmemory: &dyn Fn(&str) -> Option<u64>,
+    ) {
         let mut entries = self.carried.entries.clone();
         if let Some(revision) = revision {
-            entries.retain(|key, _| key.path != REQUEST);
+            entries.retain(|key, _| key.path != MEMORY_REQUEST_PATH);
             entries.extend(revision.mark.entries.clone());
         }
         for (key, mut entry) in entries {
-            if entry.is_directive() || !has_original(&self.object, &key, &entry) || is_stale(&self.object, &key, &entry)
+            if entry.is_directive()
+                || !has_users_original_value(&self.object, &key, &entry)
+                || is_outdated_startup_probe(&self.object, &key, &entry)
             {
                 continue;
             }
-            let Some(at) = container_path::of_key(&self.object, &key) else { continue };
-            if key.path == LIMIT {
-                let Some(limit) = fit_limit(&self.object, &key, &entry, maxmemory(&key.container)) else { continue };
+            let Some(at) = container_path::pointer_for_mark_key(&self.object, &key) else { continue };
+            if key.path == MEMORY_LIMIT_PATH {
+                let Some(limit) = choose_limit_to_restore(&self.object, &key, &entry, maxmemory(&key.container)) else {
+                    continue;
+                };
                 entry.set = limit;
             }
             if edit::set(&mut self.object, &at, entry.set.clone()).is_ok() {
                 self.mark.entries.insert(key, entry);
             }
         }
-        lower_requests(&mut self.object, &mut self.mark);
+        lower_owned_requests_to_limits(&mut self.object, &mut self.mark);
     }
 }
 
 /// Returns the owned memory limit, raised to the request if that is higher, because Kubernetes refuses a request above
 /// the limit. Returns `None` if the result is not above `maxmemory`.
-fn fit_limit(object: &Value, key: &Key, entry: &Entry, maxmemory: Option<u64>) -> Option<Value> {
-    let limit = read_amount(&entry.set, &Pointer::root())?;
-    let request = container_path::container(object, &key.container)?.join("resources/requests/memory");
-    let (amount, value) = read_amount(object, &request).filter(|request| request.0 > limit.0).unwrap_or(limit);
+fn choose_limit_to_restore(object: &Value, key: &Key, entry: &Entry, maxmemory: Option<u64>) -> Option<Value> {
+    let limit = read_quantity(&entry.set, &Pointer::root())?;
+    let request = container_path::find_container_pointer(object, &key.container)?.join("resources/requests/memory");
+    let (amount, value) = read_quantity(object, &request).filter(|request| request.0 > limit.0).unwrap_or(limit);
     (maxmemory < amount.bytes()).then_some(value)
 }
 
@@ -66,22 +74,23 @@ pub(crate) struct OverwrittenRequest {
     /// The container, or the field of an operator's resource, as messages name it.
     pub(crate) place: String,
     /// The memory request that the update asked for.
-    pub(crate) asked: String,
+    pub(crate) requested: String,
     /// The owned memory request, which is stored instead.
-    pub(crate) kept: String,
+    pub(crate) owned: String,
 }
 
 /// Lists the owned memory requests that `received` resets to the user's original and `patched` restores. The list is
 /// empty unless `received` has all other owned values, as after `kubectl set resources`. An update that also lacks
 /// other owned values is just the user's manifest, applied again.
-pub(crate) fn overwritten_requests(
+pub(crate) fn list_overwritten_requests(
     stored: MarkedObject,
     received: MarkedObject,
     patched: &Value,
 ) -> Vec<OverwrittenRequest> {
     let owned = &stored.mark.owned;
-    let lacking: Vec<_> = owned.entries.iter().filter(|(key, _)| !holds(received.object, owned, key)).collect();
-    if lacking.iter().any(|(key, _)| key.path != REQUEST) || received.listed().entries.is_empty() {
+    let lacking: Vec<_> =
+        owned.entries.iter().filter(|(key, _)| !has_marked_value(received.object, owned, key)).collect();
+    if lacking.iter().any(|(key, _)| key.path != MEMORY_REQUEST_PATH) || received.listed_entries().entries.is_empty() {
         return Vec::new();
     }
     let mut overwritten = Vec::new();
@@ -89,11 +98,11 @@ pub(crate) fn overwritten_requests(
         // If the update asks for an amount other than the user's original, Plimsoll reports its change as a fix
         // instead.
         if let Some(was) = &entry.was
-            && has_original(received.object, key, entry)
-            && holds(patched, owned, key)
+            && has_users_original_value(received.object, key, entry)
+            && has_marked_value(patched, owned, key)
         {
             let place = format!("container {}", key.container);
-            overwritten.push(OverwrittenRequest { place, asked: plain(was), kept: plain(&entry.set) });
+            overwritten.push(OverwrittenRequest { place, requested: plain(was), owned: plain(&entry.set) });
         }
     }
     overwritten

@@ -20,7 +20,7 @@ use crate::rules::{Derived, OwnedMaxmemory, OwnedValue, OwnedValues};
 pub const ANNOTATION: &str = "plimsoll.dev/applied";
 
 /// The value of `Entry::derive` for a memory limit that comes from the default of a LimitRange.
-const FROM_DEFAULT: &str = "limit-range";
+const DERIVED_FROM_LIMIT_RANGE: &str = "limit-range";
 
 /// The entries of a workload's mark, one for each owned or waiting value.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -46,7 +46,7 @@ impl Key {
     }
 
     /// Returns true if the key names a resource request or limit.
-    pub(crate) fn is_amount(&self) -> bool {
+    pub(crate) fn is_request_or_limit(&self) -> bool {
         self.path.starts_with("resources.")
     }
 }
@@ -76,22 +76,22 @@ impl Mark {
     /// Returns the entries in the form that rules read.
     #[must_use]
     pub fn owned_values(&self) -> OwnedValues {
-        self.entries.iter().map(|(key, entry)| entry.owned_value(key)).collect()
+        self.entries.iter().map(|(key, entry)| entry.to_owned_value(key)).collect()
     }
 
-    pub(crate) fn has_default_limit(&self) -> bool {
-        self.entries.values().any(Entry::is_default_limit)
+    pub(crate) fn has_limit_from_limit_range(&self) -> bool {
+        self.entries.values().any(Entry::is_limit_from_limit_range)
     }
 
     /// Finds the entry of another directive that is delivered to the container of `key` by the delivery path `via`.
-    pub(crate) fn beside(&self, key: &Key, via: &str) -> Option<&Entry> {
+    pub(crate) fn find_other_entry_with_same_delivery(&self, key: &Key, via: &str) -> Option<&Entry> {
         let mut others = self.entries.iter().filter(|(other, _)| *other != key && other.container == key.container);
         others.find(|(_, entry)| entry.via.as_deref() == Some(via)).map(|(_, entry)| entry)
     }
 }
 
 /// Parses the JSON member of a mark whose key is `container/path`; `None` if the member is not an entry.
-pub(super) fn parse_entry(key: &str, value: Value) -> Option<(Key, Entry)> {
+pub(super) fn parse_mark_entry(key: &str, value: Value) -> Option<(Key, Entry)> {
     let (container, path) = key.split_once('/')?;
     let key = Key { container: container.to_owned(), path: path.to_owned() };
     Some((key, serde_json::from_value(value).ok()?))
@@ -99,7 +99,7 @@ pub(super) fn parse_entry(key: &str, value: Value) -> Option<(Key, Entry)> {
 
 impl Entry {
     /// Returns the entry for a directive that Plimsoll added by the delivery path `via`.
-    pub(crate) fn delivered(via: String, value: &str, derived: Option<&Derived>) -> Self {
+    pub(crate) fn for_delivered_directive(via: String, value: &str, derived: Option<&Derived>) -> Self {
         let limit = derived.map(|derived| derived.limit.clone());
         let derive = derived.map(|derived| derived.by.clone());
         Self { via: Some(via), set: Value::from(value), was: None, limit, derive }
@@ -107,12 +107,12 @@ impl Entry {
 
     /// Returns the entry for a memory limit that comes from the default of a LimitRange. Plimsoll writes such a limit
     /// together with a request.
-    pub(crate) fn default_limit(set: Value) -> Self {
-        Self { via: None, set, was: None, limit: None, derive: Some(FROM_DEFAULT.to_owned()) }
+    pub(crate) fn for_limit_from_limit_range(set: Value) -> Self {
+        Self { via: None, set, was: None, limit: None, derive: Some(DERIVED_FROM_LIMIT_RANGE.to_owned()) }
     }
 
-    pub(crate) fn is_default_limit(&self) -> bool {
-        self.via.is_none() && self.derive.as_deref() == Some(FROM_DEFAULT)
+    pub(crate) fn is_limit_from_limit_range(&self) -> bool {
+        self.via.is_none() && self.derive.as_deref() == Some(DERIVED_FROM_LIMIT_RANGE)
     }
 
     /// Returns an entry without a value, for a directive, request or limit that Plimsoll may write at a later rollout
@@ -128,7 +128,7 @@ impl Entry {
         self.via.is_some() || self.set.is_null()
     }
 
-    pub(crate) fn owned_value(&self, key: &Key) -> OwnedValue {
+    pub(crate) fn to_owned_value(&self, key: &Key) -> OwnedValue {
         let sizes = self.maxmemory_bytes().zip(self.limit_bytes()).filter(|_| key.path == size::MAXMEMORY);
         let maxmemory = sizes.map(|(bytes, limit_bytes)| OwnedMaxmemory { bytes, limit_bytes });
         OwnedValue { container: key.container.clone(), path: key.path.clone(), maxmemory, is_waiting: false }
@@ -150,7 +150,7 @@ impl Entry {
 
 /// Returns true if two JSON values are equal, or are equal as Kubernetes quantities, such as `1Gi` and `1024Mi`.
 #[must_use]
-pub(crate) fn same(first: &Value, second: &Value) -> bool {
+pub(crate) fn are_equal_values_or_quantities(first: &Value, second: &Value) -> bool {
     first == second
         || parse_quantity(first).is_some_and(|first| parse_quantity(second).is_some_and(|second| first == second))
 }
@@ -172,8 +172,8 @@ mod tests {
 
     #[test]
     fn quantities_are_compared_by_value() {
-        assert!(same(&json!("1024Mi"), &json!("1Gi")));
-        assert!(same(&json!(5), &json!(5)));
-        assert!(!same(&json!("a"), &json!("b")));
+        assert!(are_equal_values_or_quantities(&json!("1024Mi"), &json!("1Gi")));
+        assert!(are_equal_values_or_quantities(&json!(5), &json!(5)));
+        assert!(!are_equal_values_or_quantities(&json!("a"), &json!("b")));
     }
 }

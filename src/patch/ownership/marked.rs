@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::annotation::{MarkContent, mark_text};
 use super::mark::Mark;
-use super::owned::{holds, list_values};
+use super::owned::{build_owned_values, has_marked_value};
 use crate::rules::OwnedValues;
 
 /// The mark of an object, with the entries sorted into owned and waiting by comparing them with the Pod template.
@@ -20,15 +20,15 @@ pub(crate) struct ParsedMark {
 
 impl ParsedMark {
     pub(crate) fn read(object: &Value) -> Self {
-        Self::new(object, MarkContent::read(object))
+        Self::from_content(object, MarkContent::read(object))
     }
 
     /// Sorts the entries of `content` into owned and waiting by comparing them with `object`. The annotation of
     /// `object` is not read.
-    pub(crate) fn new(object: &Value, content: MarkContent) -> Self {
+    pub(crate) fn from_content(object: &Value, content: MarkContent) -> Self {
         let (mut owned, mut waiting) = (Mark::default(), Mark::default());
         for (key, entry) in &content.listed.entries {
-            if holds(object, &content.listed, key) {
+            if has_marked_value(object, &content.listed, key) {
                 owned.entries.insert(key.clone(), entry.clone());
             } else if entry.is_directive() {
                 waiting.entries.insert(key.clone(), entry.clone());
@@ -38,13 +38,13 @@ impl ParsedMark {
     }
 
     /// Pairs the mark with the object that it was compared with.
-    pub(crate) fn on<'a>(&'a self, object: &'a Value) -> MarkedObject<'a> {
+    pub(crate) fn with_object<'a>(&'a self, object: &'a Value) -> MarkedObject<'a> {
         MarkedObject { object, mark: self }
     }
 
     /// Returns the owned and the waiting values in the form that rules read.
     pub(crate) fn owned_values(&self) -> OwnedValues {
-        list_values(&self.owned, &self.waiting)
+        build_owned_values(&self.owned, &self.waiting)
     }
 }
 
@@ -57,7 +57,7 @@ pub(crate) struct MarkedObject<'a> {
 
 impl<'a> MarkedObject<'a> {
     /// Returns all entries of the mark, whether or not the object still has their values.
-    pub(crate) fn listed(self) -> &'a Mark {
+    pub(crate) fn listed_entries(self) -> &'a Mark {
         &self.mark.content.listed
     }
 

@@ -6,55 +6,62 @@ use serde_json::Value;
 
 use super::mark::Mark;
 use super::marked::MarkedObject;
-use super::template::same_template;
-use super::update::with_owned;
+use super::template::have_same_pod_template;
+use super::update::with_owned_values_restored;
 use crate::kubernetes::{Pointer, list};
 use crate::patch::container_path;
 use crate::patch::delivery::directive::Directive;
-use crate::patch::delivery::tail::{Form, Tail};
+use crate::patch::delivery::tail::{DirectiveSyntax, Tail};
 use crate::redis::split_directive;
 use crate::workload::InlineScript;
 
 /// The container fields that can contain Redis command-line options.
-const FIELDS: [&str; 3] = ["command", "args", "env"];
+const OPTION_FIELDS: [&str; 3] = ["command", "args", "env"];
 
 /// A container whose command-line options differ from those of the stored object only in their order.
-pub(crate) struct Reordered {
+pub(crate) struct ReorderedContainer {
     pub(crate) container: String,
     /// The names of the reordered options, in the stored order.
-    pub(crate) names: Vec<String>,
+    pub(crate) option_names: Vec<String>,
     at: Pointer,
 }
 
 /// Returns `new` with its options in the stored order; `None` if the Pod template still differs from the stored one.
-pub(crate) fn keep_order(stored: MarkedObject, new: MarkedObject) -> Option<Value> {
-    let mut copy = with_owned(stored, new);
-    for Reordered { at, .. } in find_reordered(stored.object, stored.listed(), &copy) {
-        for field in FIELDS.map(|field| at.key(field)) {
+pub(crate) fn restore_stored_option_order(stored: MarkedObject, new: MarkedObject) -> Option<Value> {
+    let mut copy = with_owned_values_restored(stored, new);
+    for ReorderedContainer { at, .. } in
+        find_containers_with_reordered_options(stored.object, stored.listed_entries(), &copy)
+    {
+        for field in OPTION_FIELDS.map(|field| at.key(field)) {
             if let Some(words) = copy.pointer_mut(field.as_str()) {
                 words.clone_from(field.find(stored.object)?);
             }
         }
     }
-    same_template(&copy, stored.object).then_some(copy)
+    have_same_pod_template(&copy, stored.object).then_some(copy)
 }
 
 /// Lists the containers in which `new` only reorders the options that `mark` lists, whether Plimsoll still owns the
 /// options or the user took them over.
-pub(crate) fn find_reordered(stored: &Value, mark: &Mark, new: &Value) -> Vec<Reordered> {
+pub(crate) fn find_containers_with_reordered_options(
+    stored: &Value,
+    mark: &Mark,
+    new: &Value,
+) -> Vec<ReorderedContainer> {
     let keys: Vec<_> = mark.entries.iter().filter(|(_, entry)| entry.is_directive()).map(|(key, _)| key).collect();
     let mut reordered = Vec::new();
     for keys in keys.chunk_by(|first, second| first.container == second.container) {
         let [first, _, ..] = keys else { continue };
-        let Some(at) = container_path::container(stored, &first.container) else { continue };
+        let Some(at) = container_path::find_container_pointer(stored, &first.container) else { continue };
         let (Some(before), Some(after)) = (at.find(stored), at.find(new)) else { continue };
-        if FIELDS.iter().all(|field| before.get(field) == after.get(field)) {
+        if OPTION_FIELDS.iter().all(|field| before.get(field) == after.get(field)) {
             continue;
         }
         let marked: Vec<Directive> = keys.iter().map(|key| Directive { name: &key.path, value: "" }).collect();
-        let (before, after) = (Sorted::read(before, &marked), Sorted::read(after, &marked));
-        if before.words == after.words && before.names != after.names {
-            reordered.push(Reordered { container: first.container.clone(), names: before.names, at });
+        let (before, after) =
+            (SortedOptions::from_container(before, &marked), SortedOptions::from_container(after, &marked));
+        if before.fields == after.fields && before.names != after.names {
+            reordered.push(ReorderedContainer { container: first.container.clone(), option_names: before.names, at });
         }
     }
     reordered
@@ -62,38 +69,42 @@ pub(crate) fn find_reordered(stored: &Value, mark: &Mark, new: &Value) -> Vec<Re
 
 /// The [`OPTION_FIELDS`] of a container, normalised for comparison: the options that the mark lists are sorted by name
 /// if they are at the end of the server's command or of an environment variable.
-struct Sorted {
-    words: [Vec<Value>; 3],
+struct SortedOptions {
+    fields: [Vec<Value>; 3],
     /// The names of the sorted options, in their original order.
     names: Vec<String>,
 }
 
-impl Sorted {
-    fn read(container: &Value, marked: &[Directive]) -> Self {
+impl SortedOptions {
+    fn from_container(container: &Value, marked: &[Directive]) -> Self {
         let (mut command, mut args) = (list(container, "/command").to_vec(), list(container, "/args").to_vec());
         let mut names = match InlineScript::of(container) {
             Some(script) => {
                 let words = if script.field == "command" { &mut command } else { &mut args };
-                words.get_mut(script.index).map(|word| sort_script(word, &script, marked)).unwrap_or_default()
+                words
+                    .get_mut(script.index)
+                    .map(|word| sort_marked_options_in_script(word, &script, marked))
+                    .unwrap_or_default()
             }
-            None => sort_args(&mut args, marked),
+            None => sort_marked_options_in_args(&mut args, marked),
         };
         let mut env = list(container, "/env").to_vec();
         for variable in &mut env {
             if let Some(Value::String(text)) = variable.get_mut("value") {
-                let (sorted, option_names) = sort_text(text, marked);
+                let (sorted, option_names) = sort_marked_options_in_text(text, marked);
                 *text = sorted;
                 names.extend(option_names);
             }
         }
-        Self { words: [command, args, env], names }
+        Self { fields: [command, args, env], names }
     }
 }
 
-fn sort_script(word: &mut Value, script: &InlineScript, marked: &[Directive]) -> Vec<String> {
+fn sort_marked_options_in_script(word: &mut Value, script: &InlineScript, marked: &[Directive]) -> Vec<String> {
     let (mut text, mut names) = (script.text.to_owned(), Vec::new());
     for range in script.commands.iter().rev() {
-        let (sorted, option_names) = sort_text(script.text.get(range.clone()).unwrap_or_default(), marked);
+        let (sorted, option_names) =
+            sort_marked_options_in_text(script.text.get(range.clone()).unwrap_or_default(), marked);
         text.replace_range(range.clone(), &sorted);
         names = option_names;
     }
@@ -102,14 +113,14 @@ fn sort_script(word: &mut Value, script: &InlineScript, marked: &[Directive]) ->
 }
 
 /// Sorts the `marked` options at the end of `text`. Returns the new text, and the option names in their original order.
-fn sort_text(text: &str, marked: &[Directive]) -> (String, Vec<String>) {
-    let mut tail = Tail::read(Form::Words, text, marked);
+fn sort_marked_options_in_text(text: &str, marked: &[Directive]) -> (String, Vec<String>) {
+    let mut tail = Tail::split_text(DirectiveSyntax::Options, text, marked);
     let names = tail.directives.iter().map(|directive| directive.name.to_owned()).collect();
     tail.directives.sort_by_key(|directive| directive.name);
-    (tail.text(), names)
+    (tail.format_whole_text(), names)
 }
 
-fn sort_args(args: &mut Vec<Value>, marked: &[Directive]) -> Vec<String> {
+fn sort_marked_options_in_args(args: &mut Vec<Value>, marked: &[Directive]) -> Vec<String> {
     let mut options: Vec<(String, Vec<Value>)> = Vec::new();
     while let Some(start) = args.iter().rposition(|word| word.as_str().is_some_and(|word| word.starts_with("--"))) {
         let line = args.iter().skip(start).filter_map(Value::as_str).collect::<Vec<_>>().join(" ");
@@ -134,7 +145,10 @@ mod tests {
     use crate::patch::ownership::ParsedMark;
 
     fn reorder_as_stored(stored: &Value, new: &Value) -> Option<Value> {
-        super::keep_order(ParsedMark::read(stored).on(stored), ParsedMark::read(new).on(new))
+        super::restore_stored_option_order(
+            ParsedMark::read(stored).with_object(stored),
+            ParsedMark::read(new).with_object(new),
+        )
     }
 
     const SIZE: &str = "--maxmemory 116mb";

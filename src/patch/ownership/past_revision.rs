@@ -9,47 +9,52 @@
 
 use serde_json::{Value, json};
 
-use super::digests::Digests;
-use super::mark::{Key, Mark, parse_entry};
+use super::digests::TemplateDigests;
+use super::mark::{Key, Mark, parse_mark_entry};
 use super::marked::MarkedObject;
-use super::owned::holds;
+use super::owned::has_marked_value;
 use super::rollout::{ObjectStates, Rollout, roll_out};
 
 /// An earlier revision of a workload.
 #[derive(Debug, Clone)]
-pub(crate) struct PastRevision {
-    template: String,
-    pub(super) pod: String,
+pub(crate) struct EarlierRevision {
+    template_digest: String,
+    pub(super) pod_spec_digest: String,
     /// The directives, requests and limits that were owned in this revision.
     pub(crate) mark: Mark,
     /// The directives that the revision's Pods read from other objects, such as a ConfigMap; `None` if unknown.
-    pub(super) configured: Option<Vec<Key>>,
+    pub(super) external_directives: Option<Vec<Key>>,
 }
 
-impl PastRevision {
+impl EarlierRevision {
     /// Returns the current revision of the stored object.
-    pub(super) fn of(stored: MarkedObject) -> Self {
-        let Digests { template, pod } = Digests::of_marked(stored);
+    pub(super) fn from_stored_object(stored: MarkedObject) -> Self {
+        let TemplateDigests { template, pod_spec: pod } = TemplateDigests::from_marked_object(stored);
         let mut mark = stored.mark.owned.clone();
-        mark.entries.retain(|key, entry| entry.is_directive() || key.is_amount());
-        Self { template, pod, mark, configured: None }
+        mark.entries.retain(|key, entry| entry.is_directive() || key.is_request_or_limit());
+        Self { template_digest: template, pod_spec_digest: pod, mark, external_directives: None }
     }
 
     pub(super) fn parse(value: &Value) -> Option<Self> {
         let members = value.as_object()?;
-        let entries = members.iter().filter_map(|(key, value)| parse_entry(key, value.clone())).collect();
+        let entries = members.iter().filter_map(|(key, value)| parse_mark_entry(key, value.clone())).collect();
         let text = |name: &str| Some(members.get(name)?.as_str()?.to_owned());
         let configured = members.get("configured").and_then(Value::as_array);
-        let configured = configured.map(|keys| keys.iter().filter_map(parse_key).collect());
-        Some(Self { template: text("template")?, pod: text("pod")?, mark: Mark { entries }, configured })
+        let configured = configured.map(|keys| keys.iter().filter_map(parse_directive_key).collect());
+        Some(Self {
+            template_digest: text("template")?,
+            pod_spec_digest: text("pod")?,
+            mark: Mark { entries },
+            external_directives: configured,
+        })
     }
 
     pub(super) fn to_json(&self) -> Value {
-        let mut value = json!({"template": self.template, "pod": self.pod});
+        let mut value = json!({"template": self.template_digest, "pod": self.pod_spec_digest});
         for (key, entry) in &self.mark.entries {
             value[format!("{}/{}", key.container, key.path)] = json!(entry);
         }
-        if let Some(keys) = &self.configured {
+        if let Some(keys) = &self.external_directives {
             value["configured"] = keys.iter().map(|key| format!("{}/{}", key.container, key.path)).collect();
         }
         value
@@ -58,26 +63,29 @@ impl PastRevision {
     /// Finds the revision that `new` rolls back to: the revision with the same Pod template, or else the newest with
     /// the same Pod spec. The template may differ because `helm rollback` keeps the annotation of a later `kubectl
     /// rollout restart`.
-    pub(super) fn find(revisions: Vec<Self>, stored: MarkedObject, new: &Value) -> Option<Self> {
+    pub(super) fn find_rollback_target(revisions: Vec<Self>, stored: MarkedObject, new: &Value) -> Option<Self> {
         if revisions.is_empty() {
             return None;
         }
-        let marked = stored.listed();
-        let new_digests = digest_without(new, marked);
-        let running_pod_digest = Digests::of_marked(stored).pod;
+        let marked = stored.listed_entries();
+        let new_digests = digest_without_marked_values(new, marked);
+        let running_pod_digest = TemplateDigests::from_marked_object(stored).pod_spec;
         let mut with_same_pod_spec = None;
         for revision in revisions {
             // `kubectl rollout undo` sends the old template with the values that were owned then.
-            let undo_digests = revision.is_held_by(new).then(|| {
+            let undo_digests = revision.has_all_owned_values_in(new).then(|| {
                 let mut mark = marked.clone();
                 mark.entries.extend(revision.mark.entries.clone());
-                digest_without(new, &mark)
+                digest_without_marked_values(new, &mark)
             });
             let digests = undo_digests.as_ref().unwrap_or(&new_digests);
-            if digests.template == revision.template {
+            if digests.template == revision.template_digest {
                 return Some(revision);
             }
-            if with_same_pod_spec.is_none() && digests.pod == revision.pod && digests.pod != running_pod_digest {
+            if with_same_pod_spec.is_none()
+                && digests.pod_spec == revision.pod_spec_digest
+                && digests.pod_spec != running_pod_digest
+            {
                 with_same_pod_spec = Some(revision);
             }
         }
@@ -86,33 +94,34 @@ impl PastRevision {
 
     /// Returns true if neither Plimsoll nor another object set `key` in this revision. `key` names a directive or limit
     /// that the Pod template lacks.
-    pub(crate) fn ran_without(&self, key: &Key) -> bool {
-        !self.mark.entries.contains_key(key) && !self.configured.as_ref().is_some_and(|keys| keys.contains(key))
+    pub(crate) fn ran_without_setting(&self, key: &Key) -> bool {
+        !self.mark.entries.contains_key(key)
+            && !self.external_directives.as_ref().is_some_and(|keys| keys.contains(key))
     }
 
     /// Returns true if this revision had owned values, and `object` has all of them.
-    fn is_held_by(&self, object: &Value) -> bool {
-        !self.mark.entries.is_empty() && self.mark.entries.keys().all(|key| holds(object, &self.mark, key))
+    fn has_all_owned_values_in(&self, object: &Value) -> bool {
+        !self.mark.entries.is_empty() && self.mark.entries.keys().all(|key| has_marked_value(object, &self.mark, key))
     }
 }
 
-fn parse_key(value: &Value) -> Option<Key> {
+fn parse_directive_key(value: &Value) -> Option<Key> {
     let (container, name) = value.as_str()?.split_once('/')?;
     Some(Key::directive(container, name))
 }
 
 /// Computes the digests of the Pod template of `object`, without the values that `mark` lists and `object` has.
-fn digest_without(object: &Value, mark: &Mark) -> Digests {
+fn digest_without_marked_values(object: &Value, mark: &Mark) -> TemplateDigests {
     let mut present = mark.clone();
-    present.entries.retain(|key, _| holds(object, mark, key));
-    Digests::of(object, &present)
+    present.entries.retain(|key, _| has_marked_value(object, mark, key));
+    TemplateDigests::without_owned_values(object, &present)
 }
 
 impl Rollout {
     /// Keeps the owned values of `revision` and owns them again, if the received object itself restores them, as with
     /// `kubectl rollout undo`. That command does not roll back a ConfigMap, whose maxmemory may suit a larger limit.
-    pub(crate) fn keep_revision(&mut self, states: &ObjectStates, revision: &PastRevision) {
-        if !revision.is_held_by(states.received) || revision.is_held_by(states.stored) {
+    pub(crate) fn keep_values_restored_by_rollback(&mut self, states: &ObjectStates, revision: &EarlierRevision) {
+        if !revision.has_all_owned_values_in(states.received) || revision.has_all_owned_values_in(states.stored) {
             return;
         }
         let kept = &revision.mark.entries;

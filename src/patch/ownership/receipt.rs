@@ -10,36 +10,36 @@ use serde_json::{Value, json};
 use super::annotation::mark_text;
 use super::digests::digest;
 use super::marked::{MarkedObject, ParsedMark};
-use super::template::same_template;
+use super::template::have_same_pod_template;
 use crate::kubernetes::json;
 
 /// Returns true if the mark `new` has the receipt that the mutating webhook writes for an update of `stored`.
-pub(crate) fn has_receipt(stored: &Value, new: &ParsedMark) -> bool {
-    new.content.receipt == Some(receipt_for(stored))
+pub(crate) fn has_valid_receipt(stored: &Value, new: &ParsedMark) -> bool {
+    new.content.receipt == Some(compute_receipt_for_update(stored))
 }
 
 /// Returns true if `new` has a receipt in the format of Plimsoll 0.5.0. That format omits the uid, so the receipt may
 /// have been copied from another object.
-pub(crate) fn has_unbound_receipt(stored: &Value, new: &ParsedMark) -> bool {
-    new.content.receipt == Some(digest(&Value::from(list_state(stored))).into())
+pub(crate) fn has_legacy_receipt_without_uid(stored: &Value, new: &ParsedMark) -> bool {
+    new.content.receipt == Some(digest(&Value::from(read_mark_text_and_generation(stored))).into())
 }
 
 /// Returns true if an update changes neither the Pod template nor the entries and record of the mark. Such an update
 /// keeps the stored receipt, so that applying a manifest twice stores the same object.
-pub(crate) fn keeps_ownership(stored: MarkedObject, new: MarkedObject) -> bool {
-    same_template(stored.object, new.object)
-        && stored.listed() == new.listed()
+pub(crate) fn is_template_and_mark_unchanged(stored: MarkedObject, new: MarkedObject) -> bool {
+    have_same_pod_template(stored.object, new.object)
+        && stored.listed_entries() == new.listed_entries()
         && stored.mark.content.record == new.mark.content.record
 }
 
 /// Returns the receipt for an update of `stored`.
-pub(crate) fn receipt_for(stored: &Value) -> Value {
-    let mut state = list_state(stored);
+pub(crate) fn compute_receipt_for_update(stored: &Value) -> Value {
+    let mut state = read_mark_text_and_generation(stored);
     state.extend(json::at(stored, "/metadata/uid").cloned());
     digest(&Value::from(state)).into()
 }
 
-fn list_state(stored: &Value) -> Vec<Value> {
+fn read_mark_text_and_generation(stored: &Value) -> Vec<Value> {
     vec![json!(mark_text(stored)), json!(json::at(stored, "/metadata/generation"))]
 }
 
@@ -50,7 +50,8 @@ mod tests {
     use crate::patch::{MARK_ANNOTATION as ANNOTATION, Mark};
 
     fn issue_receipt(stored: &Value, new: &mut Value) {
-        MarkContent { receipt: Some(receipt_for(stored)), ..MarkContent::read(new) }.write(new);
+        MarkContent { receipt: Some(compute_receipt_for_update(stored)), ..MarkContent::read(new) }
+            .write_to_object(new);
     }
 
     #[test]
@@ -58,15 +59,15 @@ mod tests {
         let mark = r#"{"v":1,"redis/readinessProbe.timeoutSeconds":{"set":5}}"#;
         let first = json!({"metadata": {"generation": 1, "annotations": {ANNOTATION: mark}}});
         let mut second = first.clone();
-        assert!(!has_receipt(&first, &ParsedMark::read(&second)));
+        assert!(!has_valid_receipt(&first, &ParsedMark::read(&second)));
         issue_receipt(&first, &mut second);
         assert_eq!(Mark::of(&second), Mark::of(&first));
         Mark::default().write(&mut second);
-        assert!(has_receipt(&first, &ParsedMark::read(&second)));
-        assert!(!has_receipt(&second, &ParsedMark::read(&second)), "an apply brings the stored mark along");
+        assert!(has_valid_receipt(&first, &ParsedMark::read(&second)));
+        assert!(!has_valid_receipt(&second, &ParsedMark::read(&second)), "an apply brings the stored mark along");
         let mut returned = first;
         returned["metadata"]["generation"] = json!(3);
-        assert!(!has_receipt(&returned, &ParsedMark::read(&second)), "a rollback brings an earlier mark along");
+        assert!(!has_valid_receipt(&returned, &ParsedMark::read(&second)), "a rollback brings an earlier mark along");
     }
 
     #[test]
@@ -74,10 +75,10 @@ mod tests {
         let [stored, other_object] = ["a", "b"].map(|uid| json!({"metadata": {"uid": uid, "generation": 1}}));
         let mut updated = stored.clone();
         issue_receipt(&stored, &mut updated);
-        assert!(has_receipt(&stored, &ParsedMark::read(&updated)));
+        assert!(has_valid_receipt(&stored, &ParsedMark::read(&updated)));
         assert!(
-            !has_receipt(&other_object, &ParsedMark::read(&updated))
-                && !has_unbound_receipt(&other_object, &ParsedMark::read(&updated))
+            !has_valid_receipt(&other_object, &ParsedMark::read(&updated))
+                && !has_legacy_receipt_without_uid(&other_object, &ParsedMark::read(&updated))
         );
     }
 }

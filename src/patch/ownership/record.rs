@@ -15,10 +15,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::annotation::MarkContent;
-use super::digests::Digests;
+use super::digests::TemplateDigests;
 use super::mark::{Key, Mark};
 use super::marked::{MarkedObject, ParsedMark};
-use super::past_revision::PastRevision;
+use super::past_revision::EarlierRevision;
 use crate::kubernetes::list;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::workload::ExternalSetting;
@@ -27,17 +27,17 @@ use crate::workload::ExternalSetting;
 const MAX_REVISIONS: usize = 10;
 const MAX_FINDINGS: usize = 16;
 /// The maximum size of the record's JSON text, in bytes.
-const MAX_BYTES: usize = 4096;
+const MAX_RECORD_BYTES: usize = 4096;
 
 /// The history of a workload's last rollouts, with the settings that applied at each.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Record {
     /// The digest of the newest Pod template.
-    template: String,
+    template_digest: String,
     /// The rollouts that Plimsoll reviewed, newest first.
-    revisions: Vec<Revision>,
+    revisions: Vec<RecordedRollout>,
     /// The revisions that a rollout has replaced, the newest first, as JSON.
-    ran: Vec<Value>,
+    replaced_revisions: Vec<Value>,
     findings: Option<RolloutFindings>,
 }
 
@@ -53,10 +53,10 @@ pub(crate) struct RolloutFindings {
 
 /// One reviewed rollout, with the settings that its servers read from other objects, such as a ConfigMap.
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct Revision {
+struct RecordedRollout {
     /// The digest of the Pod spec.
-    pod: String,
-    facts: Vec<ExternalSetting>,
+    pod_spec_digest: String,
+    external_settings: Vec<ExternalSetting>,
 }
 
 impl Record {
@@ -68,12 +68,17 @@ impl Record {
 
     /// Returns the record in a parsed mark; `None` if the record is missing, malformed or too large.
     pub(crate) fn from_mark(content: &MarkContent) -> Option<Self> {
-        let member = content.record.as_ref().filter(|member| member.to_string().len() <= MAX_BYTES)?;
+        let member = content.record.as_ref().filter(|member| member.to_string().len() <= MAX_RECORD_BYTES)?;
         let seen = member.get("seen")?.as_array()?;
-        let revisions = seen.iter().take(MAX_REVISIONS).filter_map(Revision::parse).collect();
+        let revisions = seen.iter().take(MAX_REVISIONS).filter_map(RecordedRollout::parse).collect();
         let ran = list(member, "/ran").iter().take(MAX_REVISIONS).cloned().collect();
         let findings = member.get("found").and_then(|findings| RolloutFindings::deserialize(findings).ok());
-        Some(Self { template: member.get("template")?.as_str()?.to_owned(), revisions, ran, findings })
+        Some(Self {
+            template_digest: member.get("template")?.as_str()?.to_owned(),
+            revisions,
+            replaced_revisions: ran,
+            findings,
+        })
     }
 
     /// Builds the record for a rollout of `object`. `facts` are the settings that the servers currently read from other
@@ -81,75 +86,84 @@ impl Record {
     /// of the stored object.
     #[must_use]
     pub fn of_rollout(object: &Value, owned: &Mark, facts: Vec<ExternalSetting>, stored_record: Option<Self>) -> Self {
-        let Digests { template, pod } = Digests::of(object, owned);
-        let newest = Revision { pod, facts };
-        let (mut revisions, ran) =
-            stored_record.map(|stored_record| (stored_record.revisions, stored_record.ran)).unwrap_or_default();
+        let TemplateDigests { template, pod_spec: pod } = TemplateDigests::without_owned_values(object, owned);
+        let newest = RecordedRollout { pod_spec_digest: pod, external_settings: facts };
+        let (mut revisions, ran) = stored_record
+            .map(|stored_record| (stored_record.revisions, stored_record.replaced_revisions))
+            .unwrap_or_default();
         revisions.retain(|revision| *revision != newest);
         revisions.insert(0, newest);
         revisions.truncate(MAX_REVISIONS);
-        Self { template, revisions, ran, findings: None }.shortened()
+        Self { template_digest: template, revisions, replaced_revisions: ran, findings: None }.truncated_to_size_limit()
     }
 
     /// Adds the findings of this rollout, unless there are more than `MAX_FINDINGS`.
     pub(crate) fn with_findings(mut self, findings: Option<RolloutFindings>) -> Self {
         self.findings = findings.filter(|findings| findings.denied.len() <= MAX_FINDINGS);
-        if self.findings.is_some() { self.shortened() } else { self }
+        if self.findings.is_some() { self.truncated_to_size_limit() } else { self }
     }
 
     /// Returns the findings of the stored object's last rollout; `None` if none are recorded, or if the Pod template
     /// has since changed without Plimsoll.
-    pub(crate) fn into_findings_of(self, stored: MarkedObject) -> Option<RolloutFindings> {
+    pub(crate) fn into_findings_if_template_unchanged(self, stored: MarkedObject) -> Option<RolloutFindings> {
         let findings = self.findings?;
-        (Digests::of_marked(stored).template == self.template).then_some(findings)
+        (TemplateDigests::from_marked_object(stored).template == self.template_digest).then_some(findings)
     }
 
     /// Returns true if an update only restarts the Pods: the Pod spec is unchanged, and the update is not a rollback to
     /// an earlier revision.
-    pub(crate) fn is_restart(stored: MarkedObject, new: MarkedObject) -> bool {
-        Digests::of_marked(stored).pod == Digests::of_marked(new).pod
-            && Self::revision_returned_to(stored, new.object).is_none()
+    pub(crate) fn is_restart_without_spec_change(stored: MarkedObject, new: MarkedObject) -> bool {
+        TemplateDigests::from_marked_object(stored).pod_spec == TemplateDigests::from_marked_object(new).pod_spec
+            && Self::find_rollback_target(stored, new.object).is_none()
     }
 
     /// Adds the current revision of `stored`, which this rollout replaces, to the earlier revisions.
-    pub(crate) fn replacing(mut self, stored: MarkedObject) -> Self {
-        let mut replaced = PastRevision::of(stored);
+    pub(crate) fn with_replaced_revision(mut self, stored: MarkedObject) -> Self {
+        let mut replaced = EarlierRevision::from_stored_object(stored);
         if let Some(stored_record) = Self::from_mark(&stored.mark.content) {
-            replaced.configured =
-                stored_record.external_settings_at_last_rollout(stored).map(|facts| set_directives(facts.iter()));
+            replaced.external_directives = stored_record
+                .external_settings_at_last_rollout(stored)
+                .map(|facts| list_keys_of_nonzero_settings(facts.iter()));
         }
         let replaced = replaced.to_json();
-        self.ran.retain(|revision| revision.get("template") != replaced.get("template"));
-        self.ran.insert(0, replaced);
-        self.ran.truncate(MAX_REVISIONS);
-        self.shortened()
+        self.replaced_revisions.retain(|revision| revision.get("template") != replaced.get("template"));
+        self.replaced_revisions.insert(0, replaced);
+        self.replaced_revisions.truncate(MAX_REVISIONS);
+        self.truncated_to_size_limit()
     }
 
     /// Returns true if this record was written for the rollout from `stored` to `new`.
-    pub(crate) fn is_of_rollout(&self, stored: MarkedObject, new: MarkedObject) -> bool {
-        self.ran.first().is_some_and(|replaced| replaced["template"] == Digests::of_marked(stored).template)
-            && self.template == Digests::of_marked(new).template
+    pub(crate) fn was_written_for_rollout(&self, stored: MarkedObject, new: MarkedObject) -> bool {
+        self.replaced_revisions
+            .first()
+            .is_some_and(|replaced| replaced["template"] == TemplateDigests::from_marked_object(stored).template)
+            && self.template_digest == TemplateDigests::from_marked_object(new).template
     }
 
     /// Finds the earlier revision of `stored` that `new` rolls back to.
-    pub(crate) fn revision_returned_to(stored: MarkedObject, new: &Value) -> Option<PastRevision> {
+    pub(crate) fn find_rollback_target(stored: MarkedObject, new: &Value) -> Option<EarlierRevision> {
         let record = Self::from_mark(&stored.mark.content)?;
-        let mut revision =
-            PastRevision::find(record.ran.iter().filter_map(PastRevision::parse).collect(), stored, new)?;
-        if revision.configured.is_none() {
+        let mut revision = EarlierRevision::find_rollback_target(
+            record.replaced_revisions.iter().filter_map(EarlierRevision::parse).collect(),
+            stored,
+            new,
+        )?;
+        if revision.external_directives.is_none() {
             // Plimsoll did not review the rollout of this revision, so recorded rollouts with the same Pod spec are the
             // best evidence for its settings.
-            let with_same_pod_spec = record.revisions.iter().filter(|seen| seen.pod == revision.pod);
-            revision.configured = Some(set_directives(with_same_pod_spec.flat_map(|seen| &seen.facts)));
+            let with_same_pod_spec =
+                record.revisions.iter().filter(|seen| seen.pod_spec_digest == revision.pod_spec_digest);
+            revision.external_directives =
+                Some(list_keys_of_nonzero_settings(with_same_pod_spec.flat_map(|seen| &seen.external_settings)));
         }
         Some(revision)
     }
 
     /// Drops the oldest revisions, each time from the longer list, until the record fits `MAX_RECORD_BYTES`.
-    fn shortened(mut self) -> Self {
-        while self.to_json().to_string().len() > MAX_BYTES {
-            if !self.ran.is_empty() && self.ran.len() >= self.revisions.len() {
-                self.ran.pop();
+    fn truncated_to_size_limit(mut self) -> Self {
+        while self.to_json().to_string().len() > MAX_RECORD_BYTES {
+            if !self.replaced_revisions.is_empty() && self.replaced_revisions.len() >= self.revisions.len() {
+                self.replaced_revisions.pop();
             } else if self.revisions.pop().is_none() {
                 break;
             }
@@ -159,55 +173,68 @@ impl Record {
 
     /// Writes the record into the mark of an object.
     pub fn write(&self, object: &mut Value) {
-        MarkContent { record: Some(self.to_json()), ..MarkContent::read(object) }.write(object);
+        MarkContent { record: Some(self.to_json()), ..MarkContent::read(object) }.write_to_object(object);
     }
 
     /// Returns the settings that the servers of `stored` read from other objects at the last rollout; `None` if there
     /// were none, or if the Pod template has since changed without Plimsoll.
     #[must_use]
     pub fn facts_of_stored(&self, stored: &Value) -> Option<&[ExternalSetting]> {
-        self.external_settings_at_last_rollout(ParsedMark::read(stored).on(stored))
+        self.external_settings_at_last_rollout(ParsedMark::read(stored).with_object(stored))
     }
 
     /// Does the work of [`Self::facts_of_stored`] with a mark that is parsed already.
     pub(crate) fn external_settings_at_last_rollout(&self, stored: MarkedObject) -> Option<&[ExternalSetting]> {
-        let newest = self.revisions.first().filter(|newest| !newest.facts.is_empty())?;
-        (Digests::of_marked(stored).template == self.template).then_some(&newest.facts)
+        let newest = self.revisions.first().filter(|newest| !newest.external_settings.is_empty())?;
+        (TemplateDigests::from_marked_object(stored).template == self.template_digest)
+            .then_some(&newest.external_settings)
     }
 
     /// Lists the settings from other objects for each recorded revision that had the Pod spec of `object`.
     pub fn facts_of_returned(&self, object: &Value) -> impl Iterator<Item = &[ExternalSetting]> {
-        self.external_settings_of_pod(Digests::of_marked(ParsedMark::read(object).on(object)).pod)
+        self.external_settings_for_pod_digest(
+            TemplateDigests::from_marked_object(ParsedMark::read(object).with_object(object)).pod_spec,
+        )
     }
 
-    fn external_settings_of_pod(&self, pod_digest: String) -> impl Iterator<Item = &[ExternalSetting]> {
-        let revisions = self.revisions.iter().filter(move |revision| revision.pod == pod_digest);
-        revisions.map(|revision| revision.facts.as_slice())
+    fn external_settings_for_pod_digest(&self, pod_digest: String) -> impl Iterator<Item = &[ExternalSetting]> {
+        let revisions = self.revisions.iter().filter(move |revision| revision.pod_spec_digest == pod_digest);
+        revisions.map(|revision| revision.external_settings.as_slice())
     }
 
     /// Lists the settings of each recorded rollout that had the Pod spec of `new`. For a mere restart, which changes
     /// only labels or annotations and matches no earlier Pod template, lists only the newest such rollout.
-    pub(crate) fn settings_that_ran(&self, stored: MarkedObject, new: MarkedObject) -> Vec<Vec<ExternalSetting>> {
-        let pod = Digests::of_marked(new).pod;
-        let running = PastRevision::of(stored);
-        let mut revisions = std::iter::once(running).chain(self.ran.iter().filter_map(PastRevision::parse));
-        let owned = revisions.find(|revision| revision.pod == pod && !list_maxmemory(&revision.mark).is_empty());
+    pub(crate) fn list_recorded_settings_for_pod_spec(
+        &self,
+        stored: MarkedObject,
+        new: MarkedObject,
+    ) -> Vec<Vec<ExternalSetting>> {
+        let pod = TemplateDigests::from_marked_object(new).pod_spec;
+        let running = EarlierRevision::from_stored_object(stored);
+        let mut revisions =
+            std::iter::once(running).chain(self.replaced_revisions.iter().filter_map(EarlierRevision::parse));
+        let owned = revisions.find(|revision| {
+            revision.pod_spec_digest == pod && !list_owned_maxmemory_settings(&revision.mark).is_empty()
+        });
         let owned = owned.map(|revision| revision.mark).unwrap_or_default();
-        let count = if Self::is_restart(stored, new) { 1 } else { MAX_REVISIONS };
-        self.external_settings_of_pod(pod).take(count).map(|facts| with_owned_maxmemory(facts, &owned)).collect()
+        let count = if Self::is_restart_without_spec_change(stored, new) { 1 } else { MAX_REVISIONS };
+        self.external_settings_for_pod_digest(pod)
+            .take(count)
+            .map(|facts| with_owned_maxmemory(facts, &owned))
+            .collect()
     }
 
     /// Lists the settings that the Pods of `stored` started with: the recorded settings from other objects, and the
     /// owned maxmemory.
-    pub(crate) fn settings_of_stored(&self, stored: MarkedObject) -> Vec<ExternalSetting> {
+    pub(crate) fn list_startup_settings_of_stored(&self, stored: MarkedObject) -> Vec<ExternalSetting> {
         with_owned_maxmemory(self.external_settings_at_last_rollout(stored).unwrap_or_default(), &stored.mark.owned)
     }
 
     pub(crate) fn to_json(&self) -> Value {
-        let seen: Vec<Value> = self.revisions.iter().map(Revision::to_json).collect();
-        let mut record = json!({"template": self.template, "seen": seen});
-        if !self.ran.is_empty() {
-            record["ran"] = json!(self.ran);
+        let seen: Vec<Value> = self.revisions.iter().map(RecordedRollout::to_json).collect();
+        let mut record = json!({"template": self.template_digest, "seen": seen});
+        if !self.replaced_revisions.is_empty() {
+            record["ran"] = json!(self.replaced_revisions);
         }
         if let Some(findings) = &self.findings {
             record["found"] = json!(findings);
@@ -216,7 +243,7 @@ impl Record {
     }
 }
 
-impl Revision {
+impl RecordedRollout {
     fn parse(value: &Value) -> Option<Self> {
         let mut facts = Vec::new();
         for (key, value) in value.as_object()? {
@@ -227,12 +254,12 @@ impl Revision {
             };
             facts.push(ExternalSetting { container: container.to_owned(), name: name.to_owned(), value });
         }
-        Some(Self { pod: value.get("pod")?.as_str()?.to_owned(), facts })
+        Some(Self { pod_spec_digest: value.get("pod")?.as_str()?.to_owned(), external_settings: facts })
     }
 
     fn to_json(&self) -> Value {
-        let mut value = json!({"pod": self.pod});
-        for fact in &self.facts {
+        let mut value = json!({"pod": self.pod_spec_digest});
+        for fact in &self.external_settings {
             value[format!("{}/{}", fact.container, fact.name)] = json!(fact.value);
         }
         value
@@ -242,13 +269,13 @@ impl Revision {
 /// Returns `facts` plus the owned maxmemory of each container that has no recorded maxmemory. The recorded settings
 /// omit an owned maxmemory, and a ConfigMap may have gained a maxmemory since the rollout.
 fn with_owned_maxmemory(facts: &[ExternalSetting], owned: &Mark) -> Vec<ExternalSetting> {
-    let mut settings = list_maxmemory(owned);
+    let mut settings = list_owned_maxmemory_settings(owned);
     settings.retain(|owned| !facts.iter().any(|fact| fact.container == owned.container && fact.name == owned.name));
     settings.extend_from_slice(facts);
     settings
 }
 
-fn list_maxmemory(owned: &Mark) -> Vec<ExternalSetting> {
+fn list_owned_maxmemory_settings(owned: &Mark) -> Vec<ExternalSetting> {
     let mut settings = Vec::new();
     for (key, entry) in owned.entries.iter().filter(|(key, _)| key.path == MAXMEMORY) {
         let value = entry.set.as_str().map(str::to_owned);
@@ -258,7 +285,7 @@ fn list_maxmemory(owned: &Mark) -> Vec<ExternalSetting> {
 }
 
 /// Returns the keys of the settings that have a value other than `0`.
-fn set_directives<'a>(facts: impl Iterator<Item = &'a ExternalSetting>) -> Vec<Key> {
+fn list_keys_of_nonzero_settings<'a>(facts: impl Iterator<Item = &'a ExternalSetting>) -> Vec<Key> {
     let set = facts.filter(|fact| fact.value.as_deref().is_some_and(|value| value != "0"));
     set.map(|fact| Key::directive(&fact.container, &fact.name)).collect()
 }
@@ -267,7 +294,7 @@ fn set_directives<'a>(facts: impl Iterator<Item = &'a ExternalSetting>) -> Vec<K
 pub fn forget_record(object: &mut Value) {
     let mut content = MarkContent::read(object);
     if content.record.take().is_some() {
-        content.write(object);
+        content.write_to_object(object);
     }
 }
 
@@ -334,16 +361,20 @@ mod tests {
         for (checksum, maxmemory) in [("2", "100mb"), ("3", "0")] {
             let mut object = stateful_set(&["/conf"], checksum);
             let record = Record::of_rollout(&object, &Mark::default(), facts(maxmemory), Record::of(&stored));
-            record.replacing(ParsedMark::read(&stored).on(&stored)).write(&mut object);
+            record.with_replaced_revision(ParsedMark::read(&stored).with_object(&stored)).write(&mut object);
             stored = object;
         }
         for (checksum, was_unbounded) in [("1", true), ("2", false)] {
-            let revision = Record::revision_returned_to(
-                ParsedMark::read(&stored).on(&stored),
+            let revision = Record::find_rollback_target(
+                ParsedMark::read(&stored).with_object(&stored),
                 &stateful_set(&["/conf"], checksum),
             )
             .unwrap();
-            assert_eq!(revision.ran_without(&Key::directive("redis", "maxmemory")), was_unbounded, "{checksum}");
+            assert_eq!(
+                revision.ran_without_setting(&Key::directive("redis", "maxmemory")),
+                was_unbounded,
+                "{checksum}"
+            );
         }
     }
 
@@ -355,8 +386,8 @@ mod tests {
         let mark = r#"{"v":1,"redis/maxmemory":{"via":"args","set":"768mb"},"redis/resources.requests.memory":{"set":"1Gi","was":"256Mi"}}"#;
         patched["metadata"]["annotations"] = json!({ANNOTATION: mark});
         assert_eq!(
-            Digests::of(&plain, &Mark::default()).template,
-            Digests::of(&patched, &still_owned(&patched)).template
+            TemplateDigests::without_owned_values(&plain, &Mark::default()).template,
+            TemplateDigests::without_owned_values(&patched, &still_owned(&patched)).template
         );
     }
 
@@ -376,7 +407,7 @@ mod tests {
             stored = Some(object);
         }
         let record = MarkContent::read(&stored.unwrap()).record.unwrap();
-        assert!(record.to_string().len() <= MAX_BYTES);
+        assert!(record.to_string().len() <= MAX_RECORD_BYTES);
         assert!(record["seen"].as_array().unwrap().len() > 5);
     }
 }

@@ -28,14 +28,15 @@ pub struct AppliedValue {
 #[must_use]
 pub fn applied_values(object: &Value) -> Vec<AppliedValue> {
     let is_resource = operator_of(&ObjectRef::of(object)).is_some();
-    let mut values = if is_resource { applied_to_resource(object) } else { applied_to_template(object) };
-    values.retain(|value| !(value.key.is_amount() && value.entry.set.is_null())); // The user took these over.
+    let mut values =
+        if is_resource { list_values_applied_to_resource(object) } else { list_values_applied_to_template(object) };
+    values.retain(|value| !(value.key.is_request_or_limit() && value.entry.set.is_null())); // The user took these over.
     values
 }
 
-fn applied_to_template(object: &Value) -> Vec<AppliedValue> {
+fn list_values_applied_to_template(object: &Value) -> Vec<AppliedValue> {
     let ParsedMark { content, owned, .. } = ParsedMark::read(object);
-    let value = |key: &Key| container_path::of_key(object, key)?.find(object).cloned();
+    let value = |key: &Key| container_path::pointer_for_mark_key(object, key)?.find(object).cloned();
     let mut values = Vec::new();
     for (key, entry) in content.listed.entries {
         let limit = Key { container: key.container.clone(), path: "resources.limits.memory".to_owned() };
@@ -51,14 +52,14 @@ fn applied_to_template(object: &Value) -> Vec<AppliedValue> {
 }
 
 /// Lists the values in the mark of an operator's resource. Each key names a block of the spec instead of a container.
-fn applied_to_resource(resource: &Value) -> Vec<AppliedValue> {
+fn list_values_applied_to_resource(resource: &Value) -> Vec<AppliedValue> {
     let mut values = Vec::new();
     for (key, entry) in Mark::of(resource).entries {
         let Some(field) = Field::parse(&key.container, &key.path, entry.via.as_deref()) else { continue };
         values.push(AppliedValue {
-            holds: resource::holds(resource, &field, &entry),
+            holds: resource::has_marked_value(resource, &field, &entry),
             now: field.get(resource).filter(|_| entry.via.is_none()),
-            limit: lowest_limit(resource, &field),
+            limit: lowest_memory_limit_for_field(resource, &field),
             key,
             entry,
         });
@@ -67,7 +68,7 @@ fn applied_to_resource(resource: &Value) -> Vec<AppliedValue> {
 }
 
 /// Returns the lowest memory limit among the components of `resource` that `field` configures.
-pub(crate) fn lowest_limit(resource: &Value, field: &Field) -> Option<Value> {
+pub(crate) fn lowest_memory_limit_for_field(resource: &Value, field: &Field) -> Option<Value> {
     let operator = operator_of(&ObjectRef::of(resource))?;
     let components = expand(resource, &Snapshot::new())?.components;
     let readers = components.iter().filter(|component| operator.reads(resource, &component.name, field));
@@ -80,7 +81,10 @@ impl AppliedValue {
     #[must_use]
     pub fn limit_changed(&self) -> Option<String> {
         let original_limit = Value::from(self.entry.limit.clone()?);
-        let current_limit = self.limit.as_ref().filter(|current_limit| !mark::same(&original_limit, current_limit))?;
+        let current_limit = self
+            .limit
+            .as_ref()
+            .filter(|current_limit| !mark::are_equal_values_or_quantities(&original_limit, current_limit))?;
         Some(current_limit.as_str().map_or_else(|| current_limit.to_string(), str::to_owned))
     }
 }

@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::annotation::MarkContent;
 use super::mark::{Key, Mark};
 use super::marked::{MarkedObject, ParsedMark};
-use super::owned::{delivered, directive};
+use super::owned::{directives_with_same_delivery, entry_as_directive};
 use crate::patch::container_path;
 use crate::patch::delivery::overlay;
 use crate::patch::edit;
@@ -24,37 +24,42 @@ pub struct WithoutResubmitted {
 /// Removes the values that are owned in `received` but not in `stored`; `None` if there are none.
 #[must_use]
 pub fn take_out_resubmitted(received: &Value, stored: &Value) -> Option<WithoutResubmitted> {
-    remove_resubmitted(ParsedMark::read(received).on(received), &ParsedMark::read(stored))
+    remove_values_not_owned_in_stored(ParsedMark::read(received).with_object(received), &ParsedMark::read(stored))
 }
 
 /// Removes the values that the received object owns and the stored one does not; `None` if there are none.
-pub(crate) fn remove_resubmitted(received: MarkedObject, stored: &ParsedMark) -> Option<WithoutResubmitted> {
+pub(crate) fn remove_values_not_owned_in_stored(
+    received: MarkedObject,
+    stored: &ParsedMark,
+) -> Option<WithoutResubmitted> {
     let mut resubmitted = received.mark.owned.clone();
     resubmitted.entries.retain(|key, entry| stored.owned.entries.get(key) != Some(entry));
     if resubmitted.entries.is_empty() {
         return None;
     }
     let mut object = received.object.clone();
-    take_out(&mut object, &received.mark.owned, &resubmitted);
-    let mut listed = received.listed().clone();
+    revert_owned_values(&mut object, &received.mark.owned, &resubmitted);
+    let mut listed = received.listed_entries().clone();
     listed.entries.retain(|key, _| !resubmitted.entries.contains_key(key));
-    MarkContent { listed, ..received.mark.content.clone() }.write(&mut object);
+    MarkContent { listed, ..received.mark.content.clone() }.write_to_object(&mut object);
     Some(WithoutResubmitted { object, keys: resubmitted.entries.into_keys().collect() })
 }
 
 /// Reverts `entries`, a subset of `owned`, in `object`: removes the added values and restores the replaced values.
-pub(crate) fn take_out(object: &mut Value, owned: &Mark, entries: &Mark) {
+pub(crate) fn revert_owned_values(object: &mut Value, owned: &Mark, entries: &Mark) {
     for (key, entry) in &entries.entries {
-        if let Some((delivered, directive)) = delivered(owned, key).zip(directive(key, entry)) {
-            delivered.take_out(object, directive, entry.was.as_ref());
+        if let Some((delivered, directive)) =
+            directives_with_same_delivery(owned, key).zip(entry_as_directive(key, entry))
+        {
+            delivered.remove_directive(object, directive, entry.was.as_ref());
             continue;
         }
-        let Some(at) = container_path::of_key(object, key) else { continue };
+        let Some(at) = container_path::pointer_for_mark_key(object, key) else { continue };
         match &entry.was {
             // The field exists, so the write can't fail.
             Some(was) => drop(edit::set(object, &at, was.clone())),
             None => drop(edit::remove(object, &at)),
         }
     }
-    overlay::sweep(object);
+    overlay::remove_unmounted_overlay_volumes(object);
 }

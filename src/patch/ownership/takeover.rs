@@ -20,32 +20,32 @@ const MERGED_LISTS: [(&str, &str); 5] = [
 #[must_use]
 pub fn extract_owned_lines(object: &Value) -> Option<Value> {
     let without = take_out_resubmitted(object, &Value::Null)?.object;
-    let spec = merge_patch("spec", &without["spec"], &object["spec"])?;
+    let spec = build_strategic_merge_patch("spec", &without["spec"], &object["spec"])?;
     // The patch omits the namespace, because manifests usually omit it too and Kustomize matches patches by namespace.
     let metadata = json!({"name": object["metadata"]["name"]});
     Some(json!({"apiVersion": object["apiVersion"], "kind": object["kind"], "metadata": metadata, "spec": spec}))
 }
 
 /// Returns the strategic merge patch that turns `before` into `after`, two values of `field`; `None` if they are equal.
-fn merge_patch(field: &str, before: &Value, after: &Value) -> Option<Value> {
+fn build_strategic_merge_patch(field: &str, before: &Value, after: &Value) -> Option<Value> {
     if before == after {
         return None;
     }
     match (before, after) {
-        (Value::Object(before), Value::Object(after)) => Some(merge_maps(before, after)),
-        (Value::Null, Value::Object(after)) => Some(merge_maps(&Map::new(), after)),
+        (Value::Object(before), Value::Object(after)) => Some(build_patch_for_map(before, after)),
+        (Value::Null, Value::Object(after)) => Some(build_patch_for_map(&Map::new(), after)),
         (Value::Array(before), Value::Array(after)) => {
             let merged = MERGED_LISTS.iter().find(|(name, _)| *name == field);
-            Some(merged.map_or_else(|| json!(after), |(_, key)| merge_lists(key, before, after)))
+            Some(merged.map_or_else(|| json!(after), |(_, key)| build_patch_for_keyed_list(key, before, after)))
         }
         _ => Some(after.clone()),
     }
 }
 
-fn merge_maps(before: &Map<String, Value>, after: &Map<String, Value>) -> Value {
+fn build_patch_for_map(before: &Map<String, Value>, after: &Map<String, Value>) -> Value {
     let mut patch = Map::new();
     for (key, value) in after {
-        if let Some(value) = merge_patch(key, before.get(key).unwrap_or(&Value::Null), value) {
+        if let Some(value) = build_strategic_merge_patch(key, before.get(key).unwrap_or(&Value::Null), value) {
             patch.insert(key.clone(), value);
         }
     }
@@ -54,7 +54,7 @@ fn merge_maps(before: &Map<String, Value>, after: &Map<String, Value>) -> Value 
 
 /// Returns the patch for a list that is merged by `key`. The patch names every element, even if unchanged, because
 /// Kustomize moves the named elements to the front, and a different order changes the Pod template.
-fn merge_lists(key: &str, before: &[Value], after: &[Value]) -> Value {
+fn build_patch_for_keyed_list(key: &str, before: &[Value], after: &[Value]) -> Value {
     let mut patch = Vec::with_capacity(after.len());
     for element in after {
         let Some(old_element) = before.iter().find(|old_element| old_element[key] == element[key]) else {
@@ -63,7 +63,7 @@ fn merge_lists(key: &str, before: &[Value], after: &[Value]) -> Value {
         };
         let mut element_patch = json!({key: element[key]});
         if let (Some(element_patch), Some(Value::Object(changed))) =
-            (element_patch.as_object_mut(), merge_patch("", old_element, element))
+            (element_patch.as_object_mut(), build_strategic_merge_patch("", old_element, element))
         {
             element_patch.extend(changed);
         }

@@ -4,12 +4,12 @@
 use serde_json::Value;
 
 use super::annotation::MarkContent;
-use super::kept::has_original;
+use super::kept::has_users_original_value;
 use super::mark::{Entry, Key, Mark};
 use super::marked::{MarkedObject, ParsedMark};
-use super::owned::{delivered, directive, holds, value_of};
+use super::owned::{directives_with_same_delivery, entry_as_directive, has_marked_value, read_field_at_key};
 use super::rollout::{Rollout, roll_out};
-use super::template::same_template;
+use super::template::have_same_pod_template;
 use crate::patch::{container_path, edit};
 
 /// The kind of an update: with or without a change to the Pod template.
@@ -26,47 +26,47 @@ pub enum Update {
 /// update.
 #[must_use]
 pub fn update(stored: &Value, new: &Value) -> Update {
-    classify_update(ParsedMark::read(stored).on(stored), ParsedMark::read(new).on(new))
+    classify_update(ParsedMark::read(stored).with_object(stored), ParsedMark::read(new).with_object(new))
 }
 
 /// Classifies an update like [`update`], with marks that are already parsed.
 pub(crate) fn classify_update(stored: MarkedObject, new: MarkedObject) -> Update {
-    let copy = with_owned(stored, new);
-    if same_template(&copy, stored.object) {
+    let copy = with_owned_values_restored(stored, new);
+    if have_same_pod_template(&copy, stored.object) {
         Update::Unchanged(copy)
     } else {
-        Update::Rollout(begin_update(stored.mark, new.object))
+        Update::Rollout(begin_rollout_from_stored_mark(stored.mark, new.object))
     }
 }
 
 /// Begins the rollout from the stored object to the new one.
-pub(crate) fn begin_update(stored: &ParsedMark, new: &Value) -> Rollout {
+pub(crate) fn begin_rollout_from_stored_mark(stored: &ParsedMark, new: &Value) -> Rollout {
     Rollout { waiting: stored.waiting.clone(), ..roll_out(new, stored.owned.clone()) }
 }
 
 /// Returns `new` with the owned values and the record of `stored`. A record in the received object is ignored.
-pub(crate) fn with_owned(stored: MarkedObject, new: MarkedObject) -> Value {
+pub(crate) fn with_owned_values_restored(stored: MarkedObject, new: MarkedObject) -> Value {
     let mut copy = new.object.clone();
-    let listed = put_back(&mut copy, stored);
+    let listed = restore_owned_values(&mut copy, stored);
     let content =
         MarkContent { listed, record: stored.mark.content.record.clone(), receipt: new.mark.content.receipt.clone() };
     if content != new.mark.content {
-        content.write(&mut copy);
+        content.write_to_object(&mut copy);
     }
     copy
 }
 
 /// Restores the owned values of `stored` in `copy`, unless the user changed them, and returns the entries to store.
 /// Entries whose values `stored` lacks are kept unchanged.
-fn put_back(copy: &mut Value, stored: MarkedObject) -> Mark {
+fn restore_owned_values(copy: &mut Value, stored: MarkedObject) -> Mark {
     let owned = &stored.mark.owned;
-    take_out_incomplete(copy, owned);
-    let mut kept = stored.listed().clone();
-    for (key, entry) in in_stored_order(stored.object, owned) {
-        let is_restored = holds(copy, owned, key)
+    remove_partially_present_directives(copy, owned);
+    let mut kept = stored.listed_entries().clone();
+    for (key, entry) in list_entries_in_stored_order(stored.object, owned) {
+        let is_restored = has_marked_value(copy, owned, key)
             || match entry.via {
-                Some(_) => put_back_directive(copy, stored.object, owned, key),
-                None => put_back_value(copy, stored.object, key, entry),
+                Some(_) => restore_owned_directive(copy, stored.object, owned, key),
+                None => restore_owned_field(copy, stored.object, key, entry),
             };
         if !is_restored {
             kept.entries.remove(key);
@@ -77,45 +77,50 @@ fn put_back(copy: &mut Value, stored: MarkedObject) -> Mark {
 
 /// Returns the entries of `owned` with the directives in their order in `stored`, so that restoring them one by one
 /// reproduces that order.
-fn in_stored_order<'m>(stored: &Value, owned: &'m Mark) -> Vec<(&'m Key, &'m Entry)> {
+fn list_entries_in_stored_order<'m>(stored: &Value, owned: &'m Mark) -> Vec<(&'m Key, &'m Entry)> {
     let mut entries: Vec<(&Key, &Entry)> = owned.entries.iter().collect();
     entries.sort_by_cached_key(|(key, entry)| {
-        let (delivered, directive) = delivered(owned, key).zip(directive(key, entry))?;
-        delivered.position(stored, directive)
+        let (delivered, directive) = directives_with_same_delivery(owned, key).zip(entry_as_directive(key, entry))?;
+        delivered.find_directive_index(stored, directive)
     });
     entries
 }
 
 /// Removes all owned directives of a delivery path if any of them is missing, so that all can be restored in order.
-fn take_out_incomplete(copy: &mut Value, owned: &Mark) {
+fn remove_partially_present_directives(copy: &mut Value, owned: &Mark) {
     let keys = owned.entries.keys();
-    let incomplete: Vec<&Key> = keys.filter(|key| is_incomplete(copy, owned, key)).collect();
+    let incomplete: Vec<&Key> = keys.filter(|key| lacks_directive_with_same_delivery(copy, owned, key)).collect();
     for key in incomplete {
-        let Some(entry) = owned.entries.get(key).filter(|_| holds(copy, owned, key)) else { continue };
-        if let Some((delivered, directive)) = delivered(owned, key).zip(directive(key, entry)) {
-            delivered.take_out(copy, directive, entry.was.as_ref());
+        let Some(entry) = owned.entries.get(key).filter(|_| has_marked_value(copy, owned, key)) else { continue };
+        if let Some((delivered, directive)) =
+            directives_with_same_delivery(owned, key).zip(entry_as_directive(key, entry))
+        {
+            delivered.remove_directive(copy, directive, entry.was.as_ref());
         }
     }
 }
 
 /// Returns true if `object` lacks any owned directive with the same container and delivery path as `key`.
-fn is_incomplete(object: &Value, owned: &Mark, key: &Key) -> bool {
-    let Some(delivered) = delivered(owned, key) else { return false };
-    delivered.directives.iter().any(|directive| !delivered.holds(object, *directive))
+fn lacks_directive_with_same_delivery(object: &Value, owned: &Mark, key: &Key) -> bool {
+    let Some(delivered) = directives_with_same_delivery(owned, key) else { return false };
+    delivered.directives.iter().any(|directive| !delivered.contains_directive(object, *directive))
 }
 
-fn put_back_directive(copy: &mut Value, stored: &Value, owned: &Mark, key: &Key) -> bool {
+fn restore_owned_directive(copy: &mut Value, stored: &Value, owned: &Mark, key: &Key) -> bool {
     let Some(entry) = owned.entries.get(key) else { return false };
-    let Some((delivered, directive)) = delivered(owned, key).zip(directive(key, entry)) else { return false };
-    !delivered.is_overruled(copy, directive.name, entry.was.as_ref())
-        && delivered.put_back(copy, stored, directive).is_ok()
-        && delivered.holds(copy, directive)
+    let Some((delivered, directive)) = directives_with_same_delivery(owned, key).zip(entry_as_directive(key, entry))
+    else {
+        return false;
+    };
+    !delivered.is_overridden_by_user(copy, directive.name, entry.was.as_ref())
+        && delivered.restore_directive(copy, stored, directive).is_ok()
+        && delivered.contains_directive(copy, directive)
 }
 
-fn put_back_value(copy: &mut Value, stored: &Value, key: &Key, entry: &Entry) -> bool {
-    let Some(at) = container_path::of_key(copy, key) else { return false };
-    let Some(value) = value_of(stored, key) else { return false };
-    has_original(copy, key, entry) && edit::set(copy, &at, value.clone()).is_ok()
+fn restore_owned_field(copy: &mut Value, stored: &Value, key: &Key, entry: &Entry) -> bool {
+    let Some(at) = container_path::pointer_for_mark_key(copy, key) else { return false };
+    let Some(value) = read_field_at_key(stored, key) else { return false };
+    has_users_original_value(copy, key, entry) && edit::set(copy, &at, value.clone()).is_ok()
 }
 
 #[cfg(test)]
@@ -279,7 +284,7 @@ mod tests {
     fn a_submitted_record_is_replaced_by_the_stored_one() {
         let with_record = |record: Option<Value>| {
             let mut object = stored();
-            MarkContent { record, ..MarkContent::read(&object) }.write(&mut object);
+            MarkContent { record, ..MarkContent::read(&object) }.write_to_object(&mut object);
             object
         };
         let forged = with_record(Some(json!({"template": "forged"})));

@@ -4,13 +4,15 @@
 use serde_json::Value;
 
 use super::format::{ContainerPlan, Plan};
-use super::guards::{image_name, is_replaceable, start_digest};
+use super::guards::{can_replace_with_planned_value, digest_start_configuration, read_short_image_name};
 use super::probe_word;
 use crate::kubernetes::capacity::bytes;
 use crate::kubernetes::text;
 use crate::patch::ownership::mark::{Entry, Key, Mark};
-use crate::patch::ownership::owned::{delivered, directive, holds, value_of};
-use crate::patch::ownership::{LIMIT, REQUEST, follow_limits, take_out};
+use crate::patch::ownership::owned::{
+    directives_with_same_delivery, entry_as_directive, has_marked_value, read_field_at_key,
+};
+use crate::patch::ownership::{MEMORY_LIMIT_PATH, MEMORY_REQUEST_PATH, follow_limits, revert_owned_values};
 use crate::patch::{container_path, edit};
 use crate::rules::maxmemory::resilient::Forks;
 use crate::rules::maxmemory::size;
@@ -18,35 +20,37 @@ use crate::rules::{Buffer, Derivation};
 use crate::workload::declared_limit;
 
 /// Writes the plan's values that are still valid for `object`, and returns a mark of the written values.
-pub(super) fn apply(object: &mut Value, plan: &Plan) -> Mark {
+pub(super) fn apply_plan(object: &mut Value, plan: &Plan) -> Mark {
     let mut applied = Mark::default();
     for (name, container_plan) in &plan.containers {
-        if image_name(object, name) == Some(container_plan.image.as_str()) {
-            applied.entries.extend(apply_values(object, name, container_plan).entries);
-            applied.entries.extend(apply_directives(object, name, container_plan).entries);
+        if read_short_image_name(object, name) == Some(container_plan.image.as_str()) {
+            applied.entries.extend(apply_planned_fields(object, name, container_plan).entries);
+            applied.entries.extend(apply_planned_directives(object, name, container_plan).entries);
         }
     }
     applied
 }
 
-pub(super) fn read_limit(object: &Value, container: &str) -> Option<u64> {
-    declared_limit(object, &container_path::template(object), container)
+pub(super) fn read_memory_limit(object: &Value, container: &str) -> Option<u64> {
+    declared_limit(object, &container_path::pod_template_pointer(object), container)
 }
 
-fn apply_values(object: &mut Value, container_name: &str, container_plan: &ContainerPlan) -> Mark {
+fn apply_planned_fields(object: &mut Value, container_name: &str, container_plan: &ContainerPlan) -> Mark {
     let mut applicable = Vec::new();
     for (path, entry) in container_plan.values.iter().filter(|(_, entry)| !entry.is_directive()) {
         let key = Key { container: container_name.to_owned(), path: path.clone() };
-        if probe_word::is_path(path) {
-            applicable.extend(probe_word::reveal(object, &key, entry).map(|entry| (key, entry)));
-        } else if is_replaceable(object, &key, entry) {
+        if probe_word::is_probe_argument_path(path) {
+            applicable.extend(probe_word::to_unredacted_mark_entry(object, &key, entry).map(|entry| (key, entry)));
+        } else if can_replace_with_planned_value(object, &key, entry) {
             applicable.push((key, entry.clone()));
         }
     }
     // The entries are sorted by path, so the memory limit is written before the memory request.
     let mut applied = Mark::default();
     for (key, entry) in applicable {
-        let Some((at, set)) = container_path::of_key(object, &key).zip(fit_amount(object, &key, &entry.set)) else {
+        let Some((at, set)) =
+            container_path::pointer_for_mark_key(object, &key).zip(keep_request_within_limit(object, &key, &entry.set))
+        else {
             continue;
         };
         if edit::set(object, &at, set.clone()).is_ok() {
@@ -58,65 +62,71 @@ fn apply_values(object: &mut Value, container_name: &str, container_plan: &Conta
 
 /// Returns the value to write at `key`, and caps a memory request at the limit. Returns `None` for a memory limit that
 /// would be below the request.
-fn fit_amount(object: &Value, key: &Key, planned_value: &Value) -> Option<Value> {
-    let limit = value_of(object, &Key::directive(&key.container, LIMIT));
-    let request = value_of(object, &Key::directive(&key.container, REQUEST));
+fn keep_request_within_limit(object: &Value, key: &Key, planned_value: &Value) -> Option<Value> {
+    let limit = read_field_at_key(object, &Key::directive(&key.container, MEMORY_LIMIT_PATH));
+    let request = read_field_at_key(object, &Key::directive(&key.container, MEMORY_REQUEST_PATH));
     match (key.path.as_str(), limit) {
-        (LIMIT, _) if request.and_then(bytes) > bytes(planned_value) => None,
-        (REQUEST, Some(limit)) if bytes(limit) < bytes(planned_value) => Some(limit.clone()),
+        (MEMORY_LIMIT_PATH, _) if request.and_then(bytes) > bytes(planned_value) => None,
+        (MEMORY_REQUEST_PATH, Some(limit)) if bytes(limit) < bytes(planned_value) => Some(limit.clone()),
         _ => Some(planned_value.clone()),
     }
 }
 
-fn apply_directives(object: &mut Value, container_name: &str, container_plan: &ContainerPlan) -> Mark {
-    let planned = container_plan.directives(container_name);
+fn apply_planned_directives(object: &mut Value, container_name: &str, container_plan: &ContainerPlan) -> Mark {
+    let planned = container_plan.directives_as_mark(container_name);
     if planned.entries.is_empty() {
         return planned;
     }
     let mut present = Mark::default();
-    if start_digest(object, container_name, &planned).as_ref() != Some(&container_plan.start) {
+    if digest_start_configuration(object, container_name, &planned).as_ref() != Some(&container_plan.start) {
         // A Pod may already have some directives, from a `MutatingAdmissionPolicy` or an earlier call of the webhook.
         present = planned.clone();
-        present.entries.retain(|key, _| text(object, "/kind") == "Pod" && holds(object, &planned, key));
+        present.entries.retain(|key, _| text(object, "/kind") == "Pod" && has_marked_value(object, &planned, key));
         if present.entries.is_empty() {
             return present;
         }
         let mut without_directives = object.clone();
-        take_out(&mut without_directives, &planned, &present);
-        if start_digest(&without_directives, container_name, &planned).as_ref() != Some(&container_plan.start) {
+        revert_owned_values(&mut without_directives, &planned, &present);
+        if digest_start_configuration(&without_directives, container_name, &planned).as_ref()
+            != Some(&container_plan.start)
+        {
             // Another webhook has changed how Redis starts. The directives already present must still fit the limit.
-            return fit_directives(object, present, container_plan);
+            return lower_directives_to_fit_limit(object, present, container_plan);
         }
     }
     let mut applied = present;
     for (key, entry) in &planned.entries {
-        let Some((delivered, directive)) = delivered(&planned, key).zip(directive(key, entry)) else { continue };
-        let was = match entry.via.as_deref().and_then(|via| applied.beside(key, via)) {
-            Some(sibling) => sibling.was.clone(),
-            None => delivered.users_word(object),
+        let Some((delivered, directive)) =
+            directives_with_same_delivery(&planned, key).zip(entry_as_directive(key, entry))
+        else {
+            continue;
         };
-        if !applied.entries.contains_key(key) && delivered.put(object, directive).is_ok() {
+        let was = match entry.via.as_deref().and_then(|via| applied.find_other_entry_with_same_delivery(key, via)) {
+            Some(sibling) => sibling.was.clone(),
+            None => delivered.read_original_value(object),
+        };
+        if !applied.entries.contains_key(key) && delivered.add_directive(object, directive).is_ok() {
             applied.entries.insert(key.clone(), Entry { was, ..entry.clone() });
         }
     }
-    applied.entries.retain(|key, _| holds(object, &planned, key));
-    fit_directives(object, applied, container_plan)
+    applied.entries.retain(|key, _| has_marked_value(object, &planned, key));
+    lower_directives_to_fit_limit(object, applied, container_plan)
 }
 
 /// Recomputes the directives that derive from the memory limit, if the container's limit is lower than planned. Only
 /// the policy may raise a value, because a tenant may have written the formula in the plan.
-fn fit_directives(object: &mut Value, mut applied: Mark, container_plan: &ContainerPlan) -> Mark {
+fn lower_directives_to_fit_limit(object: &mut Value, mut applied: Mark, container_plan: &ContainerPlan) -> Mark {
     for (key, entry) in applied.entries.clone() {
-        let Some(limit) = read_limit(object, &key.container) else { continue };
+        let Some(limit) = read_memory_limit(object, &key.container) else { continue };
         let is_lower = container_plan.limit.or(entry.limit_bytes()).is_some_and(|planned| limit < planned);
         if entry.limit_bytes().is_none() || !(is_lower || entry.maxmemory_bytes() > Some(limit)) {
             continue;
         }
-        if let Some(value) = derive(&key, &entry, limit) {
+        if let Some(value) = derive_value_for_lower_limit(&key, &entry, limit) {
             follow_limits(object, &applied, &|other, _| (*other == key).then(|| value.clone()));
             applied.entries.insert(key, Entry { set: Value::from(value), ..entry });
         } else {
-            take_out(object, &applied, &Mark { entries: [(key.clone(), entry)].into() });
+            revert_owned_values(object, &applied, &Mark { entries: [(key.clone(), entry)].into() });
             applied.entries.remove(&key);
         }
     }
@@ -124,7 +134,7 @@ fn fit_directives(object: &mut Value, mut applied: Mark, container_plan: &Contai
 }
 
 /// Returns a directive's value for a lower memory `limit`; `None` if the limit is too low for any value.
-fn derive(key: &Key, entry: &Entry, limit: u64) -> Option<String> {
+fn derive_value_for_lower_limit(key: &Key, entry: &Entry, limit: u64) -> Option<String> {
     if let Some(buffer) = Buffer::of_directive(&key.path) {
         return Some(buffer.value(limit));
     }

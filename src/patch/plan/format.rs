@@ -12,13 +12,13 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::guards::probe_default;
+use super::guards::default_of_probe_setting;
 use super::probe_word;
 use crate::kubernetes::capacity::bytes;
 use crate::kubernetes::{Pointer, parse_object};
 use crate::patch::container_path;
 use crate::patch::ownership::mark::{Entry, Key, Mark};
-use crate::patch::ownership::{LIMIT, REQUEST, startup_probe};
+use crate::patch::ownership::{MEMORY_LIMIT_PATH, MEMORY_REQUEST_PATH, startup_probe};
 use crate::redis::EMPTY_WORD;
 use crate::rules;
 
@@ -59,14 +59,14 @@ impl Plan {
 
     /// Reads the plan of a workload or Pod; `None` if the plan is missing, or has any content that Plimsoll would not
     /// write.
-    pub(super) fn of(object: &Value) -> Option<Self> {
-        let text = annotations_at(object).find(object)?.get(PLAN)?.as_str()?;
+    pub(super) fn read(object: &Value) -> Option<Self> {
+        let text = pod_annotations_pointer(object).find(object)?.get(PLAN)?.as_str()?;
         if text.len() > MAX_BYTES {
             return None;
         }
         let plan: Self = serde_json::from_value(parse_object(text).ok()?).ok()?;
         let mut values = plan.containers.values().flat_map(|container| &container.values);
-        let is_valid = values.all(|(path, entry)| is_allowed(path, entry));
+        let is_valid = values.all(|(path, entry)| is_allowed_plan_entry(path, entry));
         (is_valid && plan.v == VERSION && plan.containers.len() <= MAX_CONTAINERS).then_some(plan)
     }
 
@@ -77,38 +77,41 @@ impl Plan {
 
 impl ContainerPlan {
     /// Returns a mark with only the planned Redis directives, keyed by the name `container`.
-    pub(super) fn directives(&self, container: &str) -> Mark {
+    pub(super) fn directives_as_mark(&self, container: &str) -> Mark {
         let directives = self.values.iter().filter(|(_, entry)| entry.is_directive());
         Mark { entries: directives.map(|(name, entry)| (Key::directive(container, name), entry.clone())).collect() }
     }
 }
 
 /// Returns the pointer to the annotations of a workload's Pod template, or of a Pod itself.
-pub(super) fn annotations_at(object: &Value) -> Pointer {
-    container_path::template(object).join("metadata/annotations")
+pub(super) fn pod_annotations_pointer(object: &Value) -> Pointer {
+    container_path::pod_template_pointer(object).join("metadata/annotations")
 }
 
-fn is_allowed(path: &str, entry: &Entry) -> bool {
+fn is_allowed_plan_entry(path: &str, entry: &Entry) -> bool {
     if entry.via.is_some() {
-        let is_image_command = entry.was.as_ref().is_none_or(is_command);
+        let is_image_command = entry.was.as_ref().is_none_or(is_string_array);
         return rules::entries().any(|rule| rule.info.adds_directive == Some(path))
-            && entry.set.as_str().is_some_and(is_plain)
+            && entry.set.as_str().is_some_and(is_safe_directive_value)
             && is_image_command;
     }
     match path {
-        LIMIT | REQUEST => bytes(&entry.set).is_some_and(|bytes| bytes > 0),
-        startup_probe::PATH => entry.set.get("exec").is_some(),
-        _ if probe_word::is_path(path) => entry.set.is_object(),
-        _ => probe_default(path).is_some() && entry.set.as_u64().is_some_and(|number| i32::try_from(number).is_ok()),
+        MEMORY_LIMIT_PATH | MEMORY_REQUEST_PATH => bytes(&entry.set).is_some_and(|bytes| bytes > 0),
+        startup_probe::STARTUP_PROBE_PATH => entry.set.get("exec").is_some(),
+        _ if probe_word::is_probe_argument_path(path) => entry.set.is_object(),
+        _ => {
+            default_of_probe_setting(path).is_some()
+                && entry.set.as_u64().is_some_and(|number| i32::try_from(number).is_ok())
+        }
     }
 }
 
-fn is_command(words: &Value) -> bool {
+fn is_string_array(words: &Value) -> bool {
     words.as_array().is_some_and(|words| words.iter().all(Value::is_string))
 }
 
 /// Returns true if `value` has no shell syntax, and can't start another option or configuration line.
-fn is_plain(value: &str) -> bool {
+fn is_safe_directive_value(value: &str) -> bool {
     value == EMPTY_WORD
         || value.split(' ').all(|word| {
             word.starts_with(|first: char| first.is_ascii_alphanumeric())

@@ -9,34 +9,34 @@ use crate::kubernetes::{field, json, list, text};
 use crate::patch::container_path;
 use crate::patch::delivery::path::DeliveryPath;
 use crate::patch::ownership::digests::digest;
-use crate::patch::ownership::mark::{Entry, Key, Mark, same};
-use crate::patch::ownership::owned::value_of;
-use crate::patch::ownership::{LIMIT, REQUEST, startup_probe};
+use crate::patch::ownership::mark::{Entry, Key, Mark, are_equal_values_or_quantities};
+use crate::patch::ownership::owned::read_field_at_key;
+use crate::patch::ownership::{MEMORY_LIMIT_PATH, MEMORY_REQUEST_PATH, startup_probe};
 
 /// The annotation in which the API server lists the requests and limits that a Pod got from a `LimitRange`, such as
 /// `LimitRanger plugin set: cpu, memory request for container redis; memory limit for container redis`.
 const LIMIT_RANGER: &str = "kubernetes.io/limit-ranger";
 
 /// Returns a container's image without registry, path and version.
-pub(super) fn image_name<'a>(object: &'a Value, container: &str) -> Option<&'a str> {
-    let image = text(container_path::container(object, container)?.find(object)?, "/image");
+pub(super) fn read_short_image_name<'a>(object: &'a Value, container: &str) -> Option<&'a str> {
+    let image = text(container_path::find_container_pointer(object, container)?.find(object)?, "/image");
     image.rsplit('/').next()?.split([':', '@']).next()
 }
 
 /// Returns the digest of a container's command line, and of the variables and volumes that `directives` are added to.
-pub(super) fn start_digest(object: &Value, container: &str, directives: &Mark) -> Option<String> {
-    let container = container_path::container(object, container)?.find(object)?;
+pub(super) fn digest_start_configuration(object: &Value, container: &str, directives: &Mark) -> Option<String> {
+    let container = container_path::find_container_pointer(object, container)?.find(object)?;
     let mut digested_fields = vec![json!(list(container, "/command")), json!(list(container, "/args"))];
     for entry in directives.entries.values() {
         match entry.via.as_deref().and_then(DeliveryPath::parse) {
             Some(DeliveryPath::Env(name)) => {
-                let variable = find_last(list(container, "/env"), "/name", &name);
+                let variable = find_last_item_by_field(list(container, "/env"), "/name", &name);
                 digested_fields.push(json!([text(variable, "/value").trim_end(), list(container, "/envFrom")]));
             }
             Some(DeliveryPath::Overlay { mount_path, .. }) => {
-                let mount = find_last(list(container, "/volumeMounts"), "/mountPath", &mount_path);
-                let volumes = list(container_path::template(object).find(object)?, "/spec/volumes");
-                let volume = find_last(volumes, "/name", text(mount, "/name"));
+                let mount = find_last_item_by_field(list(container, "/volumeMounts"), "/mountPath", &mount_path);
+                let volumes = list(container_path::pod_template_pointer(object).find(object)?, "/spec/volumes");
+                let volume = find_last_item_by_field(volumes, "/name", text(mount, "/name"));
                 let source = json!([text(volume, "/configMap/name"), list(volume, "/configMap/items")]);
                 digested_fields.push(json!([text(mount, "/subPath"), text(mount, "/subPathExpr"), source]));
             }
@@ -48,23 +48,29 @@ pub(super) fn start_digest(object: &Value, container: &str, directives: &Mark) -
 
 /// Returns true if the planned `entry` may be written at `key`: `object` still has the value that the entry replaces,
 /// or already has the entry's new value.
-pub(super) fn is_replaceable(object: &Value, key: &Key, entry: &Entry) -> bool {
-    if startup_probe::is_stale(object, key, entry) || !has_place(object, key) {
+pub(super) fn can_replace_with_planned_value(object: &Value, key: &Key, entry: &Entry) -> bool {
+    if startup_probe::is_outdated_startup_probe(object, key, entry) || !can_set_without_invalidating_pod(object, key) {
         return false;
     }
     let default = match key.path.as_str() {
-        REQUEST => read_written(object, &Key::directive(&key.container, LIMIT)).cloned(),
-        path => probe_default(path).map(Value::from),
+        MEMORY_REQUEST_PATH => {
+            read_value_unless_from_limit_range(object, &Key::directive(&key.container, MEMORY_LIMIT_PATH)).cloned()
+        }
+        path => default_of_probe_setting(path).map(Value::from),
     };
-    let [written, was] = [read_written(object, key), entry.was.as_ref()].map(|value| value.or(default.as_ref()));
+    let [written, was] =
+        [read_value_unless_from_limit_range(object, key), entry.was.as_ref()].map(|value| value.or(default.as_ref()));
     match written {
-        Some(written) => same(written, &entry.set) || was.is_some_and(|was| same(written, was)),
+        Some(written) => {
+            are_equal_values_or_quantities(written, &entry.set)
+                || was.is_some_and(|was| are_equal_values_or_quantities(written, was))
+        }
         None => was.is_none(),
     }
 }
 
 /// Returns the API server's default for a probe setting such as `livenessProbe.timeoutSeconds`; `None` for other paths.
-pub(super) fn probe_default(path: &str) -> Option<u64> {
+pub(super) fn default_of_probe_setting(path: &str) -> Option<u64> {
     match path.split_once("Probe.")? {
         ("liveness" | "readiness" | "startup", "initialDelaySeconds") => Some(0),
         ("liveness" | "readiness" | "startup", "timeoutSeconds") => Some(1),
@@ -77,32 +83,32 @@ pub(super) fn probe_default(path: &str) -> Option<u64> {
 /// Returns false if a value at `key` could make the Pod invalid. That applies to a setting of a missing probe, and to a
 /// memory request or limit in a Pod with Pod-level `resources`. The API server defaults Pod-level resources from the
 /// containers' resources before it calls any webhook.
-fn has_place(object: &Value, key: &Key) -> bool {
-    if [LIMIT, REQUEST].contains(&key.path.as_str()) {
+fn can_set_without_invalidating_pod(object: &Value, key: &Key) -> bool {
+    if [MEMORY_LIMIT_PATH, MEMORY_REQUEST_PATH].contains(&key.path.as_str()) {
         let pod_resources =
-            container_path::template(object).join("spec/resources").find(object).unwrap_or(&Value::Null);
+            container_path::pod_template_pointer(object).join("spec/resources").find(object).unwrap_or(&Value::Null);
         return ["/requests", "/limits"].iter().all(|at| json::at(pod_resources, at).is_none_or(Value::is_null));
     }
-    let parent = container_path::of_key(object, key).and_then(|at| at.parent());
+    let parent = container_path::pointer_for_mark_key(object, key).and_then(|at| at.parent());
     parent.is_some_and(|parent| parent.find(object).is_some_and(Value::is_object))
 }
 
 /// Returns the value at `key`; `None` if the value is unset or is the default of a `LimitRange`.
-fn read_written<'a>(object: &'a Value, key: &Key) -> Option<&'a Value> {
+fn read_value_unless_from_limit_range<'a>(object: &'a Value, key: &Key) -> Option<&'a Value> {
     let request_or_limit = match key.path.as_str() {
-        LIMIT => "limit",
-        REQUEST => "request",
-        _ => return value_of(object, key),
+        MEMORY_LIMIT_PATH => "limit",
+        MEMORY_REQUEST_PATH => "request",
+        _ => return read_field_at_key(object, key),
     };
-    let template = container_path::template(object).find(object)?;
+    let template = container_path::pod_template_pointer(object).find(object)?;
     let defaulted = field(template, "/metadata/annotations", LIMIT_RANGER).unwrap_or_default();
     let is_defaulted = defaulted.split("; ").any(|clause| {
         let (resources, container) = clause.split_once(&format!(" {request_or_limit} for ")).unwrap_or_default();
         resources.contains("memory") && container.rsplit(' ').next() == Some(key.container.as_str())
     });
-    if is_defaulted { None } else { value_of(object, key) }
+    if is_defaulted { None } else { read_field_at_key(object, key) }
 }
 
-fn find_last<'a>(items: &'a [Value], field_path: &str, wanted: &str) -> &'a Value {
+fn find_last_item_by_field<'a>(items: &'a [Value], field_path: &str, wanted: &str) -> &'a Value {
     items.iter().rfind(|item| text(item, field_path) == wanted).unwrap_or(&Value::Null)
 }

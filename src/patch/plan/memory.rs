@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::format::{ContainerPlan, Plan};
 use crate::kubernetes::{list, text};
 use crate::patch::delivery::path::{DeliveryPath, Via};
-use crate::patch::ownership::REQUEST;
+use crate::patch::ownership::MEMORY_REQUEST_PATH;
 use crate::patch::ownership::mark::Entry;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::workload::{InlineScript, overlay_volume_name};
@@ -18,12 +18,12 @@ use crate::workload::{InlineScript, overlay_volume_name};
 pub(super) const PLAN_MEMORY: &str = "plimsoll.dev/plan-memory";
 
 /// The characters that the checksum counts.
-const COUNTED: &str = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789 ";
-const MODULUS: usize = 1_000_003;
+const CHECKSUM_CHARACTERS: &str = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789 ";
+const CHECKSUM_MODULUS: usize = 1_000_003;
 
 /// The planned maxmemory with its delivery path into a container. The `Default` value means that no maxmemory is set.
 #[derive(Default)]
-struct Route {
+struct MaxmemoryDelivery {
     maxmemory: String,
     via: &'static str,
     /// The environment variable's name, the overlay's mount path, or the script's position such as `args/1`.
@@ -35,42 +35,46 @@ struct Route {
 
 /// Formats the [`PLAN_MEMORY`] annotation; `None` if the plan has no value that the `MutatingAdmissionPolicy` can
 /// apply. `workload` must be as its user wrote it.
-pub(super) fn describe_memory(plan: &Plan, workload: &Value) -> Option<Value> {
+pub(super) fn format_memory_annotation(plan: &Plan, workload: &Value) -> Option<Value> {
     let spec = workload.pointer("/spec/template/spec")?;
     let mut lines = Vec::new();
     for container in list(spec, "/containers") {
         let container_plan = plan.containers.get(text(container, "/name"));
-        lines.extend(container_plan.and_then(|container_plan| describe_container(spec, container, container_plan)));
+        lines.extend(container_plan.and_then(|container_plan| format_container_line(spec, container, container_plan)));
     }
     (!lines.is_empty()).then(|| Value::from(lines.join("\n")))
 }
 
-fn describe_container(spec: &Value, container: &Value, container_plan: &ContainerPlan) -> Option<String> {
+fn format_container_line(spec: &Value, container: &Value, container_plan: &ContainerPlan) -> Option<String> {
     let maxmemory = container_plan.values.get(MAXMEMORY);
     let limit = container_plan.limit.or_else(|| maxmemory?.limit_bytes())?;
-    let request =
-        container_plan.values.get(REQUEST).and_then(|entry| entry.was.as_ref()?.as_str().zip(entry.set.as_str()));
-    let route = maxmemory.and_then(|entry| find_route(spec, container, entry));
+    let request = container_plan
+        .values
+        .get(MEMORY_REQUEST_PATH)
+        .and_then(|entry| entry.was.as_ref()?.as_str().zip(entry.set.as_str()));
+    let route = maxmemory.and_then(|entry| find_maxmemory_delivery(spec, container, entry));
     if request.is_none() && route.is_none() {
         return None;
     }
     let (was, request) = request.unwrap_or_default();
-    let Route { maxmemory, via, place, detail } = route.unwrap_or_default();
-    let (name, sum) =
-        (text(container, "/name"), checksum(&describe_start(spec, container, &container_plan.image, &place)));
+    let MaxmemoryDelivery { maxmemory, via, place, detail } = route.unwrap_or_default();
+    let (name, sum) = (
+        text(container, "/name"),
+        checksum(&join_start_fields_for_checksum(spec, container, &container_plan.image, &place)),
+    );
     Some(format!("{name}|{limit}|{sum}|{was}|{request}|{maxmemory}|{via}|{place}|{detail}"))
 }
 
 /// Returns the delivery of a planned maxmemory; `None` if only the webhook, and not CEL, can apply that delivery.
-fn find_route(spec: &Value, container: &Value, entry: &Entry) -> Option<Route> {
+fn find_maxmemory_delivery(spec: &Value, container: &Value, entry: &Entry) -> Option<MaxmemoryDelivery> {
     let (via, place, detail) = match Via::parse(entry.via.as_deref()?)? {
         // The CEL policy would also have to write the image's default command into `args`.
         Via::Path(DeliveryPath::Args) if entry.was.is_some() => return None,
         Via::Path(DeliveryPath::Args) => ("args", String::new(), String::new()),
         Via::Path(DeliveryPath::Env(name)) => ("env", name, String::new()),
         Via::Path(DeliveryPath::Overlay { mount_path, key }) => {
-            let mount = named(container, "/volumeMounts", "/mountPath", &mount_path).pop()?;
-            let volume = named(spec, "/volumes", "/name", text(mount, "/name")).pop()?;
+            let mount = list_items_by_field(container, "/volumeMounts", "/mountPath", &mount_path).pop()?;
+            let volume = list_items_by_field(spec, "/volumes", "/name", text(mount, "/name")).pop()?;
             if !list(volume, "/configMap/items").is_empty() {
                 return None;
             }
@@ -78,16 +82,16 @@ fn find_route(spec: &Value, container: &Value, entry: &Entry) -> Option<Route> {
         }
         Via::Script => {
             let script = InlineScript::of(container)?;
-            ("script", format!("{}/{}", script.field, script.index), describe_spans(&script)?)
+            ("script", format!("{}/{}", script.field, script.index), format_script_ranges(&script)?)
         }
     };
     let maxmemory = entry.set.as_str()?.to_owned();
-    (!place.contains(['|', '\n'])).then_some(Route { maxmemory, via, place, detail })
+    (!place.contains(['|', '\n'])).then_some(MaxmemoryDelivery { maxmemory, via, place, detail })
 }
 
 /// Splits a script after each command that starts the server, and formats the ranges like `0-120,120-135`. The offsets
 /// count characters and not bytes, as CEL does.
-fn describe_spans(script: &InlineScript) -> Option<String> {
+fn format_script_ranges(script: &InlineScript) -> Option<String> {
     let (mut spans, mut start) = (Vec::new(), 0);
     for end in script.commands.iter().map(|command| command.end).chain([script.text.len()]) {
         let end = script.text.get(..end)?.chars().count();
@@ -99,7 +103,7 @@ fn describe_spans(script: &InlineScript) -> Option<String> {
 
 /// Joins the fields that determine how a container starts. The result must match the text that the variable `targets`
 /// builds in `deploy/plan/policy.yaml`.
-fn describe_start(spec: &Value, container: &Value, image: &str, place: &str) -> String {
+fn join_start_fields_for_checksum(spec: &Value, container: &Value, image: &str, place: &str) -> String {
     let mut texts = vec![image.to_owned()];
     for word in list(container, "/command").iter().chain(list(container, "/args")) {
         texts.push(word.as_str().unwrap_or_default().to_owned());
@@ -107,18 +111,18 @@ fn describe_start(spec: &Value, container: &Value, image: &str, place: &str) -> 
     for source in list(container, "/envFrom") {
         texts.push([text(source, "/configMapRef/name"), text(source, "/secretRef/name")].concat());
     }
-    for variable in named(container, "/env", "/name", place) {
+    for variable in list_items_by_field(container, "/env", "/name", place) {
         texts.push(text(variable, "/value").to_owned());
     }
-    for mount in named(container, "/volumeMounts", "/mountPath", place) {
-        for volume in named(spec, "/volumes", "/name", text(mount, "/name")) {
+    for mount in list_items_by_field(container, "/volumeMounts", "/mountPath", place) {
+        for volume in list_items_by_field(spec, "/volumes", "/name", text(mount, "/name")) {
             texts.push([text(volume, "/name"), text(volume, "/configMap/name"), text(mount, "/subPath")].concat());
         }
     }
     texts.join(" ")
 }
 
-fn named<'a>(parent: &'a Value, list_path: &str, field_path: &str, wanted: &str) -> Vec<&'a Value> {
+fn list_items_by_field<'a>(parent: &'a Value, list_path: &str, field_path: &str, wanted: &str) -> Vec<&'a Value> {
     list(parent, list_path).iter().filter(|item| text(item, field_path) == wanted).collect()
 }
 
@@ -128,11 +132,11 @@ fn named<'a>(parent: &'a Value, list_path: &str, field_path: &str, wanted: &str)
 fn checksum(text: &str) -> usize {
     let characters: Vec<char> = text.chars().collect();
     let mut sum = characters.len();
-    for (index, counted) in COUNTED.chars().enumerate() {
+    for (index, counted) in CHECKSUM_CHARACTERS.chars().enumerate() {
         let pieces = text.split(counted).count();
         let first = characters.iter().position(|character| *character == counted).map_or(0, |at| at + 1);
         let last = characters.iter().rposition(|character| *character == counted).map_or(0, |at| at + 1);
         sum += (pieces * 1009 + first * 31 + last) * (index + 1).pow(2);
     }
-    sum % MODULUS
+    sum % CHECKSUM_MODULUS
 }

@@ -3,41 +3,42 @@
 use serde_json::Value;
 
 use super::format::Plan;
-use super::pod::{PLAN_APPLIED, unfold_pod};
+use super::pod::{PLAN_APPLIED, expand_plan_into_pod};
 use crate::kubernetes::{controller, field};
 use crate::patch::ownership::mark::Key;
-use crate::patch::ownership::owned::{delivered, holds};
+use crate::patch::ownership::owned::{directives_with_same_delivery, has_marked_value};
 use crate::rules::maxmemory::size::MAXMEMORY;
 
 /// The state of a Pod that started without its plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Missed {
+pub(crate) struct UnappliedPlan {
     /// True if the plan has a maxmemory that the Pod lacks.
     pub(crate) lacks_maxmemory: bool,
     /// True if the webhook would have applied the plan. False if the Pod differs from the Pod template that the plan
     /// was made for.
-    pub(crate) fits: bool,
+    pub(crate) is_applicable: bool,
 }
 
 /// Returns the state of a Pod that was created without the values of its plan; `None` if the Pod has no plan, has no
 /// controller, or got the values.
-pub(crate) fn find_missed(pod: &Value) -> Option<Missed> {
-    let plan = Plan::of(pod)?;
+pub(crate) fn detect_unapplied_plan(pod: &Value) -> Option<UnappliedPlan> {
+    let plan = Plan::read(pod)?;
     controller(pod)?;
-    let is_unbounded = lacks_maxmemory(pod, &plan);
+    let is_unbounded = lacks_planned_maxmemory(pod, &plan);
     if !is_unbounded && field(pod, "/metadata/annotations", PLAN_APPLIED).is_some() {
         return None;
     }
-    let fits = unfold_pod(pod).is_some_and(|applied| !lacks_maxmemory(&applied, &plan));
-    Some(Missed { lacks_maxmemory: is_unbounded, fits })
+    let fits = expand_plan_into_pod(pod).is_some_and(|applied| !lacks_planned_maxmemory(&applied, &plan));
+    Some(UnappliedPlan { lacks_maxmemory: is_unbounded, is_applicable: fits })
 }
 
-fn lacks_maxmemory(pod: &Value, plan: &Plan) -> bool {
+fn lacks_planned_maxmemory(pod: &Value, plan: &Plan) -> bool {
     for (name, container_plan) in &plan.containers {
-        let (planned, key) = (container_plan.directives(name), Key::directive(name, MAXMEMORY));
+        let (planned, key) = (container_plan.directives_as_mark(name), Key::directive(name, MAXMEMORY));
         // Any maxmemory counts as set: the value may be derived from another limit, or may be the user's own.
-        let is_unset = delivered(&planned, &key).is_some_and(|delivery| !delivery.is_occupied(pod, MAXMEMORY));
-        if is_unset && !holds(pod, &planned, &key) {
+        let is_unset = directives_with_same_delivery(&planned, &key)
+            .is_some_and(|delivery| !delivery.has_directive_named(pod, MAXMEMORY));
+        if is_unset && !has_marked_value(pod, &planned, &key) {
             return true;
         }
     }

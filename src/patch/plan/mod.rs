@@ -14,8 +14,12 @@ mod pod;
 mod probe_word;
 
 pub(crate) use self::fold::{
-    as_written, fold, fold_as, folded, has_plan, is_unfolded, unfolded, with_plan_of, without_note, without_plan,
+    expand_plan_if_present, has_expanded_plan, has_plan, store_as_plan, store_as_plan_if_expanded,
+    store_as_previous_plan, with_plan_copied_from, without_expanded_plan_flag, without_expanded_plan_values,
+    without_plan,
 };
 pub(crate) use self::format::PLAN;
-pub(crate) use self::missed::{Missed, find_missed};
-pub(crate) use self::pod::{finish_pod, is_resized, mark_pod, unfold_pod};
+pub(crate) use self::missed::{UnappliedPlan, detect_unapplied_plan};
+pub(crate) use self::pod::{
+    expand_plan_into_pod, has_other_limit_than_planned, with_mark_from_applied_plan, without_mark_and_plan_flag,
+};

@@ -2,9 +2,9 @@
 
 use serde_json::Value;
 
-use super::apply::{apply, read_limit};
-use super::fold::{NOTE, without_note};
-use super::format::{PLAN, Plan, annotations_at};
+use super::apply::{apply_plan, read_memory_limit};
+use super::fold::{EXPANDED_PLAN_FIELD, without_expanded_plan_flag};
+use super::format::{PLAN, Plan, pod_annotations_pointer};
 use crate::kubernetes::{Pointer, controller, field, text};
 use crate::patch::edit;
 use crate::patch::ownership::mark::{Key, Mark};
@@ -16,11 +16,11 @@ pub(super) const PLAN_APPLIED: &str = "plimsoll.dev/plan-applied";
 
 /// Returns the Pod with the values of its plan applied and listed in a mark; `None` if no value applies. A Pod without
 /// a controller gets no values, because its manifest could then not be applied again.
-pub(crate) fn unfold_pod(sent: &Value) -> Option<Value> {
-    let mut plan = Plan::of(sent)?;
+pub(crate) fn expand_plan_into_pod(sent: &Value) -> Option<Value> {
+    let mut plan = Plan::read(sent)?;
     controller(sent)?;
     let mut pod = sent.clone();
-    let applied = apply(&mut pod, &plan);
+    let applied = apply_plan(&mut pod, &plan);
     if applied.entries.is_empty() {
         return None;
     }
@@ -29,23 +29,23 @@ pub(crate) fn unfold_pod(sent: &Value) -> Option<Value> {
         let planned = plan.containers.get_mut(&key.container)?.values.get_mut(&key.path)?;
         planned.set.clone_from(&entry.set);
     }
-    let at = annotations_at(&pod);
+    let at = pod_annotations_pointer(&pod);
     edit::set(&mut pod, &at.key(PLAN), plan.to_annotation()).ok()?;
     edit::set(&mut pod, &at.key(PLAN_APPLIED), Value::from("webhook")).ok()?;
-    edit::set(&mut pod, &Pointer::new(NOTE), Value::from(true)).ok()?;
+    edit::set(&mut pod, &Pointer::new(EXPANDED_PLAN_FIELD), Value::from(true)).ok()?;
     applied.write(&mut pod);
     Some(pod)
 }
 
 /// Returns a stored Pod with a mark that lists the values from its plan; `None` unless `stored` is a Pod whose plan was
 /// applied.
-pub(crate) fn mark_pod(stored: &Value) -> Option<Value> {
+pub(crate) fn with_mark_from_applied_plan(stored: &Value) -> Option<Value> {
     if text(stored, "/kind") != "Pod" {
         return None;
     }
     field(stored, "/metadata/annotations", PLAN_APPLIED)?;
     let mut planned = Mark::default();
-    for (name, container) in Plan::of(stored)?.containers {
+    for (name, container) in Plan::read(stored)?.containers {
         for (path, entry) in container.values {
             planned.entries.insert(Key { container: name.clone(), path }, entry);
         }
@@ -58,19 +58,19 @@ pub(crate) fn mark_pod(stored: &Value) -> Option<Value> {
 
 /// Returns true if a planned value was derived from a memory limit that differs from its container's actual limit.
 /// `expanded_pod` is a result of [`expand_plan_into_pod`].
-pub(crate) fn is_resized(expanded_pod: &Value) -> bool {
+pub(crate) fn has_other_limit_than_planned(expanded_pod: &Value) -> bool {
     Mark::of(expanded_pod).entries.iter().any(|(key, entry)| {
         entry
             .limit_bytes()
-            .zip(read_limit(expanded_pod, &key.container))
+            .zip(read_memory_limit(expanded_pod, &key.container))
             .is_some_and(|(planned, limit)| planned != limit)
     })
 }
 
 /// Prepares a Pod for storing after its plan was applied: removes the temporary flag of the expanded plan, and the
 /// mark. A controller's Pods have no mark.
-pub(crate) fn finish_pod(expanded_pod: Value) -> Value {
-    let mut pod = without_note(expanded_pod);
+pub(crate) fn without_mark_and_plan_flag(expanded_pod: Value) -> Value {
+    let mut pod = without_expanded_plan_flag(expanded_pod);
     Mark::remove(&mut pod);
     pod
 }

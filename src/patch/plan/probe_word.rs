@@ -9,19 +9,19 @@ use serde_json::{Map, Value};
 
 use crate::patch::ownership::digests::digest;
 use crate::patch::ownership::mark::{Entry, Key};
-use crate::patch::ownership::owned::value_of;
+use crate::patch::ownership::owned::read_field_at_key;
 
 /// Returns true if `path` names an argument of a probe's command, such as `readinessProbe.exec.command.2`.
-pub(super) fn is_path(path: &str) -> bool {
+pub(super) fn is_probe_argument_path(path: &str) -> bool {
     path.split_once("Probe.exec.command.").is_some_and(|(probe, index)| {
         ["liveness", "readiness", "startup"].contains(&probe) && index.parse::<usize>().is_ok()
     })
 }
 
 /// Converts the mark's entry for a probe argument into a plan entry, which has only a digest and the changed numbers.
-pub(super) fn conceal(entry: &Entry) -> Option<Entry> {
+pub(super) fn to_redacted_plan_entry(entry: &Entry) -> Option<Entry> {
     let was = entry.was.as_ref()?;
-    let (old, new) = (split(was.as_str()?), split(entry.set.as_str()?));
+    let (old, new) = (split_into_numbers_and_text(was.as_str()?), split_into_numbers_and_text(entry.set.as_str()?));
     let mut numbers = Map::new();
     for (index, (old, new)) in old.into_iter().zip(new).enumerate() {
         if old != new && is_number(new) {
@@ -33,12 +33,12 @@ pub(super) fn conceal(entry: &Entry) -> Option<Entry> {
 
 /// Converts a plan entry back into the mark's entry with the full probe argument; `None` if the argument in `object`
 /// does not match the entry's digest.
-pub(super) fn reveal(object: &Value, key: &Key, entry: &Entry) -> Option<Entry> {
-    let was = value_of(object, key)?;
+pub(super) fn to_unredacted_mark_entry(object: &Value, key: &Key, entry: &Entry) -> Option<Entry> {
+    let was = read_field_at_key(object, key)?;
     if entry.was.as_ref()?.as_str()? != digest(was) {
         return None;
     }
-    let mut segments = split(was.as_str()?);
+    let mut segments = split_into_numbers_and_text(was.as_str()?);
     for (index, number) in entry.set.as_object()? {
         let (segment, number) = (segments.get_mut(index.parse::<usize>().ok()?)?, number.as_str()?.as_bytes());
         if !is_number(segment) || !is_number(number) {
@@ -50,7 +50,7 @@ pub(super) fn reveal(object: &Value, key: &Key, entry: &Entry) -> Option<Entry> 
     Some(Entry { set, was: Some(was.clone()), ..entry.clone() })
 }
 
-fn split(word: &str) -> Vec<&[u8]> {
+fn split_into_numbers_and_text(word: &str) -> Vec<&[u8]> {
     word.as_bytes().chunk_by(|byte, next| is_number(&[*byte]) == is_number(&[*next])).collect()
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::finding::SavedFinding;
-use crate::engine::AssumedFault;
+use crate::engine::MessageWithAssumptions;
 use crate::report::RunReport;
 use crate::report::gate::Counting;
 
@@ -12,7 +12,7 @@ use crate::report::gate::Counting;
 pub(in crate::report) struct UnsavedFacts {
     /// Its position in [`RunReport::all`].
     pub(in crate::report) position_in_run: usize,
-    pub(super) assumed: Option<AssumedFault>,
+    pub(super) assumed: Option<MessageWithAssumptions>,
 }
 
 /// Lists the findings, the fatal ones first, with their facts and the ways in which they count.
@@ -22,7 +22,7 @@ pub(super) fn list_findings(report: &RunReport) -> (Vec<SavedFinding>, Vec<Unsav
     let mut all = Vec::new();
     for (found, spot) in of_workloads.chain(report.exceptions.iter().map(|found| (found, None))) {
         let facts = UnsavedFacts { position_in_run: all.len(), assumed: found.weighed.assumed.clone() };
-        all.push((SavedFinding::new(found, spot), facts, Counting::new(found.weighed.weight)));
+        all.push((SavedFinding::new(found, spot), facts, Counting::new(found.weighed.fail_adjustments)));
     }
     all.sort_by_cached_key(|(finding, ..)| !finding.is_fatal());
     all.into_iter().collect()

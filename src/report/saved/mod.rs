@@ -44,7 +44,7 @@ use super::gate::{Counting, Gate};
 use super::numbered::{Numbered, number};
 use super::triage::Incident;
 use super::{Repair, RunReport};
-use crate::engine::AssumedFault;
+use crate::engine::MessageWithAssumptions;
 use crate::rules::Severity;
 
 /// The version of the shape that this program writes.
@@ -189,7 +189,7 @@ impl SavedReport {
         self.find_counting(finding).fails(gate, finding.severity, finding.action)
     }
 
-    pub(super) fn find_assumed(&self, finding: &Numbered<SavedFinding>) -> Option<&AssumedFault> {
+    pub(super) fn find_assumed(&self, finding: &Numbered<SavedFinding>) -> Option<&MessageWithAssumptions> {
         self.unsaved.get(finding.position)?.assumed.as_ref()
     }
 

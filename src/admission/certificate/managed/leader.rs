@@ -6,9 +6,9 @@ use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-use super::issue::{add_authority, issue_certificate, trust_only};
+use super::issue::{generate_certificate_authority, issue_certificate, replace_trusted_authorities};
 use super::objects::{CertificateWatch, RequestError};
-use super::plan::{LeaderTask, PROPAGATION, Situation, next_step};
+use super::plan::{CA_BUNDLE_PROPAGATION_DELAY, LeaderTask, RenewalInputs, decide_next_renewal_step};
 use super::state::Webhook;
 use crate::cluster::{ApiError, Lease, replica_identity};
 
@@ -19,7 +19,7 @@ const CHECK_INTERVAL: Duration = Duration::from_mins(1);
 const RETRY_PAUSE: Duration = Duration::from_secs(2);
 /// The maximum number of writes within [`CHECK_INTERVAL`]. A renewal takes three writes, so many more indicate that
 /// another controller keeps reverting them.
-const MAX_WRITES: u32 = 30;
+const MAX_WRITES_PER_INTERVAL: u32 = 30;
 
 /// Takes part in leader election through a Lease, and issues and renews the certificate while this replica is the
 /// leader.
@@ -30,8 +30,8 @@ pub(crate) struct CertificateLeader {
 
 impl CertificateLeader {
     pub(crate) fn new(watch: CertificateWatch) -> Self {
-        let names = &watch.objects.names;
-        let lease = Lease::new(watch.objects.client.clone(), &names.namespace, &names.secret, &replica_identity());
+        let names = &watch.api.names;
+        let lease = Lease::new(watch.api.client.clone(), &names.namespace, &names.secret, &replica_identity());
         Self { watch, lease }
     }
 
@@ -40,32 +40,32 @@ impl CertificateLeader {
     pub(crate) async fn run(&mut self) {
         loop {
             let Some(uid) = self.watch.secret().map(|secret| secret.uid) else {
-                self.watch.changed().await;
+                self.watch.wait_for_change().await;
                 continue;
             };
             self.lease.set_owner(OwnerReference {
                 api_version: "v1".to_owned(),
                 kind: "Secret".to_owned(),
-                name: self.watch.objects.names.secret.clone(),
+                name: self.watch.api.names.secret.clone(),
                 uid: uid.clone(),
                 ..OwnerReference::default()
             });
-            let term = Term::new(self.watch.clone());
+            let term = LeaderTerm::new(self.watch.clone());
             tokio::select! {
-                () = lead(&mut self.lease, term) => {}
-                () = wait_until_deleted(&mut self.watch, &uid) => {}
+                () = acquire_lease_and_maintain_certificate(&mut self.lease, term) => {}
+                () = wait_until_secret_deleted(&mut self.watch, &uid) => {}
             }
         }
     }
 
     /// Releases the Lease, so that another replica takes over at once.
-    pub(crate) async fn resign(&mut self) {
+    pub(crate) async fn release_lease(&mut self) {
         self.lease.release().await;
     }
 }
 
 /// Acquires the Lease, and then maintains the certificate until the Lease is lost.
-async fn lead(lease: &mut Lease, term: Term) {
+async fn acquire_lease_and_maintain_certificate(lease: &mut Lease, term: LeaderTerm) {
     lease.acquire().await;
     tokio::select! {
         () = term.run() => {}
@@ -73,9 +73,9 @@ async fn lead(lease: &mut Lease, term: Term) {
     }
 }
 
-async fn wait_until_deleted(watch: &mut CertificateWatch, uid: &str) {
+async fn wait_until_secret_deleted(watch: &mut CertificateWatch, uid: &str) {
     while watch.secret().is_some_and(|secret| secret.uid == uid) {
-        watch.changed().await;
+        watch.wait_for_change().await;
     }
 }
 
@@ -85,18 +85,18 @@ enum StepError {
     #[error(transparent)]
     Request(#[from] RequestError),
     #[error("no certificate could be made: {0}")]
-    Make(#[from] rcgen::Error),
+    Generate(#[from] rcgen::Error),
 }
 
 /// The result of one step of issuing or renewing the certificate.
-enum Progress {
+enum StepOutcome {
     Written,
     /// No work is needed for this duration, unless the Secret or a webhook configuration changes.
     Idle(Duration),
 }
 
 /// The state that a replica keeps during one term as the leader.
-struct Term {
+struct LeaderTerm {
     watch: CertificateWatch,
     /// The webhooks from the last read, and the time at which this replica first saw them in that state. Only this
     /// replica's clock is used.
@@ -105,7 +105,7 @@ struct Term {
     writes: (Instant, u32),
 }
 
-impl Term {
+impl LeaderTerm {
     fn new(watch: CertificateWatch) -> Self {
         Self { watch, webhooks: None, writes: (Instant::now(), 0) }
     }
@@ -113,13 +113,15 @@ impl Term {
     async fn run(mut self) {
         let mut last_logged_error = String::new();
         loop {
-            match self.take_step().await {
-                Ok(Progress::Written) => self.limit_writes().await,
+            match self.run_next_renewal_step().await {
+                Ok(StepOutcome::Written) => self.rate_limit_writes().await,
                 // A 409 conflict means that the object changed after it was read, so the step is retried.
-                Err(StepError::Request(failed)) if failed.error == ApiError::Answered(409) => self.limit_writes().await,
-                Ok(Progress::Idle(pause)) => {
+                Err(StepError::Request(failed)) if failed.error == ApiError::Answered(409) => {
+                    self.rate_limit_writes().await
+                }
+                Ok(StepOutcome::Idle(pause)) => {
                     last_logged_error.clear();
-                    let _ = timeout(pause, self.watch.changed()).await;
+                    let _ = timeout(pause, self.watch.wait_for_change()).await;
                 }
                 Err(error) => {
                     let error = error.to_string();
@@ -135,40 +137,42 @@ impl Term {
 
     /// Decides and performs the next renewal step. The objects are read from the API server, because a decision based
     /// on a lagging watch could undo another leader's step.
-    async fn take_step(&mut self) -> Result<Progress, StepError> {
-        let configurations = self.watch.objects.read_configurations().await?;
-        let secret = self.watch.objects.read_secret().await?;
+    async fn run_next_renewal_step(&mut self) -> Result<StepOutcome, StepError> {
+        let configurations = self.watch.api.read_configurations().await?;
+        let secret = self.watch.api.read_secret().await?;
         let webhooks: Vec<Webhook> =
             configurations.iter().flat_map(|configuration| configuration.webhooks.clone()).collect();
-        let unchanged_for = self.unchanged_for(&webhooks);
-        let objects = &self.watch.objects;
+        let unchanged_for = self.time_since_webhooks_changed(&webhooks);
+        let objects = &self.watch.api;
         let (dns_name, now) = (objects.names.dns_name(), Timestamp::now().as_second());
-        let inputs = Situation { secret: &secret, webhooks: &webhooks, unchanged_for, dns_name: &dns_name, now };
-        match next_step(&inputs) {
-            LeaderTask::Rest => return Ok(Progress::Idle(CHECK_INTERVAL)),
-            LeaderTask::Wait => return Ok(Progress::Idle(PROPAGATION.saturating_sub(unchanged_for))),
+        let inputs = RenewalInputs { secret: &secret, webhooks: &webhooks, unchanged_for, dns_name: &dns_name, now };
+        match decide_next_renewal_step(&inputs) {
+            LeaderTask::Idle => return Ok(StepOutcome::Idle(CHECK_INTERVAL)),
+            LeaderTask::WaitForPropagation => {
+                return Ok(StepOutcome::Idle(CA_BUNDLE_PROPAGATION_DELAY.saturating_sub(unchanged_for)));
+            }
             LeaderTask::AddAuthority { kept, reason } => {
-                objects.change_secret(&secret, add_authority(&secret, &kept, now)?).await?;
+                objects.patch_secret(&secret, generate_certificate_authority(&secret, &kept, now)?).await?;
                 tracing::info!(reason, "added a new certificate authority");
             }
-            LeaderTask::Publish(bundle) => {
-                objects.publish(&configurations, &bundle.to_pem()).await?;
+            LeaderTask::PublishCaBundle(bundle) => {
+                objects.publish_ca_bundle(&configurations, &bundle.to_pem()).await?;
                 self.webhooks = None;
                 tracing::info!(authorities = bundle.0.len(), "updated caBundle");
             }
-            LeaderTask::Issue(signer) => {
-                objects.change_secret(&secret, issue_certificate(&secret, *signer, &dns_name, now)?).await?;
+            LeaderTask::IssueCertificate(signer) => {
+                objects.patch_secret(&secret, issue_certificate(&secret, *signer, &dns_name, now)?).await?;
                 tracing::info!(name = dns_name, "issued a new certificate");
             }
-            LeaderTask::DropOld(bundle) => {
-                objects.change_secret(&secret, trust_only(&bundle)).await?;
+            LeaderTask::DropOldAuthorities(bundle) => {
+                objects.patch_secret(&secret, replace_trusted_authorities(&bundle)).await?;
                 tracing::info!("dropped the replaced certificate authorities");
             }
         }
-        Ok(Progress::Written)
+        Ok(StepOutcome::Written)
     }
 
-    fn unchanged_for(&mut self, webhooks: &[Webhook]) -> Duration {
+    fn time_since_webhooks_changed(&mut self, webhooks: &[Webhook]) -> Duration {
         match &self.webhooks {
             Some((previous_webhooks, since)) if previous_webhooks == webhooks => since.elapsed(),
             _ => {
@@ -179,13 +183,13 @@ impl Term {
     }
 
     /// Counts a write. Once `MAX_WRITES_PER_INTERVAL` is reached, sleeps until the current interval ends.
-    async fn limit_writes(&mut self) {
+    async fn rate_limit_writes(&mut self) {
         let (interval_start, count) = &mut self.writes;
         if interval_start.elapsed() >= CHECK_INTERVAL {
             (*interval_start, *count) = (Instant::now(), 0);
         }
         *count += 1;
-        if *count >= MAX_WRITES {
+        if *count >= MAX_WRITES_PER_INTERVAL {
             tracing::warn!(
                 "another controller keeps changing the Secret or caBundle; remove caBundle and the Secret's data from what it applies"
             );

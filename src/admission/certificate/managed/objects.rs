@@ -21,8 +21,8 @@ use crate::cluster::{ApiError, Observed, answer_within, observed_channel, watch_
 use crate::kubernetes::{list, text};
 
 /// The timeout for one request to the API server.
-const TIMEOUT: Duration = Duration::from_secs(5);
-const KINDS: [&str; 2] = ["MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"];
+const API_REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
+const CONFIGURATION_KINDS: [&str; 2] = ["MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"];
 
 /// The names of the Kubernetes objects that Plimsoll uses to manage its own certificate.
 #[derive(Debug, Clone)]
@@ -56,7 +56,7 @@ pub(super) struct RequestError {
     pub(super) error: ApiError,
 }
 
-fn advice(error: &ApiError) -> &'static str {
+fn rbac_advice_for_error(error: &ApiError) -> &'static str {
     match error {
         ApiError::Answered(403) => "; allow the service account to get, list, watch and patch it",
         _ => "",
@@ -65,14 +65,14 @@ fn advice(error: &ApiError) -> &'static str {
 
 /// The fields of a webhook configuration that certificate management needs.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Configuration {
-    version: String,
+pub(super) struct WebhookConfiguration {
+    resource_version: String,
     pub(super) webhooks: Vec<Webhook>,
 }
 
 /// An API client for the certificate Secret and the two webhook configurations.
 #[derive(Clone)]
-pub(super) struct Objects {
+pub(super) struct CertificateClient {
     pub(super) client: Client,
     pub(super) names: CertificateNames,
     secrets: Api<Secret>,
@@ -80,7 +80,7 @@ pub(super) struct Objects {
     configurations: [Api<DynamicObject>; 2],
 }
 
-impl Objects {
+impl CertificateClient {
     fn new(client: Client, names: CertificateNames) -> Self {
         let resources = [
             ApiResource::erase::<MutatingWebhookConfiguration>(&()),
@@ -92,42 +92,47 @@ impl Objects {
     }
 
     pub(super) async fn read_secret(&self) -> Result<StoredSecret, RequestError> {
-        let secret = answer_within(TIMEOUT, self.secrets.get(&self.names.secret)).await;
-        Ok(to_stored(&secret.map_err(|error| self.secret_error("get", error))?))
+        let secret = answer_within(API_REQUEST_TIMEOUT, self.secrets.get(&self.names.secret)).await;
+        Ok(to_stored_secret(&secret.map_err(|error| self.secret_error("get", error))?))
     }
 
     /// Reads the mutating and the validating webhook configuration. A missing configuration is returned without
     /// webhooks.
-    pub(super) async fn read_configurations(&self) -> Result<Vec<Configuration>, RequestError> {
+    pub(super) async fn read_configurations(&self) -> Result<Vec<WebhookConfiguration>, RequestError> {
         let mut configurations = Vec::new();
-        for (api, kind) in self.configurations.iter().zip(KINDS) {
-            let object = answer_within(TIMEOUT, api.get_opt(&self.names.configuration)).await;
+        for (api, kind) in self.configurations.iter().zip(CONFIGURATION_KINDS) {
+            let object = answer_within(API_REQUEST_TIMEOUT, api.get_opt(&self.names.configuration)).await;
             configurations.push(match object.map_err(|error| self.configuration_error("get", kind, error))? {
-                Some(object) => to_configuration(&object),
-                None => Configuration { version: String::new(), webhooks: Vec::new() },
+                Some(object) => to_webhook_configuration(&object),
+                None => WebhookConfiguration { resource_version: String::new(), webhooks: Vec::new() },
             });
         }
         Ok(configurations)
     }
 
     /// Applies `change` to the Secret. Fails with a conflict if the Secret has changed since `secret` was read.
-    pub(super) async fn change_secret(&self, secret: &StoredSecret, change: SecretChange) -> Result<(), RequestError> {
+    pub(super) async fn patch_secret(&self, secret: &StoredSecret, change: SecretChange) -> Result<(), RequestError> {
         let data: Map<String, Value> =
             change.data.into_iter().map(|(key, value)| (key.to_owned(), STANDARD.encode(value).into())).collect();
         let annotations: Map<String, Value> =
             change.annotations.into_iter().map(|(key, value)| (key.to_owned(), value.into())).collect();
-        let metadata = json!({"resourceVersion": secret.version, "annotations": annotations});
+        let metadata = json!({"resourceVersion": secret.resource_version, "annotations": annotations});
         let patch = Patch::Merge(json!({"metadata": metadata, "data": data}));
-        let written = answer_within(TIMEOUT, self.secrets.patch(&self.names.secret, &patch_params(), &patch)).await;
+        let written =
+            answer_within(API_REQUEST_TIMEOUT, self.secrets.patch(&self.names.secret, &patch_params(), &patch)).await;
         written.map(drop).map_err(|error| self.secret_error("patch", error))
     }
 
     /// Sets the `caBundle` of every webhook to `pem`. A configuration that has changed since it was read fails with a
     /// conflict. The second configuration is patched even if the first fails.
-    pub(super) async fn publish(&self, configurations: &[Configuration], pem: &str) -> Result<(), RequestError> {
+    pub(super) async fn publish_ca_bundle(
+        &self,
+        configurations: &[WebhookConfiguration],
+        pem: &str,
+    ) -> Result<(), RequestError> {
         let client_config = json!({"caBundle": STANDARD.encode(pem)});
         let mut result = Ok(());
-        for ((api, kind), configuration) in self.configurations.iter().zip(KINDS).zip(configurations) {
+        for ((api, kind), configuration) in self.configurations.iter().zip(CONFIGURATION_KINDS).zip(configurations) {
             if configuration.webhooks.iter().all(|webhook| webhook.ca_bundle == pem.as_bytes()) {
                 continue;
             }
@@ -135,9 +140,11 @@ impl Objects {
             for webhook in &configuration.webhooks {
                 webhooks.push(json!({"name": webhook.name, "clientConfig": client_config}));
             }
-            let patch = json!({"metadata": {"resourceVersion": configuration.version}, "webhooks": webhooks});
+            let patch = json!({"metadata": {"resourceVersion": configuration.resource_version}, "webhooks": webhooks});
             let (params, patch) = (patch_params(), Patch::Strategic(patch));
-            if let Err(error) = answer_within(TIMEOUT, api.patch(&self.names.configuration, &params, &patch)).await {
+            if let Err(error) =
+                answer_within(API_REQUEST_TIMEOUT, api.patch(&self.names.configuration, &params, &patch)).await
+            {
                 result = Err(self.configuration_error("patch", kind, error));
             }
         }
@@ -157,27 +164,27 @@ impl Objects {
 /// stop when the last clone is dropped.
 #[derive(Clone)]
 pub(crate) struct CertificateWatch {
-    pub(super) objects: Objects,
+    pub(super) api: CertificateClient,
     secret: Receiver<Observed<StoredSecret>>,
-    configurations: [Receiver<Observed<Configuration>>; 2],
+    configurations: [Receiver<Observed<WebhookConfiguration>>; 2],
     _tasks: Arc<JoinSet<()>>,
 }
 
 impl CertificateWatch {
     /// Starts the watches without waiting for their first results. Must be called on a tokio runtime.
     pub(crate) fn start(client: Client, names: CertificateNames) -> Self {
-        let objects = Objects::new(client, names);
+        let objects = CertificateClient::new(client, names);
         let mut tasks = JoinSet::new();
         let (sender, secret) = observed_channel();
-        let config = by_name(&objects.names.secret);
-        tasks.spawn(watch_kind(objects.secrets.clone(), config, sender, |secret| Some(to_stored(secret))));
+        let config = watch_config_for_name(&objects.names.secret);
+        tasks.spawn(watch_kind(objects.secrets.clone(), config, sender, |secret| Some(to_stored_secret(secret))));
         let configurations = objects.configurations.clone().map(|api| {
             let (sender, receiver) = observed_channel();
-            let config = by_name(&objects.names.configuration);
-            tasks.spawn(watch_kind(api, config, sender, |object| Some(to_configuration(object))));
+            let config = watch_config_for_name(&objects.names.configuration);
+            tasks.spawn(watch_kind(api, config, sender, |object| Some(to_webhook_configuration(object))));
             receiver
         });
-        Self { objects, secret, configurations, _tasks: Arc::new(tasks) }
+        Self { api: objects, secret, configurations, _tasks: Arc::new(tasks) }
     }
 
     /// Returns the watched Secret; `None` if it does not exist or the watch has not completed its first list.
@@ -198,20 +205,20 @@ impl CertificateWatch {
     }
 
     /// Returns the error of the first watch that is currently failing; `None` if all watches work.
-    pub(super) fn failure(&self) -> Option<RequestError> {
+    pub(super) fn first_watch_error(&self) -> Option<RequestError> {
         if let Some(error) = watch_error(&self.secret.borrow()) {
-            return Some(self.objects.secret_error("watch", error));
+            return Some(self.api.secret_error("watch", error));
         }
-        for (receiver, kind) in self.configurations.iter().zip(KINDS) {
+        for (receiver, kind) in self.configurations.iter().zip(CONFIGURATION_KINDS) {
             if let Some(error) = watch_error(&receiver.borrow()) {
-                return Some(self.objects.configuration_error("watch", kind, error));
+                return Some(self.api.configuration_error("watch", kind, error));
             }
         }
         None
     }
 
     /// Waits until the Secret or a webhook configuration has changed since the last call.
-    pub(super) async fn changed(&mut self) {
+    pub(super) async fn wait_for_change(&mut self) {
         let [mutating, validating] = &mut self.configurations;
         tokio::select! {
             Ok(()) = self.secret.changed() => {}
@@ -228,7 +235,7 @@ fn watch_error<T>(observed: &Observed<T>) -> Option<ApiError> {
 
 /// Returns a watch configuration that selects one object by name. An RBAC rule with `resourceNames` allows a list or
 /// watch only with this field selector.
-fn by_name(name: &str) -> watcher::Config {
+fn watch_config_for_name(name: &str) -> watcher::Config {
     watcher::Config::default().fields(&format!("metadata.name={name}"))
 }
 
@@ -236,20 +243,20 @@ fn patch_params() -> PatchParams {
     PatchParams { field_manager: Some("plimsoll".to_owned()), ..PatchParams::default() }
 }
 
-fn to_stored(secret: &Secret) -> StoredSecret {
+fn to_stored_secret(secret: &Secret) -> StoredSecret {
     StoredSecret {
         uid: secret.uid().unwrap_or_default(),
-        version: secret.resource_version().unwrap_or_default(),
+        resource_version: secret.resource_version().unwrap_or_default(),
         data: secret.data.iter().flatten().map(|(key, value)| (key.clone(), value.0.clone())).collect(),
         annotations: secret.annotations().clone(),
     }
 }
 
-fn to_configuration(object: &DynamicObject) -> Configuration {
+fn to_webhook_configuration(object: &DynamicObject) -> WebhookConfiguration {
     let mut webhooks = Vec::new();
     for webhook in list(&object.data, "/webhooks") {
         let ca_bundle = STANDARD.decode(text(webhook, "/clientConfig/caBundle")).unwrap_or_default();
         webhooks.push(Webhook { name: text(webhook, "/name").to_owned(), ca_bundle });
     }
-    Configuration { version: object.resource_version().unwrap_or_default(), webhooks }
+    WebhookConfiguration { resource_version: object.resource_version().unwrap_or_default(), webhooks }
 }

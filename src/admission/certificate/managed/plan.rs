@@ -8,20 +8,20 @@ use std::slice;
 use std::time::Duration;
 
 use super::state::{Signer, StoredSecret, Webhook};
-use super::x509::{Bundle, is_trusted};
+use super::x509::{CaBundle, is_trusted_by};
 use crate::admission::certificate::validity::Validity;
 
 /// The time allowed for a new `caBundle` to reach every API server. API servers watch the webhook configurations, so an
 /// update usually takes milliseconds.
-pub(super) const PROPAGATION: Duration = Duration::from_secs(15);
+pub(super) const CA_BUNDLE_PROPAGATION_DELAY: Duration = Duration::from_secs(15);
 /// The time for which a replaced CA stays trusted, because a replica that can't reach the API server still serves the
 /// old certificate.
-pub(super) const OVERLAP: i64 = 60 * 60;
+pub(super) const CA_OVERLAP_SECONDS: i64 = 60 * 60;
 /// The time by which a certificate's `notBefore` is backdated, for API servers whose clocks are behind.
-pub(super) const BACKDATING: i64 = 60 * 60;
+pub(super) const BACKDATING_SECONDS: i64 = 60 * 60;
 
 /// The inputs from which the next step of certificate management is decided.
-pub(super) struct Situation<'a> {
+pub(super) struct RenewalInputs<'a> {
     pub(super) secret: &'a StoredSecret,
     /// The webhooks of the mutating and the validating configuration.
     pub(super) webhooks: &'a [Webhook],
@@ -36,52 +36,59 @@ pub(super) struct Situation<'a> {
 /// The next step that the leader replica takes to issue or renew the certificate.
 pub(super) enum LeaderTask {
     /// Generate a new CA and store it in the Secret, together with the existing CAs in `kept`.
-    AddAuthority { kept: Bundle, reason: &'static str },
+    AddAuthority { kept: CaBundle, reason: &'static str },
     /// Write these CAs into the `caBundle` of every webhook.
-    Publish(Bundle),
+    PublishCaBundle(CaBundle),
     /// Wait for the new `caBundle` to reach every API server.
-    Wait,
+    WaitForPropagation,
     /// Issue a new serving certificate with this CA, and store the certificate in the Secret.
-    Issue(Box<Signer>),
+    IssueCertificate(Box<Signer>),
     /// Remove the replaced CAs from `ca.crt`, and keep only this bundle.
-    DropOld(Bundle),
+    DropOldAuthorities(CaBundle),
     /// The certificate and every `caBundle` are up to date.
-    Rest,
+    Idle,
 }
 
-pub(super) fn next_step(inputs: &Situation<'_>) -> LeaderTask {
-    let Situation { secret, webhooks, unchanged_for, dns_name, now } = *inputs;
-    let mut bundle = secret.bundle(now);
-    let Some(signer) = secret.signer(now) else {
+pub(super) fn decide_next_renewal_step(inputs: &RenewalInputs<'_>) -> LeaderTask {
+    let RenewalInputs { secret, webhooks, unchanged_for, dns_name, now } = *inputs;
+    let mut bundle = secret.ca_bundle(now);
+    let Some(signer) = secret.find_signing_authority(now) else {
         // The CAs in each `caBundle` are kept too: running replicas may serve a certificate whose CA is missing from
         // the Secret.
         for webhook in webhooks {
-            bundle.add(&webhook.ca_bundle, now);
+            bundle.add_from_pem(&webhook.ca_bundle, now);
         }
         return LeaderTask::AddAuthority { kept: bundle, reason: "the Secret holds no usable authority" };
     };
     let pem = bundle.to_pem();
     if webhooks.iter().any(|webhook| webhook.ca_bundle != pem.as_bytes()) {
-        return LeaderTask::Publish(bundle);
+        return LeaderTask::PublishCaBundle(bundle);
     }
-    let pair = secret.pair(dns_name, now).filter(|pair| is_trusted(pair, slice::from_ref(&signer.authority), now));
+    let pair = secret
+        .valid_serving_certificate(dns_name, now)
+        .filter(|pair| is_trusted_by(pair, slice::from_ref(&signer.authority), now));
     let Some(pair) = pair else {
         // If the bundle has only one CA, no older certificate is trusted, so waiting would protect no request.
-        let should_wait = bundle.0.len() > 1 && !webhooks.is_empty() && unchanged_for < PROPAGATION;
-        return if should_wait { LeaderTask::Wait } else { LeaderTask::Issue(Box::new(signer)) };
+        let should_wait = bundle.0.len() > 1 && !webhooks.is_empty() && unchanged_for < CA_BUNDLE_PROPAGATION_DELAY;
+        return if should_wait {
+            LeaderTask::WaitForPropagation
+        } else {
+            LeaderTask::IssueCertificate(Box::new(signer))
+        };
     };
-    let validity = Validity::of(&pair);
+    let validity = Validity::from_leaf_certificate(&pair);
     if secret.is_renewal_requested() {
         return LeaderTask::AddAuthority { kept: bundle, reason: "a renewal was requested" };
     }
-    if validity.is_due(now) || signer.authority.validity.is_due(now) {
+    if validity.should_renew(now) || signer.authority.validity.should_renew(now) {
         return LeaderTask::AddAuthority { kept: bundle, reason: "two thirds of the lifetime are over" };
     }
     // CAs that Plimsoll did not issue stay until the next renewal, because replicas with their certificates may still
     // run for a long time.
-    let has_predecessor = bundle.0.iter().any(|authority| authority.is_ours && *authority != signer.authority);
-    if has_predecessor && now >= validity.not_before.saturating_add(BACKDATING + OVERLAP) {
-        return LeaderTask::DropOld(Bundle(vec![signer.authority]));
+    let has_predecessor =
+        bundle.0.iter().any(|authority| authority.is_issued_by_plimsoll && *authority != signer.authority);
+    if has_predecessor && now >= validity.not_before.saturating_add(BACKDATING_SECONDS + CA_OVERLAP_SECONDS) {
+        return LeaderTask::DropOldAuthorities(CaBundle(vec![signer.authority]));
     }
-    LeaderTask::Rest
+    LeaderTask::Idle
 }

@@ -4,11 +4,17 @@ use std::time::Duration;
 
 use rustls::sign::CertifiedKey;
 
-use super::follower::Serving;
-use super::issue::{LIFETIME, SecretChange, add_authority, issue_certificate, trust_only};
-use super::plan::{LeaderTask, OVERLAP, PROPAGATION, Situation, next_step};
-use super::state::{CA_CRT, CA_KEY, RENEW, RENEWED, StoredSecret, TLS_CRT, TLS_KEY, Trust, Webhook};
-use super::x509::Bundle;
+use super::follower::ReplicaCertificateState;
+use super::issue::{
+    CA_LIFETIME_SECONDS, SecretChange, generate_certificate_authority, issue_certificate, replace_trusted_authorities,
+};
+use super::plan::{
+    CA_BUNDLE_PROPAGATION_DELAY, CA_OVERLAP_SECONDS, LeaderTask, RenewalInputs, decide_next_renewal_step,
+};
+use super::state::{
+    CA_CRT, CA_KEY, RENEW_ANNOTATION, RENEWED_ANNOTATION, StoredSecret, TLS_CRT, TLS_KEY, Webhook, WebhookTrust,
+};
+use super::x509::CaBundle;
 
 const DNS_NAME: &str = "plimsoll.system.svc";
 const DAY: i64 = 24 * 60 * 60;
@@ -22,7 +28,7 @@ struct Cluster {
     propagated: Vec<Webhook>,
     unchanged_for: Duration,
     now: i64,
-    replica: Serving,
+    replica: ReplicaCertificateState,
     /// The steps after which an API server would have rejected the replica's certificate.
     refused_after: Vec<&'static str>,
 }
@@ -36,7 +42,7 @@ impl Cluster {
             propagated: webhooks.to_vec(),
             unchanged_for: Duration::ZERO,
             now: 1_800_000_000,
-            replica: Serving::default(),
+            replica: ReplicaCertificateState::default(),
             refused_after: Vec::new(),
         }
     }
@@ -68,22 +74,25 @@ impl Cluster {
     fn run_next_step(&mut self) -> Option<&'static str> {
         self.sync_replica();
         let (secret, unchanged_for, now) = (self.secret.clone(), self.unchanged_for, self.now);
-        let inputs = Situation { secret: &secret, webhooks: &self.webhooks, unchanged_for, dns_name: DNS_NAME, now };
-        let name = match next_step(&inputs) {
-            LeaderTask::Rest => return None,
+        let inputs =
+            RenewalInputs { secret: &secret, webhooks: &self.webhooks, unchanged_for, dns_name: DNS_NAME, now };
+        let name = match decide_next_renewal_step(&inputs) {
+            LeaderTask::Idle => return None,
             LeaderTask::AddAuthority { kept, .. } => {
-                self.apply_secret_change("add", add_authority(&secret, &kept, now).unwrap())
+                self.apply_secret_change("add", generate_certificate_authority(&secret, &kept, now).unwrap())
             }
-            LeaderTask::Issue(signer) => {
+            LeaderTask::IssueCertificate(signer) => {
                 self.apply_secret_change("issue", issue_certificate(&secret, *signer, DNS_NAME, now).unwrap())
             }
-            LeaderTask::DropOld(bundle) => self.apply_secret_change("drop", trust_only(&bundle)),
-            LeaderTask::Publish(bundle) => {
+            LeaderTask::DropOldAuthorities(bundle) => {
+                self.apply_secret_change("drop", replace_trusted_authorities(&bundle))
+            }
+            LeaderTask::PublishCaBundle(bundle) => {
                 self.set_ca_bundles(&bundle.to_pem());
                 "publish"
             }
-            LeaderTask::Wait => {
-                self.advance_clock(PROPAGATION.as_secs().try_into().unwrap());
+            LeaderTask::WaitForPropagation => {
+                self.advance_clock(CA_BUNDLE_PROPAGATION_DELAY.as_secs().try_into().unwrap());
                 "wait"
             }
         };
@@ -115,11 +124,17 @@ impl Cluster {
     }
 
     fn sync_replica(&mut self) {
-        self.replica.update(self.secret.pair(DNS_NAME, self.now), &self.webhooks, self.now);
+        self.replica.update_certificate_and_readiness(
+            self.secret.valid_serving_certificate(DNS_NAME, self.now),
+            &self.webhooks,
+            self.now,
+        );
     }
 
     fn is_trusted_by_all_api_servers(&self, pair: &CertifiedKey) -> bool {
-        [&self.webhooks, &self.propagated].iter().all(|webhooks| Trust::of(pair, webhooks, self.now) == Trust::All)
+        [&self.webhooks, &self.propagated]
+            .iter()
+            .all(|webhooks| WebhookTrust::for_certificate(pair, webhooks, self.now) == WebhookTrust::All)
     }
 
     fn served_certificate(&self) -> CertifiedKey {
@@ -127,11 +142,11 @@ impl Cluster {
     }
 
     fn count_published_authorities(&self) -> usize {
-        Bundle::parse(&self.webhooks[0].ca_bundle, self.now).0.len()
+        CaBundle::parse(&self.webhooks[0].ca_bundle, self.now).0.len()
     }
 
     fn request_renewal(&mut self, value: &str) {
-        self.secret.annotations.insert(RENEW.to_owned(), value.to_owned());
+        self.secret.annotations.insert(RENEW_ANNOTATION.to_owned(), value.to_owned());
     }
 }
 
@@ -152,7 +167,10 @@ fn renewals_over_ten_years_cause_no_rejected_request() {
         cluster.advance_clock(10 * DAY);
         renewals += cluster.run_steps_until_idle().iter().filter(|step| **step == "issue").count();
         assert!(cluster.count_published_authorities() <= 2);
-        assert!(Trust::of(&cluster.served_certificate(), &cluster.webhooks, cluster.now + 110 * DAY) == Trust::All);
+        assert!(
+            WebhookTrust::for_certificate(&cluster.served_certificate(), &cluster.webhooks, cluster.now + 110 * DAY)
+                == WebhookTrust::All
+        );
     }
     assert_eq!((renewals, cluster.refused_after), (14, Vec::new()));
 }
@@ -163,8 +181,8 @@ fn a_replaced_authority_is_trusted_for_an_hour() {
     let old = cluster.served_certificate();
     cluster.request_renewal("1");
     assert_eq!(cluster.run_steps_until_idle(), RENEWAL_STEPS);
-    assert_eq!(cluster.secret.annotations[RENEWED], "1");
-    cluster.advance_clock(OVERLAP - 1);
+    assert_eq!(cluster.secret.annotations[RENEWED_ANNOTATION], "1");
+    cluster.advance_clock(CA_OVERLAP_SECONDS - 1);
     assert!(cluster.run_steps_until_idle().is_empty() && cluster.is_trusted_by_all_api_servers(&old));
     cluster.advance_clock(1);
     assert_eq!(cluster.run_steps_until_idle(), ["drop", "publish"]);
@@ -178,8 +196,8 @@ fn a_renewal_requested_during_a_renewal_runs_afterwards() {
     cluster.run_next_step();
     cluster.request_renewal("2");
     assert_eq!(cluster.run_steps_until_idle(), [&RENEWAL_STEPS[1..], &RENEWAL_STEPS[..]].concat());
-    assert_eq!(cluster.secret.annotations[RENEWED], "2");
-    cluster.secret.annotations.remove(RENEW);
+    assert_eq!(cluster.secret.annotations[RENEWED_ANNOTATION], "2");
+    cluster.secret.annotations.remove(RENEW_ANNOTATION);
     assert!(cluster.run_steps_until_idle().is_empty() && cluster.refused_after.is_empty());
 }
 
@@ -210,7 +228,7 @@ fn damage_to_the_secret_during_a_renewal_causes_no_rejected_request() {
                 assert_eq!(cluster.refused_after, [""; 0], "{case}");
                 assert_eq!(
                     cluster.served_certificate().cert,
-                    cluster.secret.pair(DNS_NAME, cluster.now).unwrap().cert,
+                    cluster.secret.valid_serving_certificate(DNS_NAME, cluster.now).unwrap().cert,
                     "{case}"
                 );
             }
@@ -220,7 +238,7 @@ fn damage_to_the_secret_during_a_renewal_causes_no_rejected_request() {
 
 #[test]
 fn a_wrong_bundle_is_replaced_and_the_certificate_stays() {
-    let foreign = Cluster::with_issued_certificate().secret.bundle(0).to_pem();
+    let foreign = Cluster::with_issued_certificate().secret.ca_bundle(0).to_pem();
     for wrong in ["", "nonsense", &foreign] {
         let mut cluster = Cluster::with_issued_certificate();
         let served = cluster.served_certificate();
@@ -242,7 +260,7 @@ fn one_empty_ca_bundle_makes_only_new_replicas_unready() {
     cluster.webhooks[1].ca_bundle.clear();
     cluster.sync_replica();
     assert!(cluster.replica.is_ready);
-    cluster.replica = Serving::default();
+    cluster.replica = ReplicaCertificateState::default();
     cluster.sync_replica();
     assert!(!cluster.replica.is_ready);
 }
@@ -258,7 +276,7 @@ fn an_inherited_authority_is_trusted_until_the_first_renewal() {
     assert!(cluster.webhooks[0].ca_bundle.ends_with(inherited.as_bytes()));
     cluster.advance_clock(50 * DAY);
     assert_eq!(cluster.run_steps_until_idle(), RENEWAL_STEPS);
-    cluster.advance_clock(OVERLAP);
+    cluster.advance_clock(CA_OVERLAP_SECONDS);
     cluster.run_steps_until_idle();
     assert_eq!(cluster.count_published_authorities(), 1);
 }
@@ -266,7 +284,7 @@ fn an_inherited_authority_is_trusted_until_the_first_renewal() {
 #[test]
 fn an_expired_authority_is_replaced_without_waiting() {
     let mut cluster = Cluster::with_issued_certificate();
-    cluster.advance_clock(LIFETIME);
+    cluster.advance_clock(CA_LIFETIME_SECONDS);
     cluster.sync_replica();
     assert!(!cluster.replica.is_ready);
     assert_eq!(cluster.run_steps_until_idle(), ["add", "publish", "issue"]);
@@ -284,6 +302,6 @@ fn without_webhook_configurations_a_replica_is_ready() {
 #[test]
 fn a_changed_service_name_causes_a_new_certificate() {
     let Cluster { secret, webhooks, unchanged_for, now, .. } = Cluster::with_issued_certificate();
-    let inputs = Situation { secret: &secret, webhooks: &webhooks, unchanged_for, dns_name: "b.system.svc", now };
-    assert!(matches!(next_step(&inputs), LeaderTask::Issue(_)));
+    let inputs = RenewalInputs { secret: &secret, webhooks: &webhooks, unchanged_for, dns_name: "b.system.svc", now };
+    assert!(matches!(decide_next_renewal_step(&inputs), LeaderTask::IssueCertificate(_)));
 }

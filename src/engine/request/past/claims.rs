@@ -10,13 +10,13 @@ use jiff::{SignedDuration, Timestamp};
 use serde_json::Value;
 
 use super::pods::first_ordinal;
-use crate::engine::request::brought_back::BroughtBack;
+use crate::engine::request::brought_back::CopyOrigin;
 use crate::engine::verdict::Request;
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Seen, field, is_being_deleted, json, list, text};
 use crate::workload::{VolumeSource, Workload};
 
 /// A claim younger than this is assumed to contain little data.
-const YOUNG: SignedDuration = SignedDuration::from_mins(10);
+const MIN_AGE_WITH_DATA: SignedDuration = SignedDuration::from_mins(10);
 
 /// The labels that Velero puts on restored objects.
 const RESTORE_LABELS: [&str; 2] = ["velero.io/restore-name", "velero.io/backup-name"];
@@ -28,46 +28,46 @@ const BIND_COMPLETED: &str = "pv.kubernetes.io/bind-completed";
 /// The annotation by which the scheduler notes the node of a claim's first Pod.
 const SELECTED_NODE: &str = "volume.kubernetes.io/selected-node";
 /// The name prefix of a dynamically provisioned volume.
-const PROVISIONED_VOLUME: &str = "pvc-";
+const PROVISIONED_VOLUME_PREFIX: &str = "pvc-";
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
 /// The kinds of volume whose content Kubernetes writes itself.
-const CONFIGURATION: [&str; 4] = ["configMap", "secret", "projected", "downwardAPI"];
+const CONFIGURATION_VOLUME_KINDS: [&str; 4] = ["configMap", "secret", "projected", "downwardAPI"];
 
 /// Returns the look-ups for the claims of a workload's first Pod.
 pub(super) fn claim_lookups(request: &Request) -> impl Iterator<Item = Lookup> {
-    list_claims(&request.target, &request.object).into_iter().map(Lookup::Object)
+    list_claims_of_first_pod(&request.target, &request.object).into_iter().map(Lookup::Object)
 }
 
 /// Returns a message about the first claim that could not be read, and so may contain data; `None` if there is no such
 /// claim.
 pub(super) fn describe_unread_claim(request: &Request, inventory: &dyn Inventory) -> Option<String> {
-    let mut claims = list_claims(&request.target, &request.object).into_iter();
+    let mut claims = list_claims_of_first_pod(&request.target, &request.object).into_iter();
     let unseen = claims.find(|claim| matches!(inventory.object(claim), Seen::Unknown(_)))?;
     Some(format!("claim {} could not be read", unseen.name))
 }
 
 /// Returns a message about a claim or claim template that may contain data; `None` if there is none. Unreadable claims
 /// are skipped.
-pub(crate) fn describe_old_claims(
+pub(crate) fn describe_claim_that_may_have_data(
     (target, object): (&ObjectRef, &Value),
     inventory: &dyn Inventory,
     now: Option<Timestamp>,
 ) -> Option<String> {
     for template in list_claim_templates(target, object) {
-        if is_filled(template) {
+        if has_data_source(template) {
             return Some("its claims have a dataSource".to_owned());
         }
-        if chooses_volume(template) {
+        if selects_existing_volume(template) {
             return Some("its claims choose existing volumes".to_owned());
         }
     }
     // A Pod that is synced from another cluster is recreated after each node drain, and must get the same patch as when
     // its claim was new.
-    let is_synced = BroughtBack::of_object(object) == Some(BroughtBack::Synced);
-    list_claims(target, object).iter().find_map(|claim| match inventory.object(claim) {
-        Seen::Found(existing) if is_synced && !has_data_from_start(existing) => None,
-        Seen::Found(existing) => Some(format!("claim {} {}", claim.name, describe_data(existing, now)?)),
+    let is_synced = CopyOrigin::from_object(object) == Some(CopyOrigin::Synced);
+    list_claims_of_first_pod(target, object).iter().find_map(|claim| match inventory.object(claim) {
+        Seen::Found(existing) if is_synced && !had_data_at_creation(existing) => None,
+        Seen::Found(existing) => Some(format!("claim {} {}", claim.name, reason_claim_may_have_data(existing, now)?)),
         Seen::Absent | Seen::Unknown(_) => None,
     })
 }
@@ -75,36 +75,37 @@ pub(crate) fn describe_old_claims(
 /// Returns a message about a claim that proves that the workload ran before: a Pod has used the claim, or it was filled
 /// with existing data. A new claim that only selects a volume proves nothing, because many first installations provide
 /// their own volume.
-pub(crate) fn describe_used_claim(
+pub(crate) fn describe_claim_proving_prior_run(
     target: &ObjectRef,
     object: &Value,
     inventory: &dyn Inventory,
     now: Option<Timestamp>,
 ) -> Option<String> {
-    if list_claim_templates(target, object).any(is_filled) {
+    if list_claim_templates(target, object).any(has_data_source) {
         return Some("its claims have a dataSource".to_owned());
     }
-    let template_claim_names = name_template_claims(target, object);
-    for name in list_claims(target, object) {
+    let template_claim_names = list_claim_names_from_templates(target, object);
+    for name in list_claims_of_first_pod(target, object) {
         let Some(claim) = inventory.object(&name).found() else { continue };
         if is_being_deleted(claim) {
             continue;
         }
-        if template_claim_names.contains(&name.name) || was_used(claim, now) {
+        if template_claim_names.contains(&name.name) || was_claim_used_before(claim, now) {
             return Some(format!("it is created again over its claim {}", name.name));
         }
     }
     None
 }
 
-fn was_used(claim: &Value, now: Option<Timestamp>) -> bool {
+fn was_claim_used_before(claim: &Value, now: Option<Timestamp>) -> bool {
     let had_pod = field(claim, "/metadata/annotations", SELECTED_NODE).is_some();
-    let takes_old_volume = chooses_volume(claim) && text(claim, "/spec/volumeName").starts_with(PROVISIONED_VOLUME);
-    let is_bound_to_data = text(claim, "/status/phase") == "Bound" && describe_data(claim, now).is_some();
-    had_pod || takes_old_volume || is_bound_to_data || is_filled(claim) || is_restored(claim)
+    let takes_old_volume =
+        selects_existing_volume(claim) && text(claim, "/spec/volumeName").starts_with(PROVISIONED_VOLUME_PREFIX);
+    let is_bound_to_data = text(claim, "/status/phase") == "Bound" && reason_claim_may_have_data(claim, now).is_some();
+    had_pod || takes_old_volume || is_bound_to_data || has_data_source(claim) || has_velero_restore_label(claim)
 }
 
-fn is_restored(claim: &Value) -> bool {
+fn has_velero_restore_label(claim: &Value) -> bool {
     RESTORE_LABELS.iter().any(|label| field(claim, "/metadata/labels", label).is_some())
 }
 
@@ -116,13 +117,13 @@ fn list_claim_templates<'v>(target: &ObjectRef, object: &'v Value) -> impl Itera
 
 /// Returns a message if a server's data directory is on a volume that outlives the Pod without a claim, such as a
 /// `hostPath`. The age of such a volume is unknown.
-pub(super) fn describe_inline_volume(object: &Value, workload: &Workload) -> Option<String> {
+pub(super) fn describe_data_volume_without_claim(object: &Value, workload: &Workload) -> Option<String> {
     for server in workload.servers() {
         let Some(volume) = server.storage.as_ref().and_then(|storage| storage.volume.value()) else { continue };
         let mut pod_volumes =
             list_volumes(&workload.object, object).iter().filter(|pod_volume| text(pod_volume, "/name") == volume.name);
         let is_configuration =
-            pod_volumes.any(|pod_volume| CONFIGURATION.iter().any(|kind| pod_volume[kind].is_object()));
+            pod_volumes.any(|pod_volume| CONFIGURATION_VOLUME_KINDS.iter().any(|kind| pod_volume[kind].is_object()));
         if matches!(volume.source, VolumeSource::HostPath | VolumeSource::Other) && !is_configuration {
             return Some(format!("volume {} may hold data", volume.name));
         }
@@ -135,7 +136,7 @@ fn list_volumes<'v>(target: &ObjectRef, object: &'v Value) -> &'v [Value] {
 }
 
 /// Returns the names of the claims that a StatefulSet creates for its first Pod.
-fn name_template_claims(target: &ObjectRef, object: &Value) -> BTreeSet<String> {
+fn list_claim_names_from_templates(target: &ObjectRef, object: &Value) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     if !text(object, "/metadata/name").is_empty() {
         for template in list(object, "/spec/volumeClaimTemplates") {
@@ -147,8 +148,8 @@ fn name_template_claims(target: &ObjectRef, object: &Value) -> BTreeSet<String> 
 }
 
 /// Lists the claims of the first Pod, from `volumeClaimTemplates` and from the Pod's volumes.
-fn list_claims(target: &ObjectRef, object: &Value) -> BTreeSet<ObjectRef> {
-    let mut names = name_template_claims(target, object);
+fn list_claims_of_first_pod(target: &ObjectRef, object: &Value) -> BTreeSet<ObjectRef> {
+    let mut names = list_claim_names_from_templates(target, object);
     for volume in list_volumes(target, object) {
         names.insert(text(volume, "/persistentVolumeClaim/claimName").to_owned());
     }
@@ -157,37 +158,37 @@ fn list_claims(target: &ObjectRef, object: &Value) -> BTreeSet<ObjectRef> {
 }
 
 /// Returns the reason why a claim may contain data; `None` if the claim counts as empty.
-fn describe_data(claim: &Value, now: Option<Timestamp>) -> Option<&'static str> {
+fn reason_claim_may_have_data(claim: &Value, now: Option<Timestamp>) -> Option<&'static str> {
     if !text(claim, "/metadata/deletionTimestamp").is_empty() {
         return None;
     }
-    if is_filled(claim) {
+    if has_data_source(claim) {
         return Some("has a dataSource");
     }
-    if is_restored(claim) {
+    if has_velero_restore_label(claim) {
         return Some("was restored");
     }
     let created: Option<Timestamp> = text(claim, "/metadata/creationTimestamp").parse().ok();
-    let is_young = now.zip(created).is_some_and(|(now, created)| now.duration_since(created) < YOUNG);
+    let is_young = now.zip(created).is_some_and(|(now, created)| now.duration_since(created) < MIN_AGE_WITH_DATA);
     let is_bound = text(claim, "/status/phase") == "Bound";
     if is_bound && !is_young {
         return Some("is bound and over ten minutes old");
     }
-    chooses_volume(claim).then_some("chooses an existing volume")
+    selects_existing_volume(claim).then_some("chooses an existing volume")
 }
 
 /// Returns true if a synced claim is known to have contained data when it was created. The sync tool may have removed
 /// the volume binder's annotations.
-fn has_data_from_start(claim: &Value) -> bool {
+fn had_data_at_creation(claim: &Value) -> bool {
     let is_stripped =
         text(claim, "/status/phase") == "Bound" && field(claim, "/metadata/annotations", BIND_COMPLETED).is_none();
-    is_filled(claim) || (chooses_volume(claim) && !is_stripped)
+    has_data_source(claim) || (selects_existing_volume(claim) && !is_stripped)
 }
 
 /// Returns true if the user gave the claim a selector or a `volumeName`. The volume binder sets `volumeName` on every
 /// other claim, and adds `BOUND_BY_CONTROLLER`. A claim that was exported and applied again has that annotation too, so
 /// its last applied configuration is checked.
-fn chooses_volume(claim: &Value) -> bool {
+fn selects_existing_volume(claim: &Value) -> bool {
     let annotation = |key| field(claim, "/metadata/annotations", key);
     let is_applied = annotation(LAST_APPLIED)
         .is_some_and(|applied| applied.contains(&format!(r#""volumeName":"{}""#, text(claim, "/spec/volumeName"))));
@@ -202,6 +203,6 @@ fn chooses_volume(claim: &Value) -> bool {
 }
 
 /// Returns true if a claim is populated from a snapshot or another claim when it is created.
-fn is_filled(claim: &Value) -> bool {
+fn has_data_source(claim: &Value) -> bool {
     ["/spec/dataSource", "/spec/dataSourceRef"].iter().any(|at| json::at(claim, at).is_some_and(Value::is_object))
 }

@@ -5,13 +5,13 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::pods::{first_ordinal, has_replica_sets, pod_lookup, workload_of};
+use super::pods::{adoptable_pods_lookup, first_ordinal, has_replica_sets, rebuild_workload_from_revision};
 use crate::engine::verdict::Request;
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Seen, controller, field, json, selects, text};
 
 /// Lists the look-ups that [`find_last_pod_or_revision`] needs, as far as the results so far determine them.
-pub(crate) fn last_run_lookups(request: &Request, inventory: &dyn Inventory) -> Vec<Lookup> {
-    match name_newest_pod(request, inventory) {
+pub(crate) fn last_pod_or_revision_lookups(request: &Request, inventory: &dyn Inventory) -> Vec<Lookup> {
+    match find_newest_pod(request, inventory) {
         Seen::Found(pod) => vec![Lookup::Object(pod)],
         Seen::Absent => Vec::from_iter(revisions_lookup(request)),
         Seen::Unknown(_) => Vec::new(),
@@ -20,23 +20,23 @@ pub(crate) fn last_run_lookups(request: &Request, inventory: &dyn Inventory) -> 
 
 /// Returns the newest Pod of the deleted workload, even if it is terminating, or else the workload as rebuilt from its
 /// newest revision.
-pub(crate) fn find_last_run(request: &Request, inventory: &dyn Inventory) -> Option<Arc<Value>> {
-    if let Seen::Found(pod) = name_newest_pod(request, inventory) {
+pub(crate) fn find_last_pod_or_revision(request: &Request, inventory: &dyn Inventory) -> Option<Arc<Value>> {
+    if let Seen::Found(pod) = find_newest_pod(request, inventory) {
         return inventory.look(&Lookup::Object(pod)).found()?.first().cloned();
     }
     let selector = json::at(&request.object, "/spec/selector");
     let revisions = inventory.look(&revisions_lookup(request)?).found()?.iter().filter(|revision| {
         let labels = json::at(revision, "/metadata/labels").and_then(Value::as_object);
-        is_named_after(request, text(revision, "/metadata/name")) && selects(selector, labels)
+        has_workload_name_as_prefix(request, text(revision, "/metadata/name")) && selects(selector, labels)
     });
-    let newest = revisions.max_by_key(|revision| read_number(revision))?;
-    Some(workload_of(request, newest))
+    let newest = revisions.max_by_key(|revision| read_revision_number(revision))?;
+    Some(rebuild_workload_from_revision(request, newest))
 }
 
 /// Lists the look-ups that [`may_have_unscheduled_pod`] needs, as far as the results so far determine them.
-pub(crate) fn pending_lookups(request: &Request, inventory: &dyn Inventory) -> Vec<Lookup> {
-    let mut lookups = Vec::from_iter(pod_lookup(request));
-    lookups.extend(name_newest_pod(request, inventory).found().map(Lookup::Object));
+pub(crate) fn unscheduled_pod_lookups(request: &Request, inventory: &dyn Inventory) -> Vec<Lookup> {
+    let mut lookups = Vec::from_iter(adoptable_pods_lookup(request));
+    lookups.extend(find_newest_pod(request, inventory).found().map(Lookup::Object));
     if request.target.kind == "StatefulSet" {
         // A StatefulSet's rollout starts at the highest ordinal, and gets stuck at the most recently replaced Pod.
         let replicas = json::at(&request.object, "/spec/replicas").and_then(Value::as_u64).unwrap_or(1);
@@ -54,15 +54,15 @@ pub(crate) fn pending_lookups(request: &Request, inventory: &dyn Inventory) -> V
 }
 
 /// Returns true if a Pod of the workload has no node yet, or if the Pods can't be read.
-pub(crate) fn has_pending_pod(request: &Request, inventory: &dyn Inventory) -> bool {
-    pending_lookups(request, inventory).iter().any(|lookup| match (lookup, inventory.look(lookup)) {
+pub(crate) fn may_have_unscheduled_pod(request: &Request, inventory: &dyn Inventory) -> bool {
+    unscheduled_pod_lookups(request, inventory).iter().any(|lookup| match (lookup, inventory.look(lookup)) {
         (Lookup::Object(_), Seen::Found(pods)) => pods.iter().any(|pod| text(pod, "/spec/nodeName").is_empty()),
         (_, seen) => matches!(seen, Seen::Unknown(_)),
     })
 }
 
-fn name_newest_pod(request: &Request, inventory: &dyn Inventory) -> Seen<ObjectRef> {
-    let Some(lookup) = pod_lookup(request) else { return Seen::Absent };
+fn find_newest_pod(request: &Request, inventory: &dyn Inventory) -> Seen<ObjectRef> {
+    let Some(lookup) = adoptable_pods_lookup(request) else { return Seen::Absent };
     let pods = match inventory.look(&lookup) {
         Seen::Found(pods) => pods,
         Seen::Absent => return Seen::Absent,
@@ -71,24 +71,24 @@ fn name_newest_pod(request: &Request, inventory: &dyn Inventory) -> Seen<ObjectR
     let own_pods = pods.iter().filter(|pod| {
         let is_own =
             controller(pod).is_none_or(|owner| owner.name == request.target.name || owner.kind == "ReplicaSet");
-        is_own && is_named_after(request, text(pod, "/metadata/name"))
+        is_own && has_workload_name_as_prefix(request, text(pod, "/metadata/name"))
     });
     let newest = own_pods.max_by_key(|pod| text(pod, "/metadata/creationTimestamp"));
     newest.map_or(Seen::Absent, |pod| Seen::Found(ObjectRef::of(pod)))
 }
 
-fn is_named_after(request: &Request, name: &str) -> bool {
+fn has_workload_name_as_prefix(request: &Request, name: &str) -> bool {
     name.strip_prefix(request.target.name.as_str()).is_some_and(|rest| rest.starts_with('-'))
 }
 
 fn revisions_lookup(request: &Request) -> Option<Lookup> {
-    pod_lookup(request)?;
+    adoptable_pods_lookup(request)?;
     let kind = if has_replica_sets(&request.target) { "ReplicaSet" } else { "ControllerRevision" };
     Some(Lookup::All(Kind::find("apps", kind)?, request.target.namespace.clone()))
 }
 
 /// Returns the number of a revision. A rollback gives the old revision the highest number.
-fn read_number(revision: &Value) -> Option<u64> {
+fn read_revision_number(revision: &Value) -> Option<u64> {
     let keys = ["deployment.kubernetes.io/revision", "rollout.argoproj.io/revision"];
     let annotated = keys.iter().find_map(|key| field(revision, "/metadata/annotations", key)?.parse().ok());
     annotated.or_else(|| revision.get("revision")?.as_u64())

@@ -11,21 +11,23 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use serde_json::Value;
 
-use self::claims::{claim_lookups, describe_inline_volume, describe_unread_claim};
-pub(crate) use self::claims::{describe_old_claims, describe_used_claim};
-pub(crate) use self::last::{find_last_run, has_pending_pod, last_run_lookups, pending_lookups};
-use self::pods::{Pods, has_replica_sets, pod_lookups, read_pods};
-use super::brought_back::{BroughtBack, is_restored_by_velero};
+use self::claims::{claim_lookups, describe_data_volume_without_claim, describe_unread_claim};
+pub(crate) use self::claims::{describe_claim_proving_prior_run, describe_claim_that_may_have_data};
+pub(crate) use self::last::{
+    find_last_pod_or_revision, last_pod_or_revision_lookups, may_have_unscheduled_pod, unscheduled_pod_lookups,
+};
+use self::pods::{OrphanedPods, has_replica_sets, orphaned_pod_and_revision_lookups, read_orphaned_pods};
+use super::brought_back::{CopyOrigin, is_restored_by_velero};
 use super::kind::RequestKind;
 use super::needs::LookupNeeds;
-use crate::engine::resource::Part;
+use crate::engine::resource::ComponentModel;
 use crate::engine::verdict::{Operation, Request};
 use crate::kubernetes::{Inventory, Lookup, Seen, controller, is_being_deleted};
 use crate::rules::Lifecycle;
 
 /// The state of a workload before a request.
 #[derive(Debug, Clone)]
-pub(crate) struct Past {
+pub(crate) struct PriorState {
     /// The prior object: the stored object, or on a CREATE the deleted workload whose Pods still run, rebuilt from
     /// their revision.
     pub(crate) object: Option<Arc<Value>>,
@@ -39,120 +41,140 @@ pub(crate) struct Past {
     pub(crate) recovery: Option<String>,
     /// True if Pods with an unknown template may be running. No finding is denied then, because those Pods may already
     /// have it.
-    pub(crate) is_unseen: bool,
+    pub(crate) may_have_unknown_pods: bool,
     /// Distinguishes a new workload from a workload that may already have data.
     pub(crate) lifecycle: Lifecycle,
 }
 
-impl Past {
+impl PriorState {
     /// Returns the prior state of a new workload.
-    pub(crate) fn nothing() -> Self {
+    pub(crate) fn for_new_workload() -> Self {
         Self {
             object: None,
             is_forgeable: false,
             leftover: None,
             recovery: None,
-            is_unseen: false,
+            may_have_unknown_pods: false,
             lifecycle: Lifecycle::Creating,
         }
     }
 
     /// Returns the prior state of a recreated workload. `reason` describes the evidence that it ran before.
-    fn recovered(reason: String) -> Self {
+    fn for_recreated_workload(reason: String) -> Self {
         Self {
             leftover: Some(reason.clone()),
             recovery: Some(reason),
             lifecycle: Lifecycle::MayHoldData,
-            ..Self::nothing()
+            ..Self::for_new_workload()
         }
     }
 
     /// Reads the prior state, as far as the inventory contains it. If `now` is `None`, every bound claim counts as old.
     pub(crate) fn read(request: &Request, inventory: &dyn Inventory, now: Option<Timestamp>) -> Self {
-        let prior = Self::read_in_namespace(request, inventory, now);
-        let Some(origin) = BroughtBack::of_request(request) else { return prior };
+        let prior = Self::read_from_stored_object_pods_or_claims(request, inventory, now);
+        let Some(origin) = CopyOrigin::from_request(request) else { return prior };
         let reason = Some(origin.reason().to_owned());
         match origin {
-            BroughtBack::Restored => {
+            CopyOrigin::Restored => {
                 Self { leftover: reason.clone(), recovery: reason, lifecycle: Lifecycle::MayHoldData, ..prior }
             }
-            BroughtBack::Synced => Self { leftover: prior.leftover.or(reason), ..prior },
+            CopyOrigin::Synced => Self { leftover: prior.leftover.or(reason), ..prior },
         }
     }
 
     /// Reads the prior state of a new custom resource from the workloads, Pods or claims that remain of a deleted
     /// resource.
-    pub(crate) fn of_components(
+    pub(crate) fn read_for_custom_resource(
         request: &Request,
-        components: &[Part],
+        components: &[ComponentModel],
         inventory: &dyn Inventory,
         now: Option<Timestamp>,
     ) -> Self {
-        let is_unseen = has_orphan(components, inventory);
+        let is_unseen = has_orphaned_workload(components, inventory);
         if is_restored_by_velero(request) {
-            return Self { is_unseen, ..Self::recovered(BroughtBack::Restored.reason().to_owned()) };
+            return Self {
+                may_have_unknown_pods: is_unseen,
+                ..Self::for_recreated_workload(CopyOrigin::Restored.reason().to_owned())
+            };
         }
         let mut recovery = None;
         for component in components {
-            if find_orphan(component, inventory).is_some() {
+            if find_orphaned_workload(component, inventory).is_some() {
                 return Self {
-                    is_unseen,
-                    ..Self::recovered(format!("{} {} runs", component.model.object.kind, component.name()))
+                    may_have_unknown_pods: is_unseen,
+                    ..Self::for_recreated_workload(format!("{} {} runs", component.model.object.kind, component.name()))
                 };
             }
-            let component_state = Self::read(&request_for(component, request), inventory, now);
+            let component_state = Self::read(&request_for_component(component, request), inventory, now);
             recovery = recovery.or(component_state.recovery);
             if component_state.leftover.is_some() {
-                let (is_unseen, lifecycle) = (is_unseen || component_state.is_unseen, Lifecycle::MayHoldData);
-                return Self { leftover: component_state.leftover, recovery, is_unseen, lifecycle, ..Self::nothing() };
+                let (is_unseen, lifecycle) =
+                    (is_unseen || component_state.may_have_unknown_pods, Lifecycle::MayHoldData);
+                return Self {
+                    leftover: component_state.leftover,
+                    recovery,
+                    may_have_unknown_pods: is_unseen,
+                    lifecycle,
+                    ..Self::for_new_workload()
+                };
             }
         }
-        Self { recovery, ..Self::nothing() }
+        Self { recovery, ..Self::for_new_workload() }
     }
 
     /// Assumes that a new workload has existing data if a server writes to a volume such as a `hostPath`. This is a
     /// separate step because it needs the models.
-    pub(crate) fn assume_data_on_volumes(&mut self, resource: &Value, components: &[Part]) {
+    pub(crate) fn assume_data_on_volumes(&mut self, resource: &Value, components: &[ComponentModel]) {
         if self.lifecycle == Lifecycle::Creating
             && let Some(volume) = components
                 .iter()
-                .find_map(|component| describe_inline_volume(component.object(resource), &component.model))
+                .find_map(|component| describe_data_volume_without_claim(component.object(resource), &component.model))
         {
             (self.lifecycle, self.leftover) = (Lifecycle::MayHoldData, Some(volume));
         }
     }
 
-    fn read_in_namespace(request: &Request, inventory: &dyn Inventory, now: Option<Timestamp>) -> Self {
+    fn read_from_stored_object_pods_or_claims(
+        request: &Request,
+        inventory: &dyn Inventory,
+        now: Option<Timestamp>,
+    ) -> Self {
         if request.operation == Operation::Update {
-            return Self { object: request.old.clone(), lifecycle: Lifecycle::MayHoldData, ..Self::nothing() };
+            return Self { object: request.old.clone(), lifecycle: Lifecycle::MayHoldData, ..Self::for_new_workload() };
         }
-        if RequestKind::of(request) != RequestKind::Workload {
-            return Self::nothing();
+        if RequestKind::from_request(request) != RequestKind::Workload {
+            return Self::for_new_workload();
         }
-        match read_pods(request, inventory) {
-            Pods::Running { name, workload } => {
+        match read_orphaned_pods(request, inventory) {
+            OrphanedPods::Running { name, workload } => {
                 // The role `edit` may write ReplicaSets, and no ControllerRevisions.
                 let is_forgeable = has_replica_sets(&request.target);
-                Self { object: workload, is_forgeable, ..Self::recovered(format!("Pod {name} runs")) }
+                Self { object: workload, is_forgeable, ..Self::for_recreated_workload(format!("Pod {name} runs")) }
             }
-            Pods::Unseen => Self { is_unseen: true, ..Self::recovered("its Pods could not be read".to_owned()) },
-            Pods::None => Self::read_claims(request, inventory, now),
+            OrphanedPods::Unseen => Self {
+                may_have_unknown_pods: true,
+                ..Self::for_recreated_workload("its Pods could not be read".to_owned())
+            },
+            OrphanedPods::None => Self::read_from_claims(request, inventory, now),
         }
     }
 
-    fn read_claims(request: &Request, inventory: &dyn Inventory, now: Option<Timestamp>) -> Self {
+    fn read_from_claims(request: &Request, inventory: &dyn Inventory, now: Option<Timestamp>) -> Self {
         let Request { target, object, .. } = request;
         let unread = describe_unread_claim(request, inventory);
-        let recovery = describe_used_claim(target, object, inventory, now).or(unread.clone());
-        let leftover = describe_old_claims((target, object), inventory, now).or(unread);
+        let recovery = describe_claim_proving_prior_run(target, object, inventory, now).or(unread.clone());
+        let leftover = describe_claim_that_may_have_data((target, object), inventory, now).or(unread);
         let lifecycle = if leftover.is_some() { Lifecycle::MayHoldData } else { Lifecycle::Creating };
-        Self { leftover, recovery, lifecycle, ..Self::nothing() }
+        Self { leftover, recovery, lifecycle, ..Self::for_new_workload() }
     }
 }
 
 /// Finds the component's workload if it outlived its custom resource (`kubectl delete --cascade=orphan`). A new
 /// resource adopts that workload.
-pub(crate) fn find_orphan<'a>(component_model: &Part, inventory: &'a dyn Inventory) -> Option<&'a Value> {
+pub(crate) fn find_orphaned_workload<'a>(
+    component_model: &ComponentModel,
+    inventory: &'a dyn Inventory,
+) -> Option<&'a Value> {
     component_model.component()?;
     inventory
         .object(&component_model.model.object)
@@ -160,22 +182,22 @@ pub(crate) fn find_orphan<'a>(component_model: &Part, inventory: &'a dyn Invento
         .filter(|child| controller(child).is_none() && !is_being_deleted(child))
 }
 
-pub(crate) fn has_orphan(components: &[Part], inventory: &dyn Inventory) -> bool {
-    components.iter().any(|component| find_orphan(component, inventory).is_some())
+pub(crate) fn has_orphaned_workload(components: &[ComponentModel], inventory: &dyn Inventory) -> bool {
+    components.iter().any(|component| find_orphaned_workload(component, inventory).is_some())
 }
 
 /// Returns the request as if the user had sent the component's workload instead of the custom resource.
-pub(crate) fn request_for<'a>(component_model: &Part, request: &'a Request) -> Cow<'a, Request> {
+pub(crate) fn request_for_component<'a>(component_model: &ComponentModel, request: &'a Request) -> Cow<'a, Request> {
     let Some(component) = component_model.component() else { return Cow::Borrowed(request) };
     let (target, object) = (component_model.model.object.clone(), Arc::clone(&component.object));
     Cow::Owned(Request { target, object, old: None, ..request.clone() })
 }
 
 /// Lists the next look-ups that are needed to find remaining Pods and claims when a workload is created.
-pub(crate) fn past_lookups(request: &Request, inventory: &dyn Inventory, needs: &LookupNeeds) -> Vec<Lookup> {
+pub(crate) fn prior_state_lookups(request: &Request, inventory: &dyn Inventory, needs: &LookupNeeds) -> Vec<Lookup> {
     let mut lookups = Vec::new();
     if request.operation == Operation::Create && needs.pods {
-        lookups.extend(pod_lookups(request, inventory));
+        lookups.extend(orphaned_pod_and_revision_lookups(request, inventory));
     }
     if request.operation == Operation::Create && needs.claims {
         lookups.extend(claim_lookups(request));
@@ -184,7 +206,7 @@ pub(crate) fn past_lookups(request: &Request, inventory: &dyn Inventory, needs: 
 }
 
 /// Returns true once all claims are looked up. Until then, any workload may have existing data.
-pub(crate) fn has_seen_claims(request: &Request, inventory: &dyn Inventory) -> bool {
+pub(crate) fn are_claims_looked_up(request: &Request, inventory: &dyn Inventory) -> bool {
     claim_lookups(request).all(|lookup| !matches!(inventory.look(&lookup), Seen::Unknown(_)))
 }
 
@@ -199,7 +221,8 @@ mod tests {
     /// Returns the first round of look-ups for a create of `object`, as text.
     fn first_lookups(object: &Value) -> Vec<String> {
         let request = request(object, None);
-        let lookups = pod_lookups(&request, &Snapshot::new()).into_iter().chain(claim_lookups(&request));
+        let lookups =
+            orphaned_pod_and_revision_lookups(&request, &Snapshot::new()).into_iter().chain(claim_lookups(&request));
         let shown = |lookup| if let Lookup::Object(name) = &lookup { name.to_string() } else { lookup.needs() };
         lookups.map(shown).collect()
     }

@@ -27,7 +27,7 @@ const TEMPLATE_LABELS: [&str; 2] = ["pod-template-hash", "rollouts-pod-template-
 const MAX_REVISIONS: usize = 4;
 
 /// The orphaned Pods that a newly created workload would adopt.
-pub(super) enum Pods {
+pub(super) enum OrphanedPods {
     /// No Pod remains.
     None,
     /// The name of a remaining Pod, and the deleted workload if it can be rebuilt from a revision.
@@ -37,8 +37,8 @@ pub(super) enum Pods {
 }
 
 /// Lists the look-ups for orphaned Pods: first the Pods, then the revisions that the Pods refer to.
-pub(super) fn pod_lookups(request: &Request, inventory: &dyn Inventory) -> Vec<Lookup> {
-    let Some(first) = pod_lookup(request) else { return Vec::new() };
+pub(super) fn orphaned_pod_and_revision_lookups(request: &Request, inventory: &dyn Inventory) -> Vec<Lookup> {
+    let Some(first) = adoptable_pods_lookup(request) else { return Vec::new() };
     let revisions = match inventory.look(&first) {
         Seen::Found(pods) => list_revisions(request, &find_remaining_pods(request, pods)),
         Seen::Absent | Seen::Unknown(_) => Vec::new(),
@@ -46,26 +46,29 @@ pub(super) fn pod_lookups(request: &Request, inventory: &dyn Inventory) -> Vec<L
     std::iter::once(first).chain(revisions.into_iter().map(Lookup::Object)).collect()
 }
 
-pub(super) fn read_pods(request: &Request, inventory: &dyn Inventory) -> Pods {
-    let Some(lookup) = pod_lookup(request) else { return Pods::None };
+pub(super) fn read_orphaned_pods(request: &Request, inventory: &dyn Inventory) -> OrphanedPods {
+    let Some(lookup) = adoptable_pods_lookup(request) else { return OrphanedPods::None };
     let pods = match inventory.look(&lookup) {
         Seen::Found(pods) => find_remaining_pods(request, pods),
-        Seen::Absent => return Pods::None,
-        Seen::Unknown(_) => return Pods::Unseen,
+        Seen::Absent => return OrphanedPods::None,
+        Seen::Unknown(_) => return OrphanedPods::Unseen,
     };
-    let Some(newest) = pods.first() else { return Pods::None };
+    let Some(newest) = pods.first() else { return OrphanedPods::None };
     let name = ObjectRef::of(newest).name;
     for revision in list_revisions(request, &pods) {
         match inventory.object(&revision) {
-            Seen::Found(revision) if is_adopted(request, revision) => {
-                return Pods::Running { name, workload: Some(workload_of(request, revision)) };
+            Seen::Found(revision) if would_adopt_revision(request, revision) => {
+                return OrphanedPods::Running {
+                    name,
+                    workload: Some(rebuild_workload_from_revision(request, revision)),
+                };
             }
             Seen::Found(_) | Seen::Absent => {}
-            Seen::Unknown(_) => return Pods::Unseen,
+            Seen::Unknown(_) => return OrphanedPods::Unseen,
         }
     }
     // A Deployment adopts Pods only through their ReplicaSet, and no adoptable ReplicaSet was found.
-    if has_replica_sets(&request.target) { Pods::None } else { Pods::Running { name, workload: None } }
+    if has_replica_sets(&request.target) { OrphanedPods::None } else { OrphanedPods::Running { name, workload: None } }
 }
 
 /// Returns true if the revisions of a workload are ReplicaSets.
@@ -74,7 +77,7 @@ pub(super) fn has_replica_sets(workload: &ObjectRef) -> bool {
 }
 
 /// Returns the look-up of the Pods that a workload may adopt; `None` if the workload can't adopt any.
-pub(super) fn pod_lookup(request: &Request) -> Option<Lookup> {
+pub(super) fn adoptable_pods_lookup(request: &Request) -> Option<Lookup> {
     let (target, object) = (&request.target, &request.object);
     if target.kind == "Pod" || text(object, "/metadata/name").is_empty() {
         return None; // A bare Pod adopts nothing, and a name from `generateName` has no old Pods.
@@ -140,14 +143,14 @@ fn list_revisions(request: &Request, pods: &[&Value]) -> Vec<ObjectRef> {
 }
 
 /// Returns true if the new workload would adopt `revision`: its selector matches, and the revision has no controller.
-fn is_adopted(request: &Request, revision: &Value) -> bool {
+fn would_adopt_revision(request: &Request, revision: &Value) -> bool {
     let selector = tree::at(&request.object, "/spec/selector");
     let labels = tree::at(revision, "/metadata/labels").and_then(Value::as_object);
     controller(revision).is_none() && selects(selector, labels)
 }
 
 /// Rebuilds the workload as it was when `revision` was created.
-pub(super) fn workload_of(request: &Request, revision: &Value) -> Arc<Value> {
+pub(super) fn rebuild_workload_from_revision(request: &Request, revision: &Value) -> Arc<Value> {
     let template = tree::at(revision, "/data/spec/template").or_else(|| tree::at(revision, "/spec/template"));
     let mut template = template.cloned().unwrap_or_default();
     if let Some(fields) = template.as_object_mut() {
@@ -166,5 +169,5 @@ pub(super) fn workload_of(request: &Request, revision: &Value) -> Arc<Value> {
     if has_replica_sets(&request.target) {
         ownership::forget_record(&mut workload); // A forged record could exempt the next update from a denial.
     }
-    plan::unfolded(&Arc::new(workload))
+    plan::expand_plan_if_present(&Arc::new(workload))
 }

@@ -84,7 +84,7 @@ pub(crate) fn list_deployed_folders(
 
 /// Lists the rules that an object's annotation switches off; none if it gives no reason.
 pub(crate) fn read_ignored(object: &Value) -> Vec<Ignored> {
-    let reason = engine::read_reason(object);
+    let reason = engine::read_ignore_reason(object);
     if reason.is_empty() {
         return Vec::new();
     }
@@ -100,7 +100,7 @@ fn list_mistakes(object: &Value) -> Vec<String> {
     for word in engine::unknown_words(object) {
         mistakes.push(format!("names `{word}`, which is not a rule; `plimsoll rules` lists them"));
     }
-    if engine::read_reason(object).is_empty() {
+    if engine::read_ignore_reason(object).is_empty() {
         mistakes.push(format!("has no effect without a reason; give one in {IGNORE_REASON}"));
     }
     mistakes

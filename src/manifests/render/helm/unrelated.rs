@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use super::chart::{Chart, list_dependencies};
 use super::helm_invocation::HelmInvocation;
-use crate::engine::name_all_services;
+use crate::engine::list_all_service_names;
 use crate::manifests::render::chart_store::archive_limits::{check_archive, is_packaged_subchart};
 use crate::manifests::render::obstacle::Obstacle;
 use crate::manifests::render::sources::signs::Sign;
@@ -45,7 +45,7 @@ impl UnrelatedCharts {
 /// Returns true if a server has a Service such as `cache`, which a client can name without a word of Redis.
 pub(crate) fn may_have_unmarked_client(set: &ManifestSet) -> bool {
     set.workloads().iter().any(|server| {
-        let services = name_all_services(&server.workload, server.object(), server.inventory());
+        let services = list_all_service_names(&server.workload, server.object(), server.inventory());
         services.iter().any(|name| Sign::of_text(name) == Sign::Absent)
     })
 }

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::neighbours::is_reached_client;
-use crate::engine::{Judged, name_all_services};
+use crate::engine::{Judged, list_all_service_names};
 use crate::kubernetes::{NamedClient, service_key};
 use crate::manifests::render::project::Project;
 use crate::manifests::workload::ManifestWorkload;
@@ -63,7 +63,7 @@ impl<'a> ReachedWorkloads<'a> {
 
     /// If a reached client may give a server its purpose, lists the findings that even a cache would have.
     fn judge_without_client(&self, workload: &ManifestWorkload) -> Option<BTreeSet<String>> {
-        let services = name_all_services(&workload.workload, workload.object(), workload.inventory());
+        let services = list_all_service_names(&workload.workload, workload.object(), workload.inventory());
         let has_client =
             services.iter().any(|name| self.services.contains(&service_key(&workload.name().namespace, name)));
         if !has_client || workload.purpose(self.policies)?.source != PurposeSource::Client {
