@@ -47,6 +47,7 @@ pub(crate) use self::changes::changed_paths;
 pub(crate) use self::children::OwnerRelation;
 pub(crate) use self::judge::alternatives::{Alternative, FixTrust};
 pub(crate) use self::judge::change::judge_change;
+pub(crate) use self::judge::detailed_finding::{DetailedFinding, FailAdjustments, MessageWithAssumptions};
 pub use self::judge::exceptions::exception_findings;
 pub(crate) use self::judge::fixable::{FixableFinding, find_fixable_finding_on_service, list_fixable_findings};
 pub use self::judge::ignore::{IGNORE, suppress, unknown_words};
@@ -57,13 +58,12 @@ pub(crate) use self::judge::provenance::Provenance;
 pub(crate) use self::judge::resource::{
     ResourceComponent, deduplicate_unused_ignore_findings, is_from_live_server_query, judge_component,
 };
-pub(crate) use self::judge::weighed::{DetailedFinding, FailAdjustments, MessageWithAssumptions};
 pub use self::judge::workload::judge;
-pub(crate) use self::message::quotes::Redactor;
+pub(crate) use self::message::redactor::Redactor;
 pub use self::message::{ReportedFinding, group_findings};
 pub(crate) use self::missed_plan::MissedPlan;
 pub(crate) use self::notices::Notices;
-pub(crate) use self::operator::carry::restarts_component;
+pub(crate) use self::operator::preserve::restarts_component;
 pub(crate) use self::purpose::{find_purpose_outside_admission, list_all_service_names, list_client_service_names};
 pub(crate) use self::request::intent::{OPT_OUT, is_opted_out};
 pub(crate) use self::request::maker::with_operator_settings_unknown;

@@ -20,7 +20,7 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 
-use super::lent_body::{RecoverableBody, discard_body};
+use super::recoverable_body::{RecoverableBody, discard_body};
 use crate::admission::limits::connections::Connection;
 use crate::admission::limits::open_requests::{MemoryReservation, OpenRequests};
 

@@ -2,9 +2,9 @@
 
 pub(super) mod connection_service;
 pub(super) mod deadline;
-mod lent_body;
 pub(super) mod listener;
 pub(super) mod readiness;
+mod recoverable_body;
 pub(super) mod refusal;
 pub(super) mod router;
 pub(super) mod socket;

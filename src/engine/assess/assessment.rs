@@ -3,7 +3,7 @@
 
 use serde_json::Value;
 
-use super::hold::{FieldBlocker, WithholdReason};
+use super::withhold_reason::{FieldBlocker, WithholdReason};
 use crate::operators::Field;
 use crate::policy::{Action, DeliveryMode, Exception, Mode, Policies, Policy, Replaces};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};

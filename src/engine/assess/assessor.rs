@@ -6,10 +6,10 @@ use serde_json::Value;
 
 use crate::engine::findings::derivation::maxmemory_derivation_for;
 use crate::engine::findings::evaluate::Scope;
-use crate::engine::mutate::bounds::PriorMaxmemory;
+use crate::engine::mutate::prior_maxmemory::PriorMaxmemory;
 use crate::engine::resource::{ComponentModel, Resource, find_component};
 use crate::kubernetes::json;
-use crate::patch::first_limits::InitialLimits;
+use crate::patch::initial_limits::InitialLimits;
 use crate::patch::ownership::owned::build_owned_values;
 use crate::patch::ownership::{self, EarlierRevision, MarkContent, MarkedObject, ParsedMark, Record};
 use crate::patch::resource::{FieldEntries, FieldMark};

@@ -4,8 +4,8 @@ use serde_json::Value;
 
 use super::assessment::Assessment;
 use super::assessor::Assessor;
-use super::hold::WithholdReason;
-use crate::engine::mutate::bounds::restore_maxmemory_of_recreated_workload;
+use super::withhold_reason::WithholdReason;
+use crate::engine::mutate::prior_maxmemory::restore_maxmemory_of_recreated_workload;
 use crate::engine::request::intent::is_opted_out;
 use crate::engine::resource::ComponentModel;
 use crate::kubernetes::capacity::bytes;

@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::assessment::Assessment;
 use super::assessor::Assessor;
-use crate::engine::mutate::bounds::find_maxmemory_and_limit;
+use crate::engine::mutate::prior_maxmemory::find_maxmemory_and_limit;
 use crate::engine::resource::{ComponentModel, find_component};
 use crate::kubernetes::{field, shell_word};
 use crate::patch::ownership;

@@ -4,10 +4,10 @@
 pub(super) mod assessment;
 pub(super) mod assessor;
 mod history;
-pub(super) mod hold;
 mod measured;
 mod next_findings;
 pub(super) mod purpose;
+pub(super) mod withhold_reason;
 
 use std::sync::Arc;
 

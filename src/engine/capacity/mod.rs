@@ -17,7 +17,7 @@ use serde_json::Value;
 use self::namespace::NamespaceCapacity;
 use super::assess::assessment::Assessment;
 use super::assess::assessor::{Assessor, CapacityCheck};
-use super::assess::hold::WithholdReason;
+use super::assess::withhold_reason::WithholdReason;
 use super::resource::{ComponentModel, Resource};
 use crate::kubernetes::ObjectRef;
 use crate::patch;

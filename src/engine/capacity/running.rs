@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
-use crate::engine::assess::hold::WithholdReason;
+use crate::engine::assess::withhold_reason::WithholdReason;
 use crate::engine::findings::derivation::maxmemory_derivation_for;
 use crate::engine::resource::{ComponentModel, find_component};
 use crate::kubernetes::capacity::bytes;

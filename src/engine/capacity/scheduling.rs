@@ -10,7 +10,7 @@ use super::is_requested_memory_fix;
 use super::nodes::{Nodes, node_lookup};
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::{Assessor, CapacityCheck};
-use crate::engine::assess::hold::WithholdReason;
+use crate::engine::assess::withhold_reason::WithholdReason;
 use crate::engine::findings::derivation::maxmemory_derivation_for;
 use crate::engine::resource::{ComponentModel, Resource, find_component};
 use crate::kubernetes::capacity::{Pods, bytes};

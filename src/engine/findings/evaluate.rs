@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::assumed::run_check_under_ruleset;
 use super::causes::group_unknown_facts_by_cause;
 use crate::engine::assess::assessment::Assessment;
-use crate::engine::assess::hold::WithholdReason;
+use crate::engine::assess::withhold_reason::WithholdReason;
 use crate::engine::message::format_unknown_facts;
 use crate::kubernetes::{Place, text};
 use crate::policy::{Action, Facts, MemorySize, Policies, Policy, RuleSetting, Target};

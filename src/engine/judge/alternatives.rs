@@ -6,7 +6,7 @@ use super::provenance::Provenance;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::findings::charts::ChartMessages;
 use crate::engine::operator::fields::translate_edit_to_field_write;
-use crate::engine::operator::wording::find_field_enabling_feature;
+use crate::engine::operator::messages::find_field_enabling_feature;
 use crate::engine::request::maker::find_managing_owner_kind;
 use crate::engine::resource::{ComponentModel, OperatorComponent, Resource};
 use crate::kubernetes::Inventory;

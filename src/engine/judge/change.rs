@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
+use super::detailed_finding::{DetailedFinding, FailAdjustments, MessageWithAssumptions};
 use super::ignore::suppress_ignored_and_list_unused;
 use super::resource::ResourceComponent;
-use super::weighed::{DetailedFinding, FailAdjustments, MessageWithAssumptions};
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::{Assessor, ComparisonBase};
 use crate::engine::findings::evaluate::Scope;

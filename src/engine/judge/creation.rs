@@ -10,7 +10,7 @@ use crate::engine::findings::evaluate::Scope;
 use crate::engine::mutate::mutate;
 use crate::engine::request::maker::usual_user;
 use crate::engine::request::options::{CachedReads, PriorSource, ReviewOptions};
-use crate::engine::request::past::{PriorState, describe_claim_proving_prior_run};
+use crate::engine::request::prior::{PriorState, describe_claim_proving_prior_run};
 use crate::engine::request::review::Review;
 use crate::engine::resource::ComponentModel;
 use crate::engine::validate::validate;

@@ -8,8 +8,8 @@ use serde_json::Value;
 use super::alternatives::{
     Alternative, FixTrust, format_request_to_declare_purpose, list_fix_alternatives, list_suggested_alternatives,
 };
-use super::at_rest::with_assessor_outside_admission;
 use super::ignore::is_ignored_by_annotation;
+use super::outside_admission::with_assessor_outside_admission;
 use super::provenance::Provenance;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;

@@ -2,10 +2,10 @@
 
 use serde_json::Value;
 
-use super::at_rest::with_assessor_outside_admission;
+use super::detailed_finding::DetailedFinding;
 use super::ignore::suppress_ignored_and_list_unused;
+use super::outside_admission::with_assessor_outside_admission;
 use super::provenance::Provenance;
-use super::weighed::DetailedFinding;
 use super::workload::{judge_first_component, judge_plain_workload};
 use crate::engine::children::OwnerRelation;
 use crate::engine::resource::{ComponentModel, Resource, expand_components};

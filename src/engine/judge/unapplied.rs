@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::engine::assess::assessment::Assessment;
-use crate::engine::request::brought_back::is_restored_pod;
+use crate::engine::request::copy_origin::is_restored_pod;
 use crate::engine::request::kind::reason_kind_is_never_patched;
 use crate::engine::request::maker::find_managing_owner_kind;
 use crate::policy::{Action, Mode, Policies, Replaces};

@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::at_rest::with_assessor_outside_admission;
 use super::creation::SimulatedCreate;
+use super::detailed_finding::{DetailedFinding, FailAdjustments, MessageWithAssumptions};
+use super::outside_admission::with_assessor_outside_admission;
 use super::provenance::Provenance;
 use super::unapplied::explain_unapplied_safe_fix;
-use super::weighed::{DetailedFinding, FailAdjustments, MessageWithAssumptions};
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::findings::charts::ChartMessages;

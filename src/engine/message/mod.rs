@@ -5,7 +5,7 @@ pub(super) mod changes;
 mod clauses;
 pub(super) mod mutation;
 pub(super) mod overridden;
-pub(super) mod quotes;
+pub(super) mod redactor;
 pub(super) mod snippet;
 pub(super) mod warning;
 

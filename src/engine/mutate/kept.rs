@@ -4,8 +4,8 @@
 
 use std::sync::Arc;
 
-use super::bounds::{MaxmemoryValue, PriorMaxmemory, find_maxmemory_and_limit};
 use super::owned::{is_directive_obsolete, restore_directives_if_config_unreadable};
+use super::prior_maxmemory::{MaxmemoryValue, PriorMaxmemory, find_maxmemory_and_limit};
 use crate::patch::ownership::{MEMORY_LIMIT_PATH, ObjectStates, Rollout};
 use crate::patch::{self, Key};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};

@@ -1,21 +1,21 @@
 //! Builds the patch of the mutating webhook, which applies safe fixes in stages and keeps owned values.
 
-pub(super) mod bounds;
 pub(super) mod config_map;
 mod default_limit;
+pub(super) mod denied_maxmemory;
 mod kept;
 mod order;
-pub(super) mod overruled;
 mod owned;
 pub(super) mod patched;
 pub(super) mod pod;
+pub(super) mod prior_maxmemory;
 mod record;
 mod resubmitted;
 mod service;
 mod template;
 mod workload;
 
-use super::request::brought_back::is_restored_pod;
+use super::request::copy_origin::is_restored_pod;
 use super::request::kind::{RequestKind, is_sent_by_redis_operator, reason_kind_is_never_patched};
 use super::request::review::Review;
 use super::verdict::{Operation, Verdict};

@@ -6,13 +6,13 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::bounds::PriorMaxmemory;
 use super::default_limit::keep_limit_range_default_limits;
+use super::denied_maxmemory::keep_owned_maxmemory_over_denied_value;
 use super::kept::rewrite_owned_values;
 use super::order::{sort_fixes_as_for_new_server, warn_of_reordered_options};
-use super::overruled::keep_owned_maxmemory_over_denied_value;
 use super::owned::{only_restores_owned_values, restore_directives_if_config_unreadable};
 use super::patched::Mutation;
+use super::prior_maxmemory::PriorMaxmemory;
 use super::record::build_rollout_record;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::{Assessor, OwnedValueSource};

@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::judge::ignore::{IGNORE, IGNORE_REASON};
 use crate::engine::request::intent::{OPT_OUT, is_opted_out};
-use crate::engine::request::past::find_orphaned_workload;
+use crate::engine::request::prior::find_orphaned_workload;
 use crate::engine::resource::{ComponentModel, expand_components};
 use crate::kubernetes::{ObjectRef, field, list};
 use crate::operators::{Operator, operator_of};

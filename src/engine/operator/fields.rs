@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::engine::assess::assessment::{Assessment, FieldWrite};
 use crate::engine::assess::assessor::{Assessor, CapacityCheck};
-use crate::engine::assess::hold::FieldBlocker;
+use crate::engine::assess::withhold_reason::FieldBlocker;
 use crate::engine::resource::{ComponentModel, OperatorComponent, Resource, find_components_reading_field};
 use crate::kubernetes::Pointer;
 use crate::operators::{Field, choose_field};

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use super::live::{derive_highest_maxmemory, derive_lowest_maxmemory};
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
-use crate::engine::assess::hold::WithholdReason;
+use crate::engine::assess::withhold_reason::WithholdReason;
 use crate::engine::capacity::default_limit::{OwnedMemory, denies_low_memory_request};
 use crate::engine::request::intent::is_opted_out;
 use crate::engine::resource::{ComponentModel, Resource, expand_components, find_components_reading_field};

@@ -5,8 +5,8 @@ use serde_json::Value;
 
 use crate::engine::assess::assessment::{Assessment, FieldWrite};
 use crate::engine::assess::assessor::Assessor;
-use crate::engine::assess::hold::WithholdReason;
-use crate::engine::mutate::bounds::{MaxmemoryValue, derive_maxmemory, find_maxmemory_and_limit};
+use crate::engine::assess::withhold_reason::WithholdReason;
+use crate::engine::mutate::prior_maxmemory::{MaxmemoryValue, derive_maxmemory, find_maxmemory_and_limit};
 use crate::engine::resource::{ComponentModel, Resource, find_components_reading_field};
 use crate::kubernetes::capacity::{bytes, count_updated};
 use crate::kubernetes::{Lookup, ObjectRef, json, shell_word};

@@ -6,15 +6,15 @@
 //! |---|---|
 //! | `fields` | chooses the fields that implement a fix |
 //! | `live`, `quota` | restrict fixes to live fields, and to memory that components share |
-//! | `wording` | formats findings and fixes in terms of the resource |
+//! | `messages` | formats findings and fixes in terms of the resource |
 //! | `annotations` | keeps Plimsoll's annotations out of Pod templates |
 //! | `carry`, `rollout`, `keep` | build the patch: preserve owned values, and fix components that restart anyway |
 
 mod annotations;
-pub(super) mod carry;
 pub(super) mod fields;
 mod keep;
 mod live;
+pub(super) mod messages;
+pub(super) mod preserve;
 mod quota;
 pub(super) mod rollout;
-pub(super) mod wording;

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
-use crate::engine::assess::hold::WithholdReason;
+use crate::engine::assess::withhold_reason::WithholdReason;
 use crate::engine::resource::{
     ComponentModel, Resource, expand_components, find_component, find_components_reading_field,
 };

@@ -5,21 +5,21 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use super::carry::PreservedResource;
 use super::keep::{
     keep_limit_range_default_limits, keep_requests_within_limits, list_unset_limit_fields, restore_needed_owned_values,
 };
+use super::preserve::PreservedResource;
 use crate::engine::assess::assessment::{Assessment, FieldWrite};
 use crate::engine::assess::assessor::{Assessor, OwnedValueSource};
-use crate::engine::assess::hold::WithholdReason;
+use crate::engine::assess::withhold_reason::WithholdReason;
 use crate::engine::mutate::patched::Mutation;
 use crate::engine::request::intent::is_opted_out;
-use crate::engine::request::past::find_orphaned_workload;
+use crate::engine::request::prior::find_orphaned_workload;
 use crate::engine::resource::{ComponentModel, Resource, expand_components};
 use crate::kubernetes::Pointer;
 use crate::operators::{Field, Operator, same_meaning};
 use crate::patch;
-use crate::patch::first_limits::{self, InitialLimits};
+use crate::patch::initial_limits::{self, InitialLimits};
 use crate::patch::ownership::{MEMORY_LIMIT_PATH, MarkContent, MarkedObject};
 use crate::patch::resource::{
     FieldEntries, FieldMark, ResourceDraft, copies_mark_to_pod_templates, exclude_mark_from_pod_templates,
@@ -80,7 +80,7 @@ impl<'p> FieldChanges<'p> {
         if operator.raises_generation() {
             let is_patched = !preserved.restarting_components.is_empty()
                 || assessor.has_newly_ignored_annotation(operator, received.object);
-            first_limits::write_initial_limits(
+            initial_limits::write_initial_limits(
                 &mut mark,
                 compute_initial_limits_record(&assessor, &object, is_patched).as_ref(),
             );

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::kind::RequestKind;
 use super::needs::{self, LookupNeeds};
-use super::past::{
+use super::prior::{
     are_claims_looked_up, last_pod_or_revision_lookups, prior_state_lookups, request_for_component,
     unscheduled_pod_lookups,
 };
@@ -16,7 +16,7 @@ use crate::engine::capacity::lookups::{
 };
 use crate::engine::capacity::namespace::namespace_lookups;
 use crate::engine::mutate::pod::autoscaler_lookup_if_limit_changed;
-use crate::engine::operator::carry::PreservedResource;
+use crate::engine::operator::preserve::PreservedResource;
 use crate::engine::resource::{ComponentModel, expand_components, find_component};
 use crate::engine::verdict::Hook;
 use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen};

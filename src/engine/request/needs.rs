@@ -1,6 +1,6 @@
 //! Determines which look-ups a webhook's active rules need. An object that can't affect the answer is never fetched.
 
-use super::brought_back::is_restored_pod;
+use super::copy_origin::is_restored_pod;
 use super::kind::RequestKind;
 use crate::engine::verdict::{Hook, Operation, Request};
 use crate::kubernetes::{Kind, KindRole, Lookup};

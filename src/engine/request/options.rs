@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::intent::Intent;
 use super::marks::RequestMarks;
-use super::past::PriorState;
+use super::prior::PriorState;
 use crate::engine::findings::evaluate::Scope;
 use crate::patch::ownership::Update;
 use crate::rules::Lifecycle;

@@ -11,7 +11,7 @@ use super::kind::RequestKind;
 use super::maker::{Maker, with_operator_settings_unknown};
 use super::marks::RequestMarks;
 use super::options::{CachedReads, PriorSource, ReviewOptions};
-use super::past::{
+use super::prior::{
     PriorState, find_last_pod_or_revision, has_orphaned_workload, may_have_unscheduled_pod, request_for_component,
 };
 use super::related::{self, RelatedWorkload};

@@ -4,8 +4,8 @@ use super::bad_config_map::{can_deny_config_map, is_config_map_edit_that_prevent
 use super::caps::strongest_allowed_action;
 use super::ratchet::PriorFindings;
 use crate::engine::assess::assessment::Assessment;
-use crate::engine::assess::hold::WithholdReason;
-use crate::engine::request::brought_back::CopyOrigin;
+use crate::engine::assess::withhold_reason::WithholdReason;
+use crate::engine::request::copy_origin::CopyOrigin;
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::related::is_in_non_governing_service;
 use crate::engine::request::review::Review;

@@ -6,7 +6,7 @@ use super::bad_config_map::explain_config_map_denial;
 use super::denial::DenialFormatter;
 use super::stored_config::{explain_already_stored_config_map, explain_half_applied_release};
 use crate::engine::message;
-use crate::engine::message::quotes::Redactor;
+use crate::engine::message::redactor::Redactor;
 use crate::engine::message::warning::{warn_of_formatted_finding, warn_of_unfixed_violation};
 use crate::engine::notices::list_newly_owned_values;
 use crate::engine::request::review::Review;

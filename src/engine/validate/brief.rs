@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use super::answer::{find_violation, is_caused_by, select_findings_with_action};
-use crate::engine::message::quotes::Redactor;
+use crate::engine::message::redactor::Redactor;
 use crate::engine::message::warning::{format_brief_violation_warnings, object_name_or_kind, pack_items_into_warnings};
 use crate::engine::message::{ReportedFinding, group_findings};
 use crate::engine::notices::list_newly_owned_values;

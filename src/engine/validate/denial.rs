@@ -1,7 +1,7 @@
 //! Formats a denied finding so that a developer needs nothing but the denial: the problem, each possible fix, and the
 //! YAML lines to write.
 
-use crate::engine::message::quotes::Redactor;
+use crate::engine::message::redactor::Redactor;
 use crate::engine::message::snippet::Snippet;
 use crate::engine::message::{format_fix_advice, format_problem_with_location};
 use crate::engine::request::kind::RequestKind;

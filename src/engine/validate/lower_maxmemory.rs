@@ -2,7 +2,7 @@
 
 use super::ratchet::component_at_last_rollout;
 use crate::engine::message::warning::{object_name_or_kind, pack_items_into_warnings};
-use crate::engine::mutate::bounds::find_maxmemory_and_limit;
+use crate::engine::mutate::prior_maxmemory::find_maxmemory_and_limit;
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
 use crate::engine::resource::{ComponentModel, find_component};

@@ -7,7 +7,7 @@
 //! to get the fix at that rollout.
 
 use crate::engine::assess::assessment::Assessment;
-use crate::engine::assess::hold::WithholdReason;
+use crate::engine::assess::withhold_reason::WithholdReason;
 use crate::engine::operator::rollout::FieldChanges;
 use crate::engine::request::kind::{RequestKind, reason_kind_is_never_patched};
 use crate::engine::request::review::Review;

@@ -16,9 +16,9 @@ use serde_json::{Value, json};
 
 use super::annotation::MarkContent;
 use super::digests::TemplateDigests;
+use super::earlier_revision::EarlierRevision;
 use super::mark::{Key, Mark};
 use super::marked::{MarkedObject, ParsedMark};
-use super::past_revision::EarlierRevision;
 use crate::kubernetes::list;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::workload::ExternalSetting;

@@ -4,10 +4,10 @@
 use serde_json::Value;
 
 use super::annotation::MarkContent;
-use super::kept::has_users_original_value;
 use super::mark::{Entry, Key, Mark};
 use super::marked::{MarkedObject, ParsedMark};
 use super::owned::{directives_with_same_delivery, entry_as_directive, has_marked_value, read_field_at_key};
+use super::restore_fields::has_users_original_value;
 use super::rollout::{Rollout, roll_out};
 use super::template::have_same_pod_template;
 use crate::patch::{container_path, edit};

@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use super::format::{ContainerPlan, Plan};
 use super::guards::{can_replace_with_planned_value, digest_start_configuration, read_short_image_name};
-use super::probe_word;
+use super::probe_argument;
 use crate::kubernetes::capacity::bytes;
 use crate::kubernetes::text;
 use crate::patch::ownership::mark::{Entry, Key, Mark};
@@ -39,8 +39,8 @@ fn apply_planned_fields(object: &mut Value, container_name: &str, container_plan
     let mut applicable = Vec::new();
     for (path, entry) in container_plan.values.iter().filter(|(_, entry)| !entry.is_directive()) {
         let key = Key { container: container_name.to_owned(), path: path.clone() };
-        if probe_word::is_probe_argument_path(path) {
-            applicable.extend(probe_word::to_unredacted_mark_entry(object, &key, entry).map(|entry| (key, entry)));
+        if probe_argument::is_probe_argument_path(path) {
+            applicable.extend(probe_argument::to_unredacted_mark_entry(object, &key, entry).map(|entry| (key, entry)));
         } else if can_replace_with_planned_value(object, &key, entry) {
             applicable.push((key, entry.clone()));
         }

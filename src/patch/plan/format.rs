@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::guards::default_of_probe_setting;
-use super::probe_word;
+use super::probe_argument;
 use crate::kubernetes::capacity::bytes;
 use crate::kubernetes::{Pointer, parse_object};
 use crate::patch::container_path;
@@ -98,7 +98,7 @@ fn is_allowed_plan_entry(path: &str, entry: &Entry) -> bool {
     match path {
         MEMORY_LIMIT_PATH | MEMORY_REQUEST_PATH => bytes(&entry.set).is_some_and(|bytes| bytes > 0),
         startup_probe::STARTUP_PROBE_PATH => entry.set.get("exec").is_some(),
-        _ if probe_word::is_probe_argument_path(path) => entry.set.is_object(),
+        _ if probe_argument::is_probe_argument_path(path) => entry.set.is_object(),
         _ => {
             default_of_probe_setting(path).is_some()
                 && entry.set.as_u64().is_some_and(|number| i32::try_from(number).is_ok())

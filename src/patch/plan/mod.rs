@@ -5,15 +5,15 @@
 //! template. After the mutation, the owned values are stored as a plan again.
 
 mod apply;
-mod fold;
+mod convert;
 mod format;
 mod guards;
 mod memory;
 mod missed;
 mod pod;
-mod probe_word;
+mod probe_argument;
 
-pub(crate) use self::fold::{
+pub(crate) use self::convert::{
     expand_plan_if_present, has_expanded_plan, has_plan, store_as_plan, store_as_plan_if_expanded,
     store_as_previous_plan, with_plan_copied_from, without_expanded_plan_flag, without_expanded_plan_values,
     without_plan,

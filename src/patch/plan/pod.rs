@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::apply::{apply_plan, read_memory_limit};
-use super::fold::{EXPANDED_PLAN_FIELD, without_expanded_plan_flag};
+use super::convert::{EXPANDED_PLAN_FIELD, without_expanded_plan_flag};
 use super::format::{PLAN, Plan, pod_annotations_pointer};
 use crate::kubernetes::{Pointer, controller, field, text};
 use crate::patch::edit;

@@ -6,7 +6,7 @@ use super::source::read_all;
 
 /// The files that may search a message, each with the reason.
 const MAY_SEARCH: [(&str, &str); 5] = [
-    ("engine/message/quotes.rs", "its last pass over every text guards against leaks"),
+    ("engine/message/redactor.rs", "its last pass over every text guards against leaks"),
     ("cli/args/settings_file.rs", "the messages are the TOML parser's"),
     ("yaml/syntax_error.rs", "the messages are the YAML parser's"),
     ("manifests/render/tools/command.rs", "the messages are Helm's"),

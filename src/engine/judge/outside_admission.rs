@@ -1,7 +1,7 @@
 //! Builds the `Assessor` for an object outside admission: a manifest, or an object that is stored in a cluster.
 
 use crate::engine::assess::assessor::{Assessor, CapacityCheck};
-use crate::engine::request::past::describe_claim_that_may_have_data;
+use crate::engine::request::prior::describe_claim_that_may_have_data;
 use crate::engine::resource::Resource;
 use crate::kubernetes::{Inventory, json};
 use crate::patch::ownership::ParsedMark;

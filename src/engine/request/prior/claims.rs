@@ -10,7 +10,7 @@ use jiff::{SignedDuration, Timestamp};
 use serde_json::Value;
 
 use super::pods::first_ordinal;
-use crate::engine::request::brought_back::CopyOrigin;
+use crate::engine::request::copy_origin::CopyOrigin;
 use crate::engine::verdict::Request;
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Seen, field, is_being_deleted, json, list, text};
 use crate::workload::{VolumeSource, Workload};

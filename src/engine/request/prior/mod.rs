@@ -2,8 +2,8 @@
 //! CREATE doesn't always start with empty data.
 
 mod claims;
-mod last;
 mod pods;
+mod recent_pods;
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -13,10 +13,10 @@ use serde_json::Value;
 
 use self::claims::{claim_lookups, describe_data_volume_without_claim, describe_unread_claim};
 pub(crate) use self::claims::{describe_claim_proving_prior_run, describe_claim_that_may_have_data};
-pub(crate) use self::last::{
+use self::pods::{OrphanedPods, has_replica_sets, orphaned_pod_and_revision_lookups, read_orphaned_pods};
+pub(crate) use self::recent_pods::{
     find_last_pod_or_revision, last_pod_or_revision_lookups, may_have_unscheduled_pod, unscheduled_pod_lookups,
 };
-use self::pods::{OrphanedPods, has_replica_sets, orphaned_pod_and_revision_lookups, read_orphaned_pods};
 use super::brought_back::{CopyOrigin, is_restored_by_velero};
 use super::kind::RequestKind;
 use super::needs::LookupNeeds;

@@ -10,7 +10,7 @@ use super::apply::{apply_plan, read_memory_limit};
 use super::format::{ContainerPlan, PLAN, Plan, pod_annotations_pointer};
 use super::guards::{digest_start_configuration, read_short_image_name};
 use super::memory::{PLAN_MEMORY, format_memory_annotation};
-use super::probe_word;
+use super::probe_argument;
 use crate::kubernetes::{Pointer, json};
 use crate::patch::ownership::mark::{Entry, Mark};
 use crate::patch::ownership::{has_marked_value, have_same_pod_template, revert_owned_values, still_owned};
@@ -134,8 +134,8 @@ fn expand_plan(mut object: Value) -> Value {
 fn build_plan(owned: &Mark, users_workload: &Value, mutated: &Value) -> Option<Plan> {
     let mut by_container: BTreeMap<&str, BTreeMap<String, Entry>> = BTreeMap::new();
     for (key, entry) in &owned.entries {
-        let mut entry = if probe_word::is_probe_argument_path(&key.path) {
-            probe_word::to_redacted_plan_entry(entry)?
+        let mut entry = if probe_argument::is_probe_argument_path(&key.path) {
+            probe_argument::to_redacted_plan_entry(entry)?
         } else {
             entry.clone()
         };

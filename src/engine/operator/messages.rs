@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use crate::engine::assess::assessment::{Assessment, FieldWrite};
 use crate::engine::assess::assessor::Assessor;
-use crate::engine::assess::hold::FieldBlocker;
+use crate::engine::assess::withhold_reason::FieldBlocker;
 use crate::engine::resource::{ComponentModel, OperatorComponent, Resource};
 use crate::kubernetes::{Place, Pointer, plain};
 use crate::operators::{Component, Switch, field_name};

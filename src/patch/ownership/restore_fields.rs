@@ -2,10 +2,10 @@
 
 use serde_json::Value;
 
+use super::earlier_revision::EarlierRevision;
 use super::mark::{Entry, Key, are_equal_values_or_quantities};
 use super::marked::MarkedObject;
 use super::owned::{has_marked_value, read_field_at_key};
-use super::past_revision::EarlierRevision;
 use super::rollout::{MEMORY_LIMIT_PATH, MEMORY_REQUEST_PATH, Rollout, lower_owned_requests_to_limits, read_quantity};
 use super::startup_probe::is_outdated_startup_probe;
 use crate::kubernetes::{Pointer, plain};

@@ -4,7 +4,7 @@
 
 use super::action::action_for_unfixed_finding;
 use crate::engine::assess::assessment::Assessment;
-use crate::engine::assess::hold::WithholdReason;
+use crate::engine::assess::withhold_reason::WithholdReason;
 use crate::engine::findings::evaluate::Scope;
 use crate::engine::mutate::mutate;
 use crate::engine::request::kind::RequestKind;
