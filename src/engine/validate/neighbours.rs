@@ -22,7 +22,7 @@ use crate::patch::{Key, ownership};
 use crate::policy::{Policies, Target};
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{Door, Fix, Lifecycle};
-use crate::workload::Workload;
+use crate::workload::{Surroundings, Workload};
 
 /// Returns the findings on the workloads that use a ConfigMap, Service or claim, before and after the request.
 pub(super) fn collect_findings_of_related_workloads<'a>(
@@ -85,19 +85,29 @@ pub(super) fn collect_findings_of_related_workloads<'a>(
             findings.prior.in_stored_objects.extend(prior_assessments.into_iter().map(Assessment::into_finding));
         }
     }
+    add_findings_of_exposed_resources(policies, review, before, review.surroundings.with(&after), &mut findings);
+    findings
+}
+
+/// Adds the findings on the operators' resources whose Pods the Service under review exposes.
+fn add_findings_of_exposed_resources<'a>(
+    policies: &'a Policies,
+    review: &Review,
+    before: Surroundings,
+    after: Surroundings,
+    findings: &mut RequestFindings<'a>,
+) {
     for name in list_exposed_custom_resources(review.request, &review.related) {
         let Some(object) = review.surroundings.inventory.object(&name).found() else { continue };
         let components = expand_components(object, review.surroundings);
         let resource = Resource { object, components: &components };
-        let assessor =
-            Assessor { lifecycle: Lifecycle::MayHoldData, ..Assessor::new(policies, review.surroundings.with(&after)) };
+        let assessor = Assessor { lifecycle: Lifecycle::MayHoldData, ..Assessor::new(policies, after) };
         findings
             .current
             .extend(assessor.assess(resource).into_iter().filter(|assessment| assessment.violation.needs.is_none()));
         let prior_assessments = Assessor { surroundings: before, ..assessor }.assess(resource);
         findings.prior.in_stored_objects.extend(prior_assessments.into_iter().map(Assessment::into_finding));
     }
-    findings
 }
 
 /// Replaces each fix that would add maxmemory as an argument, which a request for a ConfigMap can't do.
