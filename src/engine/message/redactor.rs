@@ -41,7 +41,7 @@ pub(crate) struct Redactor<'a> {
 
 impl<'a> Redactor<'a> {
     pub(crate) fn for_review(review: &'a Review<'_>) -> Self {
-        let models = review.new.iter().map(|part| &*part.model);
+        let models = review.new.iter().map(|component| &*component.model);
         let mut quotes = Self::for_object(&review.request.object, models, &review.surroundings);
         quotes.models.extend(review.related.iter().map(|related| &*related.workload));
         quotes.reads_other_objects |= !review.related.is_empty();

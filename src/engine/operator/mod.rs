@@ -8,7 +8,7 @@
 //! | `live`, `quota` | restrict fixes to live fields, and to memory that components share |
 //! | `messages` | formats findings and fixes in terms of the resource |
 //! | `annotations` | keeps Plimsoll's annotations out of Pod templates |
-//! | `carry`, `rollout`, `keep` | build the patch: preserve owned values, and fix components that restart anyway |
+//! | `preserve`, `rollout`, `keep` | build the patch: preserve owned values, and fix components that restart anyway |
 
 mod annotations;
 pub(super) mod fields;

@@ -41,9 +41,9 @@ pub(crate) struct PriorFindings {
 impl PriorFindings {
     /// Returns true if `finding` existed before the request and has not become worse.
     pub(crate) fn contains_same_or_worse(&self, finding: &Finding) -> bool {
-        let held_at_rollout =
+        let existed_at_rollout =
             self.at_last_rollout.as_ref().is_none_or(|prior_findings| is_no_worse_than_prior(prior_findings, finding));
-        (is_no_worse_than_prior(&self.in_stored_objects, finding) && held_at_rollout)
+        (is_no_worse_than_prior(&self.in_stored_objects, finding) && existed_at_rollout)
             || is_no_worse_than_prior(&self.inherited, finding)
     }
 }

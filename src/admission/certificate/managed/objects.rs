@@ -49,7 +49,7 @@ impl CertificateNames {
 
 /// A failed API request for the Secret or for a webhook configuration.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("can't {verb} {object}: {error}{}", advice(.error))]
+#[error("can't {verb} {object}: {error}{}", rbac_advice_for_error(.error))]
 pub(super) struct RequestError {
     verb: &'static str,
     object: String,

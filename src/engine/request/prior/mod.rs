@@ -17,7 +17,7 @@ use self::pods::{OrphanedPods, has_replica_sets, orphaned_pod_and_revision_looku
 pub(crate) use self::recent_pods::{
     find_last_pod_or_revision, last_pod_or_revision_lookups, may_have_unscheduled_pod, unscheduled_pod_lookups,
 };
-use super::brought_back::{CopyOrigin, is_restored_by_velero};
+use super::copy_origin::{CopyOrigin, is_restored_by_velero};
 use super::kind::RequestKind;
 use super::needs::LookupNeeds;
 use crate::engine::resource::ComponentModel;
