@@ -28,7 +28,7 @@ enum LazyPointer<'a> {
 }
 
 impl LazyPointer<'_> {
-    fn to_pointer(&self) -> PointerBuf {
+    fn build_pointer(&self) -> PointerBuf {
         match self {
             Self::Root => PointerBuf::root(),
             Self::Key(parent, key) => parent.pointer_to_child(*key),
@@ -37,7 +37,7 @@ impl LazyPointer<'_> {
     }
 
     fn pointer_to_child<'t>(&self, token: impl Into<Token<'t>>) -> PointerBuf {
-        let mut at = self.to_pointer();
+        let mut at = self.build_pointer();
         at.push_back(token);
         at
     }
@@ -76,7 +76,7 @@ fn diff_values(operations: &mut Vec<PatchOperation>, at: LazyPointer, from: &Val
         }
         (Value::Array(before), Value::Array(after)) => diff_lists(operations, at, before, after),
         _ if from == to => {}
-        _ => operations.push(replace_operation(at.to_pointer(), to)),
+        _ => operations.push(replace_operation(at.build_pointer(), to)),
     }
 }
 

@@ -11,7 +11,7 @@ use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 #[derive(Debug)]
 pub(crate) struct Connections {
     slots: Arc<Semaphore>,
-    max_connections: u32,
+    capacity: u32,
     idle: Mutex<IdleConnections>,
 }
 
@@ -69,13 +69,9 @@ impl IdleConnections {
 }
 
 impl Connections {
-    pub(crate) fn new(max_connections: usize) -> Arc<Self> {
-        let max_connections = u32::try_from(max_connections).unwrap_or(u32::MAX);
-        Arc::new(Self {
-            slots: Arc::new(Semaphore::new(max_connections as usize)),
-            max_connections,
-            idle: Mutex::default(),
-        })
+    pub(crate) fn new(capacity: usize) -> Arc<Self> {
+        let capacity = u32::try_from(capacity).unwrap_or(u32::MAX);
+        Arc::new(Self { slots: Arc::new(Semaphore::new(capacity as usize)), capacity, idle: Mutex::default() })
     }
 
     /// Takes a slot for a new connection. If no slot is free, evicts an idle connection, if there is any, and waits for
@@ -95,7 +91,7 @@ impl Connections {
 
     /// Waits until all connections are closed.
     pub(crate) async fn wait_until_all_closed(&self) {
-        let _ = self.slots.acquire_many(self.max_connections).await;
+        let _ = self.slots.acquire_many(self.capacity).await;
     }
 
     fn evict_idle_connection(&self) {

@@ -49,7 +49,7 @@ impl<'p> Assessor<'p, '_> {
         // Components share quotas and an operator's fields, so these checks need the fixes of all components together.
         match resource.components {
             [ComponentModel { model, expanded: None }] => {
-                self.adapt_fixes_to_plain_workload(&mut assessments, resource.object, model)
+                self.adapt_fixes_to_plain_workload(&mut assessments, resource.object, model);
             }
             _ => self.map_fixes_to_resource_fields(&mut assessments, resource),
         }

@@ -127,23 +127,7 @@ fn patch_rollout<'p>(
     // The next steps change the object and its owned values, so the model is read again after them.
     add_waiting_directives(&mut rollout, review, &prior_maxmemory, &workload);
     review.assessor(policies).restore_users_requests_if_over_capacity(&mut rollout, &workload);
-    if !is_opted_out(received) || denies_low_memory_request(policy) {
-        let in_object = rollout.mark.clone();
-        keep_limit_range_default_limits(
-            &mut rollout,
-            received_and_stored_objects(review).stored,
-            &in_object,
-            review.surroundings.inventory,
-        );
-    }
-    if !is_opted_out(received) {
-        restore_directives_if_config_unreadable(
-            policy,
-            &mut rollout,
-            &received_and_stored_objects(review),
-            review.surroundings,
-        );
-    }
+    restore_owned_values_before_fixes(policy, review, &mut rollout);
     let model = reread_model_if_changed(workload, received, &rollout, review.surroundings);
 
     let owned = rollout.owned_values();
@@ -159,6 +143,20 @@ fn patch_rollout<'p>(
     let mut mutation = apply_fixes(&assessor, review, model, rollout)?;
     mutation.warnings.extend(warnings);
     Some(mutation)
+}
+
+/// Writes the owned values again that no rule would write: limits from a LimitRange, and directives whose configuration is
+/// unreadable. An opt-out keeps only a limit that the policy requires.
+fn restore_owned_values_before_fixes(policy: &Policy, review: &Review, rollout: &mut Rollout) {
+    let objects = received_and_stored_objects(review);
+    let is_opted_out = is_opted_out(objects.received);
+    if !is_opted_out || denies_low_memory_request(policy) {
+        let in_object = rollout.mark.clone();
+        keep_limit_range_default_limits(rollout, objects.stored, &in_object, review.surroundings.inventory);
+    }
+    if !is_opted_out {
+        restore_directives_if_config_unreadable(policy, rollout, &objects, review.surroundings);
+    }
 }
 
 fn received_and_stored_objects<'a>(review: &'a Review) -> ObjectStates<'a> {

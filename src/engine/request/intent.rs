@@ -115,18 +115,11 @@ impl Intent {
                     requested.is_some() && requested < bytes(&entry.set) && !is_copied && (is_edit || !is_original);
             }
         }
-        let taken_over = is_taken_over.then(|| {
+        let mark_after_takeover = is_taken_over.then(|| {
             let content = MarkContent { listed: mark, ..stored.mark.content.clone() };
             Arc::new(ParsedMark::from_content(stored.object, content))
         });
-        Self {
-            is_edit,
-            is_planned: false,
-            opts_out,
-            lowers_request,
-            mark_after_takeover: taken_over,
-            manifests: manifests.into(),
-        }
+        Self { is_edit, is_planned: false, opts_out, lowers_request, mark_after_takeover, manifests: manifests.into() }
     }
 
     /// Returns true if Plimsoll may change the Pod template even though the user left it unchanged.

@@ -332,7 +332,7 @@ impl<'a> Review<'a> {
         }
         match self.kind {
             RequestKind::Workload | RequestKind::Scale if self.hook == Hook::Validate => {
-                self.add_sentinels_of_other_workloads()
+                self.add_sentinels_of_other_workloads();
             }
             RequestKind::Child => self.owners = related::list_owner_chain(request, &self.surroundings),
             _ => {}

@@ -86,12 +86,8 @@ pub(super) fn format_brief_finding_warnings(
     }
     warnings.extend(unseen);
     let opening = format!("also found: {}", object_name_or_kind(target));
-    warnings.extend(pack_items_into_warnings(
-        &opening,
-        list_rule_ids_by_severity(others),
-        ", ",
-        &format!("; `{command} --all` shows them"),
-    ));
+    let ending = format!("; `{command} --all` shows them");
+    warnings.extend(pack_items_into_warnings(&opening, list_rule_ids_by_severity(others), ", ", &ending));
     warnings
 }
 

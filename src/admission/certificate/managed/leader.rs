@@ -117,7 +117,7 @@ impl LeaderTerm {
                 Ok(StepOutcome::Written) => self.rate_limit_writes().await,
                 // A 409 conflict means that the object changed after it was read, so the step is retried.
                 Err(StepError::Request(failed)) if failed.error == ApiError::Answered(409) => {
-                    self.rate_limit_writes().await
+                    self.rate_limit_writes().await;
                 }
                 Ok(StepOutcome::Idle(pause)) => {
                     last_logged_error.clear();
