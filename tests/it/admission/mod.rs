@@ -18,6 +18,7 @@ mod kinds;
 mod listening;
 mod lives;
 mod looked_up;
+mod mark_example;
 mod measured;
 mod old_data;
 mod operators;
