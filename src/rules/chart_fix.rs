@@ -10,7 +10,9 @@ use super::lines::{Lines, name_secret, replace_by_values};
 use super::remedy::{Decision, Remedy, choose_separator};
 use super::step::Step;
 use super::violation::Violation;
-use crate::workload::{ChartRelease, Container, ParentChart, ValueEdit, ValueSetting, Workload, find_preset};
+use crate::workload::{
+    ChartRelease, Container, ParentChart, Role, Topology, ValueEdit, ValueSetting, Workload, find_preset,
+};
 
 /// Advice for the user of a chart.
 #[derive(Debug, Clone, PartialEq)]
@@ -34,6 +36,10 @@ pub(crate) enum ChartTopic {
     Probes,
     StartupProbe,
     Affinity,
+    /// A preStop hook.
+    Hook,
+    /// The password with which Sentinels log in to their master.
+    SentinelLogin,
 }
 
 /// A finding on a release of a known chart.
@@ -121,7 +127,9 @@ impl<'a> ChartFix<'a> {
                 Some(self.ask_for(&format!("set {} to pass a password from a Secret", keys.join(", "))))
             }
             [Step::Password(None)] => match self.keys.chart.list_password_settings() {
-                Some(settings) => Some(self.ask_for(&format!("set {}", self.list_settings(&settings)))),
+                Some(settings) => {
+                    Some(self.ask_for(&format!("set {}{}", self.list_settings(&settings), self.name_sentinel_secret())))
+                }
                 None => self.lacks_directive("requirepass"),
             },
             [step @ Step::ExporterPassword(_)] => {
@@ -152,6 +160,16 @@ impl<'a> ChartFix<'a> {
         replace_by_values(self.finding.lines.clone(), edits.unwrap_or_default())
     }
 
+    /// Returns a clause with the value that gives the password to the Sentinels, if they need one of their own.
+    fn name_sentinel_secret(&self) -> String {
+        match self.keys.chart.sentinel_secret {
+            Some(key) if self.keys.topology == Topology::Sentinel => {
+                format!(", and {} to one with `sentinel auth-pass`", self.keys.key(key))
+            }
+            _ => String::new(),
+        }
+    }
+
     fn add_password(&self) -> Option<Vec<ValueEdit>> {
         self.keys.to_edits(&Step::Password(Some(name_secret(self.workload))))
     }
@@ -167,6 +185,9 @@ impl<'a> ChartFix<'a> {
             (ChartTopic::Probes, Some(_)) => return None,
             (ChartTopic::StartupProbe, Some(prefix)) => format!("{prefix}startupProbe"),
             (ChartTopic::Affinity, _) => section.affinity_key(),
+            (ChartTopic::Hook, _) => return self.keys.chart.lacks_hooks.then(|| self.no_value()),
+            (ChartTopic::SentinelLogin, _) if self.container.role != Role::Sentinel => return None,
+            (ChartTopic::SentinelLogin, _) => self.keys.chart.sentinel_secret?.to_owned(),
         };
         Some(self.point_to(&key))
     }

@@ -72,7 +72,9 @@ impl<'a> ChartKeys<'a> {
                 let preferred = json!({"preferredDuringSchedulingIgnoredDuringExecution": [spread_term(selector)]});
                 vec![self.set(&section.affinity_key(), json!({"podAntiAffinity": preferred}))]
             }
-            Step::Exporter { is_image_gone, has_monitors } => self.add_exporter(*is_image_gone, *has_monitors)?,
+            Step::Exporter { is_image_gone, has_monitors, fields } => {
+                self.add_exporter(*is_image_gone, *has_monitors, fields)?
+            }
             Step::Password(secret) => self.add_password(secret.as_ref()?)?,
             Step::ExporterPassword(source) => {
                 let mut settings = chart.password_keys.extras.iter().filter_map(|setting| setting.fill(source));
@@ -118,9 +120,12 @@ impl<'a> ChartKeys<'a> {
         Some(ValueEdit::AtLeast { key: self.key(self.section.claim_size?), size: size.to_owned() })
     }
 
-    fn add_exporter(&self, is_image_gone: bool, has_monitors: bool) -> Option<Vec<ValueEdit>> {
+    fn add_exporter(&self, is_image_gone: bool, has_monitors: bool, fields: &Value) -> Option<Vec<ValueEdit>> {
         let mut edits = vec![self.set(self.chart.exporter?, true)];
         edits.extend(self.chart.service_monitor.filter(|_| !has_monitors).map(|key| self.set(key, false)));
+        for (field, key) in self.chart.exporter_fields {
+            edits.extend(fields.get(field).map(|value| self.set(key, value.clone())));
+        }
         if is_image_gone && !self.chart.images.is_empty() {
             edits.push(self.set("metrics.image.repository", "bitnamilegacy/redis-exporter"));
             edits.push(self.set("global.security.allowInsecureImages", true));
@@ -207,9 +212,20 @@ mod tests {
 
     #[test]
     fn a_global_key_has_no_prefix() {
-        let set = |id| translate(id, Standalone, &Step::Exporter { is_image_gone: true, has_monitors: false });
+        let step = Step::Exporter { is_image_gone: true, has_monitors: false, fields: Value::Null };
+        let set = |id| translate(id, Standalone, &step);
         assert_eq!(set("bitnami-redis").unwrap()["global.security.allowInsecureImages"], true);
         assert_eq!(set("cloudpirates-redis"), Some(json!({"db.metrics.enabled": true})));
+    }
+
+    #[test]
+    fn an_exporter_gets_the_fields_that_its_chart_leaves_empty() {
+        let fields = json!({"resources": {"limits": {"cpu": "100m"}}, "securityContext": {"runAsNonRoot": true}});
+        let step = Step::Exporter { is_image_gone: false, has_monitors: false, fields: fields.clone() };
+        let values = translate("valkey-helm", Standalone, &step).unwrap();
+        assert_eq!(values["db.metrics.exporter.securityContext"], fields["securityContext"]);
+        let expected = json!({"db.exporter.enabled": true, "db.exporter.resources": fields["resources"]});
+        assert_eq!(translate("redis-ha", Sentinel, &step), Some(expected));
     }
 
     #[test]

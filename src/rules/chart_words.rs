@@ -46,6 +46,7 @@ impl ChartFix<'_> {
             (Step::Spread { .. }, [ValueEdit::Set { key, .. }]) => {
                 ("set", format!("a preferred `podAntiAffinity` by `kubernetes.io/hostname` in {key}"))
             }
+            (Step::Exporter { .. }, _) => return Some(edits.into_iter().map(word_exporter_edit).collect()),
             (_, [ValueEdit::Set { key, value }, ValueEdit::Set { key: other, value: same }]) if value == same => {
                 ("set", format!("{key} and {other} to {}", word_value(value)))
             }
@@ -167,6 +168,14 @@ fn word_edit(edit: ValueEdit) -> Step {
         ValueEdit::Directive(edit) => format!("`{} {}` in {}", edit.name, edit.value, edit.key),
     };
     values("set", words, vec![edit])
+}
+
+/// Names only the key of a map, which is too long for a sentence. The finding's lines show it.
+fn word_exporter_edit(edit: ValueEdit) -> Step {
+    match &edit {
+        ValueEdit::Set { key, value: Value::Object(_) } => values("fill in", key.clone(), vec![edit]),
+        _ => word_edit(edit),
+    }
 }
 
 fn last_word(probe: &Probe) -> Option<&str> {

@@ -51,6 +51,14 @@ pub(crate) fn watchers(lines: &str) -> String {
     set("watch", 3, &[sentinel("cart-0.cart", lines)])
 }
 
+/// Three Sentinels of their own on port 5000, whose script asks a host for the master.
+pub(crate) fn searching_watchers(host: &str, lines: &str) -> String {
+    let search = format!("master=$(redis-cli -h {host} info replication | sed -n 's/^master_host://p')");
+    let file = format!("port 5000\nsentinel monitor main $master 6379 2\n{lines}");
+    let start = format!("{search}\ncat > /tmp/s.conf <<EOF\n{file}\nEOF\nexec redis-sentinel /tmp/s.conf");
+    set("watch", 3, &[script("sentinel", &start)])
+}
+
 /// A Service with these fields in its spec.
 pub(crate) fn service(name: &str, spec: &str) -> String {
     format!("---\n{{apiVersion: v1, kind: Service, metadata: {{name: {name}, namespace: shop}}, spec: {{{spec}}}}}\n")

@@ -105,6 +105,11 @@ pub(crate) fn lowers_missing_exporter(named: Option<Ruleset>) -> bool {
     named >= Some(Ruleset::V0_6)
 }
 
+/// Returns true if `fix --suggested` prints the lines of an exporter, and writes none.
+pub(crate) fn leaves_exporter_to_user(named: Option<Ruleset>) -> bool {
+    named >= Some(Ruleset::V0_7)
+}
+
 /// Returns true if a chart is rendered although it lacks values that its pipeline passes.
 pub(crate) fn renders_without_all_values(named: Option<Ruleset>) -> bool {
     named >= Some(Ruleset::V0_6)

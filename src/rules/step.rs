@@ -64,6 +64,8 @@ pub(crate) enum Step {
     ReadinessProbe {
         at: Pointer,
         port: Option<u16>,
+        /// The port that a client in the container has to name; `None` for the client's default.
+        ping_port: Option<u16>,
     },
     /// A first startupProbe, which waits this long for the data to load.
     StartupProbe {
@@ -82,6 +84,8 @@ pub(crate) enum Step {
         is_image_gone: bool,
         /// True if the kind `ServiceMonitor` is known to be in use. Without its definition, Helm installs nothing.
         has_monitors: bool,
+        /// The fields of its container that follow the server's; null for the chart's defaults.
+        fields: Value,
     },
     /// A password from the key `password` of a Secret; `None` if the user has to name one.
     Password(Option<String>),
@@ -197,8 +201,9 @@ impl Step {
             Self::ReadinessProbe { port: Some(port), .. } => {
                 ("add", format!("a readinessProbe with a tcpSocket on port {port}"))
             }
-            Self::ReadinessProbe { .. } => {
-                ("add", "a readinessProbe that runs `redis-cli ping` and expects PONG".to_owned())
+            Self::ReadinessProbe { ping_port, .. } => {
+                let option = ping_port.map_or(String::new(), |port| format!(" -p {port}"));
+                ("add", format!("a readinessProbe that runs `redis-cli{option} ping` and expects PONG"))
             }
             Self::StartupProbe { seconds, .. } => {
                 ("add", format!("a startupProbe that runs the livenessProbe's command for up to {seconds} s"))

@@ -23,7 +23,7 @@ impl Step {
                 return Some(vec![set(command, text), set(at, seconds)]);
             }
             Self::ProbeTiming { at, seconds, .. } => set(at, seconds),
-            Self::ReadinessProbe { at, port } => {
+            Self::ReadinessProbe { at, port, .. } => {
                 set(at, json!({"tcpSocket": {"port": port?}, "timeoutSeconds": READINESS_SECONDS}))
             }
             Self::StartupProbe { at, probe, .. } => set(at, probe),

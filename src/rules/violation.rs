@@ -44,6 +44,8 @@ pub(crate) struct Violation {
     pub(crate) rests_on_replicas: bool,
     /// True if no policy may deny it.
     pub(crate) is_never_denied: bool,
+    /// True if `fix` writes none of its suggestions, since only the user can decide on them.
+    pub(crate) is_left_to_user: bool,
     /// The change that its fix makes or describes; empty if the remedies hold it.
     pub(crate) steps: Vec<Step>,
     /// The choices that its fix offers; empty if the fix's edits are the only one, or if it is one decision.
@@ -344,6 +346,7 @@ impl From<Finding> for Violation {
             component: None,
             rests_on_replicas: false,
             is_never_denied: false,
+            is_left_to_user: false,
             steps: Vec::new(),
             remedies: Vec::new(),
             remarks: Vec::new(),

@@ -66,7 +66,7 @@ impl NewRelease<'_> {
         self.remark("They are for a new release. For a deployed one, run `plimsoll fix . --suggested`.");
         // These keys are the same for all servers.
         if let Some(server) = servers.first() {
-            self.take(server, &Step::Exporter { is_image_gone: false, has_monitors: false });
+            self.take(server, &Step::Exporter { is_image_gone: false, has_monitors: false, fields: Value::Null });
             self.spread(server);
             self.restrict_clients(&servers);
             self.use_legacy_images();
@@ -139,7 +139,10 @@ impl NewRelease<'_> {
         if !self.chart.has_patient_probes {
             let at = Pointer::new("/livenessProbe/timeoutSeconds");
             self.take(section, &Step::ProbeTiming { at, seconds: PROBE_SECONDS, command: None });
-            self.take(section, &Step::ReadinessProbe { at: Pointer::new("/readinessProbe"), port: None });
+            self.take(
+                section,
+                &Step::ReadinessProbe { at: Pointer::new("/readinessProbe"), port: None, ping_port: None },
+            );
         }
     }
 
@@ -190,7 +193,8 @@ impl NewRelease<'_> {
         if self.take(server, &Step::Password(Some(secret))) {
             self.remarks.extend(request);
         } else if let Some(key) = self.chart.password_keys.secret {
-            self.remark(format!("Give it a password with {key}, as the chart's README describes."));
+            let keys = self.chart.sentinel_secret.map_or(key.to_owned(), |other| format!("{key} and {other}"));
+            self.remark(format!("Give it a password with {keys}, as the chart's README describes."));
         }
     }
 

@@ -1,19 +1,18 @@
-//! The lines for a password, an exporter and a NetworkPolicy.
+//! The lines for a password and a NetworkPolicy.
 
 use serde_json::{Value, json};
 
-use super::block::{Lines, is_editable, name_container, name_workload, warn_of_restart};
-use super::login::{CLI_PASSWORD, DEFAULT_PORT, find_password_source, name_password_source, name_secret};
-use super::parts::{list_ingress_rules, make_exporter, make_secret_command, refer_to_password};
-use super::replication::find_master_name;
+use super::block::{Lines, is_editable, name_container, warn_of_restart};
+use super::login::{CLI_PASSWORD, find_password_source, name_secret};
+use super::parts::{list_ingress_rules, make_secret_command, refer_to_password};
 use crate::kubernetes::{ObjectRef, said, shell_word};
 use crate::rules::info::Door;
 use crate::rules::ruleset::denies_alone;
-use crate::rules::scene::{Answer, Scene, StartsAs, Variable};
+use crate::rules::scene::{Scene, StartsAs, Variable};
 use crate::shell::{base_name, is_server};
-use crate::workload::{Container, Role, Topology, tag_numbers};
+use crate::workload::{Container, Topology, tag_numbers};
 
-const PASSWORD: &str = "REDIS_PASSWORD";
+pub(super) const PASSWORD: &str = "REDIS_PASSWORD";
 
 /// Returns true if options reach the server through a shell, and not through the container's `args`.
 fn is_started_by_script(scene: &Scene, redis: &Container) -> bool {
@@ -30,18 +29,17 @@ fn is_started_by_script(scene: &Scene, redis: &Container) -> bool {
     false
 }
 
-/// Returns true for a create whose lines need no other workload: admission sees neither a master nor Sentinels elsewhere.
+/// Returns true for a create whose lines need no other workload: admission sees no master elsewhere.
 fn is_new_and_alone(scene: &Scene) -> bool {
     let context = scene.context();
     context.door == Door::Admission
         && context.old.is_none()
         && denies_alone(scene.ruleset())
         && scene.operator_kind().is_none()
-        && scene.workload().topology != Topology::Sentinel
         && !scene.workload().servers().any(|server| scene.workload().is_plain_replica(server))
 }
 
-/// Gives a password to a server that takes options, and to all that connect to it.
+/// Gives a password to a server that takes options, and to all that connect to it. No rollout under Sentinels is known to survive that.
 pub(crate) fn add_password(scene: &Scene, server: &Container) -> Vec<Lines> {
     let is_written_out = |name: &&str| matches!(scene.variable(scene.container(server), name), Variable::Text(_));
     if !(is_editable(scene) || is_new_and_alone(scene)) || [PASSWORD, CLI_PASSWORD].iter().any(is_written_out) {
@@ -78,13 +76,6 @@ pub(crate) fn add_password(scene: &Scene, server: &Container) -> Vec<Lines> {
     }
     lines.extend(add_options(scene, server, &source, &[PASSWORD, CLI_PASSWORD], &options));
     lines.extend(scene.exporter().and_then(|exporter| add_variables(scene, exporter, &source, &[PASSWORD])));
-
-    lines.extend(give_sentinels_password(scene, &source));
-    if master.is_none() {
-        for partner in scene.sentinel_partners() {
-            lines.extend(give_sentinels_password(&scene.of(&partner), &source));
-        }
-    }
     lines.extend(scene.list_all_clients().iter().map(|client| give_client_password(&client.name, &source)));
     lines
 }
@@ -95,17 +86,6 @@ pub(crate) fn give_client_password(client: &ObjectRef, source: &Value) -> Lines 
         client.kind, client.name
     );
     Lines::elsewhere(&heading, json!({"env": [{"name": PASSWORD, "valueFrom": source}]}))
-}
-
-fn give_sentinels_password(scene: &Scene, source: &Value) -> Vec<Lines> {
-    let workload = scene.workload();
-    let mut lines = Vec::new();
-    for sentinel in workload.containers.iter().filter(|container| container.role == Role::Sentinel) {
-        let name = find_master_name(workload).unwrap_or("MASTER_NAME");
-        let options = ["--sentinel", "auth-pass", name, word_password(scene, sentinel)];
-        lines.extend(add_options(scene, sentinel, source, &[PASSWORD], &options));
-    }
-    lines
 }
 
 /// Refers to the password as the kubelet or a shell fills it in.
@@ -126,7 +106,7 @@ fn add_options(scene: &Scene, redis: &Container, source: &Value, names: &[&str],
 }
 
 /// Adds those of these variables that the container lacks.
-fn add_variables(scene: &Scene, container: &Container, source: &Value, names: &[&str]) -> Option<Lines> {
+pub(super) fn add_variables(scene: &Scene, container: &Container, source: &Value, names: &[&str]) -> Option<Lines> {
     let written = scene.container(container)["env"].as_array();
     let mut variables = Vec::new();
     for name in names {
@@ -135,30 +115,6 @@ fn add_variables(scene: &Scene, container: &Container, source: &Value, names: &[
         }
     }
     (!variables.is_empty()).then(|| Lines::added_to(scene, container, json!({"env": variables})))
-}
-
-pub(crate) fn add_exporter(scene: &Scene, server: &Container) -> Vec<Lines> {
-    let Some(port) = scene.auth(server).port.number().filter(|_| is_editable(scene)) else { return Vec::new() };
-    let source = match scene.auth(server).password {
-        // It then logs in as soon as the server gets the password that `auth-missing` advises.
-        Answer::No => {
-            let mut source = refer_to_password(&name_secret(scene.workload()));
-            json_patch::merge(&mut source, &json!({"secretKeyRef": {"optional": true}}));
-            source
-        }
-        Answer::Yes | Answer::Unknown => name_password_source(scene, server),
-    };
-    let mut exporter = make_exporter(&source);
-    if let Some(variables) = exporter.get_mut("env").and_then(Value::as_array_mut).filter(|_| port != DEFAULT_PORT) {
-        variables.push(json!({"name": "REDIS_ADDR", "value": format!("redis://localhost:{port}")}));
-    }
-    let mut lines = warn_of_restart(scene, server);
-    lines.push(Lines::new(format!("Add to the Pods of {}", name_workload(scene)), json!({"containers": [exporter]})));
-    lines
-}
-
-pub(crate) fn give_exporter_password(scene: &Scene, exporter: &Container, source: &Value) -> Vec<Lines> {
-    Vec::from_iter(add_variables(scene, exporter, source, &[PASSWORD]).filter(|_| is_editable(scene)))
 }
 
 /// Admits the server's namespace, and those of the clients among the files.

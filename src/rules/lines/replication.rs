@@ -13,7 +13,7 @@ use crate::workload::{Container, Role, Workload, tag_numbers};
 const STOP_SECONDS: u64 = 10;
 
 /// Returns the name of the one master that the Sentinels watch, if a script can hold it without quotes.
-pub(super) fn find_master_name(workload: &Workload) -> Option<&str> {
+fn find_master_name(workload: &Workload) -> Option<&str> {
     let [master] = workload.sentinels.as_ref()?.masters.as_slice() else { return None };
     Some(master.name.as_str()).filter(|name| is_plain_word(name))
 }

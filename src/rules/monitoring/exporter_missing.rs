@@ -12,7 +12,7 @@ use crate::rules::lines;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::ruleset::{Ruleset, lowers_missing_exporter};
+use crate::rules::ruleset::{Ruleset, leaves_exporter_to_user, lowers_missing_exporter};
 use crate::rules::scene::{Answer, Auth, Host, Scene, Variable};
 use crate::rules::step::Step;
 use crate::rules::violation::Violation;
@@ -73,9 +73,9 @@ rule! {
     /// `required`: report files too (default false; true in `production`).
     ///
     /// ## Fix safety
-    /// No automatic fix, but `fix --suggested` can write the advice.
-    /// The exporter needs the password, and adding it restarts the Pods. Turn the rule off if
-    /// another agent collects the metrics.
+    /// Manual fix: the exporter needs the password, and adding it restarts the Pods. `fix --suggested --details` prints its lines, with the
+    /// server's hardening and the same kinds of limits. Before ruleset 0.7, `fix --suggested` turns on the exporter of a chart or an
+    /// operator. Turn the rule off if another agent collects the metrics.
     ///
     /// ## Sources
     /// The metrics that `plimsoll generate alerts` needs.
@@ -110,13 +110,16 @@ impl SceneRule for ExporterMissing {
         }
         let message =
             "no redis_exporter publishes its metrics: nothing alerts you when it fills up, evicts or lags".to_owned();
+        let is_left_to_user = leaves_exporter_to_user(scene.ruleset());
         let fix = Fix::display("add redis_exporter as a sidecar; most charts and operators have a switch for it")
             .taking(Step::Exporter {
                 is_image_gone: is_gone(&server.image),
                 has_monitors: has_monitors(scene, &server.name),
+                fields: if is_left_to_user { lines::fit_exporter(scene, server) } else { Value::Null },
             });
         let severity = if lowers_missing_exporter(scene.ruleset()) { Severity::Low } else { Severity::Medium };
-        let finding = Self::finding(workload, "exporter", workload.place(server.at.clone()), message);
+        let mut finding = Self::finding(workload, "exporter", workload.place(server.at.clone()), message);
+        finding.is_left_to_user = is_left_to_user;
         findings.push(finding.severity(severity).fix(fix).lines(lines::add_exporter(scene, server)));
     }
 }

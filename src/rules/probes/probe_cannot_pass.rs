@@ -11,7 +11,9 @@ use crate::rules::registry::rule;
 use crate::rules::remedy::Remedy;
 use crate::rules::rule::SceneRule;
 use crate::rules::ruleset::Ruleset;
-use crate::rules::scene::{Answer, ClientCall, Host, Port, ProbeScript, Refusal, Scene, Variable, runs_bitnami_script};
+use crate::rules::scene::{
+    Answer, ClientCall, Commands, Host, Port, ProbeScript, Refusal, Scene, Variable, runs_bitnami_script,
+};
 use crate::rules::step::Step;
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Probe, Role, Topology};
@@ -29,6 +31,8 @@ rule! {
     /// `redis-cli ping` alone exits 0 on NOAUTH, so it passes. So does a probe whose container has `REDISCLI_AUTH`
     /// (for Valkey's client also `VALKEYCLI_AUTH`) or may get it by `envFrom`. Scripts that can't be read and ports that a
     /// sidecar may serve are skipped, and so are operators' workloads.
+    ///
+    /// From ruleset 0.7, a Sentinel whose script looks the master up is taken to listen on its written `port`. That is never denied.
     ///
     /// ## Why it matters
     /// A readiness probe that never passes keeps the Pod out of its Services and stops the rollout. A liveness or startup
@@ -115,6 +119,12 @@ impl SceneRule for ProbeCannotPass {
             let mut finding = Self::finding(workload, &subject, workload.place(probe.at.clone()), message);
             if fault.is_of_login() {
                 finding = finding.since(Ruleset::V0_3);
+            }
+            if matches!(fault, Fault::ClosedPort(_))
+                && workload.redis_containers().any(|container| scene.auth(container).port == Port::Unknown)
+            {
+                finding = finding.since(Ruleset::V0_7);
+                finding.is_never_denied = true;
             }
             findings.push(finding.fix(suggest_port(scene, redis, &failing).unwrap_or_else(|| Remedy::decision(fix))));
         }
@@ -212,6 +222,7 @@ fn is_closed(scene: &Scene, port: u16) -> bool {
 fn may_listen(scene: &Scene, container: &Container, port: u16) -> bool {
     let written = scene.container(container);
     match container.role {
+        Role::Sentinel if has_left_default_port(scene, container, port) => false,
         Role::Server | Role::Sentinel => {
             let auth = scene.auth(container);
             // The cluster bus is 10000 above the port, and `cluster-port` may move it anywhere.
@@ -223,6 +234,14 @@ fn may_listen(scene: &Scene, container: &Container, port: u16) -> bool {
         Role::Exporter => ![6379, 26379].contains(&port),
         Role::Client | Role::Proxy | Role::Other | Role::Unknown => true,
     }
+}
+
+/// Returns true for a default port, if the script that writes a Sentinel's file names another.
+fn has_left_default_port(scene: &Scene, sentinel: &Container, port: u16) -> bool {
+    [6379, 26379].contains(&port)
+        && scene.auth(sentinel).port == Port::Unknown
+        && scene.find_written_sentinel_port().is_some_and(|written| written != port)
+        && scene.scripts(Commands::All).lack(&["socat", "stunnel"])
 }
 
 /// Returns true if the client may find a password in its environment.
@@ -241,7 +260,10 @@ fn describe(scene: &Scene, redis: &Container, fault: Fault) -> (String, String) 
     let own_port = match (auth.port, auth.tls_port) {
         (Port::Open(port), _) => format!("probe port {port}"),
         (_, Port::Open(port)) => format!("probe port {port}; redis-cli needs --tls and the certificates there"),
-        _ => "probe the port or socket that the server listens on".to_owned(),
+        _ => match scene.find_written_sentinel_port() {
+            Some(port) => format!("probe port {port}"),
+            None => "probe the port or socket that the server listens on".to_owned(),
+        },
     };
     match fault {
         Fault::ClosedPort(port) => (format!("nothing listens on port {port}"), own_port),
@@ -282,6 +304,7 @@ fn suggest_port(scene: &Scene, redis: &Container, failing: &[(&str, &Probe, Faul
 #[cfg(test)]
 mod tests {
     use super::ProbeCannotPass as Rule;
+    use crate::rules::replication_fixtures::searching_watchers;
     use crate::rules::testing::{finds, passes};
 
     const PONG: &str = "redis-cli ping | grep -q PONG";
@@ -289,6 +312,16 @@ mod tests {
 
     fn ready(fields: &str, script: &str) -> String {
         format!("{{{fields}, readinessProbe: {{exec: {{command: [sh, -c, '{script}']}}}}}}")
+    }
+
+    #[test]
+    fn a_sentinel_that_looks_its_master_up_listens_on_its_written_port() {
+        let probed = |command: &str| {
+            let probe = format!("readinessProbe: {{exec: {{command: [sh, -c, '{command}']}}}}, image:");
+            searching_watchers("cart", "").replace("image:", &probe)
+        };
+        finds::<Rule>(&probed("redis-cli ping"), "nothing listens on port 6379");
+        passes::<Rule>(&probed("redis-cli -p 5000 ping"));
     }
 
     #[test]

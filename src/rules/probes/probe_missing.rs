@@ -1,11 +1,13 @@
 //! A server or Sentinel without a readiness probe.
 
+use crate::kubernetes::list;
 use crate::rules::chart_fix::ChartTopic;
 use crate::rules::finding::{Applicability, Severity};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::proposal::Proposal;
 use crate::rules::registry::rule;
+use crate::rules::remark::Remark;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::step::Step;
@@ -60,6 +62,9 @@ rule! {
     }
 }
 
+const SERVER_PORT: u16 = 6379;
+const SENTINEL_PORT: u16 = 26379;
+
 impl SceneRule for ProbeMissing {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
@@ -70,7 +75,15 @@ impl SceneRule for ProbeMissing {
         for redis in workload.containers.iter().filter(|redis| redis.role == role && redis.probes.readiness.is_none()) {
             let port = scene.auth(redis).ports().next().filter(|_| binds_pod_address(redis));
             let trust = if port.is_some() { Applicability::Unsafe } else { Applicability::Display };
-            let fix = Proposal::of_step(trust, Step::ReadinessProbe { at: redis.at.key("readinessProbe"), port });
+            let known_port = find_plain_port(scene, redis);
+            let is_guessed = port.is_none() && known_port.is_none() && role == Role::Sentinel;
+            let ping_port =
+                if is_guessed { Some(SENTINEL_PORT) } else { known_port.filter(|port| *port != SERVER_PORT) };
+            let step = Step::ReadinessProbe { at: redis.at.key("readinessProbe"), port, ping_port };
+            let mut fix = Proposal::of_step(trust, step);
+            if is_guessed {
+                fix = fix.remark(Remark::FixAssumption("if that is its port".to_owned()));
+            }
             let message =
                 Message::of_container(&redis.name, "has no readinessProbe: it gets clients before it can answer them");
             let section = ChartRelease::of(scene.object(), &redis.name).and_then(|release| release.section(false));
@@ -80,6 +93,15 @@ impl SceneRule for ProbeMissing {
             findings.push(finding.severity(severity).fix(fix));
         }
     }
+}
+
+/// Returns the port of the configuration, or else the only one that the container declares.
+fn find_plain_port(scene: &Scene, redis: &Container) -> Option<u16> {
+    if let Some(port) = scene.auth(redis).port.number().or_else(|| scene.find_written_sentinel_port()) {
+        return Some(port);
+    }
+    let [declared] = list(scene.container(redis), "/ports") else { return None };
+    u16::try_from(declared["containerPort"].as_u64()?).ok()
 }
 
 /// Returns true if the kubelet can connect to it: it dials the Pod's address.
@@ -94,6 +116,7 @@ fn binds_pod_address(redis: &Container) -> bool {
 #[cfg(test)]
 mod tests {
     use super::ProbeMissing;
+    use crate::rules::replication_fixtures::searching_watchers;
     use crate::rules::testing::{advises, finds, passes, shows};
 
     #[test]
@@ -109,5 +132,17 @@ mod tests {
         advises::<ProbeMissing>("args: [--port, '0', --tls-port, '6390']", "tcpSocket on port 6390");
         shows::<ProbeMissing>("args: [--bind, 127.0.0.1]");
         shows::<ProbeMissing>("args: [/unseen/redis.conf]");
+    }
+
+    #[test]
+    fn a_ping_names_its_port() {
+        advises::<ProbeMissing>("args: [--bind, 127.0.0.1]", "`redis-cli ping`");
+        advises::<ProbeMissing>("args: [--bind, 127.0.0.1, --port, '6380']", "`redis-cli -p 6380 ping`");
+        advises::<ProbeMissing>("{args: [/unseen/redis.conf], ports: [{containerPort: 7000}]}", "-p 7000 ping");
+        advises::<ProbeMissing>(&searching_watchers("cart", ""), "5000");
+        advises::<ProbeMissing>(
+            "command: [redis-sentinel, /unseen.conf]",
+            "-p 26379 ping` and expects PONG, if that is",
+        );
     }
 }

@@ -46,6 +46,7 @@ mod restart;
 mod routes;
 mod script_text;
 mod scripts;
+mod sentinels;
 mod service_names;
 mod services;
 mod state_files;

@@ -62,6 +62,16 @@ impl<'a> Scene<'a> {
         })
     }
 
+    /// Reads the other workloads of the namespace whose Pods or ConfigMaps hold one of these texts.
+    pub(super) fn neighbours(&self, texts: &[&str]) -> Vec<Partner<'a>> {
+        if !self.knows_partners() {
+            return Vec::new();
+        }
+        let candidates = self.candidates(stem(&self.workload().object.name), THOROUGH_SEARCH);
+        let others = candidates.filter(|other| self.holds_any(other, texts) && self.is_partner(other));
+        others.filter_map(|other| self.read(other)).take(MAX_MODELS).collect()
+    }
+
     /// Lists the other workloads that a host reaches, as they are written.
     pub(crate) fn workloads_behind(&self, host: &str) -> Vec<&'a Value> {
         let host = self.resolve_host(host);

@@ -7,6 +7,7 @@ use crate::rules::input::Input;
 use crate::rules::lines;
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
+use crate::rules::remark::Remark;
 use crate::rules::rule::SceneRule;
 use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{Answer, Port, Scene, StartVariant, Variable, Written};
@@ -51,7 +52,16 @@ rule! {
     /// - Probes and hooks log in by `REDISCLI_AUTH`, and an exporter by `REDIS_PASSWORD`.
     /// - Replicated servers also need `--masterauth $(REDIS_PASSWORD) --masteruser default`. With the user's name, a new replica can
     ///   log in to a master that has no password yet.
-    /// - Sentinels need `--sentinel auth-pass MASTER_NAME $(REDIS_PASSWORD)`.
+    ///
+    /// **A running set with Sentinels needs a planned stop**, and gets no lines. During a rollout its old and new Pods can't log in to
+    /// each other, which stalls the rollout or leaves no master. The keys survive the stop only on claims.
+    ///
+    /// 1. Give the servers `requirepass` and `masterauth` in your files, and the Sentinels `sentinel auth-pass MASTER_NAME PASSWORD`. A
+    ///    script that asks a server needs `REDISCLI_AUTH`. For a known chart, the finding names the values. Don't deploy yet.
+    /// 2. Stop the clients. Wait until `INFO replication` shows each replica in sync, and run `SAVE` on each server.
+    /// 3. Check that no `persistentVolumeClaimRetentionPolicy` says `whenDeleted: Delete`. Delete the StatefulSets of the servers and
+    ///    the Sentinels, and wait until their Pods are gone.
+    /// 4. Deploy the servers, then Sentinels that have their own workload, and then the clients with the password.
     ///
     /// ## Sources
     /// Redis, "Security" and "ACL".
@@ -82,8 +92,13 @@ impl SceneRule for AuthMissing {
             let (directive, cause, fix) = explain(scene, server, way);
             let has_values = scene.rendering().is_some_and(|facts| facts.values.is_some())
                 && ChartRelease::of(scene.object(), &server.name).is_some();
-            let lines = if fix.is_none() || has_values { lines::add_password(scene, server) } else { Vec::new() };
-            let fix = fix.map_or_else(|| advise_options(scene, server), str::to_owned);
+            let has_sentinels = scene.may_be_under_sentinel();
+            let has_lines = !has_sentinels && (fix.is_none() || has_values);
+            let lines = if has_lines { lines::add_password(scene, server) } else { Vec::new() };
+            let mut fix = fix.map_or_else(|| advise_options(scene, server), str::to_owned);
+            if has_sentinels && scene.operator_kind().is_none() {
+                fix.push_str(advise_sentinels(scene));
+            }
             let message = Message::of_container(
                 &server.name,
                 format!("requires no password{cause}: anyone who can connect can read and delete all data"),
@@ -93,7 +108,35 @@ impl SceneRule for AuthMissing {
                 finding = finding.since(Ruleset::V0_3);
             }
             let fix = Fix::display(&fix).taking(Step::Password(None));
-            findings.push(finding.fix(fix).lines(lines).risk(name_clients(scene)));
+            findings.push(add_risks(scene, finding.fix(fix).lines(lines), has_sentinels));
+        }
+    }
+}
+
+fn add_risks(scene: &Scene, mut finding: Violation, has_sentinels: bool) -> Violation {
+    const PLANNED_STOP: &str = "a password needs a planned stop";
+    let (context, clients) = (scene.context(), name_clients(scene));
+    if !has_sentinels {
+        return finding.risk(clients);
+    }
+    if context.door != Door::Admission {
+        return finding.risk(format!(
+            "{PLANNED_STOP} if it is deployed, since a rollout under Sentinels can stall or leave no master \
+             (`plimsoll explain auth-missing` has the steps), and {clients}"
+        ));
+    }
+    // A warning of the webhook leaves other risks out.
+    if context.old.is_some() {
+        finding.remarks.push(Remark::Risk(PLANNED_STOP.to_owned()));
+    }
+    finding.risk(clients)
+}
+
+fn advise_sentinels(scene: &Scene) -> &'static str {
+    match scene.context().door {
+        Door::Admission => "; give the Sentinels `auth-pass`",
+        Door::Files | Door::Cluster => {
+            "; give the Sentinels `auth-pass`, and each script that asks a server REDISCLI_AUTH"
         }
     }
 }
@@ -121,9 +164,7 @@ fn advise_options(scene: &Scene, server: &Container) -> String {
     if !has_password_variable(scene, server) {
         advice.push_str(", with the variable from a Secret");
     }
-    if scene.is_under_sentinel() {
-        advice.push_str("; give the Sentinels `auth-pass`");
-    } else if !is_replicated && scene.context().door != Door::Admission && scene.has_followers() {
+    if !is_replicated && scene.context().door != Door::Admission && scene.has_followers() {
         advice.push_str("; give its replicas `masterauth`");
     }
     advice
@@ -178,7 +219,8 @@ fn explain(scene: &Scene, server: &Container, way: StartVariant) -> (&'static st
 #[cfg(test)]
 mod tests {
     use super::AuthMissing;
-    use crate::rules::testing::{advises, finds, passes, with_file};
+    use crate::rules::replication_fixtures::{by_ordinal, searching_watchers, server, set, trio, watchers};
+    use crate::rules::testing::{Fixture, advises, finds, passes, with_file};
 
     #[test]
     fn the_message_names_the_cause() {
@@ -208,6 +250,19 @@ mod tests {
         advises::<AuthMissing>("command: [redis-server, --dir, /bin/sh]", "`--requirepass $(REDIS_PASSWORD)`,");
         advises::<AuthMissing>("args: [--replicaof, cart, '6379']", "the same `--masterauth`");
         advises::<AuthMissing>("args: [--cluster-enabled, 'yes']", "the same `--masterauth`");
+    }
+
+    #[test]
+    fn the_fix_names_sentinels_that_may_watch_the_servers() {
+        let servers = set("cart", 3, &[by_ordinal("", "")]);
+        let by_address = watchers("").replace("cart-0.cart", "10.0.0.7");
+        for sentinels in [watchers(""), searching_watchers("cart-1.cart", ""), by_address] {
+            advises::<AuthMissing>(&(servers.clone() + &sentinels), "give the Sentinels `auth-pass`");
+        }
+        advises::<AuthMissing>(&trio("", ""), "give the Sentinels `auth-pass`");
+        let lone = set("cache", 1, &[server("")]) + &searching_watchers("cart-1.cart", "");
+        let advice = Fixture::new(&lone).findings_of(AuthMissing).remove(0).fix.unwrap().description;
+        assert!(!advice.contains("auth-pass"), "{advice}");
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! A master that stops without handing over to a replica.
 
 use crate::kubernetes::json;
+use crate::rules::chart_fix::ChartTopic;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::lines;
@@ -10,7 +11,7 @@ use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Commands, Scene};
 use crate::rules::step::Step;
 use crate::rules::violation::{Message, Violation};
-use crate::workload::Topology;
+use crate::workload::{ChartRelease, Topology};
 
 rule! {
     /// The master does not hand over before it stops
@@ -20,7 +21,7 @@ rule! {
     /// grace period is at least 5 seconds, and as long as the hook's longest `sleep`.
     ///
     /// A hook that can't be read passes, and so do the workloads of an operator. `termination-grace-short` reports a
-    /// `sleep` in the server's own hook that is too long.
+    /// `sleep` in the server's own hook that is too long. The finding is info if a known chart has no value for a hook.
     ///
     /// ## Why it matters
     /// Without a handover every rollout and every drain is a failure of the master: writes fail for
@@ -96,6 +97,9 @@ rule! {
         profiles: Profiles::all(AUDIT).production(WARN),
         since: (0, 2),
     }
+    RuleTraits {
+        chart_topic: Some(ChartTopic::Hook),
+    }
 }
 
 /// The seconds that a forced failover takes, with the Sentinels' own delays.
@@ -134,7 +138,10 @@ impl SceneRule for NoHandoverOnStop {
             }
             let at = workload.place(server.at.join("lifecycle"));
             let lines = lines::add_handover(scene, server).unwrap_or_default();
-            Self::finding(workload, &server.name, at, message).fix(Fix::display(&fix)).lines(lines)
+            let lacks_hooks =
+                ChartRelease::of(scene.object(), &server.name).is_some_and(|release| release.chart.lacks_hooks);
+            let severity = if lacks_hooks { Severity::Info } else { Severity::Low };
+            Self::finding(workload, &server.name, at, message).severity(severity).fix(Fix::display(&fix)).lines(lines)
         } else {
             return;
         };

@@ -41,6 +41,8 @@ pub(crate) struct Chart {
     pub(crate) spreads_pods: bool,
     /// Whether its governing Service hides Pods that are not ready, whatever the values are.
     pub(crate) hides_unready_pods: bool,
+    /// Whether it has neither a preStop hook nor a value for one.
+    pub(crate) lacks_hooks: bool,
     /// The topologies that it makes.
     pub(crate) modes: &'static [Mode],
     /// The keys of its servers; the first that selects a workload holds.
@@ -50,6 +52,8 @@ pub(crate) struct Chart {
     /// Turns a password on, where the switch of `password_keys` does not suffice: keys with their values.
     pub(super) password: Option<&'static [ValueSetting]>,
     pub(crate) password_keys: PasswordKeys,
+    /// The key that names a Secret with the Sentinels' lines, if the servers' password does not reach them.
+    pub(crate) sentinel_secret: Option<&'static str>,
     /// The key of the Sentinels' quorum.
     pub(crate) quorum: Option<&'static str>,
     /// The key of the number of Pods that run a Sentinel.
@@ -60,9 +64,11 @@ pub(crate) struct Chart {
     pub(crate) failover: Option<&'static [ValueSetting]>,
     /// The key that turns `redis_exporter` on.
     pub(crate) exporter: Option<&'static str>,
+    /// The keys of the exporter's fields that the chart leaves empty, by the name of the field.
+    pub(crate) exporter_fields: &'static [(&'static str, &'static str)],
     /// The switch of a ServiceMonitor that comes with the exporter by default.
     pub(crate) service_monitor: Option<&'static str>,
-    /// Creates a NetworkPolicy that admits the release's namespace, and everybody to the exporter: keys with their values.
+    /// Creates a NetworkPolicy that admits the release's namespace, and everybody to the exporter: keys with their values. It closes no way out.
     pub(crate) namespace_policy: &'static [ValueSetting],
     /// The keys of Bitnami's images, by the name of their container. The server's is `image`.
     pub(crate) images: &'static [(&'static str, &'static str)],

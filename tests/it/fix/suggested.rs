@@ -145,6 +145,19 @@ fn values_look_like_a_persons() {
 }
 
 #[test]
+fn a_charts_exporter_is_a_decision_from_ruleset_0_7() {
+    for (ruleset, is_written) in [("0.6", true), ("0.7", false)] {
+        let Some(repository) = release("fix::an_exporter_is_a_decision", "sentinels", "replicas: 3\n") else { return };
+        let said = repository
+            .plimsoll(&format!("fix . --suggested --new --details --profile production --ruleset {ruleset}"))
+            .out;
+        assert_eq!(read(&repository, "values.yaml").contains("exporter"), is_written, "{said}");
+        assert_eq!(said.contains("      exporter:\n        enabled: true\n        resources:"), !is_written, "{said}");
+        assert!(said.contains("a password needs a planned stop") && !said.contains("auth: true"), "{said}");
+    }
+}
+
+#[test]
 fn a_third_sentinel_may_change_the_scripts_that_count_them() {
     let Some(repository) = release("fix::a_third_sentinel", "sentinels", "replicas: 2\n") else { return };
     let said = repository.plimsoll("fix . --unsafe --rule too-few-sentinels").out;

@@ -36,7 +36,12 @@ pub(super) const REDIS_HA: Chart = Chart {
     spreads_pods: true,
     hides_unready_pods: true,
     modes: &[Mode { values: &[], ..SENTINELS }],
-    namespace_policy: &[To("networkPolicy.enabled", "true"), To("networkPolicy.ingressRules", REDIS_HA_INGRESS)],
+    namespace_policy: &[
+        To("networkPolicy.enabled", "true"),
+        To("networkPolicy.ingressRules", REDIS_HA_INGRESS),
+        // Empty lists match everything. The default admits only DNS, which stops a restore from S3.
+        To("networkPolicy.egressRules", r#"[{"selectors": [], "ports": []}]"#),
+    ],
     servers: &[Section {
         directives: Some(Directives::Map("redis.config")),
         resources: "redis.resources",
@@ -52,6 +57,7 @@ pub(super) const REDIS_HA: Chart = Chart {
     quorum: Some("sentinel.quorum"),
     sentinel_pods: Some("replicas"),
     exporter: Some("exporter.enabled"),
+    exporter_fields: &[("resources", "exporter.resources")],
     ..CHART
 };
 
@@ -93,7 +99,14 @@ pub(super) const CLOUDPIRATES_REDIS: Chart = Chart {
     signs: &["redis-server \"$CONFIG_FILE\""],
     config_map: Some("-config"),
     modes: &[ONE_SERVER, CLOUDPIRATES_REPLICATION, SENTINELS, CLOUDPIRATES_CLUSTER],
-    namespace_policy: &[To("networkPolicy.enabled", "true"), To("networkPolicy.allowExternal", "false")],
+    namespace_policy: &[
+        To("networkPolicy.enabled", "true"),
+        To("networkPolicy.allowExternal", "false"),
+        // The policy also selects the Pod that moves the master's Service, which needs the API server.
+        To("networkPolicy.egressEnabled", "false"),
+        // Its own rule for the exporter admits only Pods that are labelled `prometheus`.
+        To("networkPolicy.extraIngress", r#"[{"ports": [{"port": 9121}]}]"#),
+    ],
     servers: &[Section {
         directives: Some(Directives::Lines("extraConfig")),
         options: Some("extraFlags"),
@@ -104,6 +117,7 @@ pub(super) const CLOUDPIRATES_REDIS: Chart = Chart {
     sentinel_pods: Some("replicaCount"),
     failover: Some(ADD_SENTINELS),
     exporter: Some("metrics.enabled"),
+    exporter_fields: &[("resources", "metrics.resources")],
     ..CHART
 };
 
@@ -162,7 +176,9 @@ pub(super) const GROUNDHOG2K_REDIS: Chart = Chart {
     name: "redis",
     password: Some(&[Chosen("extraSecretRedisConfigs", "a Secret with `requirepass` and `masterauth`")]),
     password_keys: PasswordKeys { secret: Some("extraSecretRedisConfigs"), ..BY_VARIABLE },
+    sentinel_secret: Some("extraSecretSentinelConfigs"),
     signs: &["redis-init", "/scripts/init.sh"],
+    lacks_hooks: true,
     modes: &[STANDALONE, Mode { values: &[To("haMode.enabled", "true")], ..FLAWED_SENTINELS }],
     namespace_policy: &[INGRESS, To("networkPolicy.policyTypes", r#"["Ingress"]"#)],
     servers: &[Section {
@@ -176,6 +192,7 @@ pub(super) const GROUNDHOG2K_REDIS: Chart = Chart {
     failover: Some(&[To("haMode.enabled", "true")]),
     service_monitor: Some("metrics.serviceMonitor.enabled"),
     exporter: Some("metrics.enabled"),
+    exporter_fields: &[("resources", "metrics.exporter.resources")],
     ..CHART
 };
 
@@ -232,6 +249,10 @@ pub(super) const VALKEY_HELM: Chart = Chart {
     ],
     namespace_policy: &[INGRESS],
     exporter: Some("metrics.enabled"),
+    exporter_fields: &[
+        ("resources", "metrics.exporter.resources"),
+        ("securityContext", "metrics.exporter.securityContext"),
+    ],
     servers: &[
         Section {
             selector: Selector::Kind("StatefulSet"),

@@ -55,7 +55,10 @@ pub(super) const REHEARSALS: &[Rehearsal] = &[
         shapes: &[Deployment, Single, Replicas, Sentinel, Cluster],
         spoil: |_| {},
         follow: |site| {
-            site.with_rule("auth-missing", follow_lines);
+            // A password under Sentinels has no lines.
+            if site.shape != Sentinel {
+                site.with_rule("auth-missing", follow_lines);
+            }
             follow_lines(site);
             expect_metrics(site);
         },
@@ -76,7 +79,7 @@ pub(super) const VARIANTS: &[Rehearsal] = &[
         name: "password",
         rule: "auth-missing",
         says: &["Deployment web"],
-        shapes: &[Sentinel, Single, Deployment, Pair, Sidecars, Cluster],
+        shapes: &[Single, Deployment, Pair, Cluster],
         spoil: |_| {},
         follow: require_password,
     },
@@ -116,7 +119,6 @@ fn require_password(site: &mut Site) {
             server.name
         );
     }
-    site.await_sentinels();
 }
 
 /// Stops the master while the application writes. These Sentinels fail over only when they are asked to.

@@ -3,7 +3,8 @@
 use std::cell::OnceCell;
 
 use crate::kubernetes::Place;
-use crate::redis::Denial;
+use crate::redis::{Denial, has_placeholder};
+use crate::rules::chart_fix::ChartTopic;
 use crate::rules::fault;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
@@ -13,7 +14,7 @@ use crate::rules::rule::SceneRule;
 use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{Answer, Commands, Refusal, Scene, StartVariant, StartsAs, Written};
 use crate::rules::violation::{Message, Violation};
-use crate::workload::{Config, Container, Role, Topology};
+use crate::workload::{ChartRelease, Config, Container, Role, Topology};
 
 rule! {
     /// A replica or Sentinel can't log in to the master
@@ -29,6 +30,10 @@ rule! {
     /// - `tls-replication` is on if the master's port takes TLS, and off if it does not. A Sentinel needs it too;
     /// - the user that logs in is declared and on. That is `default`, unless `masteruser` or `sentinel auth-user` names one;
     /// - that user may run PSYNC. A Sentinel's may run PING, INFO, SLAVEOF, SUBSCRIBE and PUBLISH, on `__sentinel__:hello`.
+    ///
+    /// Sentinels whose script looks the master up are compared with the servers in their Pod, else with those that the script names, else
+    /// with all replicated servers of the namespace. Such a finding is never denied. It is medium if the servers of a known chart read
+    /// a Secret that may hold the password.
     ///
     /// A replica with `masterauth` for a master without a password is reported too. Passwords are not compared, and one
     /// that a script may set at run time passes. Admission does not look up a master in another workload.
@@ -68,11 +73,13 @@ rule! {
     }
     RuleTraits {
         explains: &[fault::Fault::MasterRefusesLogin, fault::Fault::SentinelsCutOff],
+        chart_topic: Some(ChartTopic::SentinelLogin),
     }
 }
 
 const ADD_MASTERAUTH: &str =
     "set masterauth to the master's password on every server (with masteruser for an ACL user)";
+const ADD_AUTH_PASS: &str = "add `sentinel auth-pass <master name> <password>` (with auth-user for an ACL user)";
 /// The part of a subject that marks a refusal of the transport or the user.
 const LOGIN: &str = "/login";
 
@@ -99,7 +106,7 @@ impl SceneRule for ReplicationCannotAuthenticate {
                     let message = Message::in_container(&redis.name, why);
                     findings.push(Self::finding(workload, &redis.name, at, message).fix(Fix::display(fix)));
                 }
-                None => findings.extend(check_login(scene, redis)),
+                None => findings.extend(check_unknown_master(scene, redis).or_else(|| check_login(scene, redis))),
             }
         }
     }
@@ -205,11 +212,7 @@ fn check_server(scene: &Scene, server: &Container) -> Option<Fault> {
 
 fn check_sentinel(scene: &Scene, sentinel: &Container) -> Option<Fault> {
     let master = scene.workload().sentinels.as_ref()?.masters.first()?;
-    let has_none = match scene.auth(sentinel).master_auth {
-        Answer::Unknown => scene.lacks_sentinel_line(sentinel, "auth-pass"),
-        answer => answer == Answer::No,
-    };
-    if !has_none {
+    if !lacks_auth_pass(scene, sentinel) {
         return None;
     }
     let password = match scene.workload().servers().next() {
@@ -219,8 +222,64 @@ fn check_sentinel(scene: &Scene, sentinel: &Container) -> Option<Fault> {
     (password == Answer::Yes).then(|| Fault {
         at: master.quorum.origin.clone(),
         why: "the master requires a password, but the Sentinels have no auth-pass and never fail over",
-        fix: "add `sentinel auth-pass <master name> <password>` (with auth-user for an ACL user)",
+        fix: ADD_AUTH_PASS,
     })
+}
+
+fn lacks_auth_pass(scene: &Scene, sentinel: &Container) -> bool {
+    match scene.auth(sentinel).master_auth {
+        Answer::Unknown => scene.lacks_sentinel_line(sentinel, "auth-pass"),
+        answer => answer == Answer::No,
+    }
+}
+
+/// Reports a Sentinel without `auth-pass` whose master is not written out.
+fn check_unknown_master(scene: &Scene, sentinel: &Container) -> Option<Violation> {
+    let workload = scene.workload();
+    let sentinels = workload.sentinels.as_ref()?;
+    let is_unknown = match sentinels.masters.first() {
+        Some(master) => has_placeholder(master.host.as_bytes()),
+        None => sentinels.quorum.is_unknown(),
+    };
+    if sentinel.role != Role::Sentinel
+        || !is_unknown
+        || !(lacks_auth_pass(scene, sentinel) || scene.writes_no_auth_pass())
+        || may_be_set_later(scene, sentinel)
+    {
+        return None;
+    }
+    let (servers, severity) = match workload.servers().next() {
+        Some(_) if password_of_own_master(scene) == Answer::Yes => {
+            ("the servers require a password".to_owned(), Severity::High)
+        }
+        Some(server) if reads_secret_of_chart(scene, server) => {
+            ("the servers read a Secret that may set a password".to_owned(), Severity::Medium)
+        }
+        Some(_) => return None,
+        None => {
+            let watched = scene.guess_watched_servers();
+            if watched.iter().any(|servers| password_of_own_master(&scene.of(servers)) != Answer::Yes) {
+                return None;
+            }
+            let object = &watched.first()?.workload.object;
+            (format!("{} {} requires a password", object.kind, object.name), Severity::High)
+        }
+    };
+    let why = format!("{servers}, but the Sentinels have no auth-pass, so they take such a master for down");
+    let (at, message) = (workload.place(sentinel.at.clone()), Message::in_container(&sentinel.name, why));
+    let mut finding = ReplicationCannotAuthenticate::finding(workload, &sentinel.name, at, message);
+    finding.is_never_denied = true;
+    Some(finding.severity(severity).fix(Fix::display(ADD_AUTH_PASS)))
+}
+
+/// Returns true if a release names the Secret for the servers' password, in a chart whose Sentinels need another.
+fn reads_secret_of_chart(scene: &Scene, server: &Container) -> bool {
+    let Some(release) = ChartRelease::of(scene.object(), &server.name) else { return false };
+    let Some(rendered) = scene.rendering().and_then(|facts| facts.values.as_ref()) else { return false };
+    let (Some(key), Some(_)) = (release.chart.password_keys.secret, release.chart.sentinel_secret) else {
+        return false;
+    };
+    scene.auth(server).password == Answer::Unknown && rendered.values[key].as_str().is_some_and(|name| !name.is_empty())
 }
 
 /// Returns whether the master of the workload's servers requires a password, wherever it runs.
@@ -260,88 +319,4 @@ fn may_be_set_later(scene: &Scene, redis: &Container) -> bool {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::ReplicationCannotAuthenticate;
-    use crate::rules::replication_fixtures::{
-        at_admission, by_ordinal, replicas, sentinel, server, set, trio, watchers, with,
-    };
-    use crate::rules::testing::{finds, passes};
-
-    const PASSWORD: &str = "--requirepass a";
-    const BOTH: &str = "--requirepass a --masterauth a";
-    const AUTH_PASS: &str = "sentinel auth-pass main a";
-
-    #[test]
-    fn a_master_needs_masterauth_only_if_it_may_be_demoted() {
-        passes::<ReplicationCannotAuthenticate>(&set("cart", 3, &[by_ordinal(PASSWORD, BOTH)]));
-        let watched = set("cart", 3, &[by_ordinal(PASSWORD, BOTH), sentinel("cart-0.cart", AUTH_PASS)]);
-        finds::<ReplicationCannotAuthenticate>(&watched, "once it becomes a replica");
-        finds::<ReplicationCannotAuthenticate>(
-            &(set("cart", 1, &[server(PASSWORD)]) + &replicas(2, BOTH) + &watchers(AUTH_PASS)),
-            "once it becomes",
-        );
-        passes::<ReplicationCannotAuthenticate>(&set("cart", 3, &[server("--cluster-enabled yes --requirepass a")]));
-        passes::<ReplicationCannotAuthenticate>(&trio(BOTH, AUTH_PASS));
-    }
-
-    #[test]
-    fn a_replica_is_compared_with_its_master() {
-        let pair = |master: &str, replica: &str| set("cart", 1, &[server(master)]) + &replicas(2, replica);
-        finds::<ReplicationCannotAuthenticate>(&pair(PASSWORD, ""), "the replica has no masterauth");
-        finds::<ReplicationCannotAuthenticate>(
-            &pair("--user default on '>a' '~*' +@all", PASSWORD),
-            "the replica has no masterauth",
-        );
-        finds::<ReplicationCannotAuthenticate>(&pair("", "--masterauth a"), "the master has no password");
-        finds::<ReplicationCannotAuthenticate>(
-            &set("cart", 3, &[by_ordinal(PASSWORD, PASSWORD)]),
-            "the replica has no masterauth",
-        );
-        for (master, replica) in [("", ""), ("", PASSWORD), (PASSWORD, "--masterauth a"), ("/etc/unknown.conf", "")] {
-            passes::<ReplicationCannotAuthenticate>(&pair(master, replica));
-        }
-        passes::<ReplicationCannotAuthenticate>(&pair("--user copy on '>a' +@all", "--masteruser copy --masterauth a"));
-        passes::<ReplicationCannotAuthenticate>(&replicas(2, PASSWORD));
-    }
-
-    #[test]
-    fn bitnamis_replica_takes_it_from_a_variable() {
-        let pair = |more: &str| {
-            let env = format!(
-                "{{name: REDIS_REPLICATION_MODE, value: replica}}, {{name: REDIS_MASTER_HOST, value: cart}}{more}"
-            );
-            set("cart", 1, &[server(PASSWORD)])
-                + &set("cart-replicas", 2, &[format!("{{name: redis, image: 'bitnami/redis:7.4.1', env: [{env}]}}")])
-        };
-        finds::<ReplicationCannotAuthenticate>(&pair(""), "the replica has no masterauth");
-        passes::<ReplicationCannotAuthenticate>(&pair(", {name: REDIS_MASTER_PASSWORD, value: a}"));
-    }
-
-    #[test]
-    fn sentinels_need_auth_pass() {
-        finds::<ReplicationCannotAuthenticate>(
-            &trio(BOTH, "requirepass a"),
-            "container sentinel: the master requires a password",
-        );
-        finds::<ReplicationCannotAuthenticate>(
-            &(set("cart", 3, &[by_ordinal(BOTH, BOTH)]) + &watchers("")),
-            "no auth-pass",
-        );
-        let sometimes =
-            "[ -f /data/a ] && echo sentinel known-sentinel main a 26379 >> /tmp/s.conf; exec redis-sentinel";
-        finds::<ReplicationCannotAuthenticate>(
-            &trio(BOTH, "").replace("exec redis-sentinel", sometimes),
-            "no auth-pass",
-        );
-        let guarded = sometimes.replace("known-sentinel main a 26379", "auth-pass main a");
-        passes::<ReplicationCannotAuthenticate>(&trio(BOTH, "").replace("exec redis-sentinel", &guarded));
-        passes::<ReplicationCannotAuthenticate>(&trio("", ""));
-        passes::<ReplicationCannotAuthenticate>(&at_admission(&watchers("")));
-    }
-
-    #[test]
-    fn a_password_that_is_set_at_run_time_passes() {
-        let hook = "lifecycle: {postStart: {exec: {command: [redis-cli, CONFIG, SET, masterauth, a]}}}";
-        passes::<ReplicationCannotAuthenticate>(&set("cart", 3, &[with(&by_ordinal(PASSWORD, PASSWORD), hook)]));
-    }
-}
+mod tests;

@@ -1,0 +1,121 @@
+//! The lines for an exporter, which has to be admitted wherever its server is.
+
+use serde_json::{Map, Value, json};
+
+use super::access::{PASSWORD, add_variables};
+use super::block::{Lines, is_editable, name_workload, warn_of_restart};
+use super::login::{DEFAULT_PORT, name_password_source, name_secret};
+use super::parts::{make_exporter, refer_to_password};
+use crate::kubernetes::{Kind, Quantity, list, plain, text};
+use crate::rules::scene::{Answer, Scene};
+use crate::workload::Container;
+
+/// The amounts for the limits that the server has beside that of memory. Logs count as ephemeral storage.
+const FURTHER_LIMITS: [(&str, &str); 2] = [("cpu", "100m"), ("ephemeral-storage", "128Mi")];
+
+pub(crate) fn add_exporter(scene: &Scene, server: &Container) -> Vec<Lines> {
+    let Some(port) = scene.auth(server).port.number().filter(|_| is_editable(scene)) else { return Vec::new() };
+    let source = match scene.auth(server).password {
+        // It then logs in as soon as the server gets the password that `auth-missing` advises.
+        Answer::No => {
+            let mut source = refer_to_password(&name_secret(scene.workload()));
+            json_patch::merge(&mut source, &json!({"secretKeyRef": {"optional": true}}));
+            source
+        }
+        Answer::Yes | Answer::Unknown => name_password_source(scene, server),
+    };
+    let mut exporter = make_exporter(&source);
+    json_patch::merge(&mut exporter, &fit_exporter(scene, server));
+    if let Some(variables) = exporter.get_mut("env").and_then(Value::as_array_mut).filter(|_| port != DEFAULT_PORT) {
+        variables.push(json!({"name": "REDIS_ADDR", "value": format!("redis://localhost:{port}")}));
+    }
+    let mut lines = warn_of_restart(scene, server);
+    lines.push(Lines::new(format!("Add to the Pods of {}", name_workload(scene)), json!({"containers": [exporter]})));
+    lines
+}
+
+pub(crate) fn give_exporter_password(scene: &Scene, exporter: &Container, source: &Value) -> Vec<Lines> {
+    Vec::from_iter(add_variables(scene, exporter, source, &[PASSWORD]).filter(|_| is_editable(scene)))
+}
+
+/// Returns the `resources` and the `securityContext` of an exporter beside this server.
+pub(crate) fn fit_exporter(scene: &Scene, server: &Container) -> Value {
+    let container = scene.container(server);
+    let mut resources = make_exporter(&Value::Null)["resources"].clone();
+    for (name, amount) in FURTHER_LIMITS {
+        // The same request keeps a Pod Guaranteed.
+        if !container["resources"]["limits"][name].is_null() {
+            json_patch::merge(&mut resources, &json!({"requests": {name: amount}, "limits": {name: amount}}));
+        }
+    }
+    for range in scene.list(&Kind::LIMIT_RANGE).unwrap_or_default() {
+        for item in list(range, "/spec/limits").iter().filter(|item| text(item, "/type") == "Container") {
+            raise_to_minimum(&mut resources, &item["min"]);
+        }
+    }
+    let hardening = copy_hardening(&container["securityContext"]);
+    if hardening.is_empty() {
+        return json!({"resources": resources});
+    }
+    json!({"resources": resources, "securityContext": hardening})
+}
+
+fn raise_to_minimum(resources: &mut Value, minimum: &Value) {
+    for kind in ["requests", "limits"] {
+        for (name, amount) in resources.get_mut(kind).and_then(Value::as_object_mut).into_iter().flatten() {
+            if read_thousandths(&minimum[name]) > read_thousandths(amount) {
+                amount.clone_from(&minimum[name]);
+            }
+        }
+    }
+}
+
+fn read_thousandths(amount: &Value) -> Option<u64> {
+    Quantity::parse(&plain(amount)).ok()?.times(1000).bytes()
+}
+
+/// Copies the fields of a security context that restrict a container, and none that grants it something.
+fn copy_hardening(context: &Value) -> Map<String, Value> {
+    let mut hardening = Map::new();
+    for (name, value) in context.as_object().into_iter().flatten() {
+        let copied = match name.as_str() {
+            "allowPrivilegeEscalation" | "privileged" if *value == false => value.clone(),
+            "readOnlyRootFilesystem" | "runAsNonRoot" if *value == true => value.clone(),
+            "runAsUser" | "runAsGroup" if value.as_u64() > Some(0) => value.clone(),
+            "capabilities" if value["drop"].is_array() => json!({"drop": value["drop"]}),
+            // A profile that was written for Redis may stop another program.
+            "seccompProfile" | "appArmorProfile" if value.is_object() && value["type"] != "Unconfined" => {
+                json!({"type": "RuntimeDefault"})
+            }
+            _ => continue,
+        };
+        hardening.insert(name.clone(), copied);
+    }
+    hardening
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::{copy_hardening, raise_to_minimum};
+
+    #[test]
+    fn only_restrictions_are_copied() {
+        let granting = json!({"privileged": true, "runAsUser": 0, "readOnlyRootFilesystem": false,
+            "capabilities": {"add": ["SYS_RESOURCE"]}, "seccompProfile": {"type": "Unconfined"}});
+        assert!(copy_hardening(&granting).is_empty());
+        let mixed = json!({"runAsUser": 999, "capabilities": {"add": ["CHOWN"], "drop": ["ALL"]},
+            "seccompProfile": {"type": "Localhost", "localhostProfile": "redis.json"}});
+        let expected =
+            json!({"runAsUser": 999, "capabilities": {"drop": ["ALL"]}, "seccompProfile": {"type": "RuntimeDefault"}});
+        assert_eq!(Value::Object(copy_hardening(&mixed)), expected);
+    }
+
+    #[test]
+    fn a_limit_range_raises_only_the_amounts_below_its_minimum() {
+        let mut resources = json!({"requests": {"cpu": "10m", "memory": "64Mi"}, "limits": {"memory": "64Mi"}});
+        raise_to_minimum(&mut resources, &json!({"cpu": "50m", "memory": "32Mi"}));
+        assert_eq!(resources, json!({"requests": {"cpu": "50m", "memory": "64Mi"}, "limits": {"memory": "64Mi"}}));
+    }
+}
