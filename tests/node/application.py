@@ -31,7 +31,8 @@ def connect() -> Any:
     if "REDIS_SENTINELS" in os.environ:
         host, port = os.environ["REDIS_SENTINELS"].split(":")
         password = os.environ.get("REDIS_PASSWORD")
-        return redis.Sentinel([(host, int(port))], **timeouts).master_for("main", password=password)
+        name = os.environ.get("REDIS_MASTER_NAME", "main")
+        return redis.Sentinel([(host, int(port))], **timeouts).master_for(name, password=password)
     client = redis.RedisCluster if "REDIS_CLUSTER" in os.environ else redis.Redis
     return client.from_url(os.environ["REDIS_URL"], **timeouts)
 

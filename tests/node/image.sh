@@ -25,9 +25,14 @@ for program in redis-server redis-cli; do
 done
 ln -s redis-server "$root/usr/bin/redis-sentinel"
 ln -s redis-server "$root/usr/bin/redis-check-aof"
-# Start scripts look hosts up by `getent hosts NAME`, which busybox lacks. The node has no DNS.
-printf '#!/bin/sh\ngrep -w -m1 "$2" /etc/hosts\n' >"$root/usr/bin/getent"
-chmod 755 "$root/usr/bin/getent"
+# Start scripts look hosts up by `getent hosts NAME`, which busybox lacks. Only the node of the rehearsals has DNS.
+if [ -e "$exporter" ]; then
+    put "$(command -v getent)" "$root" /usr/bin/getent
+    echo 'hosts: files dns' >"$root/etc/nsswitch.conf"
+else
+    printf '#!/bin/sh\ngrep -w -m1 "$2" /etc/hosts\n' >"$root/usr/bin/getent"
+    chmod 755 "$root/usr/bin/getent"
+fi
 printf 'root:x:0:0:root:/:/bin/sh\nredis:x:999:999:redis:/data:/bin/sh\n' >"$root/etc/passwd"
 cat >"$root/usr/local/bin/docker-entrypoint.sh" <<'SH'
 #!/bin/sh

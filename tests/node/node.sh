@@ -84,7 +84,7 @@ if has_services; then
     sed -i '/^syncFrequency/d' "$folder/kubelet.yaml"
     printf 'clusterDNS: [%s]\nclusterDomain: cluster.local\n' "$address" >>"$folder/kubelet.yaml"
     cat >"$folder/Corefile" <<COREFILE
-cluster.local {
+cluster.local in-addr.arpa {
     bind $address
     kubernetes {
         kubeconfig $folder/kubeconfig tests

@@ -30,12 +30,6 @@ fn install(site: &Site, mut objects: Vec<Value>) {
             site.add_volumes(object);
             let pod = &mut object["spec"]["template"]["spec"];
             pod["affinity"] = json!({});
-            // The image's `getent` reads only /etc/hosts.
-            let aliases = ["0", "1", "2"].map(|index| {
-                let name = format!("rel-redis-ha-announce-{index}");
-                json!({"ip": site.kubectl(&format!("get service {name} -o jsonpath={{.spec.clusterIP}}")), "hostnames": [name]})
-            });
-            pod["hostAliases"] = json!(aliases);
             pod["automountServiceAccountToken"] = json!(false);
             for field in ["initContainers", "containers"] {
                 for container in pod[field].as_array_mut().unwrap() {

@@ -17,6 +17,7 @@ pub(super) enum Shape {
     Pair,
     Sentinel,
     Sidecars,
+    Lookup,
     Cluster,
 }
 
@@ -25,6 +26,7 @@ impl Shape {
     fn address(self) -> Value {
         match self {
             Self::Sentinel | Self::Sidecars => json!([{"name": "REDIS_SENTINELS", "value": "watch:26379"}]),
+            Self::Lookup => json!([{"name": "REDIS_SENTINELS", "value": "watch:5000"}]),
             Self::Replicas => json!([{"name": "REDIS_URL", "value": "redis://store-0.store:6379"}]),
             Self::Cluster => {
                 json!([{"name": "REDIS_URL", "value": "redis://store:6379"}, {"name": "REDIS_CLUSTER", "value": "true"}])

@@ -14,7 +14,16 @@ struct Block {
 /// Follows the lines that are printed for the rule, and deploys.
 pub(super) fn follow_lines(site: &mut Site) {
     let printed = site.ask_fix();
-    let blocks = read_blocks(&printed);
+    copy_lines(site, &printed);
+    if site.files.objects.iter().any(|object| object.to_string().contains("requirepass")) {
+        site.read_password();
+    }
+    site.deploy();
+}
+
+/// Runs the printed commands, and copies the other lines into the files.
+pub(super) fn copy_lines(site: &mut Site, printed: &str) {
+    let blocks = read_blocks(printed);
     assert!(!blocks.is_empty(), "no lines: {printed}");
     site.followed.push_str(&printed.split_whitespace().collect::<Vec<_>>().join(" "));
     for Block { heading, body } in blocks {
@@ -22,6 +31,7 @@ pub(super) fn follow_lines(site: &mut Site) {
         match heading.split(' ').next().unwrap() {
             "Run" => drop(site.shell(&body).done()),
             "Create" => site.files.add(yaml()),
+            "Merge" => site.merge_values(&yaml()),
             "Append" => edit_script(&mut site.files, &heading, |start| format!("{start} {}", body.trim())),
             "Add" if heading.contains("the script") => {
                 edit_script(&mut site.files, &heading, |start| format!("{body}{start}"));
@@ -43,10 +53,6 @@ pub(super) fn follow_lines(site: &mut Site) {
             _ => panic!("no rehearsal of: {heading}"),
         }
     }
-    if site.files.objects.iter().any(|object| object.to_string().contains("requirepass")) {
-        site.read_password();
-    }
-    site.deploy();
 }
 
 /// Changes the client's URL as the heading says. The application then takes its password from there alone.
@@ -64,8 +70,9 @@ fn read_blocks(printed: &str) -> Vec<Block> {
     let mut indent: Option<usize> = None;
     for line in printed.lines() {
         let depth = line.len() - line.trim_start().len();
-        let is_heading =
-            ["Run", "Create", "Add ", "Append ", "Set "].iter().any(|verb| line.trim_start().starts_with(verb));
+        let is_heading = ["Run", "Create", "Add ", "Append ", "Set ", "Merge "]
+            .iter()
+            .any(|verb| line.trim_start().starts_with(verb));
         match (indent, blocks.last_mut()) {
             (Some(indent), Some(block)) if depth >= indent => block.body.extend([&line[indent..], "\n"]),
             _ if is_heading && line.ends_with(':') => {

@@ -11,6 +11,8 @@ mod moving_data;
 mod network_policy;
 mod precautions;
 mod reader;
+mod running_set;
+mod sentinel_sets;
 mod site;
 
 use std::path::PathBuf;

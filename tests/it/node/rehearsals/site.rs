@@ -129,7 +129,7 @@ impl<'a> Site<'a> {
     }
 
     /// Lists objects through the node's `kubectl proxy`. Starting kubectl for each look would take most of the processor time.
-    fn list(&self, group: &str, resource: &str) -> Result<Vec<Value>, String> {
+    pub(super) fn list(&self, group: &str, resource: &str) -> Result<Vec<Value>, String> {
         let url = format!("http://127.0.0.1:8001/{group}/namespaces/{}/{resource}", self.namespace);
         let ran =
             run(self.node.cluster.place.command("busybox").args(["wget", "-Y", "off", "-q", "-O", "-", &url]), "");
@@ -137,7 +137,7 @@ impl<'a> Site<'a> {
         Ok(listed["items"].as_array().cloned().unwrap_or_default())
     }
 
-    fn check_rollouts(&self, resource: &str) -> Result<(), String> {
+    pub(super) fn check_rollouts(&self, resource: &str) -> Result<(), String> {
         for workload in self.list("apis/apps/v1", resource)? {
             let (status, wanted) = (&workload["status"], &workload["spec"]["replicas"]);
             let is_complete =
@@ -353,6 +353,14 @@ impl<'a> Site<'a> {
         assert_ne!(self.files.objects, before, "fix wrote nothing: {ran:?}");
     }
 
+    /// Merges values into those of the repository's release.
+    pub(super) fn merge_values(&self, added: &Value) {
+        let file = self.folder.join("repository/values.yaml");
+        let mut values: Value = serde_saphyr::from_str(&fs::read_to_string(&file).unwrap()).unwrap();
+        json_patch::merge(&mut values, added);
+        fs::write(file, serde_saphyr::to_string(&values).unwrap()).unwrap();
+    }
+
     /// Runs a line as a user would, in the node's network and with the namespace as the default.
     pub(super) fn shell(&self, line: &str) -> Ran {
         let cluster = &self.node.cluster;
@@ -377,7 +385,7 @@ impl Drop for Site<'_> {
     fn drop(&mut self) {
         if std::thread::panicking() {
             let state = "kubectl get pods,pvc -o wide; kubectl get events --field-selector type=Warning | tail; \
-                kubectl logs -l app --all-containers --prefix --tail 8; cat ledger/error";
+                kubectl get pods -o name | xargs -n 1 kubectl logs --all-containers --prefix --ignore-errors --tail 8; cat ledger/error";
             println!("{}, after: {}\n{}", self.namespace, self.followed, self.shell(state).stdout);
         }
         self.shell("kubectl delete statefulsets,deployments,jobs --all --wait=false; kubectl delete pods --all --grace-period=1 --wait=false");
