@@ -42,6 +42,18 @@ pub(super) fn add_data(change: &mut Change, scene: &Scene) {
             change.data_reason = reason;
         }
     }
+    if change.restarts && scene.dissolves_cluster() {
+        change.notes.push("the Cluster has to be created again".to_owned());
+    }
+    // After a failover that goes wrong, the old master may copy an empty server, or itself.
+    if matches!(change.data, Some(DataOutcome::FromMaster | DataOutcome::Loaded))
+        && let Some(sentinels) = scene.find_sentinels_of_unknown_master()
+    {
+        (change.data, change.data_in) = (None, None);
+        change
+            .notes
+            .push(format!("it is unknown what the Sentinels of {sentinels} watch, and so whether a master is left"));
+    }
 }
 
 /// Names the missing proof that a server loads the files which it keeps.

@@ -1,11 +1,13 @@
 //! `plimsoll fix`: applies the fixes that `check` names to the manifests themselves.
 
+use std::collections::BTreeSet;
 use std::io::{self, BufWriter, IsTerminal as _, Write as _};
 use std::process::ExitCode;
 
 use clap::Args;
 
 use super::args::diagnostics::print_diagnostics;
+use super::args::fix_arguments::FixArguments;
 use super::args::gate::GateArgs;
 use super::args::manifests::print_notes;
 use super::args::policies::PolicyArgs;
@@ -17,19 +19,23 @@ use super::output::{print, print_bytes};
 use super::progress::{self, Progress};
 use super::purposes::note_ignored_purposes;
 use crate::fix::{
-    Outcome, Selection, Suggestions, Tense, find_waiting, fix_manifests, fix_project, write_diff, write_short_summary,
-    write_summary,
+    Outcome, Selection, Suggestions, Tense, find_waiting, fix_manifests, fix_project, name_workload, write_diff,
+    write_short_summary, write_summary,
 };
 use crate::manifests::{ManifestSet, MessageLevel, STDIN, complete_policies, read_stdin};
 use crate::policy::MemorySize;
 use crate::policy::Policies;
 use crate::report::Page;
-use crate::rules;
+use crate::rules::maxmemory::size::MAXMEMORY;
+use crate::rules::ruleset::spares_streams_restarts;
+use crate::rules::{self, Stage};
 use crate::yaml;
 
 #[derive(Debug, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub(crate) struct Fix {
+    #[command(flatten)]
+    arguments: FixArguments,
     #[command(flatten)]
     input: ProjectArgs,
     /// Print a diff and change nothing; exit with 1 if anything would change.
@@ -44,7 +50,7 @@ pub(crate) struct Fix {
     #[arg(long)]
     suggested: bool,
 
-    /// Say that nothing is deployed yet, so that --suggested holds nothing back.
+    /// Say that nothing is deployed yet, or that the printed steps are taken, so that --suggested holds nothing back.
     #[arg(long, requires = "suggested")]
     new: bool,
 
@@ -55,6 +61,11 @@ pub(crate) struct Fix {
     /// Apply only the fixes of this rule; may be repeated, or separated by commas.
     #[arg(long, value_name = "ID", value_delimiter = ',')]
     rule: Vec<String>,
+    /// Apply only the fixes of this workload; may be repeated.
+    ///
+    /// Name it as the output does: without a namespace if its manifest has none.
+    #[arg(long, value_name = "NAMESPACE/NAME")]
+    workload: Vec<String>,
     /// Give each server without a memory limit this limit, such as 512Mi, with the same request and a maxmemory.
     ///
     /// A server gets more if its own request or maxmemory needs it. In files, it also allows any request to grow up to
@@ -67,11 +78,12 @@ pub(crate) struct Fix {
 
 impl Fix {
     pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
-        let rules = self.rule.iter().map(|id| resolve_rule(id, self.suggested)).collect::<Result<_, _>>()?;
+        let rules = self.resolve_rules()?;
         let mut settings = self.input.load_settings()?;
         let suggestions = self.suggested.then(|| Suggestions { gate: GateArgs::of_file(&settings), is_new: self.new });
         let selection = Selection {
             rules,
+            workloads: self.workload.iter().cloned().collect(),
             allows_unsafe: self.allows_unsafe,
             suggestions,
             memory: self.memory.map(MemorySize::bytes),
@@ -94,13 +106,39 @@ impl Fix {
         let judged_by = settings.trace(&policies).to_sentence();
         let stdin = read_stream(&input)?;
         let (mut outcome, has_unread) = match &stdin {
-            Some(bytes) => fix_stream(bytes, &input, &settings, policies, &selection)?,
+            Some(bytes) => {
+                let selection = Selection { holds_as_in_0_6: !spares_streams_restarts(ruleset), ..selection };
+                fix_stream(bytes, &input, &settings, policies, &selection)?
+            }
             None => fix_paths(&input, &settings, policies, &Selection { edits_files: true, ..selection })?,
         };
+        outcome.next_runs.add_held(&outcome.left);
+        outcome.command = self.write_command(&input);
         self.deliver(&mut outcome, stdin.as_deref(), &judged_by)?;
         note_newer_ruleset(ruleset);
         let has_failed = has_unread || !outcome.refused.is_empty() || (self.diff && !outcome.files.is_empty());
         Ok(ExitCode::from(u8::from(has_failed)))
+    }
+
+    /// Returns the ids of `--rule`. With `--suggested`, the limit of `--memory` never comes without its maxmemory.
+    fn resolve_rules(&self) -> Result<Vec<String>, Failure> {
+        let mut ids: Vec<String> =
+            self.rule.iter().map(|id| resolve_rule(id, self.suggested)).collect::<Result<_, _>>()?;
+        let has_limit =
+            ids.iter().filter_map(|id| rules::entry(id)).any(|entry| entry.info.stage == Some(Stage::Limit));
+        if has_limit && self.suggested && self.memory.is_some() {
+            let adding = rules::entries().filter(|entry| entry.info.adds_directive == Some(MAXMEMORY));
+            ids.extend(adding.map(|entry| entry.info.id.to_owned()));
+        }
+        Ok(ids)
+    }
+
+    /// Writes the part that the commands for the held changes share with this one.
+    fn write_command(&self, input: &Input) -> String {
+        let mut words = vec![format!("plimsoll fix{} --suggested", self.arguments.write(input.paths()))];
+        words.extend(self.allows_unsafe.then(|| "--unsafe".to_owned()));
+        words.extend(self.memory.map(|size| format!("--memory {size}")));
+        words.join(" ")
     }
 
     /// Prints the diff or the stream, or writes the files. Then prints the summary.
@@ -154,6 +192,7 @@ fn fix_stream(
     let (policies, mistakes) = complete_policies(policies, [&set], &settings.file.purposes, &input.options.boundary);
     print_diagnostics(&mistakes);
     note_ignored_purposes([&set], &policies);
+    check_workloads(&[&set], selection)?;
     let waiting = find_waiting([&set], &policies, selection);
     let mut outcome = fix_manifests(&mut set, &policies, selection, bytes);
     outcome.waiting = waiting;
@@ -173,9 +212,24 @@ fn fix_paths(
         return Err(Failure::Usage("nothing was fixed, since a path can't be read".to_owned()));
     }
     note_ignored_purposes(project.sets(), &policies);
+    check_workloads(&Vec::from_iter(project.sets()), selection)?;
     let has_unread = project.unjudged.has_level(MessageLevel::Error) || project.sets().any(|set| set.unread_redis > 0);
     progress::stage("Finding fixes");
     Ok((fix_project(&mut project, &editable, &policies, selection), has_unread))
+}
+
+/// Refuses a `--workload` that names no object of the input.
+fn check_workloads(sets: &[&ManifestSet], selection: &Selection) -> Result<(), Failure> {
+    for wanted in &selection.workloads {
+        if sets.iter().flat_map(|set| set.list_objects()).any(|(name, _)| name_workload(name) == *wanted) {
+            continue;
+        }
+        let workloads = sets.iter().flat_map(|set| set.workloads());
+        let names: BTreeSet<String> = workloads.map(|workload| name_workload(workload.name())).collect();
+        let known = if names.is_empty() { "no Redis".to_owned() } else { Vec::from_iter(names).join(", ") };
+        return Err(Failure::Usage(format!("--workload: there is no `{wanted}`; the input has {known}")));
+    }
+    Ok(())
 }
 
 /// Returns the present id of a rule that has a fix.

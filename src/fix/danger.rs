@@ -4,16 +4,19 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use super::finding_id::FindingId;
+use super::measure::{Ceiling, Measure};
+use super::restart::{gets_idle_policy, is_needless, lacks_maxmemory, may_watch};
 use super::selection::Selection;
 use crate::change::{JudgedEdit, RandomPlaces, judge_edit, list_new_findings};
 use crate::engine::{DetailedFinding, FixTrust};
 use crate::kubernetes::ObjectRef;
 use crate::manifests::{DocumentId, ManifestSet, ManifestWorkload, map_in_parallel};
 use crate::policy::{Policies, ShownAdvice};
-use crate::purpose::{KnownPurpose, Purpose};
+use crate::purpose::{KnownPurpose, PURPOSE, Purpose};
 use crate::report::DataOutcome;
-use crate::rules::{self, ChangeHarm, Precaution, Scene, Severity, evicting_policy};
-use crate::workload::Container;
+use crate::rules::maxmemory::size::MAXMEMORY;
+use crate::rules::{self, ChangeHarm, Precaution, Scene, Severity};
+use crate::workload::{Container, Workload};
 
 /// A reason not to write a change for a server that is deployed.
 #[derive(Debug, Clone, PartialEq)]
@@ -29,27 +32,31 @@ pub(super) enum Danger {
     NewFinding(FindingId),
     /// The data may not fit under a new ceiling.
     Unmeasured,
-    /// The restart loses the keys of a queue or a store. `effect` has the gate's words.
+    /// The restart loses keys, and the server is no known cache. `effect` has the gate's words.
     LosesData {
-        purpose: Purpose,
+        /// Set for a queue or a store.
+        purpose: Option<Purpose>,
         effect: String,
     },
     SharesFolder,
     /// The restart undoes the step that a held suggestion begins with.
     UndoesStep,
+    /// The restart brings only CPU values or a default.
+    Needless,
+    /// The restart empties a cache, and its maxmemory would take another.
+    LacksMaxmemory,
+    /// An eviction policy comes without a maxmemory.
+    IdlePolicy,
+    /// Sentinels would restart together with these servers.
+    WithServers(ObjectRef),
 }
 
 /// The effect of applying a workload's fixes, the gravest last.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Effect {
     data: Option<DataOutcome>,
+    pub(super) measure: Option<Measure>,
     pub(super) words: String,
-}
-
-impl Effect {
-    pub(super) fn loses_data(&self) -> bool {
-        self.data > Some(DataOutcome::Unknown)
-    }
 }
 
 /// The judgement of one changed workload.
@@ -60,12 +67,28 @@ pub(super) struct EditVerdict {
     pub(super) documents: Vec<DocumentId>,
     pub(super) effect: Effect,
     pub(super) dangers: Vec<Danger>,
+    /// Its model, if it restarts.
+    restarted: Option<Box<Workload>>,
 }
 
 impl Danger {
     /// Returns true if any change that restarts the server brings it.
     pub(super) fn is_of_restart(&self) -> bool {
-        matches!(self, Self::LosesData { .. } | Self::SharesFolder | Self::UndoesStep)
+        !matches!(self, Self::Harm { .. } | Self::NewFinding(_) | Self::Unmeasured | Self::IdlePolicy)
+    }
+
+    /// Returns true if the change only waits for another one.
+    pub(super) fn is_postponement(&self) -> bool {
+        matches!(self, Self::Needless | Self::LacksMaxmemory | Self::IdlePolicy)
+    }
+
+    /// Returns true if `--new` may write the change, once the user has done what the message says.
+    pub(super) fn has_step(&self) -> bool {
+        !matches!(self, Self::NewFinding(_) | Self::WithServers(_))
+    }
+
+    pub(super) fn is_refused(&self) -> bool {
+        matches!(self, Self::Harm { is_refused: true, .. })
     }
 }
 
@@ -78,7 +101,13 @@ impl fmt::Display for Danger {
                 let step = Precaution::MeasureData.word(false);
                 write!(out, "a full server would refuse writes or drop keys; first {step}")
             }
-            Self::LosesData { purpose, effect } => {
+            Self::LosesData { purpose: None, effect } => write!(
+                out,
+                "it is not declared a cache, and applying this {effect}. First move its data to a volume \
+                 (docs/moving-data.md), or {}; a cache takes `{PURPOSE}: cache`",
+                Precaution::GiveUpKeys.word(false)
+            ),
+            Self::LosesData { purpose: Some(purpose), effect } => {
                 write!(out, "it is a {purpose}, and applying this {effect}. First move its data to a volume (docs/moving-data.md)")
             }
             Self::SharesFolder => {
@@ -87,6 +116,19 @@ impl fmt::Display for Danger {
             Self::UndoesStep => out.write_str(
                 "a restart would undo `CONFIG SET appendonly yes`; apply this together with the append-only file, and let no \
                  restart come between that step and the edit",
+            ),
+            Self::Needless => {
+                out.write_str("a CPU value or a default is not worth a restart; it is written with the next change that is")
+            }
+            Self::LacksMaxmemory => {
+                out.write_str("the restart empties the cache, so it waits for the maxmemory, which would empty it again")
+            }
+            Self::IdlePolicy => out.write_str("an eviction policy does nothing without a maxmemory, so it waits for that"),
+            Self::WithServers(servers) => write!(
+                out,
+                "Sentinels would restart together with {servers}, which can leave no master. Deploy the other changes, wait \
+                 until the Sentinels agree on a master, and run this again. A single change that restarts both needs a \
+                 planned stop"
             ),
         }
     }
@@ -120,7 +162,8 @@ pub(super) fn judge_sets(
         Some(EditVerdict {
             owner: *owner,
             workload: is.workload.object.clone(),
-            effect: Effect { data: edit.change.data, words: edit.change.predict() },
+            effect: Effect { data: edit.change.data, measure: edited.find_measure(), words: edit.change.predict() },
+            restarted: edit.change.restarts.then(|| is.workload.clone()),
             dangers: list_dangers(&edited),
             documents: edit.objects.iter().filter_map(|name| new.find_id(is, name)).collect(),
         })
@@ -128,19 +171,44 @@ pub(super) fn judge_sets(
     verdicts.into_iter().flatten().collect()
 }
 
+/// Adds a danger to each workload of Sentinels that restarts together with its servers. A workload that has another danger
+/// does not count, since its changes are about to be planned again.
+pub(super) fn add_joint_restarts(verdicts: &mut [EditVerdict], selection: &Selection) {
+    if selection.holds_as_in_0_6 {
+        return;
+    }
+    let mut restarted = Vec::new();
+    for (index, verdict) in verdicts.iter().enumerate().filter(|(_, verdict)| verdict.dangers.is_empty()) {
+        restarted.extend(verdict.restarted.as_deref().map(|workload| (index, workload)));
+    }
+    let mut joint = Vec::new();
+    for (index, sentinels) in restarted.iter().filter(|(_, workload)| workload.sentinels.is_some()) {
+        if let Some((_, servers)) = restarted.iter().find(|(_, servers)| may_watch(sentinels, servers)) {
+            joint.push((*index, Danger::WithServers(servers.object.clone())));
+        }
+    }
+    for (index, danger) in joint {
+        if let Some(verdict) = verdicts.get_mut(index) {
+            verdict.dangers.push(danger);
+        }
+    }
+}
+
 impl EditedWorkload<'_> {
     /// Lists the dangers. New findings count only without any other, since the result is then about to change.
     pub(super) fn list_dangers(&self, selection: &Selection) -> Vec<Danger> {
-        let mut dangers = self.list_harms();
+        let mut dangers = self.list_harms(selection);
         dangers.extend(self.find_danger_of_restart(selection));
         if dangers.is_empty() { self.list_new_findings(selection) } else { dangers }
     }
 
     /// Lists the dangers that one edit can bring by itself.
-    pub(super) fn list_harms(&self) -> Vec<Danger> {
+    pub(super) fn list_harms(&self, selection: &Selection) -> Vec<Danger> {
         let mut dangers = Vec::new();
-        for DetailedFinding { judged, .. } in self.edit.harms.iter().filter(|harm| harm.judged.suppressed_by.is_none())
-        {
+        for DetailedFinding { judged, weight, .. } in &self.edit.harms {
+            if judged.suppressed_by.is_some() || !selection.holds_for(weight.ruleset_to_count) {
+                continue;
+            }
             let finding = &judged.finding;
             // The gate is milder where the files don't show how they are applied.
             let is_refused =
@@ -151,10 +219,11 @@ impl EditedWorkload<'_> {
                 dangers.push(Danger::Harm { id, message, step, is_refused });
             }
         }
-        let purpose = self.new.purpose(self.policies);
-        let mut servers = self.old.workload.servers().zip(self.new.workload.servers());
-        if servers.any(|(was, is)| needs_measuring(was, is, may_evict(self.new, is, purpose.as_ref()))) {
+        if self.servers().any(|(was, is)| self.is_unmeasured(was, is, selection)) {
             dangers.push(Danger::Unmeasured);
+        }
+        if !selection.holds_as_in_0_6 && self.servers().any(|(was, is)| gets_idle_policy(was, is)) {
+            dangers.push(Danger::IdlePolicy);
         }
         dangers
     }
@@ -173,35 +242,65 @@ impl EditedWorkload<'_> {
         if self.edit.overlaps {
             return Some(Danger::SharesFolder);
         }
+        let purpose = self.new.purpose(self.policies);
+        let empties = change.data > Some(DataOutcome::Unknown);
         let is_in_doubt = change.data == Some(DataOutcome::Unknown) && change.data_reason.is_some();
-        if (is_in_doubt || change.data > Some(DataOutcome::Unknown))
-            && let Some(purpose) = self.new.purpose(self.policies).filter(KnownPurpose::keeps_keys)
-        {
-            return Some(Danger::LosesData { purpose: purpose.value, effect: change.predict() });
+        let keeping = purpose.as_ref().filter(|purpose| purpose.keeps_keys()).map(|purpose| purpose.value);
+        let may_be_emptied = selection.holds_as_in_0_6 || purpose.as_ref().is_some_and(KnownPurpose::may_lose_keys);
+        if (keeping.is_some() && (empties || is_in_doubt)) || (empties && !may_be_emptied) {
+            return Some(Danger::LosesData { purpose: keeping, effect: change.predict() });
         }
-        has_pending_step(self.new, self.policies, selection).then_some(Danger::UndoesStep)
+        if has_pending_step(self.new, self.policies, selection) {
+            return Some(Danger::UndoesStep);
+        }
+        if selection.holds_as_in_0_6 {
+            return None;
+        }
+        if empties && self.waits_for_maxmemory(selection) {
+            return Some(Danger::LacksMaxmemory);
+        }
+        is_needless(self.old, self.new).then_some(Danger::Needless)
     }
-}
 
-/// Returns true for a server whose keys may go when it is full.
-fn may_evict(workload: &ManifestWorkload, server: &Container, purpose: Option<&KnownPurpose>) -> bool {
-    purpose.is_some_and(KnownPurpose::may_lose_keys)
-        || (!purpose.is_some_and(KnownPurpose::keeps_keys) && Scene::is_cache(&workload.workload, server))
-}
+    /// Pairs each server with its edited self.
+    fn servers(&self) -> impl Iterator<Item = (&Container, &Container)> {
+        self.old.workload.servers().zip(self.new.workload.servers())
+    }
 
-/// Returns true if a server gets a first or lower ceiling, or stops evicting under the one that it has.
-fn needs_measuring(old: &Container, new: &Container, may_evict: bool) -> bool {
-    let maxmemory =
-        |server: &Container| Some(server.config.as_ref()?.maxmemory.value()?.value).filter(|bytes| *bytes > 0);
-    let policy = new.config.as_ref().and_then(|config| config.maxmemory_policy.value());
-    if evicting_policy(old).is_some() && policy.is_some_and(|policy| policy.value == "noeviction") {
-        return maxmemory(new).is_some();
+    /// An eviction policy alone makes no cache: stores and queues have one by mistake.
+    fn is_known_cache(&self) -> bool {
+        self.new.purpose(self.policies).is_some_and(|purpose| purpose.may_lose_keys())
     }
-    if maxmemory(new).is_none() {
-        // Without a maxmemory, even a cache is killed at its limit.
-        return old.memory.limit_bytes().is_none() && new.memory.limit_bytes().is_some();
+
+    fn find_measure(&self) -> Option<Measure> {
+        let may_evict = self.is_known_cache();
+        self.servers().find_map(|(was, is)| Some(Measure::new(Ceiling::find(was, is, may_evict)?, self.old, was)))
     }
-    !may_evict && maxmemory(old).is_none_or(|bytes| Some(bytes) > maxmemory(new))
+
+    fn is_unmeasured(&self, old: &Container, new: &Container, selection: &Selection) -> bool {
+        if selection.holds_as_in_0_6 {
+            let keeps_keys = self.new.purpose(self.policies).is_some_and(|purpose| purpose.keeps_keys());
+            let may_evict = self.is_known_cache() || (!keeps_keys && Scene::is_cache(&self.new.workload, new));
+            return Ceiling::find(old, new, may_evict).is_some();
+        }
+        match Ceiling::find(old, new, self.is_known_cache()) {
+            // With `--memory`, the user has chosen the size.
+            Some(Ceiling::Both { .. }) => selection.memory.is_none(),
+            ceiling => ceiling.is_some(),
+        }
+    }
+
+    /// Returns true if a server is still without the maxmemory that a selected rule asks for.
+    fn waits_for_maxmemory(&self, selection: &Selection) -> bool {
+        if !self.new.workload.servers().any(lacks_maxmemory) {
+            return false;
+        }
+        self.new.decide(self.policies).iter().any(|weighed| {
+            let finding = &weighed.judged.finding;
+            let directive = rules::entry(&finding.rule).and_then(|entry| entry.info.adds_directive);
+            directive == Some(MAXMEMORY) && selection.fails(weighed) && selection.has_rule(finding)
+        })
+    }
 }
 
 /// Returns true if the user is told to change the running server in a way that lasts only until it restarts.
@@ -210,41 +309,4 @@ fn has_pending_step(workload: &ManifestWorkload, policies: &Policies, selection:
     let mut firsts =
         found.iter().filter(|one| selection.wants_suggestion(one)).filter_map(|one| one.suggestions().next());
     firsts.any(|first| first.trust == FixTrust::Suggested && first.precautions.contains(&Precaution::TurnOnAof))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn measures(old: (&str, &str), new: (&str, &str), may_evict: bool) -> bool {
-        let [old, new] = [old, new].map(|(args, limits)| {
-            let text = format!(
-                "{{apiVersion: v1, kind: Pod, metadata: {{name: a}}, spec: {{containers: [{{name: redis, image: 'redis:8.2.9', \
-                 args: [{args}], resources: {{limits: {{{limits}}}}}}}]}}}}"
-            );
-            ManifestSet::of_text("a.yaml", &text, None).workloads()[0].workload.servers().next().unwrap().clone()
-        });
-        needs_measuring(&old, &new, may_evict)
-    }
-
-    #[test]
-    fn a_first_or_lower_maxmemory_is_measured_unless_the_server_evicts() {
-        let [none, low, high] = ["", "--maxmemory, 100mb", "--maxmemory, 200mb"].map(|args| (args, "memory: 1Gi"));
-        assert!(measures(none, low, false) && measures(high, low, false));
-        assert!(!measures(low, high, false) && !measures(low, low, false) && !measures(none, none, false));
-        assert!(!measures(none, low, true) && !measures(high, low, true));
-    }
-
-    #[test]
-    fn the_end_of_eviction_is_measured() {
-        let evicting = ("--maxmemory, 100mb, --maxmemory-policy, volatile-ttl", "");
-        assert!(measures(evicting, ("--maxmemory, 100mb, --maxmemory-policy, noeviction", ""), false));
-        assert!(!measures(("--maxmemory-policy, volatile-ttl", ""), ("--maxmemory-policy, noeviction", ""), false));
-    }
-
-    #[test]
-    fn a_first_limit_is_measured_unless_a_maxmemory_bounds_the_data() {
-        assert!(measures(("", ""), ("", "memory: 1Gi"), true));
-        assert!(!measures(("--maxmemory, 100mb", ""), ("--maxmemory, 100mb", "memory: 1Gi"), false));
-    }
 }

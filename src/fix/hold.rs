@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::apply::list_new_objects;
-use super::danger::{Danger, EditVerdict, EditedWorkload, judge_sets};
+use super::danger::{Danger, EditVerdict, EditedWorkload, add_joint_restarts, judge_sets};
 use super::finding_id::FindingId;
 use super::plan::{Key, ObjectChange, PlannedFixes};
 use super::selection::Selection;
@@ -55,12 +54,15 @@ impl PlannedFixes {
         let random = RandomPlaces::default();
         let mut verdicts = judge_sets([&original, set], &random, policies, |edited| edited.list_dangers(selection));
         // A new object is in no set yet, so the finding that it ends is still there.
-        let creating = self.applied.values().filter(|applied| !list_new_objects(&applied.chosen.edits).is_empty());
+        let creating = self.applied.values().filter(|applied| applied.creates_objects());
         let ended: Vec<Danger> = creating.map(|one| Danger::NewFinding(FindingId::of(&one.fixable.finding))).collect();
         let mut restarting = BTreeMap::new();
         let workloads = set.workloads_under(Some(policies));
         for verdict in &mut verdicts {
             verdict.dangers.retain(|danger| !ended.contains(danger));
+        }
+        add_joint_restarts(&mut verdicts, selection);
+        for verdict in &mut verdicts {
             let Some(danger) = verdict.dangers.iter().find(|danger| danger.is_of_restart()).cloned() else { continue };
             // The harm of one change may be all that endangers the restart. Otherwise the restart's step comes first.
             verdict.dangers.retain(|danger| matches!(danger, Danger::Harm { .. }));
@@ -82,7 +84,7 @@ impl PlannedFixes {
             if with_new_findings.contains(&edited.owner) {
                 edited.list_new_findings(selection)
             } else {
-                edited.list_harms()
+                edited.list_harms(selection)
             }
         };
         let judge = |state: &ManifestSet| judge_sets([&original, state], &random, policies, list_same_kind);

@@ -12,7 +12,9 @@ use super::danger::Danger;
 use super::selection::Selection;
 use crate::engine::{FixTrust, FixableFinding};
 use crate::kubernetes::{ObjectRef, printable};
+use crate::patch::stages::stage_of;
 use crate::report::Page;
+use crate::rules::Stage;
 use crate::rules::lines::Lines;
 use crate::yaml::print_block;
 
@@ -20,13 +22,18 @@ const BOLD: Style = Style::new().bold();
 
 #[derive(PartialEq)]
 pub(crate) struct Left {
-    workload: ObjectRef,
+    pub(super) workload: ObjectRef,
     file: Arc<str>,
-    rule: String,
+    pub(super) rule: String,
     advice: String,
     reason: Reason,
     /// The harm for which it is held, with the step that averts it.
     danger: Option<String>,
+    /// True if `--new` writes it, once the user has taken the printed step.
+    pub(super) has_step: bool,
+    /// True if it only waits for another change.
+    pub(super) is_postponed: bool,
+    pub(super) lacks_limit: bool,
     /// The objects that the user has to add.
     objects: Vec<Value>,
     lines: Vec<Lines>,
@@ -45,9 +52,7 @@ impl Reason {
     fn heading(self) -> &'static str {
         match self {
             Self::NotWritten => "Not written; make these changes yourself:",
-            Self::Precaution => {
-                "Held back, since a deployed server needs a step first. After the step, fix its file with --new --rule ID:"
-            }
+            Self::Precaution => "Held back for the sake of a deployed server:",
             Self::Decision => "Left for you to decide:",
         }
     }
@@ -70,26 +75,29 @@ impl Left {
             reason,
             lines: fixable.lines.clone(),
             danger: None,
+            has_step: reason == Reason::Precaution,
+            is_postponed: false,
+            lacks_limit: stage_of(finding) == Some(Stage::Limit),
             objects: chosen.iter().flat_map(|chosen| list_new_objects(&chosen.edits)).cloned().collect(),
         }
     }
 
     pub(super) fn held(fixable: &FixableFinding, file: &str, danger: &Danger, selection: &Selection) -> Self {
-        let danger = match danger {
+        let (words, has_step) = match danger {
             Danger::Harm { message, is_refused: true, .. } if !selection.wants_suggestion(fixable) => {
-                format!("{message}; leave it, since the finding does not fail `check`")
+                (format!("{message}; leave it, since the finding does not fail `check`"), false)
             }
-            _ => danger.to_string(),
+            _ => (danger.to_string(), danger.has_step()),
         };
-        let left = Self::new(fixable, file, selection);
-        Self { reason: Reason::Precaution, danger: Some(danger), objects: Vec::new(), ..left }
+        let left = Self { has_step, is_postponed: danger.is_postponement(), ..Self::new(fixable, file, selection) };
+        Self { reason: Reason::Precaution, danger: Some(words), objects: Vec::new(), ..left }
     }
 
     /// Holds the fix of a Service that no workload names. It changes the cluster IP.
     pub(super) fn for_service(fixable: &FixableFinding, file: &str) -> Self {
         let danger =
             Some("the API server refuses to change a Service's clusterIP; first delete the Service".to_owned());
-        Self { reason: Reason::Precaution, danger, ..Self::new(fixable, file, &Selection::default()) }
+        Self { reason: Reason::Precaution, danger, has_step: true, ..Self::new(fixable, file, &Selection::default()) }
     }
 
     pub(super) fn is_same_finding(&self, other: &Self) -> bool {

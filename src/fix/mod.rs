@@ -5,7 +5,8 @@
 //! | `selection` | chooses among the alternatives of a finding, by their trust |
 //! | `plan`, `round`, `apply` | applies the chosen ones to the objects in memory, the fixes first, until none is left |
 //! | `danger`, `hold` | judges the result as `check --before` does, and plans again without what harms a running server |
-//! | `left` | lists the findings that `--suggested` leaves to the user |
+//! | `restart`, `measure` | tells a needless restart, and words the step before a new ceiling |
+//! | `left`, `next_run` | lists the findings that `--suggested` leaves to the user, and the commands that write the held ones |
 //! | `directive`, `words` | chooses where a directive is written, and finds its present value in a text |
 //! | `file` | writes the changed objects into the text of their file, and parses the result again |
 //! | `cause` | the reasons that a file is refused |
@@ -37,6 +38,8 @@ mod hold;
 #[path = "../../tests/advice/mod.rs"]
 mod law;
 mod left;
+mod measure;
+mod next_run;
 mod overlays;
 mod owned_values;
 mod plan;
@@ -44,6 +47,7 @@ mod plumbing;
 mod project;
 mod proof;
 mod replace;
+mod restart;
 mod round;
 mod run;
 mod sealed;
@@ -60,6 +64,6 @@ pub(crate) use self::owned_values::{OwnedValues, find_owned_values};
 pub(crate) use self::project::fix_project;
 pub(crate) use self::run::{Outcome, fix_manifests};
 pub(crate) use self::sealed::has_generated_header;
-pub(crate) use self::selection::{Selection, Suggestions};
+pub(crate) use self::selection::{Selection, Suggestions, name_workload};
 pub(crate) use self::summary::{Tense, write_short_summary, write_summary};
 pub(crate) use self::waiting::find_waiting;

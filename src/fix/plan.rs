@@ -53,6 +53,10 @@ impl Applied {
         let (file, changed_object) = (Arc::clone(&document.file), document.name.clone());
         Self { owner, changed_file: Arc::clone(&file), file, changed_object, fixable, chosen, note: None, effect: None }
     }
+
+    pub(super) fn creates_objects(&self) -> bool {
+        !list_new_objects(&self.chosen.edits).is_empty()
+    }
 }
 
 /// An object before and after one fix.
@@ -225,7 +229,7 @@ impl PlannedFixes {
         for (workload, found) in workloads.iter().zip(found) {
             let owner = set.find_id(workload, workload.name()).filter(|owner| !selection.skipped.contains(owner));
             let Some((owner, document)) = owner.and_then(|owner| Some((owner, set.document(owner)?))) else { continue };
-            for fixable in found.iter().filter(|fixable| selection.has_rule(&fixable.finding)) {
+            for fixable in found.iter().filter(|fixable| selection.includes(&fixable.finding)) {
                 if let Some(danger) = self.held.get(&key_of(owner, fixable)) {
                     self.left.push(Left::held(fixable, workload.anchor_file(), danger, selection));
                     continue;
@@ -257,7 +261,7 @@ impl PlannedFixes {
     /// Returns a fix if it is to be applied, and otherwise notes the reason.
     fn admit_fix<'a>(&mut self, due: Due<'a>, document: &Document, selection: &Selection) -> Option<Due<'a>> {
         let (key, finding) = (key_of(due.owner, &due.fixable), &due.fixable.finding);
-        if !selection.trusts(&due.chosen) {
+        if !selection.trusts(&due.chosen) && !selection.is_released(finding) {
             self.unsafe_left += usize::from(due.chosen.capacity_shortage.is_none());
         } else if let Some(why) = &due.chosen.capacity_shortage {
             self.over_quota.push(format!("{}: {} is not fixed: {why}", finding.workload, finding.rule));
@@ -300,7 +304,7 @@ impl PlannedFixes {
         for document in set.ids_of_kind("Service").filter(|service| !skipped.contains(service)) {
             let Some(service) = set.document(document).map(Document::value) else { continue };
             let fixable = engine::find_fixable_finding_on_service(policies, service);
-            let Some(fixable) = fixable.filter(|one| selection.has_rule(&one.finding)) else { continue };
+            let Some(fixable) = fixable.filter(|one| selection.includes(&one.finding)) else { continue };
             if selection.protects() {
                 let file = set.anchor_file().or(set.document(document).map(|service| &*service.file));
                 self.left.push(Left::for_service(&fixable, file.unwrap_or_default()));

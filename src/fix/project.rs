@@ -47,6 +47,7 @@ fn fix_manifests_and_overlays(
         outcome.is_partial |= rendering.unread_redis > 0 || !rendering.list_passed_over().is_empty();
         let mut plan = PlannedFixes::default();
         plan.run(rendering, policies, selection);
+        outcome.next_runs.append(plan.plan_next_runs(rendering, policies, selection));
         for sentence in std::mem::take(&mut plan.over_quota) {
             if !outcome.over_quota.contains(&sentence) {
                 outcome.over_quota.push(sentence);

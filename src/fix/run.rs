@@ -13,6 +13,7 @@ use super::cause::Cause;
 use super::file::{Changed, EditedFile, edit_file};
 use super::finding_id::FindingId;
 use super::left::Left;
+use super::next_run::NextRuns;
 use super::plan::{Applied, PlannedFixes};
 use super::replace::replace_file;
 use super::sealed::find_owner;
@@ -58,6 +59,10 @@ pub(crate) struct Outcome {
     pub(crate) waiting: Vec<Waiting>,
     /// The findings that fail after `--suggested`.
     pub(crate) left: Vec<Left>,
+    /// The runs that write what is held back, or what waits for a size.
+    pub(crate) next_runs: NextRuns,
+    /// The start of their commands: the program, the paths and the options that they share with this run.
+    pub(crate) command: String,
     /// True if something that may hold Redis was not read or not judged.
     pub(crate) is_partial: bool,
 }
@@ -74,6 +79,7 @@ impl Outcome {
         self.unsafe_left += other.unsafe_left;
         self.over_quota.extend(other.over_quota);
         self.withheld.extend(other.withheld);
+        self.next_runs.append(other.next_runs);
         self.added_memory = self.added_memory.saturating_add(other.added_memory);
         self.is_partial |= other.is_partial;
     }
@@ -121,6 +127,7 @@ pub(crate) fn fix_manifests(
         refused.push(cause.refuse(&fix.file));
     }
     plan.add_effects(set, policies, selection);
+    let next_runs = plan.plan_next_runs(set, policies, selection);
     let PlannedFixes { applied, unsafe_left, over_quota, withheld, left, added_memory, .. } = plan;
     let is_partial = set.unread_redis > 0 || !set.list_passed_over().is_empty();
     let applied = applied.into_values().collect();
@@ -134,6 +141,7 @@ pub(crate) fn fix_manifests(
         withheld,
         added_memory,
         left,
+        next_runs,
         is_partial,
         ..Outcome::default()
     }

@@ -7,9 +7,11 @@ use super::growth::LargeStep;
 use super::round::Due;
 use super::withheld::{Risk, may_lose_snapshots, relies_on_newer_release};
 use crate::engine::{Alternative, DetailedFinding, FixTrust, FixableFinding};
+use crate::kubernetes::ObjectRef;
 use crate::manifests::{DocumentId, ManifestWorkload};
 use crate::report::Gate;
-use crate::rules::{Applicability, Finding};
+use crate::rules::ruleset::spares_streams_restarts;
+use crate::rules::{Applicability, Finding, Ruleset};
 
 /// The options of `--suggested`.
 #[derive(Debug, Clone, Copy)]
@@ -22,9 +24,16 @@ pub(crate) struct Suggestions {
 
 /// The fixes that the user asks for.
 #[derive(Debug, Clone, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub(crate) struct Selection {
     /// Rule ids; empty for all.
     pub(crate) rules: Vec<String>,
+    /// Workloads as [`name_workload`] names them; empty for all.
+    pub(crate) workloads: BTreeSet<String>,
+    /// The workloads and rules whose steps count as taken.
+    pub(crate) released: BTreeSet<(ObjectRef, String)>,
+    /// True for a stream under an older ruleset. It may have been deployed with the changes that are held back today.
+    pub(crate) holds_as_in_0_6: bool,
     pub(crate) allows_unsafe: bool,
     pub(crate) suggestions: Option<Suggestions>,
     /// The bytes of `--memory`.
@@ -37,6 +46,14 @@ pub(crate) struct Selection {
     pub(crate) skipped: BTreeSet<DocumentId>,
     /// The canonical paths of the files that an overlay outside the run may resize, each with that overlay.
     pub(crate) bases: BTreeMap<PathBuf, String>,
+}
+
+/// Names a workload for `--workload`.
+pub(crate) fn name_workload(workload: &ObjectRef) -> String {
+    match workload.namespace.as_str() {
+        "" => workload.name.clone(),
+        namespace => format!("{namespace}/{}", workload.name),
+    }
 }
 
 impl Selection {
@@ -72,6 +89,20 @@ impl Selection {
         self.rules.is_empty() || self.rules.iter().any(|id| finding.rule == **id)
     }
 
+    pub(super) fn includes(&self, finding: &Finding) -> bool {
+        self.has_rule(finding)
+            && (self.workloads.is_empty() || self.workloads.contains(&name_workload(&finding.workload)))
+    }
+
+    pub(super) fn is_released(&self, finding: &Finding) -> bool {
+        self.released.contains(&(finding.workload.clone(), finding.rule.to_string()))
+    }
+
+    /// Returns true if a harm holds a change back, given the ruleset that has to be named before it fails a run.
+    pub(super) fn holds_for(&self, ruleset_to_count: Option<Ruleset>) -> bool {
+        !self.holds_as_in_0_6 || !spares_streams_restarts(ruleset_to_count)
+    }
+
     /// Returns true if it looks for a suggestion, since the finding fails `check`.
     pub(super) fn wants_suggestion(&self, fixable: &FixableFinding) -> bool {
         match (self.suggestions.map(|suggestions| suggestions.gate), fixable.action) {
@@ -92,7 +123,9 @@ impl Selection {
 
     /// Returns the first suggestion, if it is trusted. The later ones suit other servers.
     pub(super) fn choose_suggestion<'f>(&self, fixable: &'f FixableFinding) -> Option<&'f Alternative> {
-        fixable.suggestions().next().filter(|first| self.trusts(first))
+        let first = fixable.suggestions().next()?;
+        let is_released = first.trust == FixTrust::Suggested && self.is_released(&fixable.finding);
+        (is_released || self.trusts(first)).then_some(first)
     }
 
     /// Returns the reason to leave out a fix that is trusted.
@@ -126,7 +159,7 @@ mod tests {
     use super::*;
     use crate::manifests::ManifestSet;
     use crate::policy::{Action, Policies};
-    use crate::rules::{Ruleset, Severity};
+    use crate::rules::Severity;
 
     const QUEUE: &str = "{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: jobs, namespace: shop, annotations: \
         {plimsoll.dev/purpose: queue}}, spec: {template: {spec: {containers: [{name: redis, image: 'redis:8.2.9', \

@@ -8,14 +8,14 @@ use anstyle::Style;
 
 use super::danger::Effect;
 use super::left::{write_left, write_left_once};
+use super::measure::Measure;
 use super::plan::Applied;
 use super::run::Outcome;
 use super::waiting::Waiting;
 use super::withheld::{Risk, Withheld};
 use crate::engine::FixTrust;
 use crate::kubernetes::printable;
-use crate::patch::stages::stage_of_finding;
-use crate::purpose::PURPOSE;
+use crate::patch::stages::stage_of;
 use crate::report::{Page, counted};
 use crate::rules::maxmemory::size;
 use crate::rules::{Cost, Edit, MAXMEMORY_POLICY, Stage};
@@ -47,10 +47,11 @@ pub(crate) fn write_summary(page: &mut Page<'_>, outcome: &Outcome, tense: Tense
     }
     outcome.unwritten.iter().try_for_each(|release| release.write(page))?;
     write_withheld(page, &outcome.withheld)?;
-    write_waiting(page, &outcome.waiting)?;
+    outcome.waiting.iter().try_for_each(|server| write_waiting(page, server))?;
     over_quota.iter().try_for_each(|sentence| page.wrapped(sentence, 0))?;
     write_totals(page, outcome, tense)?;
-    write_left(page, &outcome.left)
+    write_left(page, &outcome.left)?;
+    outcome.next_runs.write(page, &outcome.command)
 }
 
 /// Gives each workload two lines, the gravest effect first. Then says once what is held back and what is left.
@@ -66,6 +67,7 @@ pub(crate) fn write_short_summary(page: &mut Page<'_>, outcome: &Outcome, tense:
             page.wrapped(&format!("{} in {file}{effect}", fixable.finding.workload), 0)?;
             let rules: BTreeSet<&str> = fixes.iter().map(|one| one.fixable.finding.rule.as_str()).collect();
             page.wrapped(&format!("{label} {}", Vec::from_iter(rules).join(", ")), 2)?;
+            write_measures(page, fixes)?;
         }
     }
     let has_changes = lists.iter().any(|(list, _)| !list.is_empty());
@@ -73,25 +75,36 @@ pub(crate) fn write_short_summary(page: &mut Page<'_>, outcome: &Outcome, tense:
         writeln!(page.out)?;
     }
     outcome.unwritten.iter().try_for_each(|release| release.write(page))?;
+    outcome.waiting.iter().filter(|server| server.refuses_size).try_for_each(|server| write_waiting(page, server))?;
     outcome.over_quota.iter().try_for_each(|sentence| page.wrapped(sentence, 0))?;
     write_totals(page, outcome, tense)?;
-    if applied.iter().any(|one| one.effect.as_ref().is_some_and(Effect::loses_data)) {
-        page.wrapped(
-            &format!("If a server's keys must stay, declare it a queue or a store with `{PURPOSE}` first."),
-            0,
-        )?;
-    }
     if has_changes || !outcome.left.is_empty() {
         page.wrapped(
             "--details shows costs, and the lines for decisions. If nothing is deployed, --new holds nothing back.",
             0,
         )?;
     }
-    write_left_once(page, &outcome.left)
+    write_left_once(page, &outcome.left)?;
+    outcome.next_runs.write(page, &outcome.command)
 }
 
 fn find_effect(fixes: &[Applied]) -> Option<&Effect> {
     fixes.iter().filter_map(|applied| applied.effect.as_ref()).max()
+}
+
+/// Writes the step before each ceiling that a workload's fixes bring.
+fn write_measures(page: &mut Page<'_>, fixes: &[Applied]) -> io::Result<()> {
+    let measures: BTreeSet<&Measure> = fixes.iter().filter_map(|fix| fix.effect.as_ref()?.measure.as_ref()).collect();
+    measures.into_iter().try_for_each(|measure| measure.write_after_edit(page, 2))
+}
+
+fn sets_ceiling(applied: &Applied) -> bool {
+    stage_of(&applied.fixable.finding) == Some(Stage::Limit)
+        || applied
+            .chosen
+            .edits
+            .iter()
+            .any(|edit| matches!(edit, Edit::Directive { name, .. } if name == size::MAXMEMORY))
 }
 
 fn write_totals(page: &mut Page<'_>, outcome: &Outcome, tense: Tense) -> io::Result<()> {
@@ -120,7 +133,8 @@ fn write_totals(page: &mut Page<'_>, outcome: &Outcome, tense: Tense) -> io::Res
     let findings: usize = for_size.map(|server| server.rules.len()).sum();
     if findings > 0 {
         let (left, verb) = (counted(findings, "finding"), if findings == 1 { "waits" } else { "wait" });
-        let advice = "give one, as in `--memory 512Mi`. `plimsoll size` computes it from the data set";
+        let advice =
+            "give one, as in `--memory 512Mi`. `plimsoll size --data 300mb` computes it from the size of the data";
         page.wrapped(&format!("{left} {verb} for a memory limit: {advice}."), 0)?;
     }
     if !by_hand.is_empty() {
@@ -133,8 +147,8 @@ fn write_totals(page: &mut Page<'_>, outcome: &Outcome, tense: Tense) -> io::Res
         let advice = "the values above ignore those patches, so adjust them first";
         page.wrapped(&format!("Objects that Flux or Argo CD may patch have {left} left to fix by hand: {advice}."), 0)?;
     }
-    if applied.iter().any(|one| matches!(stage_of_finding(&one.fixable.finding), Some(Stage::Limit | Stage::Maxmemory)))
-    {
+    // A workload whose effect is known has a step of its own.
+    if applied.iter().any(|fix| fix.effect.is_none() && sets_ceiling(fix)) {
         page.wrapped(
             "If a server already runs, compare its used_memory with the new maxmemory and limit before you apply this.",
             0,
@@ -162,17 +176,15 @@ fn write_withheld(page: &mut Page<'_>, withheld: &[Withheld]) -> io::Result<()> 
     Ok(())
 }
 
-fn write_waiting(page: &mut Page<'_>, waiting: &[Waiting]) -> io::Result<()> {
-    for Waiting { workload, file, server, rules, obstacle } in waiting {
-        let workload = printable(&workload.to_string());
-        writeln!(page.out, "{BOLD}{workload}{BOLD:#}  waits for a memory limit, in {}", printable(file))?;
-        page.wrapped(&format!("{} ({server})", rules.join(", ")), 2)?;
-        if let Some(obstacle) = obstacle {
-            page.wrapped(obstacle, 4)?;
-        }
-        writeln!(page.out)?;
+fn write_waiting(page: &mut Page<'_>, waiting: &Waiting) -> io::Result<()> {
+    let Waiting { workload, file, server, rules, obstacle, .. } = waiting;
+    let workload = printable(&workload.to_string());
+    writeln!(page.out, "{BOLD}{workload}{BOLD:#}  waits for a memory limit, in {}", printable(file))?;
+    page.wrapped(&format!("{} ({server})", rules.join(", ")), 2)?;
+    if let Some(obstacle) = obstacle {
+        page.wrapped(obstacle, 4)?;
     }
-    Ok(())
+    writeln!(page.out)
 }
 
 fn is_of_one_workload(one: &Applied, other: &Applied) -> bool {
@@ -186,6 +198,7 @@ fn write_workload(page: &mut Page<'_>, fixes: &[Applied], label: &str) -> io::Re
     if let Some(effect) = find_effect(fixes) {
         page.wrapped(&format!("applying this {}", effect.words), 2)?;
     }
+    write_measures(page, fixes)?;
     for applied @ Applied { fixable, chosen, note, file, changed_file, .. } in fixes {
         let finding = &fixable.finding;
         let trust = match chosen.trust {

@@ -7,7 +7,7 @@ use crate::kubernetes::ObjectRef;
 use crate::manifests::{ManifestSet, ManifestWorkload};
 use crate::patch::stages::stage_of_finding;
 use crate::policy::Policies;
-use crate::rules::{self, Applicability, Finding, Stage};
+use crate::rules::{self, Applicability, Finding, Fix, Stage};
 
 /// Any size tells whether a size is all that is missing.
 const SOME_LIMIT: u64 = 1 << 30;
@@ -22,6 +22,8 @@ pub(crate) struct Waiting {
     pub(super) rules: Vec<String>,
     /// The advice for a server that `--memory` does not help.
     pub(super) obstacle: Option<String>,
+    /// True if the user has given a size, which that obstacle holds back.
+    pub(super) refuses_size: bool,
 }
 
 pub(crate) fn find_waiting<'a>(
@@ -40,15 +42,16 @@ pub(crate) fn find_waiting<'a>(
                 continue;
             };
             let (manual, despite_size) = (list_manual(&workload, policies), list_manual(&workload, &with_size));
-            for limit in manual.iter().filter(|finding| stage_of_finding(finding) == Some(Stage::Limit)) {
-                let of_server = manual.iter().filter(|one| one.subject == limit.subject && selection.has_rule(one));
+            for limit in manual.iter().filter(|finding| stage_of(finding) == Some(Stage::Limit)) {
+                let of_server = manual.iter().filter(|one| one.subject == limit.subject && selection.includes(one));
                 let is_stuck = despite_size.iter().any(|finding| finding.is_same(limit));
                 let server = Waiting {
                     workload: limit.workload.clone(),
                     file: Arc::clone(&document.file),
                     server: limit.subject.clone(),
                     rules: of_server.map(|finding| finding.rule.to_string()).collect(),
-                    obstacle: limit.fix.as_ref().filter(|_| is_stuck).map(|fix| fix.description.clone()),
+                    obstacle: if is_stuck { limit.fix.as_ref().map(describe_obstacle) } else { None },
+                    refuses_size: is_stuck && selection.memory.is_some(),
                 };
                 if !server.rules.is_empty() && !waiting.contains(&server) {
                     waiting.push(server);
@@ -57,6 +60,13 @@ pub(crate) fn find_waiting<'a>(
         }
     }
     waiting
+}
+
+fn describe_obstacle(fix: &Fix) -> String {
+    match &fix.needs {
+        Some(needs) => format!("it gets no limit while its maxmemory is unknown ({needs}); {}", fix.description),
+        None => fix.description.clone(),
+    }
 }
 
 /// Lists the findings on limits, requests and maxmemory that count, and that a person has to fix.

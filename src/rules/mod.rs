@@ -111,8 +111,8 @@ pub use self::rule_id::RuleId;
 pub(crate) use self::ruleset::Ruleset;
 pub(crate) use self::same_cause::SameCause;
 pub(crate) use self::scene::{
-    BusProtection, DataFate, Endpoint, LastingVolume, MemoryScaler, Port, Readability, Scene, Succession,
-    evicting_policy, exposes, find_overlapped_volume, refuses_format,
+    Answer, BusProtection, DataFate, Endpoint, LastingVolume, MemoryScaler, Port, Readability, Scene, StartVariant,
+    Succession, evicting_policy, exposes, find_overlapped_volume, refuses_format,
 };
 pub(crate) use self::step::Step;
 pub(crate) use self::step_edits::Recipient;

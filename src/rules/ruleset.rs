@@ -240,6 +240,12 @@ pub(crate) fn records_first_limits(named: Option<Ruleset>) -> bool {
     named >= Some(Ruleset::V0_7)
 }
 
+/// Returns true if `fix - --suggested` holds back the same restarts as for files. Helm pipes a release through it at every
+/// upgrade, so a change that is newly held back would itself restart the server.
+pub(crate) fn spares_streams_restarts(named: Option<Ruleset>) -> bool {
+    named >= Some(Ruleset::V0_7)
+}
+
 /// A text that is no number of a ruleset.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum BadRuleset {

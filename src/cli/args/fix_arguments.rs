@@ -1,4 +1,4 @@
-//! The arguments of `check` that `fix` needs too, to repair the same findings.
+//! The arguments of `check` or `fix` that a printed `fix` command needs too, to repair the same findings.
 
 use std::path::PathBuf;
 
@@ -9,9 +9,6 @@ use super::policies::PolicyArgs;
 use super::project::ProjectArgs;
 use crate::kubernetes::shell_word;
 
-/// More paths than these come from a shell's pattern, and are not repeated.
-const MAX_PATHS: usize = 4;
-
 /// The options as they were typed. Flatten it first: clap takes each argument out of the matches as it reads it.
 #[derive(Debug)]
 pub(crate) struct FixArguments(Vec<String>);
@@ -20,14 +17,10 @@ impl FixArguments {
     /// Writes paths and options for a shell. Each starts with a space.
     pub(crate) fn write(&self, paths: &[PathBuf]) -> String {
         let mut words = vec![String::new()];
-        if paths.len() > MAX_PATHS {
-            words.push("PATH...".to_owned());
-        } else {
-            for path in paths {
-                let path = path.to_string_lossy();
-                let prefix = if path.starts_with('-') && path != "-" { "./" } else { "" };
-                words.push(shell_word(&format!("{prefix}{path}")));
-            }
+        for path in paths {
+            let path = path.to_string_lossy();
+            let prefix = if path.starts_with('-') && path != "-" { "./" } else { "" };
+            words.push(shell_word(&format!("{prefix}{path}")));
         }
         words.extend_from_slice(&self.0);
         words.join(" ")

@@ -10,7 +10,7 @@ use super::state::{RenderedFix, State};
 use super::unwritable::Unwritable;
 use super::values::ReleaseValues;
 use crate::change::RandomPlaces;
-use crate::fix::danger::{Danger, EditVerdict, EditedWorkload, judge_sets};
+use crate::fix::danger::{Danger, EditVerdict, EditedWorkload, add_joint_restarts, judge_sets};
 use crate::fix::finding_id::FindingId;
 use crate::fix::proof::{Disproof, Rendering, Tolerance};
 use crate::fix::selection::Selection;
@@ -97,8 +97,12 @@ impl<'a> Prover<'a> {
         let next: Vec<Danger> =
             state.list_planned().map(|one| Danger::NewFinding(FindingId::of(&one.fixable.finding))).collect();
         let selection = self.selection;
-        let verdicts = self.judge(index, set, |edited| edited.list_dangers(selection));
-        verdicts.into_iter().flat_map(|verdict| verdict.dangers).find(|danger| !next.contains(danger))
+        let mut verdicts = self.judge(index, set, |edited| edited.list_dangers(selection));
+        for verdict in &mut verdicts {
+            verdict.dangers.retain(|danger| !next.contains(danger));
+        }
+        add_joint_restarts(&mut verdicts, selection);
+        verdicts.into_iter().flat_map(|verdict| verdict.dangers).next()
     }
 
     pub(super) fn values(&self, index: usize) -> Option<&ReleaseValues> {

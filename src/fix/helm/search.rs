@@ -81,6 +81,7 @@ impl Search {
                         (file, attempt.words.unwrap_or(applied.chosen.description));
                     self.followed.push(applied);
                     self.next.retain(|id, _| !self.made.iter().any(|made| made.step.id == *id));
+                    self.reopen_postponed();
                     return true;
                 }
                 Err(Rejection::Own(why) | Rejection::Other(why)) => reason = why,
@@ -176,6 +177,7 @@ impl Search {
                 for id in &findings {
                     self.advance(id);
                 }
+                self.reopen_postponed();
             }
             Err(Rejection::NoEffect(stay)) => stay.iter().for_each(|id| self.advance(id)),
             Err(_) if tried.len() > 1 => self.goes_singly = true,
@@ -188,6 +190,16 @@ impl Search {
             }
         }
         true
+    }
+
+    /// Gives another try to the edits that waited for a change such as the one that was just made.
+    fn reopen_postponed(&mut self) {
+        for (id, _) in self.refusals.extract_if(.., |_, refusal| refusal.why.is_postponement()) {
+            self.next.remove(&id);
+        }
+        for (id, _) in self.not_followed.extract_if(.., |(_, why)| why.is_postponement()) {
+            self.tried.retain(|(tried, _)| *tried != id);
+        }
     }
 
     fn number(&self, id: &FindingId) -> Option<usize> {

@@ -67,3 +67,9 @@ pub(super) enum Unwritable {
     #[error("{release} reads the same file, and there {cause}")]
     InOtherRelease { release: String, cause: Box<Self> },
 }
+
+impl Unwritable {
+    pub(super) fn is_postponement(&self) -> bool {
+        matches!(self, Self::Harmful(danger) if danger.is_postponement())
+    }
+}

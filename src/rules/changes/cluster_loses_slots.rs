@@ -1,12 +1,14 @@
-//! A Cluster that is scaled in.
+//! A Cluster that is scaled in, or whose nodes forget each other.
 
 use crate::kubernetes::Pointer;
 use crate::rules::before::ChangeHarm;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety, Strongest};
+use crate::rules::precaution::Precaution;
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
+use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::Scene;
 use crate::rules::violation::Violation;
 use crate::workload::Topology;
@@ -16,6 +18,9 @@ rule! {
     ///
     /// ## What it checks
     /// A change does not lower the replicas of a Redis Cluster. Scaling to 0 passes, and so does an operator's resource.
+    ///
+    /// From ruleset 0.7 on, `check --before` also finds the restart of a Cluster whose `nodes.conf` ends with the Pod, even for a cache.
+    /// Each new Pod then starts outside the Cluster, which has to be created again.
     ///
     /// The manifests don't show which nodes hold slots, or whether you have moved them already. So this rule never denies.
     ///
@@ -72,6 +77,12 @@ rule! {
 impl SceneRule for ClusterLosesSlots {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
+        if scene.dissolves_cluster() {
+            let message = "each node loses its nodes.conf with its Pod, so the restart leaves no Cluster".to_owned();
+            let fix = Fix::display(&format!("first {}", Precaution::GiveUpCluster.word(false)));
+            let finding = Self::finding(workload, "restart", workload.place(workload.template.clone()), message);
+            findings.push(finding.fix(fix).since(Ruleset::V0_7).only_in_files());
+        }
         let Some(old) = scene.context().old else { return };
         let (Some(&old_pods), Some(&new_pods)) = (old.replicas.value(), workload.replicas.value()) else { return };
         let is_shrunk = scene.is_updated() && (1..old_pods).contains(&new_pods);

@@ -88,6 +88,7 @@ pub(crate) use self::script_text::Scripts;
 pub(crate) use self::scripts::Commands;
 pub(crate) use self::service_names::{base_of_name, list_other_names};
 pub(crate) use self::services::{exposes, is_headless, is_internal_balancer};
+pub(crate) use self::state_files::NodesFile;
 pub(crate) use self::threads::Threads;
 pub(crate) use self::variables::Variable;
 pub(crate) use self::ways::{StartVariant, Written};

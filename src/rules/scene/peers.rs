@@ -72,6 +72,22 @@ impl<'a> Scene<'a> {
         others.filter_map(|other| self.read(other)).take(MAX_MODELS).collect()
     }
 
+    /// Finds Sentinels in the namespace that may watch these servers, since their master is not written out.
+    pub(crate) fn find_sentinels_of_unknown_master(&self) -> Option<ObjectRef> {
+        let own = self.workload();
+        if own.sentinels.is_some() || own.watched_by.is_some() || own.topology == Topology::Cluster {
+            return None;
+        }
+        let candidates = self.candidates(stem(&own.object.name), QUICK_SEARCH);
+        let candidates = candidates.filter(|other| json::mentions(other, "sentinel") && self.is_partner(other));
+        let found = candidates.take(MAX_MODELS).filter_map(|other| self.read(other)).find(|other| {
+            let Some(sentinels) = &other.workload.sentinels else { return false };
+            let is_unknown = sentinels.masters.iter().all(|master| has_placeholder(master.host.as_bytes()));
+            is_unknown && other.workload.servers().next().is_none()
+        })?;
+        (own.topology != Topology::Standalone || self.has_followers()).then_some(found.workload.object)
+    }
+
     /// Lists the other workloads that a host reaches, as they are written.
     pub(crate) fn workloads_behind(&self, host: &str) -> Vec<&'a Value> {
         let host = self.resolve_host(host);

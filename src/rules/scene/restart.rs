@@ -44,6 +44,19 @@ impl Scene<'_> {
         }
     }
 
+    /// Returns true if a change replaces the Pods of a Cluster, and each loses its nodes.conf.
+    pub(crate) fn dissolves_cluster(&self) -> bool {
+        let rolls_out = self.is_updated() && self.transition().is_some_and(|transition| transition.rolls_out);
+        if !rolls_out || self.workload().topology != Topology::Cluster || self.workload().replicas.value() == Some(&0) {
+            return false;
+        }
+        let Some(old) = self.old_scene().filter(|old| old.workload().replicas.value() != Some(&0)) else {
+            return false;
+        };
+        // A script that comes with the change may join the new nodes.
+        old.find_unmended_nodes_file().is_some_and(|file| file.is_lost) && self.scripts_join_no_nodes()
+    }
+
     /// Returns true if the workload holds the master and the replicas that would take over from it.
     pub(crate) fn fails_over_within(&self) -> bool {
         matches!(self.workload().topology, Topology::Sentinel | Topology::Cluster)

@@ -7,9 +7,59 @@ use super::mounts::mount_at;
 use super::script_text::Scripts;
 use super::scripts::Commands;
 use super::variables::Variable;
-use super::ways::StartVariant;
+use super::ways::{StartVariant, Written};
 use crate::kubernetes::{json, list, text};
-use crate::workload::Container;
+use crate::workload::{Container, Topology};
+
+/// The commands that introduce a node to others.
+const MEETING: [&str; 3] = ["cluster meet", "add-node", "cluster_meet"];
+
+/// The nodes.conf of a Cluster's nodes.
+pub(crate) struct NodesFile<'a> {
+    pub(crate) server: &'a Container,
+    pub(crate) way: StartVariant<'a>,
+    /// True if it ends with the Pod.
+    pub(crate) is_lost: bool,
+}
+
+impl<'a> Scene<'a> {
+    /// Finds the nodes.conf of a Cluster in which neither an operator nor a script joins the nodes again.
+    pub(crate) fn find_unmended_nodes_file(&self) -> Option<NodesFile<'a>> {
+        let workload = self.workload();
+        if workload.topology != Topology::Cluster || self.operator_kind().is_some() {
+            return None;
+        }
+        let (server, way) = workload.servers().find_map(|server| Some((server, StartVariant::all(server).next()?)))?;
+        let file = match way.value("cluster-config-file") {
+            Written::Unset => "nodes.conf",
+            Written::Text(file) => file,
+            Written::Open(_) | Written::Unknown => return None,
+        };
+        let is_lost = self.is_lost_with_pod(server, file)?;
+        // Bitnami's start script puts the new addresses into the file.
+        if (!is_lost && workload.flavour.name() == "bitnami-cluster") || self.count_cluster_nodes(2)? < 2 {
+            return None;
+        }
+        let is_unmended = self.scripts_join_no_nodes() && !edits_file(self.scripts(Commands::All), file);
+        is_unmended.then_some(NodesFile { server, way, is_lost })
+    }
+
+    pub(super) fn scripts_join_no_nodes(&self) -> bool {
+        self.scripts(Commands::All).lack(&MEETING)
+    }
+
+    /// Returns whether the file ends with the Pod; `None` if its place is unknown.
+    fn is_lost_with_pod(&self, server: &Container, file: &str) -> Option<bool> {
+        if file.starts_with('/') {
+            return Some(self.ends_with_pod(server, file));
+        }
+        let storage = server.storage.as_ref().filter(|storage| storage.volume.is_known())?;
+        match storage.directory.value() {
+            Some(directory) => Some(self.ends_with_pod(server, &format!("{directory}/{file}"))),
+            None => storage.volume.is_unset().then_some(true),
+        }
+    }
+}
 
 impl Scene<'_> {
     /// Returns true if a file of a container is lost with the Pod: it is in no volume, or in one that ends with the Pod.
@@ -53,6 +103,11 @@ impl Scene<'_> {
         let mut containers = [self.container(container)].into_iter().chain(list(self.pod_spec(), "/initContainers"));
         containers.any(|container| self.variable(container, name) == Variable::Field("status.podIP"))
     }
+}
+
+fn edits_file(scripts: &Scripts, file: &str) -> bool {
+    let name = file.rsplit('/').next().unwrap_or(file).to_ascii_lowercase();
+    scripts.lines().any(|line| line.contains(&name) && !line.contains("cluster-config-file"))
 }
 
 fn names_directive(file: &str, directive: &str) -> bool {

@@ -8,9 +8,9 @@ use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::ruleset::Ruleset;
-use crate::rules::scene::{Commands, Scene, Scripts, StartVariant, Written};
+use crate::rules::scene::{Commands, NodesFile, Scene, Scripts, StartVariant, Written};
 use crate::rules::violation::{Message, Violation};
-use crate::workload::{Container, Topology};
+use crate::workload::Container;
 
 rule! {
     /// Cluster nodes lose each other when their Pods are replaced
@@ -87,9 +87,6 @@ rule! {
 const FILE_IS_LOST: &str =
     "nodes.conf is deleted with the Pod, so its replacement starts with a new identity, outside the Cluster";
 
-/// The commands that introduce a node to others.
-const MEETING: [&str; 3] = ["cluster meet", "add-node", "cluster_meet"];
-
 const RISK: &str = "a node that restarts without its nodes.conf has to join the Cluster again";
 
 impl SceneRule for ClusterLosesPeers {
@@ -102,35 +99,13 @@ impl SceneRule for ClusterLosesPeers {
             let finding = Self::finding(workload, &server.name, workload.place(server.at.clone()), message);
             findings.push(finding.since(Ruleset::V0_3).fix(Fix::display("keep nodes.conf on a claim")).risk(RISK));
         }
-        if workload.topology != Topology::Cluster || scene.operator_kind().is_some() {
-            return;
-        }
-        let Some((server, way)) =
-            workload.servers().find_map(|server| Some((server, StartVariant::all(server).next()?)))
-        else {
-            return;
-        };
-        let file = match way.value("cluster-config-file") {
-            Written::Unset => "nodes.conf",
-            Written::Text(file) => file,
-            Written::Open(_) | Written::Unknown => return,
-        };
-        let Some(is_lost) = is_lost_with_pod(scene, server, file) else { return };
-        // Bitnami's start script puts the new addresses into the file.
-        if (!is_lost && workload.flavour.name() == "bitnami-cluster")
-            || scene.count_cluster_nodes(2).is_none_or(|nodes| nodes < 2)
-        {
-            return;
-        }
-        let scripts = scene.scripts(Commands::All);
-        let (why, fix) = if !scripts.lack(&MEETING) || edits_file(scripts, file) {
-            return;
-        } else if is_lost {
+        let Some(NodesFile { server, way, is_lost }) = scene.find_unmended_nodes_file() else { return };
+        let (why, fix) = if is_lost {
             (
                 FILE_IS_LOST,
                 "keep nodes.conf on a claim: mount one at the data directory, or point cluster-config-file into one",
             )
-        } else if has_changing_address(scene, server, way, scripts) {
+        } else if has_changing_address(scene, server, way, scene.scripts(Commands::All)) {
             (
                 "nodes.conf holds Pod IPs that nothing updates, so the Cluster stays down after all Pods were replaced at once",
                 "run CLUSTER MEET with the other Pods' IPs after each start, or announce the IP of a Service for each Pod",
@@ -142,23 +117,6 @@ impl SceneRule for ClusterLosesPeers {
         let finding = Self::finding(workload, &server.name, way.place_of("cluster-enabled"), message);
         findings.push(finding.fix(Fix::display(fix)).risk(RISK));
     }
-}
-
-/// Returns whether the file ends with the Pod; `None` if its place is unknown.
-fn is_lost_with_pod(scene: &Scene, server: &Container, file: &str) -> Option<bool> {
-    if file.starts_with('/') {
-        return Some(scene.ends_with_pod(server, file));
-    }
-    let storage = server.storage.as_ref().filter(|storage| storage.volume.is_known())?;
-    match storage.directory.value() {
-        Some(directory) => Some(scene.ends_with_pod(server, &format!("{directory}/{file}"))),
-        None => storage.volume.is_unset().then_some(true),
-    }
-}
-
-fn edits_file(scripts: &Scripts, file: &str) -> bool {
-    let name = file.rsplit('/').next().unwrap_or(file).to_ascii_lowercase();
-    scripts.lines().any(|line| line.contains(&name) && !line.contains("cluster-config-file"))
 }
 
 fn has_changing_address(scene: &Scene, server: &Container, way: StartVariant, scripts: &Scripts) -> bool {

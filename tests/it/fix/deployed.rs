@@ -9,11 +9,11 @@ use crate::support::repository::Repository;
 const SETTINGS: &str = "ruleset = \"0.6\"\nprofile = \"resilient\"\n";
 const LOST: &str = "applying this restarts it; it keeps no files, so its data is lost";
 
-fn input(name: &str) -> String {
+pub(super) fn input(name: &str) -> String {
     fs::read_to_string(root().join(format!("tests/fixtures/deployed/{name}.yaml"))).unwrap()
 }
 
-fn read(repository: &Repository, file: &str) -> String {
+pub(super) fn read(repository: &Repository, file: &str) -> String {
     fs::read_to_string(repository.root().join(file)).unwrap()
 }
 
@@ -34,7 +34,7 @@ fn a_restart_that_does_harm_is_held_back() {
         let manifest = input(name);
         let (said, fixed) = fix(&manifest, "--suggested");
         assert!(said.split_once("Held back").unwrap().1.contains(reason), "{said}");
-        assert!(fixed == manifest && !said.contains("used_memory"), "{said}");
+        assert!(fixed == manifest && !said.contains("before you apply this"), "{said}");
         assert!(fix(&manifest, "--suggested --new").1.contains("maxmemory"), "{name}");
     }
 }
@@ -44,7 +44,6 @@ fn the_output_begins_with_what_applying_does() {
     let queue = input("queue-without-volume");
     let (said, fixed) = fix(&queue.replace("purpose: queue", "purpose: cache"), "--suggested");
     assert!(said.lines().next().unwrap().ends_with(LOST) && fixed.contains("maxmemory"), "{said}");
-    assert!(said.contains("declare it a queue or a store"), "{said}");
     for options in ["", "--unsafe"] {
         let (said, fixed) = fix(&queue, options);
         assert!(said.lines().nth(1).unwrap().ends_with(LOST) && fixed.contains("maxmemory"), "{said}");

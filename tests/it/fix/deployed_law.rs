@@ -41,7 +41,7 @@ fn write_settings(number: usize) -> String {
     format!("ruleset = \"0.6\"\nprofile = \"{profile}\"\n{declaration}")
 }
 
-fn list_manifests(folder: &Path) -> Vec<PathBuf> {
+pub(super) fn list_manifests(folder: &Path) -> Vec<PathBuf> {
     let mut paths: Vec<PathBuf> = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
     paths.sort();
     let mut files = Vec::new();

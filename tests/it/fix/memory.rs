@@ -58,10 +58,17 @@ fn an_unknown_maxmemory_gets_no_limit() {
     let answer = piped(&["fix", "--memory", "512Mi", "-"], input.as_str());
     assert_eq!(answer.out, input);
     assert!(
-        answer.err.contains("above any maxmemory that it has") && !answer.err.contains("--memory"),
+        answer.err.contains("no limit while its maxmemory is unknown") && !answer.err.contains("--memory"),
         "{}",
         answer.err
     );
+}
+
+#[test]
+fn the_short_summary_says_why_a_size_is_not_written() {
+    let input = deployment("args: [/conf/redis.conf], volumeMounts: [{name: conf, mountPath: /conf}]");
+    let answer = piped(&["fix", "--suggested", "--memory", "512Mi", "-"], input.as_str());
+    assert!(answer.err.contains("no limit while its maxmemory is unknown"), "{}", answer.err);
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 mod advice;
 mod command;
+mod commands_law;
 mod deployed;
 mod deployed_law;
 mod diffs;
@@ -15,6 +16,7 @@ mod memory;
 mod overlays;
 mod printed;
 mod repository;
+mod restarts;
 mod sealed;
 mod suggested;
 mod templates;

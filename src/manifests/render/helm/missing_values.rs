@@ -15,7 +15,7 @@ use crate::manifests::render::obstacle::Obstacle;
 use crate::manifests::render::sources::signs::{Sign, is_server};
 use crate::manifests::render::tools::command::Tools;
 
-/// Bounds the runs of Helm, which names one failure at a time.
+/// PriorMaxmemory the runs of Helm, which names one failure at a time.
 const MAX_RUNS: usize = 32;
 /// Begins the comment with which a rendering says what it lacks.
 const COMMENT: &str = "# plimsoll lacked values: ";
@@ -31,7 +31,7 @@ pub(crate) struct MissingValues {
     /// The paths in the chart of the files that are left out.
     pub(crate) files: Vec<String>,
     /// The keys that got a placeholder.
-    keys: Vec<String>,
+    pub(super) keys: Vec<String>,
 }
 
 /// A template that an error names.

@@ -9,7 +9,9 @@ use serde_json::{Value, json};
 
 use super::helm_invocation::{HelmInvocation, Values};
 use super::job::CHART_TITLE;
+use super::missing_values::{MissingValues, list_keys};
 use super::public_charts::VENDOR_FOLDERS;
+use crate::manifests::chart_entry::ChartEntry;
 use crate::manifests::files::CHART;
 use crate::manifests::parallel::map_in_batches;
 use crate::manifests::render::gitops::release::Release;
@@ -52,6 +54,22 @@ pub(crate) struct InstalledRelease {
 }
 
 impl HelmRelease {
+    /// Returns the entry of plimsoll.toml that sets the values without which the release was judged.
+    fn draft_entry(&self, tools: &Tools, error: &str) -> Option<ChartEntry> {
+        if self.installer.is_some() || !self.invocation.may_lack_values {
+            return None;
+        }
+        let chart = self.invocation.local_chart()?;
+        let missing = MissingValues::read(&self.invocation.render(tools).ok()?)?;
+        let mut keys: BTreeSet<String> = missing.keys.into_iter().collect();
+        for error in [error, missing.error.as_str()] {
+            keys.extend(list_keys(error, &chart.folder.real));
+        }
+        let set: Vec<String> = keys.iter().map(|key| format!("{key}=VALUE")).collect();
+        let entry = ChartEntry::new(&chart.folder.label(), self.invocation.list_files().map(Named::label));
+        (!set.is_empty()).then_some(ChartEntry { set, ..entry })
+    }
+
     /// Returns `None` if not even the chart is known.
     pub(in crate::manifests::render) fn new(
         title: &str,
@@ -340,7 +358,17 @@ impl HelmReleases {
                 }
             }
             invocation.values.extend(edits.inline.get(&release.invocation.values.len()).cloned().map(inline));
-            let text = invocation.render(&self.tools).map_err(explain)?;
+            let text = invocation.render(&self.tools).map_err(|obstacle| {
+                let error = explain(obstacle);
+                match release.draft_entry(&self.tools, &error) {
+                    Some(entry) => format!(
+                        "{error}. An edit needs a stand-in for what your pipeline passes: {}, or add that `set` to the entry \
+                         that the chart has",
+                        entry.advise()
+                    ),
+                    None => error,
+                }
+            })?;
             let mut origin = Origin { anchor: anchor.clone(), ..invocation.origin(anchor) };
             origin.ignored = release.origin.iter().flat_map(|first| &first.ignored).cloned().collect();
             origin.other_names = release.origin.iter().flat_map(|first| &first.other_names).cloned().collect();

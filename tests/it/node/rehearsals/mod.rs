@@ -13,6 +13,7 @@ mod precautions;
 mod reader;
 mod running_set;
 mod sentinel_sets;
+mod single_servers;
 mod site;
 
 use std::path::PathBuf;
@@ -30,7 +31,8 @@ use crate::support::left_out::{is_test_all, left_out};
 /// The number of rehearsals that share the node at one time.
 const SIDE_BY_SIDE: usize = 5;
 
-const STEPS: [&[Rehearsal]; 3] = [decisions::REHEARSALS, precautions::REHEARSALS, moving_data::REHEARSALS];
+const STEPS: [&[Rehearsal]; 4] =
+    [decisions::REHEARSALS, precautions::REHEARSALS, moving_data::REHEARSALS, single_servers::REHEARSALS];
 const VARIANTS: [&[Rehearsal]; 2] = [decisions::VARIANTS, precautions::VARIANTS];
 
 /// The advice of one rule, on servers with one fault.

@@ -65,6 +65,11 @@ impl<'a> Site<'a> {
 
     /// Deploys the servers and the application, and waits until they hold data.
     pub(super) fn open(&mut self) {
+        let variable =
+            self.files.objects.first().and_then(|store| store.pointer("/spec/template/spec/containers/0/env/0"));
+        if let Some(variable) = variable.filter(|variable| variable["name"] == "REDIS_PASSWORD") {
+            self.password = variable["value"].as_str().map(str::to_owned);
+        }
         self.provide_volumes();
         self.deploy_servers();
         if self.shape == Shape::Cluster {

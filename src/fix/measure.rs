@@ -1,0 +1,244 @@
+//! The step before a new ceiling: the value, the command that measures the data, and what to do if they don't fit.
+
+use std::io;
+
+use crate::kubernetes::{Quantity, list, shell_word, text};
+use crate::manifests::ManifestWorkload;
+use crate::report::Page;
+use crate::rules::maxmemory::size;
+use crate::rules::{Answer, Context, Derivation, Door, Lifecycle, Scene, evicting_policy};
+use crate::workload::{Container, Topology};
+
+const DEFAULT_PORT: u16 = 6379;
+
+/// A bound that an edit puts on the data of a server. Amounts are in bytes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Ceiling {
+    /// A first limit, for a server without maxmemory.
+    Limit(u64),
+    /// A first or lower maxmemory, under a limit that is not new.
+    Maxmemory { bytes: u64, limit: Option<u64> },
+    /// A first or lower maxmemory, together with a first limit.
+    Both { maxmemory: u64, limit: u64 },
+    /// The server stops evicting at this maxmemory.
+    EndOfEviction(u64),
+}
+
+/// A ceiling, with the way to compare a running server with it.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Measure {
+    ceiling: Ceiling,
+    /// `None` where it would rest on a guess, such as a login by TLS or the name of a release.
+    command: Option<String>,
+    is_cluster: bool,
+}
+
+pub(super) fn read_maxmemory(server: &Container) -> Option<u64> {
+    Some(server.config.as_ref()?.maxmemory.value()?.value).filter(|bytes| *bytes > 0)
+}
+
+impl Ceiling {
+    /// Finds the ceiling that a server gets. One that `may_evict` needs no room below a maxmemory.
+    pub(super) fn find(old: &Container, new: &Container, may_evict: bool) -> Option<Self> {
+        let limit = new.memory.limit_bytes();
+        let first_limit = if old.memory.limit_bytes().is_none() { limit } else { None };
+        let policy = new.config.as_ref().and_then(|config| config.maxmemory_policy.value());
+        let stops_evicting =
+            evicting_policy(old).is_some() && policy.is_some_and(|policy| policy.value == "noeviction");
+        // Without a maxmemory, even a cache is killed at its limit.
+        let Some(bytes) = read_maxmemory(new) else { return first_limit.map(Self::Limit) };
+        let is_lower = read_maxmemory(old).is_none_or(|before| before > bytes);
+        if !is_lower {
+            return stops_evicting.then_some(Self::EndOfEviction(bytes));
+        }
+        if may_evict && !stops_evicting {
+            return None;
+        }
+        Some(match first_limit {
+            Some(limit) => Self::Both { maxmemory: bytes, limit },
+            None => Self::Maxmemory { bytes, limit },
+        })
+    }
+
+    fn name(self) -> String {
+        match self {
+            Self::Limit(bytes) => format!("the new limit {}", Quantity::of_bytes(bytes)),
+            Self::Maxmemory { bytes, .. } | Self::Both { maxmemory: bytes, .. } => {
+                format!("the new maxmemory {}", size::directive(bytes))
+            }
+            Self::EndOfEviction(bytes) => format!("its maxmemory {}", size::directive(bytes)),
+        }
+    }
+
+    fn advise_on_larger_data(self) -> String {
+        match self {
+            Self::Limit(_) => "pass a larger size to --memory".to_owned(),
+            Self::Both { maxmemory, limit } => format!("pass --memory with {}", word_factor(maxmemory, limit)),
+            Self::Maxmemory { bytes, limit: Some(limit) } => {
+                format!("first raise the memory limit and request to {}", word_factor(bytes, limit))
+            }
+            Self::Maxmemory { limit: None, .. } | Self::EndOfEviction(_) => {
+                "first raise maxmemory, and the memory limit and request with it".to_owned()
+            }
+        }
+    }
+}
+
+/// Words the limit that gives a maxmemory of `used_memory`, rounded up to tenths.
+fn word_factor(maxmemory: u64, limit: u64) -> String {
+    let tenths = (u128::from(limit) * 10).div_ceil(u128::from(maxmemory.max(1)));
+    format!("more than {}.{} times used_memory", tenths / 10, tenths % 10)
+}
+
+impl Measure {
+    /// `workload` and `server` are those that run.
+    pub(super) fn new(ceiling: Ceiling, workload: &ManifestWorkload, server: &Container) -> Self {
+        let is_cluster = workload.workload.topology == Topology::Cluster;
+        Self { ceiling, command: write_command(workload, server), is_cluster }
+    }
+
+    /// Writes the step for an edit that is still to be made.
+    pub(super) fn write_before_edit(&self, page: &mut Page<'_>, indent: usize) -> io::Result<()> {
+        self.write_check(page, "first", indent)?;
+        page.wrapped(&format!("if it is larger, {}", self.ceiling.advise_on_larger_data()), indent)
+    }
+
+    pub(super) fn write_after_edit(&self, page: &mut Page<'_>, indent: usize) -> io::Result<()> {
+        self.write_check(page, "before you apply this,", indent)?;
+        page.wrapped(&format!("if it is larger, undo the edit and {}", self.ceiling.advise_on_larger_data()), indent)
+    }
+
+    fn write_check(&self, page: &mut Page<'_>, when: &str, indent: usize) -> io::Result<()> {
+        let whose = if self.is_cluster { "used_memory of each node" } else { "used_memory" };
+        let check = format!("{when} check that {whose} is below {}", self.ceiling.name());
+        let Some(command) = &self.command else {
+            return page.wrapped(&format!("{check}; the server's `INFO memory` shows it"), indent);
+        };
+        page.wrapped(&format!("{check}:"), indent)?;
+        writeln!(page.out, "{:indent$}  `{command}`", "")
+    }
+}
+
+fn write_command(workload: &ManifestWorkload, server: &Container) -> Option<String> {
+    let object = &workload.workload.object;
+    // A chart that no release installs is rendered under its own name, in this namespace.
+    let is_name_guessed = workload.is_rendered() && object.namespace == "default";
+    let is_one_server = workload.workload.topology != Topology::Cluster;
+    let has_pods = ["StatefulSet", "Deployment", "DaemonSet", "ReplicaSet", "Pod"].contains(&object.kind.as_str());
+    if !has_pods {
+        return None;
+    }
+    let context = Context::new(Door::Files, Lifecycle::MayHoldData, Derivation::default());
+    let scene = Scene::new(&context, &workload.workload, workload.object(), workload.inventory());
+    let auth = scene.auth(server);
+    let program = ["valkey", "keydb"].into_iter().find(|product| server.image.contains(product)).unwrap_or("redis");
+    let client = match auth.port.number()? {
+        DEFAULT_PORT => format!("{program}-cli"),
+        port => format!("{program}-cli -p {port}"),
+    };
+    let (flags, query) = match (auth.password, find_password(&scene, server)) {
+        (Answer::No, _) | (Answer::Unknown, None) => ("", format!("{client} info memory")),
+        (_, Some(password)) => ("", format!("sh -c 'REDISCLI_AUTH=\"{password}\" {client} info memory'")),
+        (Answer::Yes, None) => (" -it", format!("{client} --askpass info memory")),
+    };
+    let (namespace, name) = match object.namespace.as_str() {
+        _ if is_name_guessed => (" -n NAMESPACE".to_owned(), "NAME"),
+        "" => (String::new(), object.name.as_str()),
+        namespace => (format!(" -n {}", shell_word(namespace)), object.name.as_str()),
+    };
+    let target = if is_one_server { format!("{}/{name}", object.kind.to_lowercase()) } else { "POD".to_owned() };
+    Some(format!("kubectl{namespace} exec{flags} {} -c {} -- {query}", shell_word(&target), shell_word(&server.name)))
+}
+
+/// Returns the shell's expression for a server's password, if only one of its variables may hold that.
+fn find_password(scene: &Scene, server: &Container) -> Option<String> {
+    let mut expressions = Vec::new();
+    for entry in list(scene.container(server), "/env") {
+        let name = text(entry, "/name");
+        let upper = name.to_ascii_uppercase();
+        let is_for_others = ["SENTINEL", "MASTER", "PRIMARY", "ALLOW_EMPTY"].iter().any(|word| upper.contains(word));
+        if is_for_others || !name.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_') {
+            continue;
+        }
+        if name == "REDISCLI_AUTH" {
+            return Some(format!("${name}"));
+        } else if upper.ends_with("PASSWORD_FILE") {
+            expressions.push(format!("$(cat \"${name}\")"));
+        } else if ["PASSWORD", "PASS", "AUTH"].iter().any(|end| upper.ends_with(end)) {
+            expressions.push(format!("${name}"));
+        }
+    }
+    if expressions.len() == 1 { expressions.pop() } else { None }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::manifests::ManifestSet;
+
+    const MIB: u64 = 1 << 20;
+
+    fn read_pod(fields: &str) -> ManifestSet {
+        let text = format!(
+            "{{apiVersion: v1, kind: Pod, metadata: {{name: a, namespace: shop}}, \
+             spec: {{containers: [{{name: redis, image: 'redis:8.2.9', {fields}}}]}}}}"
+        );
+        ManifestSet::of_text("a.yaml", &text, None)
+    }
+
+    fn find(old: (&str, &str), new: (&str, &str), may_evict: bool) -> Option<Ceiling> {
+        let [old, new] = [old, new].map(|(args, limits)| {
+            let set = read_pod(&format!("args: [{args}], resources: {{limits: {{{limits}}}}}"));
+            set.workloads()[0].workload.servers().next().unwrap().clone()
+        });
+        Ceiling::find(&old, &new, may_evict)
+    }
+
+    #[test]
+    fn a_first_or_lower_maxmemory_is_measured_unless_the_server_evicts() {
+        let [none, low, high] = ["", "--maxmemory, 100mb", "--maxmemory, 200mb"].map(|args| (args, "memory: 1Gi"));
+        for old in [none, high] {
+            assert_eq!(find(old, low, false), Some(Ceiling::Maxmemory { bytes: 100 * MIB, limit: Some(1024 * MIB) }));
+            assert_eq!(find(old, low, true), None);
+        }
+        assert_eq!([find(low, high, false), find(low, low, false), find(none, none, false)], [None; 3]);
+    }
+
+    #[test]
+    fn the_end_of_eviction_is_measured() {
+        let evicting = ("--maxmemory, 100mb, --maxmemory-policy, volatile-ttl", "");
+        let keeping = ("--maxmemory, 100mb, --maxmemory-policy, noeviction", "");
+        assert_eq!(find(evicting, keeping, false), Some(Ceiling::EndOfEviction(100 * MIB)));
+        assert_eq!(find(("--maxmemory-policy, volatile-ttl", ""), ("--maxmemory-policy, noeviction", ""), false), None);
+    }
+
+    #[test]
+    fn a_first_limit_is_measured_unless_a_maxmemory_bounds_the_data() {
+        assert_eq!(find(("", ""), ("", "memory: 1Gi"), true), Some(Ceiling::Limit(1024 * MIB)));
+        assert_eq!(find(("--maxmemory, 100mb", ""), ("--maxmemory, 100mb", "memory: 1Gi"), false), None);
+    }
+
+    #[test]
+    fn the_factor_for_larger_data_is_rounded_up() {
+        assert_eq!(word_factor(481 * MIB, 1024 * MIB), "more than 2.2 times used_memory");
+    }
+
+    #[test]
+    fn the_command_has_the_port_and_logs_in_without_showing_the_password() {
+        let start = "kubectl -n shop exec";
+        for (fields, end) in [
+            ("args: [--port, '7000']", Some(" pod/a -c redis -- redis-cli -p 7000 info memory")),
+            ("args: [--requirepass, hunter2]", Some(" -it pod/a -c redis -- redis-cli --askpass info memory")),
+            (
+                "args: [--requirepass, $(PASS)], env: [{name: PASS, value: hunter2}]",
+                Some(" pod/a -c redis -- sh -c 'REDISCLI_AUTH=\"$PASS\" redis-cli info memory'"),
+            ),
+            ("args: [--port, '0', --tls-port, '6379']", None),
+        ] {
+            let set = read_pod(fields);
+            let workloads = set.workloads();
+            let command = write_command(&workloads[0], workloads[0].workload.servers().next().unwrap());
+            assert_eq!(command, end.map(|end| format!("{start}{end}")));
+        }
+    }
+}

@@ -1,0 +1,128 @@
+//! Compares the models before and after an edit, to tell a restart that gains too little or that must not meet another.
+
+use serde_json::Value;
+
+use super::measure::read_maxmemory;
+use crate::kubernetes::{Pointer, list_differences};
+use crate::manifests::ManifestWorkload;
+use crate::redis::{Word, has_placeholder};
+use crate::rules::{MAXMEMORY_POLICY, StartVariant};
+use crate::workload::{Container, Topology, Workload};
+
+/// The eviction policy of a server that sets none.
+const DEFAULT_POLICY: &str = "noeviction";
+
+/// Returns true if the Pods get nothing but CPU values, and the eviction policy that they have by default.
+pub(super) fn is_needless(old: &ManifestWorkload, new: &ManifestWorkload) -> bool {
+    let mut writes_default = false;
+    for (was, is) in old.workload.redis_containers().zip(new.workload.redis_containers()) {
+        let is_default = find_first_policy(was, is) == Some(DEFAULT_POLICY);
+        let skipped = is_default.then_some(MAXMEMORY_POLICY);
+        if list_directives(was, skipped) != list_directives(is, skipped) {
+            return false;
+        }
+        writes_default |= is_default;
+    }
+    let mut places = list_differences(old.object(), new.object());
+    places.retain(|place| place.is_within(&new.workload.template));
+    let is_minor = |place: &Pointer| is_cpu(place, old.object()) || (writes_default && may_deliver_directive(place));
+    (writes_default || !places.is_empty()) && places.iter().all(is_minor)
+}
+
+/// Returns true if a server gets its first eviction policy, which does nothing since it has no maxmemory.
+pub(super) fn gets_idle_policy(old: &Container, new: &Container) -> bool {
+    find_first_policy(old, new).is_some() && lacks_maxmemory(new)
+}
+
+pub(super) fn lacks_maxmemory(server: &Container) -> bool {
+    read_maxmemory(server).is_none() && server.config.as_ref().is_some_and(|config| config.maxmemory.is_known())
+}
+
+/// Returns true if a workload of Sentinels without servers watches the servers of another, or may.
+pub(super) fn may_watch(watching: &Workload, servers: &Workload) -> bool {
+    let Some(sentinels) = &watching.sentinels else { return false };
+    if watching.servers().next().is_some()
+        || servers.servers().next().is_none()
+        || servers.topology == Topology::Cluster
+    {
+        return false;
+    }
+    if let Some(known) = &servers.watched_by
+        && *known == watching.object
+    {
+        return true;
+    }
+    let mut hosts = sentinels.masters.iter().map(|master| master.host.as_str());
+    let namespace = servers.object.namespace.as_str();
+    if namespace != watching.object.namespace {
+        return hosts.any(|host| host.split('.').skip(1).any(|label| label == namespace));
+    }
+    // A master may look standalone, since its replicas are in another workload.
+    servers.topology != Topology::Standalone || hosts.all(|host| has_placeholder(host.as_bytes()))
+}
+
+fn find_first_policy<'a>(old: &Container, new: &'a Container) -> Option<&'a str> {
+    if !old.config.as_ref()?.maxmemory_policy.is_unset() {
+        return None;
+    }
+    Some(&new.config.as_ref()?.maxmemory_policy.value()?.value)
+}
+
+fn list_directives<'a>(redis: &'a Container, skipped: Option<&str>) -> Vec<(&'a str, &'a [Word])> {
+    let mut directives = Vec::new();
+    for line in StartVariant::all(redis).flat_map(StartVariant::lines_read) {
+        if Some(&*line.name) != skipped {
+            directives.push((&*line.name, line.words.as_slice()));
+        }
+    }
+    directives
+}
+
+/// A chart's preset has ephemeral storage too, which goes when its values are written out for the CPU.
+fn is_cpu(place: &Pointer, old: &Value) -> bool {
+    let is_dropped_storage = place.as_str().ends_with("/ephemeral-storage") && place.find(old).is_some();
+    place.as_str().contains("/resources/") && (place.as_str().ends_with("/cpu") || is_dropped_storage)
+}
+
+/// An annotation may hold the checksum of a ConfigMap.
+fn may_deliver_directive(place: &Pointer) -> bool {
+    let mut keys = place.segments().skip_while(|key| key != "containers" && key != "metadata");
+    match keys.next().as_deref() {
+        Some("containers") => matches!(keys.nth(1).as_deref(), Some("args" | "command" | "env")),
+        Some(_) => keys.next().as_deref() == Some("annotations"),
+        None => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::is_needless;
+    use crate::manifests::ManifestSet;
+
+    fn read(fields: &str) -> ManifestSet {
+        let text = format!(
+            "{{apiVersion: apps/v1, kind: Deployment, metadata: {{name: a}}, \
+             spec: {{template: {{spec: {{containers: [{{name: redis, image: 'redis:8.2.9', {fields}}}]}}}}}}}}"
+        );
+        ManifestSet::of_text("a.yaml", &text, None)
+    }
+
+    #[test]
+    fn only_cpu_values_and_the_default_policy_are_needless() {
+        let evicting = "args: [--maxmemory-policy, allkeys-lru]";
+        let keeping = "args: [--maxmemory-policy, noeviction]";
+        for (old, new, expected) in [
+            ("args: []", keeping, true),
+            ("args: []", "args: [], resources: {requests: {cpu: 250m}}", true),
+            ("args: []", "args: [--maxmemory-policy, noeviction], resources: {limits: {cpu: 1}}", true),
+            ("args: []", evicting, false),
+            (evicting, keeping, false),
+            ("args: []", "args: [--maxmemory-policy, noeviction, --maxmemory, 1gb]", false),
+            ("args: []", "args: [], resources: {requests: {cpu: 250m, memory: 1Gi}}", false),
+            ("args: []", "args: [--maxmemory-policy, noeviction], readinessProbe: {tcpSocket: {port: 6379}}", false),
+        ] {
+            let sets = [read(old), read(new)];
+            assert_eq!(is_needless(&sets[0].workloads()[0], &sets[1].workloads()[0]), expected, "{old} to {new}");
+        }
+    }
+}

@@ -1,0 +1,144 @@
+//! The law of printed commands: each `plimsoll` command in the output of `check` and `fix` runs as it stands, and does what the
+//! output has promised.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::Mutex;
+use std::thread;
+
+use super::deployed::read;
+use super::deployed_law::list_manifests;
+use crate::support::command::{Answer, root};
+use crate::support::repository::{Repository, answer};
+
+const PROFILES: [&str; 3] = ["bounded", "baseline", "production"];
+const PURPOSES: [&str; 4] = ["", "queue", "", "cache"];
+const USAGE_ERROR: i32 = 2;
+
+#[derive(Default)]
+struct Tally {
+    /// The commands that edit no file, and so run only once.
+    reading: BTreeSet<String>,
+    kept_promises: usize,
+    faults: Vec<String>,
+}
+
+pub(super) fn list_commands(printed: &str) -> Vec<&str> {
+    let quoted = printed.lines().flat_map(|line| line.split('`').skip(1).step_by(2));
+    quoted.filter(|text| text.starts_with("plimsoll ")).collect()
+}
+
+pub(super) fn run_printed(repository: &Repository, command: &str) -> Answer {
+    let words = shlex::split(command).unwrap();
+    answer(repository.command(env!("CARGO_BIN_EXE_plimsoll")).args(&words[1..]))
+}
+
+fn write_settings(number: usize) -> String {
+    let (profile, purpose) = (PROFILES[number % PROFILES.len()], PURPOSES[number % PURPOSES.len()]);
+    let declaration = if purpose.is_empty() { String::new() } else { format!("[[purpose]]\nvalue = \"{purpose}\"\n") };
+    format!("ruleset = \"0.7\"\nprofile = \"{profile}\"\n{declaration}")
+}
+
+fn find_option(command: &str, name: &str) -> Option<String> {
+    shlex::split(command)?.into_iter().skip_while(|word| word != name).nth(1)
+}
+
+/// Lists the rules that a command was to end, and that its workload still has findings of.
+fn list_staying(repository: &Repository, command: &str, workload: &str) -> Vec<String> {
+    let rules = find_option(command, "--rule").unwrap_or_else(|| "memory-limit-missing,maxmemory-missing".to_owned());
+    let mut staying = Vec::new();
+    for finding in repository.check(". -o json").json()["findings"].as_array().unwrap() {
+        let [namespace, name] = ["namespace", "name"].map(|key| finding["workload"][key].as_str().unwrap_or_default());
+        let rule = finding["rule"].as_str().unwrap();
+        let is_its_own = format!("{namespace}/{name}").trim_start_matches('/') == workload;
+        if is_its_own && finding["suppressedBy"].is_null() && rules.split(',').any(|named| named == rule) {
+            staying.push(rule.to_owned());
+        }
+    }
+    staying
+}
+
+/// Runs a command of `fix` on a copy of the files, and returns the promise that it breaks.
+fn try_fix(files: [(&str, &str); 2], command: &str, printed: &str) -> Option<String> {
+    let repository = Repository::new(&files);
+    let ran = run_printed(&repository, command);
+    let said = format!("{}{}", ran.out, ran.err);
+    let is_changed =
+        if command.contains("--diff") { !ran.out.is_empty() } else { read(&repository, files[1].0) != files[1].1 };
+    if ran.code == USAGE_ERROR || !is_changed {
+        return Some(format!("it exits with {} and changes nothing: {said}", ran.code));
+    }
+    if let Some((_, rest)) = printed.split_once(&format!("`{command}` repairs ")) {
+        let promise = format!("Fixed {} finding", rest.split(' ').next().unwrap());
+        return (!said.contains(&promise)).then(|| format!("it does not say `{promise}`: {said}"));
+    }
+    let staying = list_staying(&repository, command, &find_option(command, "--workload")?);
+    (!staying.is_empty()).then(|| format!("it leaves {staying:?}: {said}"))
+}
+
+fn try_reading(repository: &Repository, command: &str) -> Option<String> {
+    // The user names a rule of the report. A command that asks a cluster is only parsed.
+    let mut whole = command.replace(" RULE", " maxmemory-missing");
+    if ["plimsoll audit", "plimsoll adopt"].iter().any(|start| command.starts_with(start)) {
+        whole.push_str(" --help");
+    }
+    let ran = run_printed(repository, &whole);
+    (ran.code == USAGE_ERROR).then(|| format!("it is a usage error: {}", ran.err))
+}
+
+fn follow_manifest(file: &Path, number: usize, tally: &Mutex<Tally>) {
+    let Ok(text) = fs::read_to_string(file) else { return };
+    let settings = write_settings(number);
+    let repository = Repository::new(&[("plimsoll.toml", &settings), ("redis.yaml", &text)]);
+    for first in ["check .", "fix . --suggested"] {
+        let ran = repository.plimsoll(first);
+        let (printed, text) = (ran.out + &ran.err, read(&repository, "redis.yaml"));
+        for command in list_commands(&printed) {
+            let edits = command.starts_with("plimsoll fix .");
+            let fault = if edits {
+                try_fix([("plimsoll.toml", &settings), ("redis.yaml", &text)], command, &printed)
+            } else if tally.lock().unwrap().reading.insert(command.to_owned()) {
+                try_reading(&repository, command)
+            } else {
+                None
+            };
+            let mut tally = tally.lock().unwrap();
+            tally.kept_promises += usize::from(edits && fault.is_none());
+            tally
+                .faults
+                .extend(fault.map(|fault| format!("{} under {settings:?}: `{command}`: {fault}", file.display())));
+        }
+    }
+}
+
+/// Follows each file under settings that differ from file to file.
+fn follow_manifests(files: &[PathBuf]) {
+    let tally = Mutex::new(Tally::default());
+    thread::scope(|scope| {
+        for half in 0..2 {
+            let tally = &tally;
+            scope.spawn(move || {
+                for (index, file) in files.iter().enumerate().skip(half).step_by(2) {
+                    follow_manifest(file, index, tally);
+                }
+            });
+        }
+    });
+    let Tally { reading, kept_promises, faults } = tally.into_inner().unwrap();
+    assert!(faults.is_empty(), "{}", faults.join("\n"));
+    assert!(kept_promises * 4 >= files.len() && reading.len() >= 2, "only {kept_promises} edits, and {reading:?}");
+}
+
+#[test]
+fn the_commands_for_a_sample_of_fixtures_keep_their_promises() {
+    let mut files = list_manifests(&root().join("tests/fixtures/deployed"));
+    files.extend(list_manifests(&root().join("tests/fixtures")).into_iter().step_by(30));
+    follow_manifests(&files);
+}
+
+#[test]
+#[ignore = "long: every fixture"]
+fn the_commands_for_all_fixtures_keep_their_promises() {
+    follow_manifests(&list_manifests(&root().join("tests/fixtures")));
+}

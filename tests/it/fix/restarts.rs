@@ -1,0 +1,203 @@
+//! A restart by `fix --suggested` has to gain something, and a maxmemory takes two runs at most.
+
+use super::commands_law::{list_commands, run_printed};
+use super::deployed::{input, read};
+use super::suggested::release;
+use crate::support::command::piped;
+use crate::support::repository::{REDIS, Repository};
+
+const SETTINGS: &str = "ruleset = \"0.7\"\nprofile = \"bounded\"\n";
+const AS_CACHE: &str = "namespace: shop, annotations: {plimsoll.dev/purpose: cache}}";
+
+/// A repository after the first run.
+struct Fixed {
+    repository: Repository,
+    said: String,
+}
+
+impl Fixed {
+    fn new(manifest: &str, options: &str) -> Self {
+        let repository = Repository::new(&[("plimsoll.toml", SETTINGS), ("redis.yaml", manifest)]);
+        let said = repository.plimsoll(&format!("fix . --suggested {options}")).out;
+        Self { repository, said }
+    }
+
+    fn text(&self) -> String {
+        read(&self.repository, "redis.yaml")
+    }
+
+    /// Runs the first command that was printed for a workload, and returns its output.
+    #[track_caller]
+    fn run_next(&self) -> String {
+        let commands = list_commands(&self.said);
+        let command = commands.iter().find(|command| command.contains("--workload")).expect(&self.said);
+        run_printed(&self.repository, command).out
+    }
+
+    #[track_caller]
+    fn says(&self, words: &str) {
+        assert!(self.said.contains(words), "{words}: {}", self.said);
+    }
+}
+
+#[test]
+fn an_eviction_policy_alone_makes_no_cache() {
+    let manifest = input("evicting-store");
+    let fixed = Fixed::new(&manifest, "");
+    assert!(fixed.text().contains("128mb"), "{}", fixed.said);
+    fixed.says("used_memory is below the new maxmemory 85mb");
+    fixed.says("`kubectl -n shop exec statefulset/sessions -c redis -- redis-cli info memory`");
+    fixed.says("if it is larger, first raise the memory limit and request to more than 2.3 times used_memory");
+    fixed.run_next();
+    assert!(fixed.text().contains("85mb"));
+    assert!(Fixed::new(&manifest.replace("namespace: shop}", AS_CACHE), "").text().contains("85mb"));
+}
+
+#[test]
+fn only_a_declared_cache_is_emptied_and_then_with_its_maxmemory() {
+    let manifest = input("emptied-for-cpu");
+    let fixed = Fixed::new(&manifest, "");
+    assert_eq!(fixed.text(), manifest, "{}", fixed.said);
+    fixed.says("it is not declared a cache");
+
+    let cache = manifest.replace("namespace: shop}", AS_CACHE);
+    assert!(Fixed::new(&cache, "").text().contains("--maxmemory,"));
+
+    let unlimited = cache.replace(", memory: 1Gi", "").replace(", memory: 2Gi", "").replace("Seconds: 5", "Seconds: 1");
+    let fixed = Fixed::new(&unlimited, "");
+    assert_eq!(fixed.text(), unlimited, "{}", fixed.said);
+    fixed.run_next();
+    assert!(fixed.text().contains("--maxmemory,") && fixed.text().contains("timeoutSeconds: 5"), "{}", fixed.text());
+}
+
+#[test]
+fn a_size_brings_the_limit_and_the_maxmemory_in_one_run() {
+    let manifest = input("no-limit");
+    let fixed = Fixed::new(&manifest, "");
+    assert_eq!(fixed.text(), manifest, "{}", fixed.said);
+    fixed.says("if it is larger, pass --memory with more than 2.2 times used_memory");
+    fixed.says("`plimsoll fix . --suggested --workload shop/jobs --memory 1Gi`");
+    for options in ["--memory 512Mi", "--memory 512Mi --new --rule memory-limit-missing"] {
+        let fixed = Fixed::new(&manifest, options);
+        assert!(fixed.text().contains("--maxmemory, 238mb") && fixed.text().contains("512Mi"), "{}", fixed.said);
+        fixed.says("before you apply this, check that used_memory is below the new maxmemory 238mb");
+    }
+}
+
+#[test]
+fn a_cpu_value_or_a_default_waits_for_another_change() {
+    let manifest = input("no-limit")
+        .replace("\"yes\"]", "\"yes\", --maxmemory, 200mb]\n          resources: {limits: {memory: 1Gi, cpu: 200m}}");
+    let fixed = Fixed::new(&manifest, "--profile baseline");
+    assert_eq!(fixed.text(), manifest, "{}", fixed.said);
+    fixed.says("is not worth a restart");
+    let text = Fixed::new(&manifest.replace("Seconds: 5", "Seconds: 1"), "--profile baseline").text();
+    assert!(text.contains(", noeviction") && !text.contains("200m}"), "{text}");
+}
+
+#[test]
+fn values_restart_a_server_for_its_cpu_only_together_with_more() {
+    let values = "resources: {limits: {memory: 1Gi, cpu: 200m}}\npodAnnotations: {plimsoll.dev/purpose: cache}\n";
+    for (options, is_written) in [("--rule cpu-limit-below-one-core", false), ("", true)] {
+        let Some(repository) = release("fix::values_restart_a_server", "deployment", values) else { return };
+        let said = repository.plimsoll(&format!("fix . --suggested {options}")).out;
+        assert_eq!(!read(&repository, "values.yaml").contains("200m}"), is_written, "{said}");
+        assert_eq!(said.contains("is not worth a restart"), !is_written, "{said}");
+    }
+}
+
+#[test]
+fn a_release_gets_its_limit_and_maxmemory_in_the_second_run() {
+    let values = "dataStorage: {enabled: true, requestedSize: 8Gi}\ndeploymentStrategy: Recreate\n";
+    let Some(repository) = release("fix::a_release_gets_its_limit", "deployment", values) else { return };
+    let fixed = Fixed { said: repository.plimsoll("fix . --suggested").out, repository };
+    let said = fixed.run_next();
+    let values = read(&fixed.repository, "values.yaml");
+    assert!(values.contains("maxmemory 481mb") && values.contains("1Gi"), "{}{said}{values}", fixed.said);
+}
+
+#[test]
+fn a_cluster_that_would_forget_its_nodes_is_not_restarted() {
+    let manifest = input("cluster-without-claim");
+    let fixed = Fixed::new(&manifest, "");
+    assert!(!fixed.text().contains("maxmemory") && !fixed.text().contains("Probe"), "{}", fixed.said);
+    fixed.says("the restart leaves no Cluster");
+    assert!(fixed.run_next().contains("the Cluster has to be created again"));
+
+    let before = Repository::new(&[("redis.yaml", &manifest)]);
+    let after = Repository::new(&[("redis.yaml", &manifest.replace("7.4.6", "7.4.11"))]);
+    for (ruleset, fails) in [("0.6", false), ("0.7", true)] {
+        let answer = after.check(&format!(". --before {} --ruleset {ruleset}", before.root().display()));
+        assert_eq!(answer.code >= 11, fails, "{}", answer.out);
+    }
+}
+
+#[test]
+fn sentinels_restart_in_another_run_than_their_servers() {
+    let unknown = input("sentinels-apart");
+    let known = unknown.replace("main $LEADER", "main store-0.store");
+    for (manifest, promises) in [(unknown, false), (known, true)] {
+        let fixed = Fixed::new(&manifest, "--memory 512Mi");
+        let (written, _) = fixed.said.split_once("Held back").unwrap();
+        assert!(written.contains("shop/store in ./redis.yaml: applying this restarts it"), "{}", fixed.said);
+        assert_eq!(written.matches("restarts it").count(), 1, "{}", fixed.said);
+        assert_eq!(written.contains("comes back"), promises, "{}", fixed.said);
+        fixed.says("Sentinels would restart together with StatefulSet shop/store");
+
+        let said = fixed.repository.plimsoll("fix . --suggested").out;
+        assert!(said.starts_with("StatefulSet shop/watchers in ./redis.yaml: applying this restarts it"), "{said}");
+    }
+}
+
+#[test]
+fn the_command_reads_the_same_files_and_changes_only_its_workload() {
+    let manifest = input("rolling-update-on-claim");
+    let (workload, claim) = manifest.split_once("---\n").unwrap();
+    let other = input("emptied-for-cpu").replace("shop", "web");
+    let repository =
+        Repository::new(&[("my app/a.yaml", workload), ("my app/b.yaml", claim), ("my app/c.yaml", &other)]);
+    let said = run_printed(&repository, "plimsoll fix 'my app' --suggested --profile bounded").out;
+    let commands = list_commands(&said);
+    let command = commands.iter().find(|command| command.contains("deployment-shares-claim")).expect(&said);
+    assert!(command.starts_with("plimsoll fix 'my app' --profile bounded --suggested "), "{command}");
+    run_printed(&repository, command);
+    let both = read(&repository, "my app/a.yaml") + &read(&repository, "my app/b.yaml");
+    assert!(both.contains("type: Recreate") && both.contains("--maxmemory"), "{both}");
+    assert_eq!(read(&repository, "my app/c.yaml"), other);
+}
+
+#[test]
+fn a_workload_that_is_not_there_is_refused() {
+    let answer = Repository::new(&[("redis.yaml", REDIS)]).plimsoll("fix . --workload shop/cache");
+    assert!(answer.code == 2 && answer.err.contains("there is no `shop/cache`; the input has cache"), "{}", answer.err);
+}
+
+#[test]
+fn a_post_renderer_keeps_its_output_until_the_ruleset_is_raised() {
+    let manifest = input("emptied-for-cpu");
+    for (ruleset, is_held) in [("0.6", false), ("0.7", true)] {
+        let answer = piped(&["fix", "-", "--suggested", "--ruleset", ruleset], manifest.as_str());
+        assert_eq!(answer.out == manifest, is_held, "{}", answer.err);
+    }
+}
+
+#[test]
+fn a_chart_that_lacks_its_password_names_the_entry_that_helps() {
+    let secret = "---\napiVersion: v1\nkind: Secret\nmetadata: {name: cache}\nstringData:\n  \
+                  password: {{ required \"give a password\" .Values.auth.password }}\n";
+    let template = format!("{}{secret}", REDIS.replace(", --maxmemory, 192mb", ""));
+    let settings = format!("{SETTINGS}[[purpose]]\nvalue = \"cache\"\n");
+    let files = [
+        ("plimsoll.toml", settings.as_str()),
+        ("shop/Chart.yaml", "apiVersion: v2\nname: shop\nversion: 1.0.0\n"),
+        ("shop/values.yaml", "auth: {}\n"),
+        ("shop/templates/redis.yaml", &template),
+    ];
+    let Some(repository) = Repository::with_tools("fix::a_chart_that_lacks_its_password", &files) else { return };
+    let said = repository.plimsoll("fix . --suggested").out;
+    let (_, advice) = said.split_once("write the lines ").expect(&said);
+    let (lines, _) = advice.split_once(" in plimsoll.toml").unwrap();
+    repository.write("plimsoll.toml", &format!("{settings}{}\n", lines.replace("`, `", "\n").replace('`', "")));
+    let said = repository.plimsoll("fix . --suggested").out;
+    assert!(read(&repository, "shop/templates/redis.yaml").contains("--maxmemory,"), "{said}");
+}
