@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::differences::{ChangedObject, RandomPlaces, as_before, list_changed_objects};
+use super::differences::{ChangedObject, RandomPlaces, as_before, list_changed_objects, reading_context, scene_of};
 use super::effect::Update;
 use super::new_findings::drop_old;
 use super::secrets::list_changed_secrets;
@@ -19,6 +19,8 @@ pub(crate) struct JudgedEdit {
     pub(crate) harms: Vec<DetailedFinding>,
     /// True if its rollout starts a server on the folder that the old one still writes to.
     pub(crate) overlaps: bool,
+    /// True if its restart leaves no Cluster.
+    pub(crate) dissolves_cluster: bool,
     /// The objects that change: its own, and its neighbours.
     pub(crate) objects: Vec<ObjectRef>,
 }
@@ -48,6 +50,7 @@ pub(crate) fn judge_edit(
         change,
         harms,
         overlaps,
+        dissolves_cluster: scene_of(&reading_context(), new).changed_from(Some(before)).dissolves_cluster(),
         objects: update.objects.into_iter().map(|object| object.name).collect(),
     })
 }

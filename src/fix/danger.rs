@@ -38,6 +38,7 @@ pub(super) enum Danger {
         purpose: Option<Purpose>,
         effect: String,
     },
+    LosesCluster,
     SharesFolder,
     /// The restart undoes the step that a held suggestion begins with.
     UndoesStep,
@@ -57,6 +58,12 @@ pub(crate) struct Effect {
     data: Option<DataOutcome>,
     pub(super) measure: Option<Measure>,
     pub(super) words: String,
+}
+
+impl Effect {
+    pub(super) fn loses_data(&self) -> bool {
+        self.data > Some(DataOutcome::Unknown)
+    }
 }
 
 /// The judgement of one changed workload.
@@ -110,6 +117,10 @@ impl fmt::Display for Danger {
             Self::LosesData { purpose: Some(purpose), effect } => {
                 write!(out, "it is a {purpose}, and applying this {effect}. First move its data to a volume (docs/moving-data.md)")
             }
+            Self::LosesCluster => {
+                let step = Precaution::GiveUpCluster.word(false);
+                write!(out, "each node loses its nodes.conf with its Pod, so the restart leaves no Cluster: first {step}")
+            }
             Self::SharesFolder => {
                 out.write_str("its rolling update would put two servers on one folder; first set the strategy to Recreate")
             }
@@ -126,9 +137,9 @@ impl fmt::Display for Danger {
             Self::IdlePolicy => out.write_str("an eviction policy does nothing without a maxmemory, so it waits for that"),
             Self::WithServers(servers) => write!(
                 out,
-                "Sentinels would restart together with {servers}, which can leave no master. Deploy the other changes, wait \
-                 until the Sentinels agree on a master, and run this again. A single change that restarts both needs a \
-                 planned stop"
+                "Sentinels would restart together with {servers}, which can leave no master. First deploy the other \
+                 changes, and wait until the Sentinels agree on a master. A single change that restarts both needs a planned \
+                 stop"
             ),
         }
     }
@@ -205,10 +216,8 @@ impl EditedWorkload<'_> {
     /// Lists the dangers that one edit can bring by itself.
     pub(super) fn list_harms(&self, selection: &Selection) -> Vec<Danger> {
         let mut dangers = Vec::new();
-        for DetailedFinding { judged, weight, .. } in &self.edit.harms {
-            if judged.suppressed_by.is_some() || !selection.holds_for(weight.ruleset_to_count) {
-                continue;
-            }
+        for DetailedFinding { judged, .. } in self.edit.harms.iter().filter(|harm| harm.judged.suppressed_by.is_none())
+        {
             let finding = &judged.finding;
             // The gate is milder where the files don't show how they are applied.
             let is_refused =
@@ -241,6 +250,9 @@ impl EditedWorkload<'_> {
         }
         if self.edit.overlaps {
             return Some(Danger::SharesFolder);
+        }
+        if self.edit.dissolves_cluster && !selection.holds_as_in_0_6 {
+            return Some(Danger::LosesCluster);
         }
         let purpose = self.new.purpose(self.policies);
         let empties = change.data > Some(DataOutcome::Unknown);

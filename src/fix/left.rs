@@ -21,6 +21,7 @@ use crate::yaml::print_block;
 const BOLD: Style = Style::new().bold();
 
 #[derive(PartialEq)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub(crate) struct Left {
     pub(super) workload: ObjectRef,
     file: Arc<str>,
@@ -33,7 +34,11 @@ pub(crate) struct Left {
     pub(super) has_step: bool,
     /// True if it only waits for another change.
     pub(super) is_postponed: bool,
+    /// True if it restarts Sentinels, and waits for the deployment of their servers.
+    pub(super) follows_servers: bool,
     pub(super) lacks_limit: bool,
+    /// True if its chosen suggestion is in the values of a chart.
+    pub(super) is_in_values: bool,
     /// The objects that the user has to add.
     objects: Vec<Value>,
     lines: Vec<Lines>,
@@ -77,6 +82,8 @@ impl Left {
             danger: None,
             has_step: reason == Reason::Precaution,
             is_postponed: false,
+            follows_servers: false,
+            is_in_values: chosen.is_some_and(|chosen| !chosen.values.is_empty()),
             lacks_limit: stage_of(finding) == Some(Stage::Limit),
             objects: chosen.iter().flat_map(|chosen| list_new_objects(&chosen.edits)).cloned().collect(),
         }
@@ -89,7 +96,13 @@ impl Left {
             }
             _ => (danger.to_string(), danger.has_step()),
         };
-        let left = Self { has_step, is_postponed: danger.is_postponement(), ..Self::new(fixable, file, selection) };
+        let follows_servers = matches!(danger, Danger::WithServers(_));
+        let left = Self {
+            has_step,
+            follows_servers,
+            is_postponed: danger.is_postponement(),
+            ..Self::new(fixable, file, selection)
+        };
         Self { reason: Reason::Precaution, danger: Some(words), objects: Vec::new(), ..left }
     }
 

@@ -97,25 +97,24 @@ impl Measure {
         Self { ceiling, command: write_command(workload, server), is_cluster }
     }
 
-    /// Writes the step for an edit that is still to be made.
-    pub(super) fn write_before_edit(&self, page: &mut Page<'_>, indent: usize) -> io::Result<()> {
-        self.write_check(page, "first", indent)?;
-        page.wrapped(&format!("if it is larger, {}", self.ceiling.advise_on_larger_data()), indent)
+    /// Writes the step for an edit that is still to be made, after the words `start`.
+    pub(super) fn write_before_edit(&self, page: &mut Page<'_>, start: &str) -> io::Result<()> {
+        self.write(page, &format!("{start}: first"), "")
     }
 
-    pub(super) fn write_after_edit(&self, page: &mut Page<'_>, indent: usize) -> io::Result<()> {
-        self.write_check(page, "before you apply this,", indent)?;
-        page.wrapped(&format!("if it is larger, undo the edit and {}", self.ceiling.advise_on_larger_data()), indent)
+    pub(super) fn write_after_edit(&self, page: &mut Page<'_>) -> io::Result<()> {
+        self.write(page, "before you apply this,", "undo the edit and ")
     }
 
-    fn write_check(&self, page: &mut Page<'_>, when: &str, indent: usize) -> io::Result<()> {
+    fn write(&self, page: &mut Page<'_>, start: &str, undo: &str) -> io::Result<()> {
         let whose = if self.is_cluster { "used_memory of each node" } else { "used_memory" };
-        let check = format!("{when} check that {whose} is below {}", self.ceiling.name());
-        let Some(command) = &self.command else {
-            return page.wrapped(&format!("{check}; the server's `INFO memory` shows it"), indent);
-        };
-        page.wrapped(&format!("{check}:"), indent)?;
-        writeln!(page.out, "{:indent$}  `{command}`", "")
+        let source = if self.command.is_some() { "" } else { " in `INFO memory`" };
+        let (ceiling, advice) = (self.ceiling.name(), self.ceiling.advise_on_larger_data());
+        page.wrapped(
+            &format!("{start} check that {whose}{source} is below {ceiling}; if it is larger, {undo}{advice}"),
+            2,
+        )?;
+        self.command.iter().try_for_each(|command| writeln!(page.out, "    measure with `{command}`"))
     }
 }
 
@@ -136,7 +135,9 @@ fn write_command(workload: &ManifestWorkload, server: &Container) -> Option<Stri
         DEFAULT_PORT => format!("{program}-cli"),
         port => format!("{program}-cli -p {port}"),
     };
+    let has_cli_password = list(scene.container(server), "/env").iter().any(|entry| entry["name"] == "REDISCLI_AUTH");
     let (flags, query) = match (auth.password, find_password(&scene, server)) {
+        _ if has_cli_password => ("", format!("{client} info memory")),
         (Answer::No, _) | (Answer::Unknown, None) => ("", format!("{client} info memory")),
         (_, Some(password)) => ("", format!("sh -c 'REDISCLI_AUTH=\"{password}\" {client} info memory'")),
         (Answer::Yes, None) => (" -it", format!("{client} --askpass info memory")),
@@ -160,9 +161,7 @@ fn find_password(scene: &Scene, server: &Container) -> Option<String> {
         if is_for_others || !name.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_') {
             continue;
         }
-        if name == "REDISCLI_AUTH" {
-            return Some(format!("${name}"));
-        } else if upper.ends_with("PASSWORD_FILE") {
+        if upper.ends_with("PASSWORD_FILE") {
             expressions.push(format!("$(cat \"${name}\")"));
         } else if ["PASSWORD", "PASS", "AUTH"].iter().any(|end| upper.ends_with(end)) {
             expressions.push(format!("${name}"));

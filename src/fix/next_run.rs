@@ -6,6 +6,7 @@ use std::io;
 
 use super::danger::{Danger, EditVerdict, Effect, judge_sets};
 use super::left::Left;
+use super::measure::Measure;
 use super::plan::{Applied, PlannedFixes};
 use super::selection::{Selection, name_workload};
 use crate::change::RandomPlaces;
@@ -26,7 +27,7 @@ const HEADING: &str = "These commands write what waits. For one workload at a ti
 #[derive(Default)]
 pub(crate) struct NextRun {
     rules: BTreeSet<String>,
-    /// False if it needs only a size, and so nothing is held back from it.
+    /// False if nothing will be held back from it, since it needs only a size or an earlier deployment.
     needs_new: bool,
     gives_size: bool,
     /// The danger of its restart, if no held change has named one.
@@ -90,6 +91,13 @@ impl PlannedFixes {
         for applied in plan.applied.values() {
             all.entry(applied.fixable.finding.workload.clone()).or_default().add(applied, &verdicts);
         }
+        // Only a new rendering applies a suggestion in a chart's values, such as the CPU request that follows a limit.
+        for later in plan.left.iter().filter(|left| left.is_in_values) {
+            let is_new = !self.left.iter().any(|left| left.is_in_values && left.is_same_finding(later));
+            if is_new && let Some(planned) = all.get_mut(&later.workload) {
+                planned.run.rules.insert(later.rule.clone());
+            }
+        }
         all
     }
 }
@@ -128,12 +136,19 @@ impl NextRuns {
         }
     }
 
-    /// Adds the held changes that no plan in memory makes, such as those of a chart's values.
+    /// Adds the held changes that no plan in memory makes: those of a chart's values, and those of Sentinels.
     pub(crate) fn add_held(&mut self, left: &[Left]) {
         for held in left.iter().filter(|left| left.has_step) {
             let run = self.0.entry(held.workload.clone()).or_default();
             run.rules.insert(held.rule.clone());
             run.needs_new |= !run.gives_size || !held.is_postponed;
+        }
+        for held in left.iter().filter(|left| left.follows_servers) {
+            let run = self.0.entry(held.workload.clone()).or_default();
+            // With `--new`, an operator's resource would restart both again.
+            if !run.needs_new {
+                run.rules.insert(held.rule.clone());
+            }
         }
     }
 
@@ -144,13 +159,17 @@ impl NextRuns {
             page.wrapped(HEADING, 0)?;
         }
         for (workload, run) in &self.0 {
-            let effect = run.effects.last().map_or(String::new(), |effect| format!(": applying it {}", effect.words));
-            page.wrapped(&format!("{workload}{effect}"), 2)?;
+            let loses_data = run.effects.iter().any(Effect::loses_data);
+            let loss = if loses_data { " (its restart may lose the keys that you have not moved)" } else { "" };
+            let start = format!("{workload}{loss}");
+            let measures: BTreeSet<&Measure> =
+                run.effects.iter().filter_map(|effect| effect.measure.as_ref()).collect();
+            if measures.is_empty() {
+                page.wrapped(&start, 2)?;
+            }
+            measures.into_iter().try_for_each(|measure| measure.write_before_edit(page, &start))?;
             if let Some(step) = &run.step {
                 page.wrapped(step, 4)?;
-            }
-            for measure in run.effects.iter().filter_map(|effect| effect.measure.as_ref()) {
-                measure.write_before_edit(page, 4)?;
             }
             // A command that is broken into lines can't be pasted.
             writeln!(page.out, "    run `{command}{}`", run.write_options(workload))?;
@@ -168,7 +187,10 @@ impl NextRun {
             options.push(format!("--memory {}", Quantity::of_bytes(FIRST_LIMIT)));
         }
         if self.needs_new {
-            options.push(format!("--new --rule {}", Vec::from_iter(self.rules.iter().map(String::as_str)).join(",")));
+            options.push("--new".to_owned());
+        }
+        if self.needs_new || !self.gives_size {
+            options.push(format!("--rule {}", Vec::from_iter(self.rules.iter().map(String::as_str)).join(",")));
         }
         options.join(" ")
     }

@@ -10,8 +10,7 @@ use crate::engine::{Alternative, DetailedFinding, FixTrust, FixableFinding};
 use crate::kubernetes::ObjectRef;
 use crate::manifests::{DocumentId, ManifestWorkload};
 use crate::report::Gate;
-use crate::rules::ruleset::spares_streams_restarts;
-use crate::rules::{Applicability, Finding, Ruleset};
+use crate::rules::{Applicability, Finding};
 
 /// The options of `--suggested`.
 #[derive(Debug, Clone, Copy)]
@@ -98,11 +97,6 @@ impl Selection {
         self.released.contains(&(finding.workload.clone(), finding.rule.to_string()))
     }
 
-    /// Returns true if a harm holds a change back, given the ruleset that has to be named before it fails a run.
-    pub(super) fn holds_for(&self, ruleset_to_count: Option<Ruleset>) -> bool {
-        !self.holds_as_in_0_6 || !spares_streams_restarts(ruleset_to_count)
-    }
-
     /// Returns true if it looks for a suggestion, since the finding fails `check`.
     pub(super) fn wants_suggestion(&self, fixable: &FixableFinding) -> bool {
         match (self.suggestions.map(|suggestions| suggestions.gate), fixable.action) {
@@ -159,7 +153,7 @@ mod tests {
     use super::*;
     use crate::manifests::ManifestSet;
     use crate::policy::{Action, Policies};
-    use crate::rules::Severity;
+    use crate::rules::{Ruleset, Severity};
 
     const QUEUE: &str = "{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: jobs, namespace: shop, annotations: \
         {plimsoll.dev/purpose: queue}}, spec: {template: {spec: {containers: [{name: redis, image: 'redis:8.2.9', \

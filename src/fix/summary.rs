@@ -95,7 +95,7 @@ fn find_effect(fixes: &[Applied]) -> Option<&Effect> {
 /// Writes the step before each ceiling that a workload's fixes bring.
 fn write_measures(page: &mut Page<'_>, fixes: &[Applied]) -> io::Result<()> {
     let measures: BTreeSet<&Measure> = fixes.iter().filter_map(|fix| fix.effect.as_ref()?.measure.as_ref()).collect();
-    measures.into_iter().try_for_each(|measure| measure.write_after_edit(page, 2))
+    measures.into_iter().try_for_each(|measure| measure.write_after_edit(page))
 }
 
 fn sets_ceiling(applied: &Applied) -> bool {

@@ -240,6 +240,11 @@ pub(crate) fn records_first_limits(named: Option<Ruleset>) -> bool {
     named >= Some(Ruleset::V0_7)
 }
 
+/// Returns true if `check --before` fails for the restart of a Cluster whose nodes lose their nodes.conf.
+pub(crate) fn finds_dissolved_clusters(named: Option<Ruleset>) -> bool {
+    named >= Some(Ruleset::V0_7)
+}
+
 /// Returns true if `fix - --suggested` holds back the same restarts as for files. Helm pipes a release through it at every
 /// upgrade, so a change that is newly held back would itself restart the server.
 pub(crate) fn spares_streams_restarts(named: Option<Ruleset>) -> bool {

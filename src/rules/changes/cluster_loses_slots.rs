@@ -8,7 +8,7 @@ use crate::rules::precaution::Precaution;
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::ruleset::Ruleset;
+use crate::rules::ruleset::finds_dissolved_clusters;
 use crate::rules::scene::Scene;
 use crate::rules::violation::Violation;
 use crate::workload::Topology;
@@ -77,11 +77,11 @@ rule! {
 impl SceneRule for ClusterLosesSlots {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        if scene.dissolves_cluster() {
+        if finds_dissolved_clusters(scene.ruleset()) && scene.dissolves_cluster() {
             let message = "each node loses its nodes.conf with its Pod, so the restart leaves no Cluster".to_owned();
             let fix = Fix::display(&format!("first {}", Precaution::GiveUpCluster.word(false)));
             let finding = Self::finding(workload, "restart", workload.place(workload.template.clone()), message);
-            findings.push(finding.fix(fix).since(Ruleset::V0_7).only_in_files());
+            findings.push(finding.fix(fix).only_in_files());
         }
         let Some(old) = scene.context().old else { return };
         let (Some(&old_pods), Some(&new_pods)) = (old.replicas.value(), workload.replicas.value()) else { return };

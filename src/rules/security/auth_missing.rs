@@ -58,7 +58,7 @@ rule! {
     ///
     /// 1. Give the servers `requirepass` and `masterauth` in your files, and the Sentinels `sentinel auth-pass MASTER_NAME PASSWORD`. A
     ///    script that asks a server needs `REDISCLI_AUTH`. For a known chart, the finding names the values. Don't deploy yet.
-    /// 2. Stop the clients. WaitForPropagation until `INFO replication` shows each replica in sync, and run `SAVE` on each server.
+    /// 2. Stop the clients. Wait until `INFO replication` shows each replica in sync, and run `SAVE` on each server.
     /// 3. Check that no `persistentVolumeClaimRetentionPolicy` says `whenDeleted: Delete`. Delete the StatefulSets of the servers and
     ///    the Sentinels, and wait until their Pods are gone.
     /// 4. Deploy the servers, then Sentinels that have their own workload, and then the clients with the password.

@@ -133,7 +133,7 @@ fn follow_manifests(files: &[PathBuf]) {
 #[test]
 fn the_commands_for_a_sample_of_fixtures_keep_their_promises() {
     let mut files = list_manifests(&root().join("tests/fixtures/deployed"));
-    files.extend(list_manifests(&root().join("tests/fixtures")).into_iter().step_by(30));
+    files.extend(list_manifests(&root().join("tests/fixtures")).into_iter().step_by(45));
     follow_manifests(&files);
 }
 

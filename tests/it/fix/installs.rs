@@ -58,7 +58,7 @@ fn the_exporter_brings_a_service_monitor_only_where_there_are_some() {
             json!({"enabled": true, "serviceMonitor": {"enabled": true}}),
         ),
     ] {
-        let Some(fixed) = fix_values(SETTINGS, values, "--suggested --rule exporter-missing") else { return };
+        let Some(fixed) = fix_values(SETTINGS, values, "--suggested --new --rule exporter-missing") else { return };
         assert_eq!(fixed["metrics"], expected, "{values}");
     }
 }
@@ -71,7 +71,7 @@ fn a_selector_holds_the_name_of_a_release_only_if_that_is_known() {
         (SETTINGS, "--suggested --unsafe", None),
         (named.as_str(), "--suggested", Some("cart")),
     ] {
-        let Some(fixed) = fix_values(settings, "other: 1\n", &format!("{options} --rule spread-missing")) else {
+        let Some(fixed) = fix_values(settings, "other: 1\n", &format!("{options} --new --rule spread-missing")) else {
             return;
         };
         let term = &fixed["affinity"]["podAntiAffinity"]["preferredDuringSchedulingIgnoredDuringExecution"][0];

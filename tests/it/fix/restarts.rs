@@ -122,6 +122,7 @@ fn a_cluster_that_would_forget_its_nodes_is_not_restarted() {
     let fixed = Fixed::new(&manifest, "");
     assert!(!fixed.text().contains("maxmemory") && !fixed.text().contains("Probe"), "{}", fixed.said);
     fixed.says("the restart leaves no Cluster");
+    Fixed::new(&manifest, "--ruleset 0.6").says("the restart leaves no Cluster");
     assert!(fixed.run_next().contains("the Cluster has to be created again"));
 
     let before = Repository::new(&[("redis.yaml", &manifest)]);
@@ -144,7 +145,9 @@ fn sentinels_restart_in_another_run_than_their_servers() {
         assert_eq!(written.contains("comes back"), promises, "{}", fixed.said);
         fixed.says("Sentinels would restart together with StatefulSet shop/store");
 
-        let said = fixed.repository.plimsoll("fix . --suggested").out;
+        let commands = list_commands(&fixed.said);
+        let command = commands.iter().find(|command| command.contains("shop/watchers")).expect(&fixed.said);
+        let said = run_printed(&fixed.repository, command).out;
         assert!(said.starts_with("StatefulSet shop/watchers in ./redis.yaml: applying this restarts it"), "{said}");
     }
 }

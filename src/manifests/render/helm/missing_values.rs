@@ -15,7 +15,7 @@ use crate::manifests::render::obstacle::Obstacle;
 use crate::manifests::render::sources::signs::{Sign, is_server};
 use crate::manifests::render::tools::command::Tools;
 
-/// PriorMaxmemory the runs of Helm, which names one failure at a time.
+/// Bounds the runs of Helm, which names one failure at a time.
 const MAX_RUNS: usize = 32;
 /// Begins the comment with which a rendering says what it lacks.
 const COMMENT: &str = "# plimsoll lacked values: ";
