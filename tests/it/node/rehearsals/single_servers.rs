@@ -75,7 +75,7 @@ fn follow_whole_run(site: &mut Site) {
     assert!(read_number(&info, "maxmemory:") > read_number(&info, "used_memory:"), "{info}");
     let files = site.files.objects.clone();
     let printed = run_fix(site, FIX);
-    assert!(site.files.objects == files && !printed.contains("Held back"), "a third run is needed: {printed}");
+    assert!(site.files.objects == files && !printed.contains("used_memory"), "a third run is needed: {printed}");
 }
 
 /// Measures the data with the printed command, and raises the limit as printed if they exceed the new maxmemory.
