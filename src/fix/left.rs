@@ -12,7 +12,7 @@ use super::danger::Danger;
 use super::selection::Selection;
 use crate::engine::{FixTrust, FixableFinding};
 use crate::kubernetes::{ObjectRef, printable};
-use crate::patch::stages::stage_of;
+use crate::patch::stages::stage_of_finding;
 use crate::report::Page;
 use crate::rules::Stage;
 use crate::rules::lines::Lines;
@@ -84,7 +84,7 @@ impl Left {
             is_postponed: false,
             follows_servers: false,
             is_in_values: chosen.is_some_and(|chosen| !chosen.values.is_empty()),
-            lacks_limit: stage_of(finding) == Some(Stage::Limit),
+            lacks_limit: stage_of_finding(finding) == Some(Stage::Limit),
             objects: chosen.iter().flat_map(|chosen| list_new_objects(&chosen.edits)).cloned().collect(),
         }
     }

@@ -12,7 +12,7 @@ use super::selection::{Selection, name_workload};
 use crate::change::RandomPlaces;
 use crate::kubernetes::{ObjectRef, Quantity, shell_word};
 use crate::manifests::ManifestSet;
-use crate::patch::stages::stage_of;
+use crate::patch::stages::stage_of_finding;
 use crate::policy::Policies;
 use crate::report::Page;
 use crate::rules::Stage;
@@ -115,7 +115,7 @@ impl Planned {
         let finding = &applied.fixable.finding;
         self.run.needs_new = true;
         self.run.rules.insert(finding.rule.to_string());
-        self.sets_limit |= stage_of(finding) == Some(Stage::Limit);
+        self.sets_limit |= stage_of_finding(finding) == Some(Stage::Limit);
         for verdict in verdicts.iter().filter(|verdict| verdict.owner == applied.owner) {
             if self.run.effects.insert(verdict.effect.clone()) {
                 self.dangers.extend(verdict.dangers.iter().cloned());

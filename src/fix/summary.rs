@@ -15,7 +15,7 @@ use super::waiting::Waiting;
 use super::withheld::{Risk, Withheld};
 use crate::engine::FixTrust;
 use crate::kubernetes::printable;
-use crate::patch::stages::stage_of;
+use crate::patch::stages::stage_of_finding;
 use crate::report::{Page, counted};
 use crate::rules::maxmemory::size;
 use crate::rules::{Cost, Edit, MAXMEMORY_POLICY, Stage};
@@ -99,7 +99,7 @@ fn write_measures(page: &mut Page<'_>, fixes: &[Applied]) -> io::Result<()> {
 }
 
 fn sets_ceiling(applied: &Applied) -> bool {
-    stage_of(&applied.fixable.finding) == Some(Stage::Limit)
+    stage_of_finding(&applied.fixable.finding) == Some(Stage::Limit)
         || applied
             .chosen
             .edits

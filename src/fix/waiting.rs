@@ -42,7 +42,7 @@ pub(crate) fn find_waiting<'a>(
                 continue;
             };
             let (manual, despite_size) = (list_manual(&workload, policies), list_manual(&workload, &with_size));
-            for limit in manual.iter().filter(|finding| stage_of(finding) == Some(Stage::Limit)) {
+            for limit in manual.iter().filter(|finding| stage_of_finding(finding) == Some(Stage::Limit)) {
                 let of_server = manual.iter().filter(|one| one.subject == limit.subject && selection.includes(one));
                 let is_stuck = despite_size.iter().any(|finding| finding.is_same(limit));
                 let server = Waiting {

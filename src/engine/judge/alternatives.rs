@@ -134,7 +134,7 @@ pub(super) fn list_suggested_alternatives(
         fix.description = format!("first {}; then {}", precaution.word(false), fix.description);
         first.precautions.push(precaution);
     }
-    if one.violation.is_left_to_user {
+    if assessment.violation.is_left_to_user {
         for alternative in &mut alternatives {
             alternative.trust = FixTrust::Conditional;
         }
