@@ -220,7 +220,7 @@ struct Status<'a> {
 /// Never fails in practice, because all map keys of a verdict are strings.
 pub fn write_verdict(uid: &str, verdict: &Verdict) -> Result<Vec<u8>, serde_json::Error> {
     let denial = verdict.denial.as_deref();
-    write_response(uid, verdict, denial.map(|message| Status { code: 403, reason: "Forbidden", message }))
+    serialize_admission_response(uid, verdict, denial.map(|message| Status { code: 403, reason: "Forbidden", message }))
 }
 
 /// Serializes the denial that follows an internal error under `onError: deny`.
@@ -229,19 +229,23 @@ pub fn write_verdict(uid: &str, verdict: &Verdict) -> Result<Vec<u8>, serde_json
 /// Never fails in practice, because all map keys are strings.
 pub fn write_internal_error(uid: &str, message: &str) -> Result<Vec<u8>, serde_json::Error> {
     let status = Status { code: 500, reason: "InternalError", message };
-    write_response(uid, &Verdict::default(), Some(status))
+    serialize_admission_response(uid, &Verdict::default(), Some(status))
 }
 
-fn write_response(uid: &str, verdict: &Verdict, status: Option<Status<'_>>) -> Result<Vec<u8>, serde_json::Error> {
+fn serialize_admission_response(
+    uid: &str,
+    verdict: &Verdict,
+    denial_status: Option<Status<'_>>,
+) -> Result<Vec<u8>, serde_json::Error> {
     // The API server reports "failed calling webhook" for a denial with a patch, or a `patchType` without a patch.
-    let patch = match &status {
+    let patch = match &denial_status {
         None if !verdict.patch.is_empty() => Some(STANDARD.encode(serde_json::to_vec(&verdict.patch)?)),
         _ => None,
     };
     let response = Response {
         uid,
-        allowed: status.is_none(),
-        status,
+        allowed: denial_status.is_none(),
+        status: denial_status,
         patch_type: patch.is_some().then_some("JSONPatch"),
         patch,
         warnings: &verdict.warnings,

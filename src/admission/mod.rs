@@ -24,6 +24,6 @@ pub use self::decode::envelope_error::EnvelopeError;
 pub(crate) use self::http::router::Health;
 pub use self::review::no_verdict::Unanswered;
 pub use self::review::reviewer::Reviewer;
-pub(crate) use self::server::serve_probes;
+pub(crate) use self::server::serve_probes_and_metrics;
 pub use self::server::{Handle, Server};
 pub use self::start_error::StartError;

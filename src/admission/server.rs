@@ -186,7 +186,7 @@ impl Drop for Handle {
 
 /// Serves only probes and metrics, for a process that runs no webhook. Serving stops when the returned sender is
 /// dropped.
-pub(crate) fn serve_probes<H: Health>(
+pub(crate) fn serve_probes_and_metrics<H: Health>(
     address: SocketAddr,
     health: Arc<H>,
 ) -> Result<watch::Sender<ShutdownPhase>, StartError> {

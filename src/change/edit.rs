@@ -6,7 +6,7 @@ use super::differences::{ChangedObject, RandomPlaces, as_before, list_changed_ob
 use super::effect::Update;
 use super::new_findings::drop_old;
 use super::secrets::list_changed_secrets;
-use crate::engine::{DetailedFinding, judge_change};
+use crate::engine::{DetailedFinding, judge_manifest_change};
 use crate::kubernetes::{ObjectRef, list_differences, strip_hash};
 use crate::manifests::ManifestWorkload;
 use crate::policy::Policies;
@@ -40,7 +40,8 @@ pub(crate) fn judge_edit(
     let secrets = update.secrets.iter().map(|secret| secret.name.clone()).collect();
     let transition = Transition { rolls_out: update.rolls_out(), secrets, ..Transition::default() };
     let before = Before { transition: Some(&transition), ..as_before(old) };
-    let harms = new.decide_with(policies, |policies, part| judge_change(policies, part, before, new.manifests()));
+    let harms =
+        new.decide_with(policies, |policies, part| judge_manifest_change(policies, part, before, new.manifests()));
     let mut change = update.describe(new.anchor_file().to_owned(), before, &harms);
     let overlaps = change.restarts && find_overlapped_volume(&new.workload).is_some();
     if overlaps {

@@ -26,7 +26,7 @@ use self::effect::Update;
 use self::pairing::{Pair, pair_workloads};
 pub(crate) use self::side::Side;
 use self::withdrawal::Withdrawal;
-use crate::engine::{DetailedFinding, judge_change};
+use crate::engine::{DetailedFinding, judge_manifest_change};
 use crate::manifests::{ManifestSet, ManifestWorkload, judge_workloads, map_in_parallel};
 use crate::policy::ShownAdvice;
 use crate::report::{Change, ChangeKind, Comparison, DataOutcome};
@@ -167,7 +167,7 @@ fn judge_update(from: &Deployed, to: &Deployed, old: &Side, new: &Side, random: 
     let before = Before { elsewhere: Some(&elsewhere), transition: Some(&transition), ..as_before(was) };
     let stricter = lost_purpose.as_ref().and_then(|lost| lost.policies.as_ref());
     let harms = workload.decide_with(stricter.unwrap_or(new.policies), |policies, part| {
-        judge_change(policies, part, before, workload.manifests())
+        judge_manifest_change(policies, part, before, workload.manifests())
     });
     let under_old_purpose = stricter
         .map(|policies| [was, workload].map(|side| judge_workloads(policies, std::slice::from_ref(side)).concat()));
@@ -215,7 +215,8 @@ fn judge_absence(
     let workload = was.workload;
     let before =
         Before { is_removed: true, elsewhere: Some(elsewhere), transition: Some(transition), ..as_before(workload) };
-    let harms = workload.decide_with(old.policies, |policies, part| judge_change(policies, part, before, rest));
+    let harms =
+        workload.decide_with(old.policies, |policies, part| judge_manifest_change(policies, part, before, rest));
     Outcome {
         change: Some(effect::describe_removal(workload, was.file.clone(), before, rest)),
         harms,

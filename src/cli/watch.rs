@@ -11,7 +11,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use super::args::cluster::ClusterArgs;
 use super::args::log::LogArgs;
 use super::failure::Failure;
-use crate::admission::{Health, serve_probes};
+use crate::admission::{Health, serve_probes_and_metrics};
 use crate::audit::{AuditStatus, ContinuousAudit, LiveQueries};
 use crate::cluster::{Lease, replica_identity};
 use crate::policy::Policies;
@@ -74,7 +74,7 @@ impl WatchArgs {
             live: watched.live,
             status: Arc::default(),
         };
-        let probes = self.metrics_listen.map(|address| serve_probes(address, Arc::clone(&audit.status)));
+        let probes = self.metrics_listen.map(|address| serve_probes_and_metrics(address, Arc::clone(&audit.status)));
         let _probes = probes.transpose().map_err(|error| Failure::Run(error.to_string()))?;
         let name = audit.namespace.as_ref().map_or(LEASE.to_owned(), |namespace| format!("{LEASE}-{namespace}"));
         let mut lease = Lease::new(audit.client.clone(), &self.lease_namespace, &name, &replica_identity());

@@ -20,9 +20,13 @@ use crate::rules::ruleset;
 use crate::workload::Surroundings;
 
 /// Decides a review. Every patch of a workload that has a mark passes through this function, which adds the receipt.
-pub(super) fn answer_review(policies: &Policies, review: Review, sent: &Arc<Value>) -> Answer {
+pub(super) fn decide_review_and_add_receipt(
+    policies: &Policies,
+    review: Review,
+    object_as_sent: &Arc<Value>,
+) -> Answer {
     if review.hook == Hook::Validate {
-        return review.decide_answer(policies);
+        return review.decide_with_all_warnings(policies);
     }
     let ran_redis = !review.old.is_empty() || review.has_owned_values();
     let needs_receipt = review.kind == RequestKind::Workload && !review.is_simulation() && ran_redis;
@@ -32,10 +36,10 @@ pub(super) fn answer_review(policies: &Policies, review: Review, sent: &Arc<Valu
     let denies_without_warnings = ruleset::denies_alone(review.policy_for_message_style(policies).ruleset);
     let validation = (denies_without_warnings && review.kind == RequestKind::Workload)
         .then(|| UpcomingValidation::for_mutation(&review));
-    let mut verdict = planned::decide_mutation_and_store_plan(policies, review, sent);
+    let mut verdict = planned::decide_mutation_and_store_plan(policies, review, object_as_sent);
     // A denied object is not stored, so the user must not get warnings about changes to it.
     if !verdict.warnings.is_empty()
-        && validation.is_some_and(|validation| validation.would_deny_patched_object(policies, sent, &verdict))
+        && validation.is_some_and(|validation| validation.would_deny_patched_object(policies, object_as_sent, &verdict))
     {
         verdict.warnings.clear();
     }
@@ -46,7 +50,7 @@ pub(super) fn answer_review(policies: &Policies, review: Review, sent: &Arc<Valu
     if !needs_receipt || verdict.patch.is_empty() || !stored.has_mark() {
         return verdict.into();
     }
-    let mut object = Arc::clone(sent);
+    let mut object = Arc::clone(object_as_sent);
     if json_patch::patch(Arc::make_mut(&mut object), &verdict.patch).is_err() {
         return verdict.into();
     }
@@ -56,7 +60,7 @@ pub(super) fn answer_review(policies: &Policies, review: Review, sent: &Arc<Valu
     {
         exclude_mark_from_pod_templates(operator, Arc::make_mut(&mut object));
     }
-    verdict.patch = patch::diff(sent, &object);
+    verdict.patch = patch::diff(object_as_sent, &object);
     verdict.into()
 }
 
@@ -112,7 +116,7 @@ impl<'a> UpcomingValidation<'a> {
             prior: PriorSource::Inventory,
         };
         let review = Review::read(Hook::Validate, &request, self.surroundings, options, CachedReads::default());
-        review.decide_answer(policies).verdict.judged.iter().any(Judged::is_denied)
+        review.decide_with_all_warnings(policies).verdict.judged.iter().any(Judged::is_denied)
     }
 }
 

@@ -26,8 +26,8 @@ impl OwnerRelation {
         // An operator may set another maxmemory at run time.
         let is_managed_by_operator =
             [object, owner].into_iter().filter_map(CustomOwner::of).any(|owner| owner.is_redis_operator);
-        let is_shrunk =
-            workload.object.kind == "Pod" && workload.servers().any(|server| is_limit_lowered_too_far(server, owner));
+        let is_shrunk = workload.object.kind == "Pod"
+            && workload.servers().any(|server| is_limit_lowered_too_far_for_maxmemory(server, owner));
         if is_shrunk && !is_managed_by_operator { Self::ShrunkPod } else { Self::Child }
     }
 
@@ -56,7 +56,7 @@ fn find_owner<'a>(object: &Value, inventory: &'a dyn Inventory) -> Option<&'a Va
 }
 
 /// Returns true if a server's memory limit is lower than in its owner's template, and too low for its `maxmemory`.
-fn is_limit_lowered_too_far(server: &Container, owner: &Value) -> bool {
+fn is_limit_lowered_too_far_for_maxmemory(server: &Container, owner: &Value) -> bool {
     let maxmemory = server.config.as_ref().and_then(|config| config.maxmemory.value());
     let (Some(maxmemory), Some(limit)) = (maxmemory, server.memory.limit_bytes()) else { return false };
     let mut containers = list(owner, "/spec/template/spec/containers").iter();

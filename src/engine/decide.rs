@@ -12,10 +12,10 @@ impl Review<'_> {
     /// Returns the verdict, based on the objects read so far. [`Hook::Mutate`] never denies, and [`Hook::Validate`]
     /// never patches.
     pub(crate) fn decide(self, policies: &Policies) -> Verdict {
-        self.decide_answer(policies).verdict
+        self.decide_with_all_warnings(policies).verdict
     }
 
-    pub(super) fn decide_answer(self, policies: &Policies) -> Answer {
+    pub(super) fn decide_with_all_warnings(self, policies: &Policies) -> Answer {
         if self.is_allowed_unchanged || is_user_exempt(policies, &self) {
             return Answer::default();
         }

@@ -46,13 +46,14 @@ mod verdict;
 pub(crate) use self::changes::changed_paths;
 pub(crate) use self::children::OwnerRelation;
 pub(crate) use self::judge::alternatives::{Alternative, FixTrust};
-pub(crate) use self::judge::change::judge_change;
+pub(crate) use self::judge::change::judge_manifest_change;
 pub(crate) use self::judge::detailed_finding::{DetailedFinding, FailAdjustments, MessageWithAssumptions};
 pub use self::judge::exceptions::exception_findings;
-pub(crate) use self::judge::fixable::{FixableFinding, find_fixable_finding_on_service, list_fixable_findings};
+pub(crate) use self::judge::fixable::{FixableFinding, find_fixable_finding_on_new_service, list_fixable_findings};
 pub use self::judge::ignore::{IGNORE, suppress, unknown_words};
 pub(crate) use self::judge::ignore::{
-    IGNORE_REASON, ignore_item_matches_rule, is_ignorable_rule_id, read_ignore_reason, read_ignored_ids, shorten_reason,
+    IGNORE_REASON, ignore_item_matches_rule, is_ignorable_rule_id, read_ignore_reason, read_ignored_rule_ids,
+    shorten_ignore_reason,
 };
 pub(crate) use self::judge::provenance::Provenance;
 pub(crate) use self::judge::resource::{
@@ -68,7 +69,7 @@ pub(crate) use self::purpose::{find_purpose_outside_admission, list_all_service_
 pub(crate) use self::request::intent::{OPT_OUT, is_opted_out};
 pub(crate) use self::request::maker::with_operator_settings_unknown;
 pub use self::request::maker::{Maker, usual_user};
-pub(crate) use self::request::related::is_external_service;
+pub(crate) use self::request::related::is_externally_reachable_service;
 pub(crate) use self::request::sender::Sender;
 pub(crate) use self::resolve::Progress;
 pub use self::resolve::{Resolution, Step, WorkloadCache};

@@ -6,7 +6,7 @@
 use serde_json::Value;
 
 use super::message;
-use super::message::warning::warn_of_formatted_finding;
+use super::message::warning::warn_of_unfixed_finding_unshortened;
 use super::request::kind::{RequestKind, is_sent_by_redis_operator};
 use super::verdict::{Answer, Request, Verdict};
 use crate::kubernetes::printable;
@@ -31,7 +31,7 @@ impl Notices {
         let verdict = &answer.verdict;
         let kind = RequestKind::from_request(request);
         let is_applied = matches!(kind, RequestKind::Workload | RequestKind::ConfigMap | RequestKind::Service);
-        if !Self::are_needed_for_request(request)
+        if !Self::is_request_from_service_account(request)
             || verdict.denial.is_some()
             || !is_applied
             || is_sent_by_redis_operator(request)
@@ -42,7 +42,7 @@ impl Notices {
         let new_values_mark = list_newly_owned_values(request);
         let mut warnings = answer.all_warnings.as_ref().unwrap_or(&verdict.warnings).clone();
         for finding in find_findings_tied_to_added_directives(&new_values_mark, verdict) {
-            warnings.extend(warn_of_formatted_finding(finding, &request.target));
+            warnings.extend(warn_of_unfixed_finding_unshortened(finding, &request.target));
         }
         let values: Vec<String> =
             new_values_mark.entries.iter().map(|(key, entry)| format_owned_value(key, entry)).collect();
@@ -50,7 +50,7 @@ impl Notices {
         Self { fixed, warnings: message::fit_warnings_to_api_limits(warnings) }
     }
 
-    pub(super) fn are_needed_for_request(request: &Request) -> bool {
+    pub(super) fn is_request_from_service_account(request: &Request) -> bool {
         request.user.starts_with(SERVICE_ACCOUNT)
     }
 
@@ -59,7 +59,7 @@ impl Notices {
     }
 
     /// Returns the content that identifies a revision of `object`: the Pod template, or else all of `spec` or `data`.
-    pub(crate) fn revision_content(object: &Value) -> Option<&Value> {
+    pub(crate) fn pod_template_or_spec_or_data(object: &Value) -> Option<&Value> {
         object.pointer("/spec/template").or_else(|| spec_or_data(object))
     }
 }

@@ -14,7 +14,7 @@ use super::request::intent::Intent;
 use super::request::kind::{RequestKind, reason_kind_is_never_patched};
 use super::request::marks::RequestMarks;
 use super::request::review::Review;
-use super::request::sender::{Sender, read_last_applied};
+use super::request::sender::{Sender, read_last_applied_configuration};
 use super::verdict::{FIXED_RULES_ANNOTATION, Hook, Operation, Request, Verdict};
 use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen, Snapshot, is_updated_in_place};
 use crate::patch::ownership::{MarkContent, ParsedMark, have_same_pod_template};
@@ -28,17 +28,17 @@ const TEMPLATE_ANNOTATIONS: &str = "/spec/template/metadata/annotations";
 const NULL_ANNOTATIONS_WARNING: &str = "remove the empty `annotations:` from the Pod template: while Plimsoll is off or down, an \
     apply would delete the plan with it, and restart the Pods without Plimsoll's values";
 
-/// Returns a copy of `sent` in which the plans of the received and the stored object are expanded.
-pub(super) fn expand_plans_in_request(hook: Hook, sent: &Request) -> Request {
-    let object = match (hook, &sent.old) {
-        (Hook::Mutate, _) if sent.target.kind == "Pod" => {
-            let is_created = sent.operation == Operation::Create && sent.subresource.is_none();
-            let pod = if is_created { plan::expand_plan_into_pod(&sent.object) } else { None };
-            pod.map_or_else(|| Arc::clone(&sent.object), Arc::new)
+/// Returns a copy of `request_as_sent` in which the plans of the received and the stored object are expanded.
+pub(super) fn expand_plans_in_request(hook: Hook, request_as_sent: &Request) -> Request {
+    let object = match (hook, &request_as_sent.old) {
+        (Hook::Mutate, _) if request_as_sent.target.kind == "Pod" => {
+            let is_created = request_as_sent.operation == Operation::Create && request_as_sent.subresource.is_none();
+            let pod = if is_created { plan::expand_plan_into_pod(&request_as_sent.object) } else { None };
+            pod.map_or_else(|| Arc::clone(&request_as_sent.object), Arc::new)
         }
         // Like the mark, the plan of an update is read from the stored object. A rollout gets a new plan.
-        (Hook::Mutate, Some(stored)) if has_plan(stored) || has_plan(&sent.object) => {
-            let mut written = without_plan(&sent.object);
+        (Hook::Mutate, Some(stored)) if has_plan(stored) || has_plan(&request_as_sent.object) => {
+            let mut written = without_plan(&request_as_sent.object);
             if have_same_pod_template(&written, &without_plan(stored)) {
                 // On reinvocation the request may contain the mark of Plimsoll's first patch, although another webhook
                 // has since reverted the template.
@@ -48,9 +48,9 @@ pub(super) fn expand_plans_in_request(hook: Hook, sent: &Request) -> Request {
                 Arc::new(written)
             }
         }
-        _ => expand_plan_if_present(&sent.object),
+        _ => expand_plan_if_present(&request_as_sent.object),
     };
-    Request { object, old: sent.old.as_ref().map(expand_plan_if_present), ..sent.clone() }
+    Request { object, old: request_as_sent.old.as_ref().map(expand_plan_if_present), ..request_as_sent.clone() }
 }
 
 /// Expands the plans of the workloads that `lookup` found. ReplicaSets and `ControllerRevisions` are expanded by the
@@ -65,28 +65,42 @@ pub(super) fn expand_plans_in_lookup_result(seen: &mut Snapshot, lookup: Lookup)
 
 /// Reads the [`Intent`] of an update. Plimsoll doesn't patch the Pod template of a workload with a plan, so the whole
 /// template counts as the user's manifest.
-pub(super) fn read_intent(sent: &Request, request: &Request, marks: &RequestMarks, sender: Option<&Sender>) -> Intent {
-    let Some(stored) = sent.old.as_deref().filter(|stored| has_plan(stored) || has_plan(&sent.object)) else {
-        return Intent::read(request, marks, sender);
+pub(super) fn read_intent(
+    request_as_sent: &Request,
+    expanded_request: &Request,
+    marks: &RequestMarks,
+    sender: Option<&Sender>,
+) -> Intent {
+    let Some(stored) =
+        request_as_sent.old.as_deref().filter(|stored| has_plan(stored) || has_plan(&request_as_sent.object))
+    else {
+        return Intent::read(expanded_request, marks, sender);
     };
     // An object without a plan may be a revision from before the workload had a plan, or may contain Plimsoll's patch
     // that removes the plan.
-    let is_users_manifest = has_plan(&sent.object) || {
-        let mark = ParsedMark::read(&sent.object);
+    let is_users_manifest = has_plan(&request_as_sent.object) || {
+        let mark = ParsedMark::read(&request_as_sent.object);
         mark.owned.entries.is_empty() && mark.content.listed != Mark::of(stored)
     };
-    Intent::read_for_workload_with_plan(request, marks, is_users_manifest.then(|| without_plan(&sent.object)))
+    Intent::read_for_workload_with_plan(
+        expanded_request,
+        marks,
+        is_users_manifest.then(|| without_plan(&request_as_sent.object)),
+    )
 }
 
 /// Returns the verdict for a Pod whose plan applies unchanged; `None` for any other request. The Pod webhook fails
 /// open, so no look-up may delay this answer.
-pub(super) fn decide_planned_pod_without_lookups(sent: &Request, request: &Request) -> Option<Verdict> {
-    let pod = &*request.object;
-    if request.target.kind != "Pod" || !has_expanded_plan(pod) || plan::has_other_limit_than_planned(pod) {
+pub(super) fn decide_planned_pod_without_lookups(
+    request_as_sent: &Request,
+    expanded_request: &Request,
+) -> Option<Verdict> {
+    let pod = &*expanded_request.object;
+    if expanded_request.target.kind != "Pod" || !has_expanded_plan(pod) || plan::memory_limit_differs_from_plan(pod) {
         return None;
     }
     Some(Verdict {
-        patch: patch::diff(&sent.object, &plan::without_mark_and_plan_flag(pod.clone())),
+        patch: patch::diff(&request_as_sent.object, &plan::without_mark_and_plan_flag(pod.clone())),
         ..Verdict::default()
     })
 }
@@ -116,7 +130,8 @@ pub(super) fn decide_mutation_and_store_plan(policies: &Policies, review: Review
     if verdict.unsettled || json_patch::patch(&mut mutated, &verdict.patch).is_err() {
         return Verdict { unsettled: true, ..Verdict::default() };
     }
-    let with_previous_plan = before.as_deref().and_then(|before| plan::store_as_previous_plan(&mutated, sent, before));
+    let with_previous_plan =
+        before.as_deref().and_then(|before| plan::move_owned_values_into_previous_plan(&mutated, sent, before));
     let stored = match (with_previous_plan, before.as_deref()) {
         _ if is_pod => plan::without_mark_and_plan_flag(mutated),
         (Some(with_previous_plan), _) => with_previous_plan,
@@ -130,8 +145,8 @@ pub(super) fn decide_mutation_and_store_plan(policies: &Policies, review: Review
 }
 
 /// Returns true if the owned values go into a new plan. `policy_wants_plan` is true under `writeTo: pods`.
-fn should_store_as_plan(policy_wants_plan: bool, mutated: &Value, before: Option<&Value>) -> bool {
-    match before {
+fn should_store_as_plan(policy_wants_plan: bool, mutated: &Value, prior_object: Option<&Value>) -> bool {
+    match prior_object {
         Some(before) if have_same_pod_template(before, mutated) || is_updated_in_place(before, mutated) => {
             has_expanded_plan(before)
         }
@@ -141,7 +156,7 @@ fn should_store_as_plan(policy_wants_plan: bool, mutated: &Value, before: Option
 
 /// Moves the owned values of `mutated` into a plan if possible, and adds warnings about where the values are stored.
 fn store_as_plan_and_warn(mutated: Value, sent: &Value, verdict: &mut Verdict) -> Value {
-    let planned = plan::store_as_plan(&mutated, sent);
+    let planned = plan::move_owned_values_into_new_plan(&mutated, sent);
     if planned.is_none() {
         verdict.warnings.push(NO_PLAN_WARNING.to_owned());
     } else if verdict.audit_annotations.contains_key(FIXED_RULES_ANNOTATION) {
@@ -149,7 +164,7 @@ fn store_as_plan_and_warn(mutated: Value, sent: &Value, verdict: &mut Verdict) -
             .warnings
             .push(format!("each Pod gets Plimsoll's values when it is created, from the annotation {PLAN}"));
     }
-    let last_applied = read_last_applied(sent).unwrap_or_default();
+    let last_applied = read_last_applied_configuration(sent).unwrap_or_default();
     if planned.as_ref().is_some_and(has_plan) && last_applied.pointer(TEMPLATE_ANNOTATIONS) == Some(&Value::Null) {
         verdict.warnings.push(NULL_ANNOTATIONS_WARNING.to_owned());
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::answer::answer_review;
+use super::answer::decide_review_and_add_receipt;
 use super::findings::evaluate::Scope;
 use super::planned;
 use super::request::intent::Intent;
@@ -122,11 +122,11 @@ impl Resolution {
 
     pub(crate) fn advance_with_full_answer(&mut self) -> Progress {
         loop {
-            let mut missing = match self.run_review_round() {
+            let mut missing = match self.decide_or_list_missing_lookups() {
                 Progress::LookUp(missing) => missing,
                 done @ Progress::Done(_) => return done,
             };
-            self.reject_cross_namespace_lookups(&mut missing);
+            self.record_cross_namespace_lookups_as_unknown(&mut missing);
             if !missing.is_empty() {
                 return Progress::LookUp(missing);
             }
@@ -163,7 +163,7 @@ impl Resolution {
     }
 
     /// Reads the request with the look-up results so far, and decides it unless more look-ups are needed.
-    fn run_review_round(&mut self) -> Progress {
+    fn decide_or_list_missing_lookups(&mut self) -> Progress {
         for lookup in self.unexpanded_lookups.drain(..) {
             planned::expand_plans_in_lookup_result(&mut self.seen, lookup);
         }
@@ -171,7 +171,7 @@ impl Resolution {
             let expanded = planned::expand_plans_in_request(self.hook, &self.request);
             self.sent = Some(std::mem::replace(&mut self.request, expanded));
         }
-        self.find_candidate_workloads_once();
+        self.cache_workloads_referring_to_object();
         let sent = self.sent.as_ref().unwrap_or(&self.request);
         if let Some(verdict) = planned::decide_planned_pod_without_lookups(sent, &self.request) {
             return Progress::Done(Box::new(verdict.into()));
@@ -187,30 +187,30 @@ impl Resolution {
             scope: self.scope,
             now: self.policies.now,
             is_dry_run: self.is_dry_run,
-            is_lone_edit: self.sender.as_ref().is_some_and(|sender| sender.edits_one_object()),
+            is_lone_edit: self.sender.as_ref().is_some_and(|sender| sender.is_kubectl_edit_or_patch()),
             prior: PriorSource::Inventory,
         };
         let cached = CachedReads { candidates, update, marks: Some(marks), intent: Some(intent), model: None };
         let review = Review::read(self.hook, &self.request, surroundings, options, cached);
         let missing = self.rounds.begin(review.list_missing_lookups(&self.policies), &self.seen);
         if missing.is_empty() {
-            return Progress::Done(Box::new(answer_review(&self.policies, review, &sent.object)));
+            return Progress::Done(Box::new(decide_review_and_add_receipt(&self.policies, review, &sent.object)));
         }
         self.update = review.update;
         Progress::LookUp(missing)
     }
 
-    fn find_candidate_workloads_once(&mut self) {
+    fn cache_workloads_referring_to_object(&mut self) {
         let kind = RequestKind::from_request(&self.request);
-        if self.candidates.is_none() && kind.is_judged_by_workloads() {
-            self.candidates = related::find_candidate_workloads(kind, &self.request, &self.seen);
+        if self.candidates.is_none() && kind.is_judged_by_effect_on_workloads() {
+            self.candidates = related::find_workloads_referring_to_object(kind, &self.request, &self.seen);
         }
     }
 
     /// Removes look-ups in other namespaces from `missing` and records them as unknown, because the user may not be
     /// allowed to read those objects. Nodes, their Pods and `RuntimeClasses` are allowed: messages reveal only their
     /// memory amounts.
-    fn reject_cross_namespace_lookups(&mut self, missing: &mut Vec<Lookup>) {
+    fn record_cross_namespace_lookups_as_unknown(&mut self, missing: &mut Vec<Lookup>) {
         const SHARED: [Kind; 3] = [Kind::RUNTIME_CLASS, Kind::NODE, Kind::PODS_OF_NODE];
         let namespace = &self.request.target.namespace;
         let is_foreign = |lookup: &mut Lookup| {

@@ -41,8 +41,8 @@ pub(crate) fn expand_components(resource: &Value, surroundings: Surroundings) ->
     models.map(|(component, model)| ComponentModel::from_component(component, model, references.clone())).collect()
 }
 
-pub(crate) fn find_component<'p>(components: &'p [ComponentModel], name: &str) -> Option<&'p ComponentModel> {
-    components.iter().find(|component| component.name() == name)
+pub(crate) fn find_component<'p>(components: &'p [ComponentModel], component_name: &str) -> Option<&'p ComponentModel> {
+    components.iter().find(|component| component.name() == component_name)
 }
 
 /// Lists the components whose configuration depends on `field` of the custom resource, each with its index.
@@ -110,27 +110,27 @@ impl ComponentModel {
     }
 
     /// Returns the Redis or Sentinel container that the operator generates.
-    pub(crate) fn operator_container(&self) -> Option<&Container> {
+    pub(crate) fn operator_generated_container(&self) -> Option<&Container> {
         self.model.containers.iter().find(|container| container.at.as_str() == CONTAINER)
     }
 
-    pub(crate) fn operator_server(&self) -> Option<&Container> {
+    pub(crate) fn operator_generated_redis_server(&self) -> Option<&Container> {
         self.model.servers().find(|server| server.at.as_str() == CONTAINER)
     }
 
     /// Returns the memory limit of the Redis container that the operator generates.
     pub(crate) fn server_memory_limit_bytes(&self) -> Option<u64> {
-        self.operator_server()?.memory.limit_bytes()
+        self.operator_generated_redis_server()?.memory.limit_bytes()
     }
 
     pub(crate) fn reads_field(&self, resource: &Value, field: &Field) -> bool {
         self.expanded.as_ref().is_some_and(|expanded| expanded.operator.reads(resource, self.name(), field))
     }
 
-    /// Lists the fields of the custom resource that set the directive `name` for this component's servers.
-    pub(crate) fn directive_fields(&self, resource: &Value, name: &str) -> Vec<Field> {
+    /// Lists the fields of the custom resource that set the directive `directive` for this component's servers.
+    pub(crate) fn directive_fields(&self, resource: &Value, directive: &str) -> Vec<Field> {
         let Some(expanded) = &self.expanded else { return Vec::new() };
-        expanded.operator.directive_fields(resource, self.name(), name)
+        expanded.operator.directive_fields(resource, self.name(), directive)
     }
 
     /// Lists the look-ups that expanding the custom resource needs, and the model's look-ups that pass `is_wanted`.

@@ -66,7 +66,7 @@ impl Outcome {
             let mut assessment = Assessment::new(policy, finding.into());
             assessment.mark_fix_as_safe();
             assessment.withhold_if_delivery_forbidden(&owned);
-            if assessment.should_apply(policies) {
+            if assessment.should_apply_fix(policies) {
                 adoptable.insert(assessment.violation.rule.to_string());
             }
         }
@@ -74,9 +74,9 @@ impl Outcome {
     }
 }
 
-/// Returns true if any rule in `ids` reports that `directive` is missing.
-fn any_rule_reports_missing_directive(ids: &BTreeSet<String>, directive: &str) -> bool {
-    let mut entries = ids.iter().filter_map(|id| rules::entry(id));
+/// Returns true if any rule in `rule_ids` reports that `directive` is missing.
+fn any_rule_reports_missing_directive(rule_ids: &BTreeSet<String>, directive: &str) -> bool {
+    let mut entries = rule_ids.iter().filter_map(|id| rules::entry(id));
     entries.any(|entry| entry.info.adds_directive == Some(directive))
 }
 
@@ -107,9 +107,15 @@ impl<'a> Simulation<'a> {
     pub(crate) fn without_warnings(
         policies: &'a Policies,
         inventory: &'a dyn Inventory,
-        references: &'a [Lookup],
+        lookups_to_prefetch: &'a [Lookup],
     ) -> Self {
-        Self { policies, inventory, references, scope: Scope::Outcome(&[]), cache: WorkloadCache::default() }
+        Self {
+            policies,
+            inventory,
+            references: lookups_to_prefetch,
+            scope: Scope::Outcome(&[]),
+            cache: WorkloadCache::default(),
+        }
     }
 
     /// Simulates creating `object`, or updating `old` to `object`.

@@ -34,7 +34,7 @@ pub(crate) fn decide(policies: &Policies, hook: Hook, request: &Request, invento
 
 /// Reads `request` into a [`Review`] with default options.
 pub(crate) fn review<'a>(hook: Hook, request: &'a Request, snapshot: &'a Snapshot) -> Review<'a> {
-    let candidates = related::find_candidate_workloads(RequestKind::from_request(request), request, snapshot);
+    let candidates = related::find_workloads_referring_to_object(RequestKind::from_request(request), request, snapshot);
     let inventory: &dyn Inventory = snapshot;
     let options = ReviewOptions {
         scope: Scope::All,

@@ -155,9 +155,12 @@ impl ObjectPatch {
     }
 }
 
-/// Returns true if `path` points into the Pod template, or to a custom resource's field that the operator copies into
+/// Returns true if `json_pointer` points into the Pod template, or to a custom resource's field that the operator copies into
 /// the template.
-fn affects_pod_template(workload: &Workload, path: &str) -> bool {
-    let Some(operator) = operator_of(&workload.object) else { return path.starts_with(workload.template.as_str()) };
-    path.starts_with("/spec/") && !path.split('/').any(|key| operator.keys_without_rollout().contains(&key))
+fn affects_pod_template(workload: &Workload, json_pointer: &str) -> bool {
+    let Some(operator) = operator_of(&workload.object) else {
+        return json_pointer.starts_with(workload.template.as_str());
+    };
+    json_pointer.starts_with("/spec/")
+        && !json_pointer.split('/').any(|key| operator.keys_without_rollout().contains(&key))
 }

@@ -303,7 +303,7 @@ impl PlannedFixes {
         let mut drafts = BTreeMap::new();
         for document in set.ids_of_kind("Service").filter(|service| !skipped.contains(service)) {
             let Some(service) = set.document(document).map(Document::value) else { continue };
-            let fixable = engine::find_fixable_finding_on_service(policies, service);
+            let fixable = engine::find_fixable_finding_on_new_service(policies, service);
             let Some(fixable) = fixable.filter(|one| selection.includes(&one.finding)) else { continue };
             if selection.protects() {
                 let file = set.anchor_file().or(set.document(document).map(|service| &*service.file));

@@ -11,25 +11,26 @@ pub(crate) fn pod_template_pointer(object: &Value) -> Pointer {
     if text(object, "/kind") == "Pod" { Pointer::root() } else { Pointer::new("/spec/template") }
 }
 
-/// Returns the pointer to the container `name`. Init containers are searched too, because they include native sidecars.
+/// Returns the pointer to the container `wanted_container_name`. Init containers are searched too, because they include native sidecars.
 #[must_use]
-pub(crate) fn find_container_pointer(object: &Value, name: &str) -> Option<Pointer> {
+pub(crate) fn find_container_pointer(object: &Value, wanted_container_name: &str) -> Option<Pointer> {
     let template = pod_template_pointer(object);
     let pod = template.find(object)?;
     for field in ["/spec/containers", "/spec/initContainers"] {
         let mut names = list(pod, field).iter().map(|container| member(container, "name").and_then(Value::as_str));
-        if let Some(index) = names.position(|container_name| container_name == Some(name)) {
+        if let Some(index) = names.position(|container_name| container_name == Some(wanted_container_name)) {
             return Some(template.join(field).key(index));
         }
     }
     None
 }
 
-/// Returns true if the container `name` has the same `command`, `args` and image in both objects. An unset list equals
+/// Returns true if the container `container_name` has the same `command`, `args` and image in both objects. An unset list equals
 /// an empty list, and the image's tag and digest are ignored.
 #[must_use]
-pub fn starts_alike(first: &Value, second: &Value, name: &str) -> bool {
-    let (Some(first_at), Some(second_at)) = (find_container_pointer(first, name), find_container_pointer(second, name))
+pub fn starts_alike(first: &Value, second: &Value, container_name: &str) -> bool {
+    let (Some(first_at), Some(second_at)) =
+        (find_container_pointer(first, container_name), find_container_pointer(second, container_name))
     else {
         return false;
     };

@@ -13,21 +13,22 @@ use crate::operators::Field;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 
 /// Returns the highest earlier maxmemory that is recorded for `field`, in bytes.
-pub(crate) fn read_highest_maxmemory(stored: MarkedObject, field: &Field) -> Option<u64> {
+pub(crate) fn read_highest_earlier_maxmemory(stored: MarkedObject, field: &Field) -> Option<u64> {
     size::of_directive(stored.mark.content.record.as_ref()?.get(field.path())?.as_str()?)
 }
 
-/// Builds the record to store after an update whose result has the mark `new`. A record in the received object is
+/// Builds the record to store after an update whose result has the mark `new_mark`. A record in the received object is
 /// ignored.
-pub(crate) fn build_record_after_update(stored: MarkedObject, new: &FieldMark) -> Option<Value> {
+pub(crate) fn build_record_after_update(stored: MarkedObject, new_mark: &FieldMark) -> Option<Value> {
     let before = FieldMark::from_marked_object(stored).owned;
-    let FieldMark { owned, waiting } = new;
+    let FieldMark { owned, waiting } = new_mark;
     let mut record = Map::new();
     for field in owned.keys().chain(waiting.keys()) {
         if field.name() != MAXMEMORY {
             continue;
         }
-        let highest = read_highest_maxmemory(stored, field).max(before.get(field).and_then(Entry::maxmemory_bytes));
+        let highest =
+            read_highest_earlier_maxmemory(stored, field).max(before.get(field).and_then(Entry::maxmemory_bytes));
         if let Some(bytes) = highest
             && highest > owned.get(field).and_then(Entry::maxmemory_bytes)
         {

@@ -35,17 +35,17 @@ pub struct Fixed {
     pub converged: bool,
 }
 
-/// Applies fixes to `object` until no fix remains, and records them in `mark`. `preserved` is the previous mark, which
+/// Applies fixes to `object` until no fix remains, and records them in `mark`. `previous_mark` is the previous mark, which
 /// has the user's original values from before Plimsoll replaced them. `evaluate` receives the object, and the findings
 /// that were fixed since its previous call.
 pub fn apply_to_fixpoint(
     object: &mut Value,
     mark: &mut Mark,
-    preserved: &Mark,
+    previous_mark: &Mark,
     evaluate: &mut dyn FnMut(&Value, &[Finding]) -> Evaluation,
 ) -> Fixed {
     let mut applied = Vec::new();
-    let converged = apply_fixes_until_converged(object, mark, preserved, &mut applied, &mut |object, fixed| {
+    let converged = apply_fixes_until_converged(object, mark, previous_mark, &mut applied, &mut |object, fixed| {
         let Evaluation { workload, findings } = evaluate(object, fixed);
         (workload, findings)
     });
@@ -56,26 +56,26 @@ pub fn apply_to_fixpoint(
 type Evaluate<'a, F> = dyn FnMut(&Value, &[F]) -> (Option<Arc<Workload>>, Vec<F>) + 'a;
 
 /// Applies fixes as [`apply_to_fixpoint`] does, for any type that contains a [`Finding`], and appends the fixed
-/// findings to `applied`. Returns true if the fixes converge.
+/// findings to `fixed_findings`. Returns true if the fixes converge.
 pub(crate) fn apply_fixes_until_converged<F: Borrow<Finding>>(
     object: &mut Value,
     mark: &mut Mark,
     preserved: &Mark,
-    applied: &mut Vec<F>,
+    fixed_findings: &mut Vec<F>,
     evaluate: &mut Evaluate<F>,
 ) -> bool {
     let mut writer = FixWriter { mark: std::mem::take(mark), preserved };
-    let mut evaluated_count = applied.len();
+    let mut evaluated_count = fixed_findings.len();
     let converged = repeat_until_unchanged(|_| {
-        let (workload, findings) = evaluate(object, applied.get(evaluated_count..).unwrap_or_default());
-        evaluated_count = applied.len();
+        let (workload, findings) = evaluate(object, fixed_findings.get(evaluated_count..).unwrap_or_default());
+        evaluated_count = fixed_findings.len();
         group_by_stage(findings, |finding: &F| stage_of_finding(finding.borrow())).any(|findings| {
             for finding in findings {
                 if writer.apply_fix(object, workload.as_deref(), finding.borrow()) == Ok(true) {
-                    applied.push(finding);
+                    fixed_findings.push(finding);
                 }
             }
-            applied.len() > evaluated_count
+            fixed_findings.len() > evaluated_count
         })
     });
     *mark = writer.mark;
@@ -252,8 +252,8 @@ impl FixWriter<'_> {
 
     /// Builds the mark's entry for a directive. If the value and the memory limit are unchanged, the entry keeps its
     /// previous formula (`derive`), even if the current policy has a different formula.
-    fn build_directive_entry(&self, key: &Key, via: String, requested: &RequestedDirective) -> Entry {
-        let mut entry = Entry::for_delivered_directive(via, requested.directive.value, requested.derived);
+    fn build_directive_entry(&self, key: &Key, delivery_path: String, requested: &RequestedDirective) -> Entry {
+        let mut entry = Entry::for_delivered_directive(delivery_path, requested.directive.value, requested.derived);
         let limit = entry.limit.as_deref().and_then(|limit| Quantity::parse(limit).ok()).and_then(Quantity::bytes);
         let previous_entry = self.preserved.entries.get(key).filter(|previous_entry| previous_entry.set == entry.set);
         if let Some(previous_entry) =

@@ -40,7 +40,7 @@ impl InitialLimits {
 
     /// Returns the record after an update of the spec; `None` if the limits change, or may have changed while Plimsoll
     /// was not called.
-    pub(crate) fn advance_if_limits_unchanged(self, stored: &Value, new: &Value) -> Option<Self> {
+    pub(crate) fn advance_generation_if_limits_unchanged(self, stored: &Value, new: &Value) -> Option<Self> {
         let is_kept = self.are_unchanged_since_creation(stored) && self.bytes == list_component_memory_limits(new);
         is_kept.then(|| Self { generation: read_generation(stored), ..self })
     }
@@ -88,7 +88,7 @@ mod tests {
     fn an_update_extends_the_record_only_while_the_limits_stay() {
         let after = |stored, limit| {
             InitialLimits::for_new_resource(&resource("1Gi", 1))
-                .advance_if_limits_unchanged(&stored, &resource(limit, 0))
+                .advance_generation_if_limits_unchanged(&stored, &resource(limit, 0))
         };
         let extended = after(resource("1Gi", 2), "1Gi").unwrap();
         assert!(extended.are_unchanged_since_creation(&resource("1Gi", 3)));

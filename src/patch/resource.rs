@@ -34,14 +34,14 @@ impl FieldMark {
     }
 
     pub(crate) fn from_marked_object(resource: MarkedObject) -> Self {
-        Self::from_listed_entries(resource.object, resource.listed_entries())
+        Self::from_listed_entries(resource.object, resource.all_mark_entries())
     }
 
-    /// Sorts the `listed` entries into owned and waiting by comparing them with `resource`. The annotation of
+    /// Sorts the `all_mark_entries` entries into owned and waiting by comparing them with `resource`. The annotation of
     /// `resource` is not read.
-    pub(crate) fn from_listed_entries(resource: &Value, listed: &Mark) -> Self {
+    pub(crate) fn from_listed_entries(resource: &Value, all_mark_entries: &Mark) -> Self {
         let mut field_mark = Self::default();
-        for (key, entry) in &listed.entries {
+        for (key, entry) in &all_mark_entries.entries {
             let Some(field) = Field::parse(&key.container, &key.path, entry.via.as_deref()) else { continue };
             if has_marked_value(resource, &field, entry) {
                 field_mark.owned.insert(field, entry.clone());
@@ -81,8 +81,8 @@ pub(crate) fn mark_key_for_field(field: &Field) -> Key {
 }
 
 /// Returns the entries whose values a plain workload or an operator's resource still has.
-pub(crate) fn read_owned_entries(marked: MarkedObject, is_resource: bool) -> Mark {
-    if !is_resource {
+pub(crate) fn read_owned_entries(marked: MarkedObject, is_custom_resource: bool) -> Mark {
+    if !is_custom_resource {
         return marked.mark.owned.clone();
     }
     FieldMark { waiting: FieldEntries::new(), ..FieldMark::from_marked_object(marked) }.to_mark()
@@ -107,14 +107,15 @@ pub(crate) fn remove_values_not_owned_in_stored(
 /// Lists the owned memory requests that `received` resets to the user's original and `patched` restores. The list is
 /// empty if `received` lacks the mark or other owned values, because that update is just the user's manifest, applied
 /// again.
-pub(crate) fn list_overwritten_requests(
+pub(crate) fn list_user_requests_overwritten_by_patch(
     stored: MarkedObject,
     received: MarkedObject,
     patched: &Value,
 ) -> Vec<OverwrittenRequest> {
     let mut lacking = FieldMark::from_marked_object(stored).owned;
     lacking.retain(|field, entry| !has_marked_value(received.object, field, entry));
-    if lacking.keys().any(|field| field.name() != MEMORY_REQUEST_PATH) || received.listed_entries().entries.is_empty() {
+    if lacking.keys().any(|field| field.name() != MEMORY_REQUEST_PATH) || received.all_mark_entries().entries.is_empty()
+    {
         return Vec::new();
     }
     let mut overwritten = Vec::new();

@@ -54,8 +54,8 @@ pub(crate) fn list_values_omitted_for_passwords(resource: &Value) -> Vec<Omitted
 
 /// Returns the text offset of the last `--<name>` among a container's `words`. Callers sort options by this offset,
 /// because appending the options in a different order would restart the Pods.
-pub(crate) fn find_last_option_offset(words: &Value, name: &str) -> Option<usize> {
-    words.to_string().replace("\",\"", " ").rfind(&format!("--{name} "))
+pub(crate) fn find_last_option_offset(words: &Value, directive_name: &str) -> Option<usize> {
+    words.to_string().replace("\",\"", " ").rfind(&format!("--{directive_name} "))
 }
 
 /// Returns an operator's resource without its owned values; `None` if the object is not an operator's resource.
@@ -67,6 +67,6 @@ fn read_resource_without_owned_values(resource: &Value) -> Option<Value> {
     )
 }
 
-fn may_contain_password(field: &Field, original: &Value) -> bool {
-    field.list().is_some_and(|at| at.find(original).is_some_and(|list| !holds_no_secret(list)))
+fn may_contain_password(field: &Field, users_resource: &Value) -> bool {
+    field.list().is_some_and(|at| at.find(users_resource).is_some_and(|list| !holds_no_secret(list)))
 }

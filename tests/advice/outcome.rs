@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::inputs::write_stream;
-use crate::engine::{Alternative, FixableFinding, Judged, judge_change};
+use crate::engine::{Alternative, FixableFinding, Judged, judge_manifest_change};
 use crate::manifests::{ManifestSet, ManifestWorkload};
 use crate::policy::{Action, Policies};
 use crate::purpose::KnownPurpose;
@@ -73,8 +73,9 @@ impl Outcome<'_> {
     /// Returns a harm that `check --before` finds, unless the advice begins with the step that averts it.
     fn find_harm(&self, old: &ManifestWorkload, new: &ManifestWorkload) -> Option<String> {
         let before = Before::new(&old.workload, old.object(), old.inventory());
-        let harms =
-            new.decide_with(self.policies, |policies, part| judge_change(policies, part, before, new.manifests()));
+        let harms = new.decide_with(self.policies, |policies, part| {
+            judge_manifest_change(policies, part, before, new.manifests())
+        });
         let mut harms = harms.iter().map(|harm| &harm.judged.finding);
         let harm = harms.find(|harm| harm.severity >= Severity::Medium && !self.averts(&harm.rule))?;
         Some(format!("the update does harm by {}: {}", harm.rule, harm.message))

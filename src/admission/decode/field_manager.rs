@@ -55,7 +55,7 @@ struct Entry<'a> {
 /// Reads the field manager of a request for a ConfigMap, or of an update to an object that has the mark. Returns `None`
 /// for any other request, for a body above `MAX_BODY_BYTES`, and if the request names no field manager.
 pub(crate) fn read_field_manager(request: &AdmissionRequest<'_>, body: &[u8]) -> Option<Sender> {
-    let is_marked = || request.old_object.is_some_and(|stored| Sender::is_needed_for_stored_json(stored.get()));
+    let is_marked = || request.old_object.is_some_and(|stored| Sender::json_text_may_contain_mark(stored.get()));
     if body.len() > MAX_BODY_BYTES || !(&*request.kind.kind == "ConfigMap" || is_marked()) {
         return None;
     }

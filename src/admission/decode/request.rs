@@ -26,7 +26,7 @@ pub(crate) fn may_concern_redis(request: &AdmissionRequest<'_>) -> bool {
 /// Returns true if the request has the field manager of `audit --server-dry-run` in its options. The audit tests a
 /// single patch, and needs the verdict that a real request would get. A text search is enough, because a false match
 /// only makes a dry run as strict as a real apply.
-pub(crate) fn has_audit_field_manager(body: &[u8]) -> bool {
+pub(crate) fn is_from_audit_server_dry_run(body: &[u8]) -> bool {
     memchr::memmem::find(body, format!(r#""fieldManager":"{AUDIT_MANAGER}""#).as_bytes()).is_some()
 }
 
@@ -90,9 +90,9 @@ impl ScaleRequest {
         }))
     }
 
-    /// Returns the equivalent request for the workload: the `stored` object with the requested replica count.
-    pub(crate) fn into_workload_request(self, stored: Arc<Value>) -> Request {
-        let mut object = (*stored).clone();
+    /// Returns the equivalent request for the workload: the `stored_workload` object with the requested replica count.
+    pub(crate) fn into_workload_request(self, stored_workload: Arc<Value>) -> Request {
+        let mut object = (*stored_workload).clone();
         if let Some(spec) = object.get_mut("spec").and_then(Value::as_object_mut) {
             spec.insert("replicas".to_owned(), self.replicas.into());
         }
@@ -101,7 +101,7 @@ impl ScaleRequest {
             subresource: Some("scale".to_owned()),
             target: self.target,
             object: Arc::new(object),
-            old: Some(stored),
+            old: Some(stored_workload),
             user: self.user,
         }
     }

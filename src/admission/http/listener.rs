@@ -196,8 +196,8 @@ async fn accept_with_retry(socket: &TcpListener) -> TcpStream {
     }
 }
 
-/// Returns `age` with a random jitter of ±10%, so that connections that were opened together do not close together.
-fn add_jitter(age: Duration) -> Duration {
+/// Returns `max_connection_age` with a random jitter of ±10%, so that connections that were opened together do not close together.
+fn add_jitter(max_connection_age: Duration) -> Duration {
     let random = u32::try_from(RandomState::new().hash_one(()) % 2001).unwrap_or_default();
-    age * 9 / 10 + age / 10_000 * random
+    max_connection_age * 9 / 10 + max_connection_age / 10_000 * random
 }

@@ -92,7 +92,7 @@ impl Health for AppState {
 
     fn format_metrics(&self) -> String {
         self.metrics.set_ready(self.readiness.not_ready_reason().is_none());
-        self.metrics.set_index_size(self.reviewer.count_indexed_objects());
+        self.metrics.set_workload_index_size(self.reviewer.count_indexed_objects());
         self.metrics.render()
     }
 }

@@ -30,7 +30,7 @@ impl<'a> LookupMemory<'a> {
 
     /// Reserves memory for the objects in `seen`, and returns `seen`. Returns `Seen::Unknown` instead if the objects do
     /// not fit.
-    pub(crate) fn keep_if_within_budget(&mut self, seen: Seen<Vec<Arc<Value>>>) -> Seen<Vec<Arc<Value>>> {
+    pub(crate) fn reserve_for_result_or_make_unknown(&mut self, seen: Seen<Vec<Arc<Value>>>) -> Seen<Vec<Arc<Value>>> {
         let Seen::Found(objects) = &seen else { return seen };
         let capacity = MAX_BYTES_PER_REVIEW - self.used_bytes;
         let remaining = objects.iter().try_fold(capacity, |remaining, object| json::left_after(object, remaining));
@@ -60,13 +60,14 @@ mod tests {
         let large = || Seen::Found(vec![Arc::new(json!({"data": {"a": "x".repeat(1 << 20)}}))]);
         let small = || Seen::Found(vec![Arc::new(json!({"data": {"a": "x"}}))]);
         let mut lookup_memory = LookupMemory::new(&memory, "a");
-        let kept = (0..100).filter(|_| lookup_memory.keep_if_within_budget(large()).found().is_some()).count();
+        let kept =
+            (0..100).filter(|_| lookup_memory.reserve_for_result_or_make_unknown(large()).found().is_some()).count();
         assert_eq!(kept, 2);
         assert!(
-            LookupMemory::new(&memory, "a").keep_if_within_budget(small()).found().is_some(),
+            LookupMemory::new(&memory, "a").reserve_for_result_or_make_unknown(small()).found().is_some(),
             "another review has its own"
         );
         drop(lookup_memory);
-        assert!(LookupMemory::new(&memory, "a").keep_if_within_budget(large()).found().is_some());
+        assert!(LookupMemory::new(&memory, "a").reserve_for_result_or_make_unknown(large()).found().is_some());
     }
 }

@@ -56,15 +56,15 @@ impl OpenRequests {
         self.reserve_and_evict_if_over_limit(connection, REQUEST_OVERHEAD_BYTES)
     }
 
-    /// Runs the connection's future `serving`, but yields while too many requests of evicted connections are still in
+    /// Runs the connection's future `connection_future`, but yields while too many requests of evicted connections are still in
     /// memory. Their tasks must finish first, because a client can open requests faster than the server cleans them up.
-    pub(crate) async fn run_with_backpressure<T>(&self, mut serving: impl Future<Output = T> + Unpin) -> T {
+    pub(crate) async fn run_with_backpressure<T>(&self, mut connection_future: impl Future<Output = T> + Unpin) -> T {
         poll_fn(|context| {
             if self.lock().count_evicted_requests() > MAX_EVICTED_REQUESTS {
                 context.waker().wake_by_ref();
                 return Poll::Pending;
             }
-            Pin::new(&mut serving).poll(context)
+            Pin::new(&mut connection_future).poll(context)
         })
         .await
     }

@@ -11,10 +11,10 @@ use super::fallback_answer::{OBJECT_MEMORY_FACTOR, UncheckedRequest, estimate_re
 use super::lookup_handover::{LookupHandover, RequestKey};
 use super::no_verdict::{NoVerdict, Unanswered};
 use super::policy_review::{
-    decide_without_parsing, deny_oversized_exception, is_policy_object, parse_policy_if_changed,
+    decide_without_parsing, deny_oversized_exception, is_for_policy_or_exception, parse_policy_if_changed,
     verdict_from_policy_review,
 };
-use super::related_workloads::{name_to_filter_workloads_by, remove_lists_served_by_index};
+use super::related_workloads::{name_to_filter_workloads_by, remove_lists_served_by_workload_index};
 use crate::admission::decode::request::{ScaleRequest, build_engine_request, has_oversized_name, may_concern_redis};
 use crate::admission::envelope::AdmissionRequest;
 use crate::admission::limits::compute_pool::{BudgetGuard, ComputePool};
@@ -88,7 +88,7 @@ impl WebhookCall<'_> {
     /// Computes the verdict; `None` if the request is allowed without running the engine.
     pub(crate) async fn compute_verdict(&self) -> Result<Option<VerdictWithPreview>, NoVerdict> {
         let Self { request, resources, .. } = *self;
-        let is_policy = is_policy_object(request);
+        let is_policy = is_for_policy_or_exception(request);
         if is_policy && let Some(verdict) = decide_without_parsing(self.hook, request) {
             return Ok(Some(verdict.into()));
         }
@@ -117,10 +117,10 @@ impl WebhookCall<'_> {
     }
 
     /// Serializes the response that `onError` or `onBudget` prescribes for a call without a verdict.
-    pub(crate) async fn write_fallback_response(&self, error: &NoVerdict) -> Result<Vec<u8>, serde_json::Error> {
+    pub(crate) async fn serialize_fallback_response(&self, error: &NoVerdict) -> Result<Vec<u8>, serde_json::Error> {
         let Self { hook, request, resources, .. } = *self;
         let fallback = UncheckedRequest { hook, request, policies: &self.policies, memory: &resources.memory };
-        self.run_body_parser(|| fallback.write_fallback_response(error)).await
+        self.run_body_parser(|| fallback.serialize_fallback_response(error)).await
     }
 
     /// Returns the verdict on a `RedisPolicy` or a `RedisPolicyException`.
@@ -135,9 +135,12 @@ impl WebhookCall<'_> {
         self.run_in_compute_pool(move || policies.review(&object)).await.map(verdict_from_policy_review)
     }
 
-    /// Returns the verdict on a request to the `scale` subresource. The memory `claim` for the `Scale` object is
+    /// Returns the verdict on a request to the `scale` subresource. The memory `scale_memory_permit` for the `Scale` object is
     /// replaced by a claim for the workload, which may be far larger.
-    async fn review_scale_request(&self, claim: MemoryPermit) -> Result<Option<VerdictWithPreview>, NoVerdict> {
+    async fn review_scale_request(
+        &self,
+        scale_memory_permit: MemoryPermit,
+    ) -> Result<Option<VerdictWithPreview>, NoVerdict> {
         if self.hook == Hook::Mutate {
             return Ok(None); // The webhook never patches a `Scale`.
         }
@@ -148,7 +151,7 @@ impl WebhookCall<'_> {
         let answers =
             self.look_up_concurrently(&self.resources.lookups, target, "", &mut self.new_lookup_memory()).await;
         let Some(stored) = answers.into_iter().find_map(|(_, seen)| seen.found()?.pop()) else { return Ok(None) };
-        drop(claim);
+        drop(scale_memory_permit);
         let memory_bytes = json::size(&stored).saturating_mul(OBJECT_MEMORY_FACTOR);
         // `try_claim` does not wait, because the workload is already in memory and would be uncounted during the wait.
         let _claim = self.resources.memory.try_reserve(&self.request.namespace, memory_bytes)?;
@@ -169,7 +172,7 @@ impl WebhookCall<'_> {
         let (mut answer, mut seen) = self.run_engine(self.hook, request.clone(), seen, &mut lookup_memory).await?;
         if answer.verdict.denial.is_some()
             && self.resources.index.get().is_some()
-            && remove_lists_served_by_index(&mut seen, &request)
+            && remove_lists_served_by_workload_index(&mut seen, &request)
         {
             // The index may have missed an object that lifts the denial, so the engine runs again on lists from the API
             // server.
@@ -180,7 +183,7 @@ impl WebhookCall<'_> {
                 .await?;
         }
         if self.hook == Hook::Validate && !is_dry_run {
-            self.run_body_parser(|| self.queue_events_and_update_index(&request, &answer)).await;
+            self.run_body_parser(|| self.queue_events_and_update_workload_index(&request, &answer)).await;
         }
         let verdict = answer.verdict;
         let mut preview = None;
@@ -198,7 +201,7 @@ impl WebhookCall<'_> {
             let (deadline, budget) = (Instant::now() + timeout, BudgetGuard::default());
             let call = WebhookCall { deadline, timeout, policies, budget, ..*self };
             preview = Some(
-                call.preview_mutation_and_validation(request, seen, &mut lookup_memory)
+                call.preview_outcome_in_enforce_mode(request, seen, &mut lookup_memory)
                     .await
                     .unwrap_or_else(|_| Preview::failed()),
             );
@@ -207,7 +210,7 @@ impl WebhookCall<'_> {
     }
 
     /// Queues the Kubernetes Events for a request that is not a dry run, and adds an allowed object to the index.
-    fn queue_events_and_update_index(&self, request: &Request, answer: &Answer) {
+    fn queue_events_and_update_workload_index(&self, request: &Request, answer: &Answer) {
         if let Some(events) = self.resources.events.get() {
             events.try_queue_events(request, answer);
         }
@@ -217,7 +220,7 @@ impl WebhookCall<'_> {
     }
 
     /// Mutates the object and validates the result, as the API server would.
-    async fn preview_mutation_and_validation(
+    async fn preview_outcome_in_enforce_mode(
         &self,
         mut request: Request,
         seen: Snapshot,
@@ -355,7 +358,7 @@ impl WebhookCall<'_> {
             let Ok((lookup, mut seen)) = finished else { continue };
             // Nodes come from a watch that all reviews share, so they don't count against the memory of this review.
             if lookup.kind() != Some(&Kind::NODE) {
-                seen = lookup_memory.keep_if_within_budget(seen);
+                seen = lookup_memory.reserve_for_result_or_make_unknown(seen);
             }
             self.resources.metrics.count_lookup(match &seen {
                 Seen::Found(_) => "found",

@@ -3,7 +3,7 @@
 use serde_json::value::RawValue;
 
 use super::no_verdict::NoVerdict;
-use super::policy_review::is_policy_object;
+use super::policy_review::is_for_policy_or_exception;
 use crate::admission::decode::outline::{is_pod_template_unchanged, is_update_during_deletion};
 use crate::admission::envelope::{self, AdmissionRequest};
 use crate::admission::limits::memory::MemoryBudget;
@@ -29,17 +29,17 @@ pub(crate) struct UncheckedRequest<'a> {
 /// Estimates the bytes of memory that a review needs for the received and the stored object.
 pub(crate) fn estimate_review_memory(request: &AdmissionRequest<'_>) -> usize {
     let objects = [request.object, request.old_object].into_iter().flatten();
-    let factor = if is_policy_object(request) { POLICY_MEMORY_FACTOR } else { OBJECT_MEMORY_FACTOR };
+    let factor = if is_for_policy_or_exception(request) { POLICY_MEMORY_FACTOR } else { OBJECT_MEMORY_FACTOR };
     objects.map(|raw| tree_bytes(raw.get())).sum::<usize>().saturating_mul(factor)
 }
 
 impl UncheckedRequest<'_> {
     /// Serializes the response for a request without a verdict. The mutating webhook always allows such a request,
     /// because the validating webhook runs afterwards and can still deny it.
-    pub(crate) fn write_fallback_response(&self, error: &NoVerdict) -> Result<Vec<u8>, serde_json::Error> {
+    pub(crate) fn serialize_fallback_response(&self, error: &NoVerdict) -> Result<Vec<u8>, serde_json::Error> {
         let uid = &self.request.uid;
         let is_denied = match error {
-            NoVerdict::OverBudget(_) => self.should_deny_over_budget(),
+            NoVerdict::OverBudget(_) => self.should_deny_request_over_budget(),
             _ => self.policies.on_error(&self.request.namespace) == OnError::Deny,
         };
         if self.hook == Hook::Mutate || !is_denied {
@@ -60,7 +60,7 @@ impl UncheckedRequest<'_> {
     /// A request that is not at fault is allowed: the stored object is already too large, the object is being deleted,
     /// or the Pod template is unchanged. The last case requires that the received object fits the budget, so that an
     /// object can't grow to a size at which it is never checked again.
-    fn should_deny_over_budget(&self) -> bool {
+    fn should_deny_request_over_budget(&self) -> bool {
         self.policies.on_budget(&self.request.namespace) == OnBudget::Deny
             && self.fits_memory_budget(self.request.old_object)
             && !is_update_during_deletion(self.request)
@@ -89,7 +89,8 @@ mod tests {
         let request = AdmissionRequest::read(body.as_bytes()).unwrap();
         let memory = MemoryBudget::new(64 << 20);
         let unchecked = UncheckedRequest { hook, request: &request, policies: &policies, memory: &memory };
-        serde_json::from_slice::<Value>(&unchecked.write_fallback_response(error).unwrap()).unwrap()["response"].clone()
+        serde_json::from_slice::<Value>(&unchecked.serialize_fallback_response(error).unwrap()).unwrap()["response"]
+            .clone()
     }
 
     /// Returns the AdmissionReview of an update from `old` to `object`.

@@ -83,7 +83,7 @@ impl LookupHandover {
         seen.forget_unknown();
         // The list of nodes comes from a watch, and may have thousands of items.
         seen.forget(&Lookup::All(&Kind::NODE, String::new()));
-        let bytes = estimate_bytes_within_limit(&seen);
+        let bytes = estimate_bytes_unless_too_large(&seen);
         let mut entries = self.lock();
         entries.retain(|_, entry| now.duration_since(entry.stored_at) <= MAX_AGE);
         entries.remove(&key);
@@ -115,7 +115,7 @@ fn find_oldest_key(entries: &HashMap<RequestKey, Entry>) -> Option<RequestKey> {
 }
 
 /// Estimates the size of a snapshot in bytes; `None` if it exceeds `MAX_ENTRY_BYTES`.
-fn estimate_bytes_within_limit(seen: &Snapshot) -> Option<usize> {
+fn estimate_bytes_unless_too_large(seen: &Snapshot) -> Option<usize> {
     let mut remaining_bytes = MAX_ENTRY_BYTES.checked_sub(seen.len().checked_mul(json::NODE_BYTES)?)?;
     for object in seen.objects() {
         remaining_bytes = json::left_after(object, remaining_bytes)?;

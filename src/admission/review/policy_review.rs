@@ -16,7 +16,7 @@ const MAX_POLICY_BYTES: usize = 256 * 1024;
 /// costs a search for the closest valid name.
 const MAX_EXCEPTION_BYTES: usize = 16 * 1024;
 
-pub(crate) fn is_policy_object(request: &AdmissionRequest<'_>) -> bool {
+pub(crate) fn is_for_policy_or_exception(request: &AdmissionRequest<'_>) -> bool {
     request.object.is_some() && &*request.kind.group == GROUP
 }
 

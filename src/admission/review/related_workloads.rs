@@ -1,6 +1,6 @@
 //! Decides which items of a workload list a review needs, and when the list must be fetched again without the index.
 
-use crate::engine::{Request, is_external_service};
+use crate::engine::{Request, is_externally_reachable_service};
 use crate::kubernetes::{Kind, Lookup, Snapshot};
 
 /// Removes from `seen` the lists that may have come from the workload index: the lists of workloads and of custom
@@ -8,7 +8,7 @@ use crate::kubernetes::{Kind, Lookup, Snapshot};
 ///
 /// The review of a ConfigMap or a `PersistentVolumeClaim` keeps its lists, because such an object is denied only on
 /// account of a workload that was actually read.
-pub(crate) fn remove_lists_served_by_index(seen: &mut Snapshot, request: &Request) -> bool {
+pub(crate) fn remove_lists_served_by_workload_index(seen: &mut Snapshot, request: &Request) -> bool {
     if matches!(request.target.kind.as_str(), "ConfigMap" | "PersistentVolumeClaim") {
         return false;
     }
@@ -25,5 +25,5 @@ pub(crate) fn remove_lists_served_by_index(seen: &mut Snapshot, request: &Reques
 /// empty string, meaning no filter, for an external Service and for any other kind.
 pub(crate) fn name_to_filter_workloads_by(request: &Request) -> &str {
     let is_referenced_by_name = matches!(request.target.kind.as_str(), "ConfigMap" | "Service");
-    if is_referenced_by_name && !is_external_service(request) { &request.target.name } else { "" }
+    if is_referenced_by_name && !is_externally_reachable_service(request) { &request.target.name } else { "" }
 }

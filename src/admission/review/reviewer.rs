@@ -16,7 +16,7 @@ use super::no_verdict::{NoVerdict, Unanswered};
 use crate::admission::config::Limits;
 use crate::admission::decode::envelope_error::EnvelopeError;
 use crate::admission::decode::field_manager::read_field_manager;
-use crate::admission::decode::request::has_audit_field_manager;
+use crate::admission::decode::request::is_from_audit_server_dry_run;
 use crate::admission::envelope::{self, AdmissionRequest};
 use crate::admission::limits::compute_pool::BudgetGuard;
 use crate::admission::telemetry::events::EventQueue;
@@ -118,7 +118,7 @@ impl Reviewer {
             hook,
             request: &request,
             body_bytes: body.len(),
-            is_dry_run_of_apply: request.dry_run == Some(true) && !has_audit_field_manager(body),
+            is_dry_run_of_apply: request.dry_run == Some(true) && !is_from_audit_server_dry_run(body),
             sender: sender.as_ref(),
             deadline: started_at + timeout,
             timeout,
@@ -141,7 +141,7 @@ impl Reviewer {
                 (outcome, envelope::write_verdict(&request.uid, &verdict))
             }
             Err(NoVerdict::Unanswered(error)) => return Err(error),
-            Err(error) => (Outcome::Failed, call.write_fallback_response(&error).await),
+            Err(error) => (Outcome::Failed, call.serialize_fallback_response(&error).await),
         };
         let duration = started_at.elapsed();
         let review =

@@ -62,15 +62,16 @@ impl EventQueue {
         if notices.is_empty() || uid.is_empty() || uid.len() > MAX_UID_BYTES || !is_label(&request.target.namespace) {
             return;
         }
-        let revision =
-            Sha256::digest(Notices::revision_content(&request.object).map(ToString::to_string).unwrap_or_default());
+        let revision = Sha256::digest(
+            Notices::pod_template_or_spec_or_data(&request.object).map(ToString::to_string).unwrap_or_default(),
+        );
         let revision: String = revision.iter().map(|byte| format!("{byte:02x}")).collect();
         let fixed = notices.fixed.iter().map(|note| (&FIXED_EVENT, note));
         let warned = notices.warnings.iter().take(MAX_WARNING_EVENTS).map(|note| (&WARNING_EVENT, note));
         for (kind, note) in fixed.chain(warned) {
             let event = kind.on(request.target.clone(), uid, &format!("{revision} {note}"), note);
             if self.sender.try_send(event).is_err() {
-                self.metrics.count_event("dropped");
+                self.metrics.count_kubernetes_event("dropped");
             }
         }
     }
@@ -88,7 +89,7 @@ impl EventWriter {
             {
                 log_write_error(error);
             }
-            self.metrics.count_event(if error.is_some() { "failed" } else { "written" });
+            self.metrics.count_kubernetes_event(if error.is_some() { "failed" } else { "written" });
             last_error = error;
             sleep(PAUSE_BETWEEN_WRITES).await;
         }

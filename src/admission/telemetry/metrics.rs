@@ -241,7 +241,7 @@ impl Metrics {
         self.lookups.get_or_create(&ResultLabels { result }).inc();
     }
 
-    pub(crate) fn count_event(&self, result: &'static str) {
+    pub(crate) fn count_kubernetes_event(&self, result: &'static str) {
         self.events.get_or_create(&ResultLabels { result }).inc();
     }
 
@@ -285,7 +285,7 @@ impl Metrics {
     }
 
     /// Sets the number of objects in the workload index. `None` means that the index is not ready.
-    pub(crate) fn set_index_size(&self, objects: Option<usize>) {
+    pub(crate) fn set_workload_index_size(&self, objects: Option<usize>) {
         self.index_ready.set(objects.is_some().into());
         self.index_objects.set(i64::try_from(objects.unwrap_or(0)).unwrap_or(i64::MAX));
     }
@@ -327,9 +327,9 @@ fn known_label_or_other(known_labels: &[&'static str], value: &str) -> &'static 
     known_labels.iter().find(|label| **label == value).copied().unwrap_or("other")
 }
 
-fn kind_label(name: &str) -> &'static str {
-    let resource = Kind::all().iter().find(|kind| kind.is_operator_resource() && kind.name == name);
-    resource.map_or_else(|| known_label_or_other(&KIND_LABELS, name), |kind| kind.name)
+fn kind_label(kind_name: &str) -> &'static str {
+    let resource = Kind::all().iter().find(|kind| kind.is_operator_resource() && kind.name == kind_name);
+    resource.map_or_else(|| known_label_or_other(&KIND_LABELS, kind_name), |kind| kind.name)
 }
 
 pub(crate) fn hook_name(hook: Hook) -> &'static str {

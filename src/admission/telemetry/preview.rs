@@ -30,15 +30,16 @@ impl Preview {
         [Outcome::Allowed, Outcome::Warned, Outcome::Patched, Outcome::Denied, Outcome::Failed];
 
     /// Combines the verdict of the mutation with the verdict of validating the patched object.
-    pub(crate) fn new(mutated: &Verdict, validated: &Verdict) -> Self {
-        let outcome = match Outcome::from_verdict(validated) {
+    pub(crate) fn new(mutating_verdict: &Verdict, validating_verdict: &Verdict) -> Self {
+        let outcome = match Outcome::from_verdict(validating_verdict) {
             Outcome::Denied => Outcome::Denied,
-            _ if !mutated.patch.is_empty() => Outcome::Patched,
+            _ if !mutating_verdict.patch.is_empty() => Outcome::Patched,
             outcome => outcome,
         };
         Self {
             outcome,
-            rule_actions: RuleActions::from_verdict(mutated).merged_with(RuleActions::from_verdict(validated)),
+            rule_actions: RuleActions::from_verdict(mutating_verdict)
+                .merged_with(RuleActions::from_verdict(validating_verdict)),
         }
     }
 

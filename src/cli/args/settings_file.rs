@@ -277,7 +277,7 @@ fn check_ignore(written: &WrittenIgnore, reach: &Reach) -> Result<Ignored, Mista
     if !engine::is_ignorable_rule_id(rule) {
         return Err((span, format!("`{rule}` is not a rule; `plimsoll rules` lists them")));
     }
-    let reason = engine::shorten_reason(&written.reason);
+    let reason = engine::shorten_ignore_reason(&written.reason);
     if reason.is_empty() {
         return Err((span, format!("say why `{rule}` is ignored, with `reason = \"…\"`")));
     }

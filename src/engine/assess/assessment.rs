@@ -94,14 +94,17 @@ impl<'p> Assessment<'p> {
     }
 
     /// Turns the fix into advice, because `blocker` prevents writing it to the operator's resource.
-    pub(crate) fn block_field_writes(&mut self, blocker: FieldBlocker) {
+    pub(crate) fn withhold_operator_field_writes(&mut self, blocker: FieldBlocker) {
         self.add_withhold_reason(WithholdReason::FieldBlocked(blocker));
         self.field_writes.clear();
     }
 
     /// Withholds the fix as risky, so that the user has to apply it.
-    pub(crate) fn withhold_fix_as_risky(&mut self, why: &str, is_adoptable: bool) {
-        self.add_withhold_reason(WithholdReason::Risk(Withheld { why: why.to_owned(), is_adoptable }));
+    pub(crate) fn withhold_fix_as_risky(&mut self, why: &str, is_lifted_by_adopting: bool) {
+        self.add_withhold_reason(WithholdReason::Risk(Withheld {
+            why: why.to_owned(),
+            is_adoptable: is_lifted_by_adopting,
+        }));
     }
 
     /// Marks the fix as `Safe`, and removes the risks for which it was withheld.
@@ -142,7 +145,7 @@ impl<'p> Assessment<'p> {
     }
 
     /// Returns the reason why an operator's resource gets advice in place of the fix.
-    pub(crate) fn field_blocker(&self) -> Option<&FieldBlocker> {
+    pub(crate) fn operator_field_blocker(&self) -> Option<&FieldBlocker> {
         self.withhold_reasons.iter().find_map(|reason| match reason {
             WithholdReason::FieldBlocked(blocker) => Some(blocker),
             _ => None,
@@ -156,11 +159,11 @@ impl<'p> Assessment<'p> {
 
     /// Returns the directive that makes this finding relevant. The finding is reported when another fix adds that
     /// directive.
-    pub(crate) fn directive_that_triggers_report(&self) -> Option<&'static str> {
+    pub(crate) fn directive_that_makes_finding_relevant(&self) -> Option<&'static str> {
         rules::entry(&self.violation.rule)?.info.reported_with
     }
 
-    pub(crate) fn writes_to_field(&self, field: &Field) -> bool {
+    pub(crate) fn fix_writes_operator_field(&self, field: &Field) -> bool {
         self.field_writes.iter().any(|write| write.field == *field)
     }
 
@@ -194,9 +197,9 @@ impl<'p> Assessment<'p> {
     }
 
     /// Returns true if a mutation of the workload should apply the fix.
-    pub(crate) fn should_apply(&self, policies: &Policies) -> bool {
+    pub(crate) fn should_apply_fix(&self, policies: &Policies) -> bool {
         let is_enforced = policies.mode(self.policy) == Mode::Enforce;
-        let is_withheld = self.withhold_reasons.iter().any(WithholdReason::stops_mutation);
+        let is_withheld = self.withhold_reasons.iter().any(WithholdReason::prevents_applying_fix);
         is_enforced && !is_withheld && self.is_fix_allowed_by_policy(policies) && !self.fix_changes_other_objects()
     }
 
@@ -274,7 +277,7 @@ mod tests {
         ] {
             let mut assessment = assess(&policies, raise_request());
             assessment.add_withhold_reason(reason.clone());
-            assert_eq!(assessment.should_apply(&policies), should_apply, "{reason:?}");
+            assert_eq!(assessment.should_apply_fix(&policies), should_apply, "{reason:?}");
             let fix = assessment.into_finding().fix.unwrap();
             assert_eq!(fix.applicability, applicability, "{reason:?}");
             assert_eq!(fix.withheld, why_withheld.map(withheld), "{reason:?}");
@@ -286,14 +289,14 @@ mod tests {
     fn reports_last_risk_and_marking_safe_clears_only_risks() {
         let policies = Policies::profile("baseline").unwrap();
         let mut assessment = assess(&policies, Fix { withheld: Some(withheld("the rule's")), ..raise_request() });
-        assert!(!assessment.should_apply(&policies));
+        assert!(!assessment.should_apply_fix(&policies));
         assessment.withhold_fix_as_risky("later", false);
         assert_eq!(assessment.clone().into_finding().fix.unwrap().withheld, Some(withheld("later")));
         assessment.mark_fix_as_safe();
-        assert!(assessment.should_apply(&policies));
+        assert!(assessment.should_apply_fix(&policies));
         assessment.add_withhold_reason(WithholdReason::NoCapacity("quota".to_owned()));
         assessment.mark_fix_as_safe();
-        assert!(!assessment.should_apply(&policies));
+        assert!(!assessment.should_apply_fix(&policies));
     }
 
     #[test]

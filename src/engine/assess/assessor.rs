@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use crate::engine::findings::derivation::maxmemory_derivation_for;
+use crate::engine::findings::derivation::effective_maxmemory_derivation;
 use crate::engine::findings::evaluate::Scope;
 use crate::engine::mutate::prior_maxmemory::PriorMaxmemory;
 use crate::engine::resource::{ComponentModel, Resource, find_component};
@@ -126,7 +126,7 @@ impl<'p, 'a> Assessor<'p, 'a> {
     }
 
     /// Returns the prior object without its parsed mark.
-    pub(crate) fn stored_json(&self) -> Option<&'a Value> {
+    pub(crate) fn prior_object(&self) -> Option<&'a Value> {
         Some(self.stored?.object)
     }
 
@@ -136,7 +136,7 @@ impl<'p, 'a> Assessor<'p, 'a> {
 
     /// Returns true if a request may restore an earlier state: the request rolls back to a revision or creates the
     /// object again, or the object has earlier changes that the mark doesn't record.
-    pub(crate) fn may_restore_earlier_state(&self, policy: &Policy) -> bool {
+    pub(crate) fn may_be_rollback_or_recreate(&self, policy: &Policy) -> bool {
         let Some(stored) = self.stored else { return false };
         let was_changed = json::at(stored.object, "/metadata/generation").and_then(Value::as_u64) > Some(1);
         let has_first_limits = || {
@@ -160,7 +160,7 @@ impl<'p, 'a> Assessor<'p, 'a> {
             ComparisonBase::Files(before) => Some(before),
             ComparisonBase::Stored => {
                 let old = find_component(self.old_components, component.name())?;
-                Some(Before::new(&old.model, old.object(self.stored_json()?), self.surroundings.inventory))
+                Some(Before::new(&old.model, old.object(self.prior_object()?), self.surroundings.inventory))
             }
         }
     }
@@ -175,14 +175,14 @@ impl<'p, 'a> Assessor<'p, 'a> {
     pub(crate) fn find_container_before_deletion(
         &self,
         component: &ComponentModel,
-        container: &str,
+        container_name: &str,
     ) -> Option<&'a Container> {
         let previous = self.find_model_before_deletion(component)?;
-        match component.operator_container() {
+        match component.operator_generated_container() {
             Some(modelled) => previous
                 .redis_containers()
-                .find(|previous| previous.role == modelled.role && modelled.name == container),
-            None => previous.redis_containers().find(|previous| previous.name == container),
+                .find(|previous| previous.role == modelled.role && modelled.name == container_name),
+            None => previous.redis_containers().find(|previous| previous.name == container_name),
         }
     }
 
@@ -198,8 +198,8 @@ impl<'p, 'a> Assessor<'p, 'a> {
             (_, Some(_)) => {
                 let FieldMark { owned, waiting } = self.read_owned_operator_fields(resource);
                 build_owned_values(
-                    &self.build_component_mark(resource, component, &owned),
-                    &self.build_component_mark(resource, component, &waiting),
+                    &self.build_component_mark_from_fields(resource, component, &owned),
+                    &self.build_component_mark_from_fields(resource, component, &waiting),
                 )
             }
         };
@@ -210,7 +210,7 @@ impl<'p, 'a> Assessor<'p, 'a> {
         Context::new(
             self.door,
             self.lifecycle,
-            maxmemory_derivation_for(self.policy_for_component(resource, component), resource),
+            effective_maxmemory_derivation(self.policy_for_component(resource, component), resource),
         )
         .owned(owned)
         .old(old)
@@ -229,16 +229,16 @@ impl<'p, 'a> Assessor<'p, 'a> {
 
     /// Builds a mark for one component from the entries of an operator's resource. Each field that the component reads,
     /// in the stored or the new resource, becomes a key of the component's container.
-    pub(crate) fn build_component_mark(
+    pub(crate) fn build_component_mark_from_fields(
         &self,
         resource: &Value,
         component: &ComponentModel,
         entries: &FieldEntries,
     ) -> Mark {
         let mut mark = Mark::default();
-        let Some(container) = component.operator_container() else { return mark };
+        let Some(container) = component.operator_generated_container() else { return mark };
         for (field, entry) in entries {
-            if self.stored_json().into_iter().chain([resource]).any(|state| component.reads_field(state, field)) {
+            if self.prior_object().into_iter().chain([resource]).any(|state| component.reads_field(state, field)) {
                 let key = Key { container: container.name.clone(), path: field.container_path() };
                 mark.entries.insert(key, entry.clone());
             }

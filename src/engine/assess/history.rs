@@ -18,7 +18,11 @@ use crate::rules::{Door, Edit, SettingGroup, settings_of};
 impl Assessor<'_, '_> {
     /// Marks a fix as safe if it restores a value that the server ran with, on the same data, before its workload was
     /// deleted.
-    pub(super) fn allow_fix_that_restores_prior_value(&self, assessment: &mut Assessment, component: &ComponentModel) {
+    pub(super) fn mark_fix_safe_if_value_ran_before_deletion(
+        &self,
+        assessment: &mut Assessment,
+        component: &ComponentModel,
+    ) {
         let Some(previous) = self.find_container_before_deletion(component, &assessment.violation.subject) else {
             return;
         };
@@ -45,7 +49,7 @@ impl Assessor<'_, '_> {
 
     /// On a rollback, withholds a directive or a first memory limit that the target revision ran without. A rollback
     /// can then undo a maxmemory or limit that turns out to be too small for the data.
-    pub(super) fn withhold_if_rollback_target_ran_without(&self, assessment: &mut Assessment) {
+    pub(super) fn withhold_setting_absent_in_rollback_target(&self, assessment: &mut Assessment) {
         let Some(revision) = self.rollback_revision else { return };
         let is_limit = settings_of(&assessment.violation.rule) == Some(SettingGroup::Limit)
             && assessment.is_policy_action_mutate();

@@ -23,7 +23,7 @@ impl Assessor<'_, '_> {
         let Some((container, bytes)) = self.find_first_maxmemory_in_fix(&assessment.violation, component) else {
             return;
         };
-        let Some(measurement) = self.find_measurement(resource) else { return };
+        let Some(measurement) = self.find_data_size_measurement(resource) else { return };
         let Some(data) = measurement.data.get(container).filter(|data| **data > bytes) else { return };
         let why = format!(
             "it held {} on {}; raise the limit, or measure again with `plimsoll adopt -n {} --apply`",
@@ -41,7 +41,7 @@ impl Assessor<'_, '_> {
         else {
             return Vec::new();
         };
-        let measurement = self.find_measurement(resource);
+        let measurement = self.find_data_size_measurement(resource);
         let namespace = shell_word(&old.model.object.namespace);
         let mut warnings = Vec::new();
         for (container, bytes) in fixed.iter().filter_map(|finding| self.find_first_maxmemory_in_fix(finding, old)) {
@@ -64,7 +64,7 @@ impl Assessor<'_, '_> {
     /// Warns of an update that adds the adopt annotation without a measurement, while the user can still measure the
     /// data before the next rollout.
     pub(crate) fn warn_of_adoption_without_measurement(&self, resource: &Value) -> Option<String> {
-        let (stored, old) = (self.stored_json()?, self.old_components.first().filter(|old| old.expanded.is_none())?);
+        let (stored, old) = (self.prior_object()?, self.old_components.first().filter(|old| old.expanded.is_none())?);
         let is_adopted_without_measurement = has_adopt_annotation(resource)
             && !has_adopt_annotation(stored)
             && Measurement::of(resource).is_none()
@@ -100,8 +100,8 @@ impl Assessor<'_, '_> {
 
     /// Reads the measurement from `resource`, or else from the stored object, because `kubectl replace` drops the
     /// annotation.
-    fn find_measurement(&self, resource: &Value) -> Option<Measurement> {
-        Measurement::of(resource).or_else(|| Measurement::of(self.stored_json()?))
+    fn find_data_size_measurement(&self, resource: &Value) -> Option<Measurement> {
+        Measurement::of(resource).or_else(|| Measurement::of(self.prior_object()?))
     }
 }
 

@@ -15,10 +15,10 @@ use serde_json::Value;
 
 use self::assessment::Assessment;
 use self::assessor::Assessor;
-use self::next_findings::add_follow_up_finding_remarks;
+use self::next_findings::remark_on_findings_advice_would_cause;
 use self::purpose::{
     add_eviction_risk_to_costs, drop_findings_waived_by_purpose, drop_inapplicable_cache_only_findings,
-    withhold_data_loss_if_purpose_misspelt,
+    withhold_lossy_fix_if_purpose_misspelt,
 };
 use super::findings::evaluate::{Scope, evaluate_rules};
 use super::resource::{ComponentModel, Resource};
@@ -49,7 +49,7 @@ impl<'p> Assessor<'p, '_> {
         // Components share quotas and an operator's fields, so these checks need the fixes of all components together.
         match resource.components {
             [ComponentModel { model, expanded: None }] => {
-                self.adapt_fixes_to_plain_workload(&mut assessments, resource.object, model);
+                self.apply_capacity_and_delivery_restrictions(&mut assessments, resource.object, model);
             }
             _ => self.map_fixes_to_resource_fields(&mut assessments, resource),
         }
@@ -71,7 +71,7 @@ impl<'p> Assessor<'p, '_> {
         let mut assessments = self.run_rules(&assessed);
         self.withhold_request_raises_for_running_pods(&mut assessments, resource.object, component);
         for assessment in &mut assessments {
-            self.adjust_fix_to_protect_data(assessment, &assessed);
+            self.reassess_fix_for_data_loss_risk(assessment, &assessed);
             // A rollback, an opt-out and the `delivery` setting are explicit choices, so they override the decisions of
             // `adjust_fix_to_protect_data`.
             self.withhold_fix_excluded_by_user_or_policy(assessment, &assessed);
@@ -79,7 +79,7 @@ impl<'p> Assessor<'p, '_> {
         // Scheduling is checked last, because only the fixes that are still allowed use capacity on a node.
         self.withhold_unschedulable_or_autoscaled_fixes(&mut assessments, resource, component);
         if self.scope == Scope::All {
-            self.add_precautions_and_follow_up_findings(&mut assessments, &assessed);
+            self.add_precautions_and_follow_up_remarks(&mut assessments, &assessed);
         }
         assessments
     }
@@ -102,7 +102,7 @@ impl<'p> Assessor<'p, '_> {
             .in_repository(self.policies.evidence.as_deref())
             .changed_from(self.find_component_before_change(component_model))
             .created_after(self.find_model_before_deletion(component_model))
-            .going_back(self.may_restore_earlier_state(policy));
+            .going_back(self.may_be_rollback_or_recreate(policy));
         let mut assessments = evaluate_rules(policy, &scene, self.scope);
         add_eviction_risk_to_costs(&mut assessments, &scene);
         drop_inapplicable_cache_only_findings(&mut assessments, policy, purpose.as_ref());
@@ -113,16 +113,16 @@ impl<'p> Assessor<'p, '_> {
     }
 
     /// Withholds a fix that could lose data, and marks a fix as safe if the server has already run with its value.
-    fn adjust_fix_to_protect_data(&self, assessment: &mut Assessment, assessed: &AssessedComponent) {
+    fn reassess_fix_for_data_loss_risk(&self, assessment: &mut Assessment, assessed: &AssessedComponent) {
         let AssessedComponent { resource, component, context, purpose, .. } = assessed;
         self.withhold_maxmemory_below_measured_data(assessment, resource, component);
         // A maxmemory that the server has already run with overrides a measurement.
         if let Some(prior_maxmemory) = self.prior_maxmemory {
-            prior_maxmemory.adjust_missing_maxmemory_fix(assessment, &component.model);
+            prior_maxmemory.restore_prior_maxmemory_through_fix(assessment, &component.model);
         }
-        withhold_data_loss_if_purpose_misspelt(assessment, context, component.object(resource));
+        withhold_lossy_fix_if_purpose_misspelt(assessment, context, component.object(resource));
         // A value that the server ran with before its workload was deleted clears all the risks found above.
-        self.allow_fix_that_restores_prior_value(assessment, component);
+        self.mark_fix_safe_if_value_ran_before_deletion(assessment, component);
         // This check comes last so that no step can undo it: eviction would drop the keys of a queue without any error.
         if let Some(purpose) = purpose {
             self.withhold_fix_that_starts_eviction(assessment, context, component, purpose);
@@ -131,18 +131,23 @@ impl<'p> Assessor<'p, '_> {
 
     /// Withholds a fix that a rollback, an opt-out or the policy's `delivery` setting excludes.
     fn withhold_fix_excluded_by_user_or_policy(&self, assessment: &mut Assessment, assessed: &AssessedComponent) {
-        self.withhold_if_rollback_target_ran_without(assessment);
+        self.withhold_setting_absent_in_rollback_target(assessment);
         self.withhold_if_opted_out(assessment, assessed.resource);
         assessment.withhold_if_delivery_forbidden(&assessed.context.owned);
     }
 
     /// Checks the fixes of a plain workload against the namespace's capacity, and turns fixes with a forbidden delivery
     /// into advice.
-    fn adapt_fixes_to_plain_workload(&self, assessments: &mut [Assessment], object: &Value, model: &Workload) {
+    fn apply_capacity_and_delivery_restrictions(
+        &self,
+        assessments: &mut [Assessment],
+        object: &Value,
+        model: &Workload,
+    ) {
         self.withhold_fixes_over_namespace_capacity(assessments, object, model);
         for assessment in assessments {
             // Other scopes keep the edits, because `plimsoll fix` may still write the directive into a ConfigMap.
-            if !assessment.is_directive_delivery_allowed() && self.scope.assigns_actions() {
+            if !assessment.is_directive_delivery_allowed() && self.scope.gives_findings_an_action() {
                 assessment.violation.leave_to_user();
             }
         }
@@ -150,7 +155,7 @@ impl<'p> Assessor<'p, '_> {
 
     /// Adds to each piece of advice the precautions to take first, and the new findings that following the advice would
     /// cause.
-    fn add_precautions_and_follow_up_findings(
+    fn add_precautions_and_follow_up_remarks(
         &self,
         assessments: &mut [Assessment],
         assessed: &AssessedComponent<'p, '_>,
@@ -181,7 +186,7 @@ impl<'p> Assessor<'p, '_> {
             };
             Assessor { scope: Scope::Builtin, ..*self }.run_rules(&changed)
         };
-        add_follow_up_finding_remarks(
+        remark_on_findings_advice_would_cause(
             assessments,
             self.policies.shown_advice,
             resource,

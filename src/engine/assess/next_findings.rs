@@ -18,7 +18,7 @@ const SETTINGS_WITHOUT_EFFECT_ON_OTHER_RULES: [&str; 5] =
 
 /// Adds a remark to each shown finding that names the rules that would newly report if the user followed its advice.
 /// `run_rules` returns the findings on a changed resource and its component.
-pub(super) fn add_follow_up_finding_remarks<'p>(
+pub(super) fn remark_on_findings_advice_would_cause<'p>(
     assessments: &mut [Assessment],
     shown: ShownAdvice,
     resource: &Value,
@@ -49,11 +49,12 @@ pub(super) fn add_follow_up_finding_remarks<'p>(
                 continue;
             };
             let resource = if component_model.component().is_some() { resource } else { &object };
-            for next in run_rules(resource, &changed).iter().filter(|next| is_enabled_and_at_least_medium(next)) {
-                if !assessments
-                    .iter()
-                    .any(|known| is_enabled_and_at_least_medium(known) && known.violation.is_same(&next.violation))
-                {
+            for next in
+                run_rules(resource, &changed).iter().filter(|next| is_enabled_with_medium_or_high_severity(next))
+            {
+                if !assessments.iter().any(|known| {
+                    is_enabled_with_medium_or_high_severity(known) && known.violation.is_same(&next.violation)
+                }) {
                     rules.push(next.violation.rule.clone());
                 }
             }
@@ -71,7 +72,7 @@ fn is_advice_shown(violation: &Violation, shown: ShownAdvice) -> bool {
     shown == ShownAdvice::All || (shown == ShownAdvice::Urgent && violation.severity == Severity::High && has_harm())
 }
 
-fn is_enabled_and_at_least_medium(Assessment { violation, policy, .. }: &Assessment) -> bool {
+fn is_enabled_with_medium_or_high_severity(Assessment { violation, policy, .. }: &Assessment) -> bool {
     violation.severity >= Severity::Medium && policy.action_on(violation).0 != Action::Off
 }
 

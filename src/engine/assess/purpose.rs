@@ -60,7 +60,7 @@ impl Assessor<'_, '_> {
         };
         if !would_maxmemory_start_eviction(assessment.policy, purpose, server)
             || !assessment.fix_edits().iter().any(|edit| sets_maxmemory_or_first_limit(edit, context, server))
-            || self.had_maxmemory(context, component, server)
+            || self.has_prior_or_owned_maxmemory(context, component, server)
         {
             return;
         }
@@ -73,7 +73,7 @@ impl Assessor<'_, '_> {
         assessment.withhold_fix_as_risky(&format!("this {} would evict keys", purpose.value), false);
     }
 
-    fn had_maxmemory(&self, context: &Context, component: &ComponentModel, server: &Container) -> bool {
+    fn has_prior_or_owned_maxmemory(&self, context: &Context, component: &ComponentModel, server: &Container) -> bool {
         let stored = context.old.and_then(|old| old.servers().find(|old| old.name == server.name));
         let prior_server = stored.or_else(|| self.find_container_before_deletion(component, &server.name));
         let maxmemory = prior_server.and_then(|prior_server| prior_server.config.as_ref()?.maxmemory.value());
@@ -105,7 +105,7 @@ pub(super) fn add_eviction_risk_to_costs(assessments: &mut [Assessment], scene: 
 
 /// Withholds a directive that drops data if the server's purpose annotation is misspelt, because the server may be a
 /// queue.
-pub(super) fn withhold_data_loss_if_purpose_misspelt(assessment: &mut Assessment, context: &Context, object: &Value) {
+pub(super) fn withhold_lossy_fix_if_purpose_misspelt(assessment: &mut Assessment, context: &Context, object: &Value) {
     let [Edit::Directive { container, name, .. }] = assessment.fix_edits() else { return };
     let mut costs = assessment.violation.remarks.iter().filter_map(Remark::cost);
     let drops_data = costs.any(|cost| {

@@ -45,7 +45,7 @@ pub(crate) enum FieldBlocker {
 
 impl WithholdReason {
     /// Returns true if this reason prevents a mutation from applying the fix.
-    pub(super) fn stops_mutation(&self) -> bool {
+    pub(super) fn prevents_applying_fix(&self) -> bool {
         match self {
             Self::Risk(_)
             | Self::OptedOut

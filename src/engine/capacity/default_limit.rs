@@ -23,24 +23,24 @@ pub(crate) struct OwnedMemory<'a> {
 }
 
 impl OwnedMemory<'_> {
-    /// Returns the limit to write into `container` before the rules run; `None` to leave the limit to the rules.
-    pub(crate) fn choose_limit(
+    /// Returns the limit to write into `container_pointer` before the rules run; `None` to leave the limit to the rules.
+    pub(crate) fn choose_default_limit_to_write(
         &self,
         workload: &Value,
-        container: &Pointer,
+        container_pointer: &Pointer,
         inventory: &dyn Inventory,
     ) -> Option<Value> {
-        let pod = container.parent()?.parent()?;
+        let pod = container_pointer.parent()?.parent()?;
         let has_pod_memory = |path| pod.join(path).find(workload).is_some();
         if ["resources/requests/memory", "resources/limits/memory"].into_iter().any(has_pod_memory) {
             return None; // Pod-level memory resources apply to the containers.
         }
         let default = Memory::of_defaults(limit_ranges_of(workload, inventory)).default_limit;
-        let request = container.join("resources/requests/memory").find(workload).and_then(bytes);
-        let running_limit = self.running_default_limit(default).filter(|limit| {
+        let request = container_pointer.join("resources/requests/memory").find(workload).and_then(bytes);
+        let running_limit = self.default_limit_of_running_pods(default).filter(|limit| {
             Some(*limit) > default
                 && (self.keeps_request || request <= Some(*limit))
-                && allows_memory(workload, container, *limit, inventory)
+                && allows_memory(workload, container_pointer, *limit, inventory)
         });
         let limit = running_limit.or(default.filter(|_| self.keeps_request))?;
         Some(Quantity::of_bytes(limit).to_string().into())
@@ -48,10 +48,10 @@ impl OwnedMemory<'_> {
 
     /// Returns the limit that the running server got from a LimitRange's default. Plimsoll before 0.7 wrote that amount
     /// only as the request.
-    fn running_default_limit(&self, default: Option<u64>) -> Option<u64> {
+    fn default_limit_of_running_pods(&self, current_default_bytes: Option<u64>) -> Option<u64> {
         let entry = match self.limit {
             Some(limit) => Some(limit).filter(|limit| limit.is_limit_from_limit_range()),
-            None => self.request.filter(|_| !self.had_limit && default.is_some()),
+            None => self.request.filter(|_| !self.had_limit && current_default_bytes.is_some()),
         };
         bytes(&entry?.set)
     }

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::namespace::{NamespaceCapacity, namespace_lookups};
+use super::namespace::{NamespaceCapacity, quota_check_lookups};
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
 use crate::engine::resource::ComponentModel;
@@ -24,16 +24,16 @@ pub(crate) fn namespace_capacity_lookups(review: &Review, request: &Request, wor
     let mut objects = review.marks.stored(review.request).into_iter().chain([review.received()]);
     let may_reapply_owned =
         review.hook == Hook::Mutate && objects.any(|object| has_request_or_limit_entry(&object.mark.owned));
-    if !may_reapply_owned && !may_memory_be_raised(workload) {
+    if !may_reapply_owned && !lacks_memory_limit_or_requests_less(workload) {
         return Vec::new();
     }
-    let mut lookups = namespace_lookups(&workload.object.namespace, inventory);
+    let mut lookups = quota_check_lookups(&workload.object.namespace, inventory);
     let has_quota = lookups.len() > 1;
     let namespace =
         has_quota.then(|| NamespaceCapacity::read(&workload.object, request.old.as_deref(), inventory)).flatten();
     let Some(namespace) = namespace else { return lookups };
     let classes = namespace.runtime_class_lookups(&request.object);
-    if classes.is_empty() && do_quotas_reject_every_raise(&namespace, &request.object, workload) {
+    if classes.is_empty() && would_every_request_raise_exceed_quota(&namespace, &request.object, workload) {
         lookups.retain(|lookup| lookup.kind() == Some(&Kind::RESOURCE_QUOTA));
     }
     lookups.extend(classes);
@@ -44,8 +44,8 @@ pub(crate) fn namespace_capacity_lookups(review: &Review, request: &Request, wor
 pub(crate) fn scheduling_lookups(policies: &Policies, review: &Review, component: &ComponentModel) -> Vec<Lookup> {
     let mut objects = review.stored().into_iter().chain([review.received()]);
     let may_reapply_owned =
-        review.hook == Hook::Mutate && objects.any(|object| has_request_or_limit_entry(object.listed_entries()));
-    if !may_reapply_owned && !may_memory_be_raised(&component.model) {
+        review.hook == Hook::Mutate && objects.any(|object| has_request_or_limit_entry(object.all_mark_entries()));
+    if !may_reapply_owned && !lacks_memory_limit_or_requests_less(&component.model) {
         return Vec::new();
     }
     review.assessor(policies).scheduling_lookups(review.resource(), component)
@@ -68,7 +68,7 @@ pub(crate) fn quota_lookup_for_growing_update(kind: RequestKind, request: &Reque
 
 /// Returns true if a Redis container has no memory limit, or a request below its limit, so that a fix could raise
 /// either.
-fn may_memory_be_raised(workload: &Workload) -> bool {
+fn lacks_memory_limit_or_requests_less(workload: &Workload) -> bool {
     let mut containers = workload.redis_containers().map(|redis| &redis.memory);
     containers.any(|memory| match (&memory.request, memory.limit_bytes()) {
         (Some(request), Some(limit)) => request.bytes < limit,
@@ -84,7 +84,7 @@ fn has_request_or_limit_entry(mark: &Mark) -> bool {
 
 /// Returns true if the quotas' current usage already rules out every raise of a request. The other workloads then don't
 /// need to be listed.
-fn do_quotas_reject_every_raise(namespace: &NamespaceCapacity, object: &Value, workload: &Workload) -> bool {
+fn would_every_request_raise_exceed_quota(namespace: &NamespaceCapacity, object: &Value, workload: &Workload) -> bool {
     if namespace.unseen.is_some() {
         return false;
     }
@@ -98,5 +98,5 @@ fn do_quotas_reject_every_raise(namespace: &NamespaceCapacity, object: &Value, w
     let mut raised = raised.peekable();
     raised.peek().is_some()
         && workload.redis_containers().all(|redis| redis.memory.limit_bytes().is_some())
-        && raised.all(|raised| namespace.find_rejection_reason(object, &raised).is_some())
+        && raised.all(|raised| namespace.find_quota_or_limit_range_objection(object, &raised).is_some())
 }

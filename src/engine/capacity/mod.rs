@@ -37,19 +37,19 @@ impl Assessor<'_, '_> {
         object: &Value,
         workload: &Workload,
     ) {
-        if !assessments.iter().any(is_requested_memory_fix) {
+        if !assessments.iter().any(is_memory_fix_with_mutate_action) {
             return;
         }
         let Some(namespace) = self.read_namespace_capacity(object) else { return };
         let mut patched = object.clone();
-        for assessment in assessments.iter_mut().filter(|assessment| is_requested_memory_fix(assessment)) {
+        for assessment in assessments.iter_mut().filter(|assessment| is_memory_fix_with_mutate_action(assessment)) {
             let is_applied = assessment.is_fix_allowed_by_policy(self.policies);
             let mut fixed = patched.clone();
             let should_skip = !is_applied && namespace.unseen.is_some();
             if should_skip || patch::apply_fix(&mut fixed, Some(workload), &assessment.violation) != Ok(true) {
                 continue;
             }
-            if let Some(reason) = namespace.find_rejection_reason(&patched, &fixed) {
+            if let Some(reason) = namespace.find_quota_or_limit_range_objection(&patched, &fixed) {
                 assessment.add_withhold_reason(WithholdReason::NoCapacity(reason));
             } else if is_applied {
                 patched = fixed;
@@ -74,7 +74,7 @@ impl Assessor<'_, '_> {
         let Some(restored) = rollout.with_users_original_requests().filter(|_| namespace.unseen.is_none()) else {
             return;
         };
-        if namespace.find_rejection_reason(&restored.object, &rollout.object).is_some() {
+        if namespace.find_quota_or_limit_range_objection(&restored.object, &rollout.object).is_some() {
             *rollout = restored;
         }
     }
@@ -83,14 +83,14 @@ impl Assessor<'_, '_> {
         let stored = match self.capacity_check {
             CapacityCheck::Unchecked => return None,
             CapacityCheck::ForNewPods => None,
-            CapacityCheck::ForRollout => self.stored_json(),
+            CapacityCheck::ForRollout => self.prior_object(),
         };
         NamespaceCapacity::read(&ObjectRef::of(object), stored, self.surroundings.inventory)
     }
 }
 
 /// Returns true if the policy asks for a fix that sets a container's memory request or limit.
-fn is_requested_memory_fix(assessment: &Assessment) -> bool {
+fn is_memory_fix_with_mutate_action(assessment: &Assessment) -> bool {
     let mut edits = assessment.fix_edits().iter();
     edits.any(|edit| matches!(edit, Edit::Set { at, .. } if MEMORY_FIELD_PATHS.iter().any(|memory| at.as_str().ends_with(memory))))
         && assessment.is_policy_action_mutate()

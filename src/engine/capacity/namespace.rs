@@ -37,12 +37,12 @@ impl<'a> NamespaceCapacity<'a> {
     pub(super) fn read(workload: &ObjectRef, stored: Option<&'a Value>, inventory: &'a dyn Inventory) -> Option<Self> {
         let namespace = &workload.namespace;
         let list = |kind| inventory.look(&Lookup::All(kind, namespace.clone()));
-        let quotas = read_quotas(list(&Kind::RESOURCE_QUOTA));
+        let quotas = read_memory_quotas(list(&Kind::RESOURCE_QUOTA));
         // If every quota reports its usage, the other workloads only add their missing Pods, so an unreadable list of
         // workloads is tolerated.
         let is_counted = quotas.iter().flat_map(|quota| &quota.bounds).all(|bound| bound.used.is_some());
         let mut unseen = None;
-        for lookup in namespace_lookups(namespace, inventory) {
+        for lookup in quota_check_lookups(namespace, inventory) {
             let matters = !is_counted || lookup.kind() == Some(&Kind::RESOURCE_QUOTA);
             if let Seen::Unknown(needs) = inventory.look(&lookup)
                 && matters
@@ -64,39 +64,49 @@ impl<'a> NamespaceCapacity<'a> {
         Some(Self { inventory, quotas, limit_ranges, unseen, stored, others, usage_by_others: RefCell::default() })
     }
 
-    /// Returns the reason why the API server might reject the Pods of `after`, which is the object `before` with a fix
+    /// Returns the reason why the API server might reject the Pods of `with_fix`, which is the object `without_fix` with a fix
     /// applied; `None` if the added memory fits.
-    pub(super) fn find_rejection_reason(&self, before: &Value, after: &Value) -> Option<String> {
-        let pods = Pods::read(after, self.inventory);
-        let before = Pods::read(before, self.inventory);
+    pub(super) fn find_quota_or_limit_range_objection(&self, without_fix: &Value, with_fix: &Value) -> Option<String> {
+        let pods = Pods::read(with_fix, self.inventory);
+        let before = Pods::read(without_fix, self.inventory);
         let limit_range_reason = refusal_by_limit_range(&pods, self.limit_ranges);
         if limit_range_reason.is_some() && refusal_by_limit_range(&before, self.limit_ranges).is_none() {
             return limit_range_reason;
         }
         if let Some(needs) = &self.unseen {
-            return self.reject_growth_if_quota_unknown(&before, &pods, needs);
+            return self.withhold_reason_for_unverifiable_growth(&before, &pods, needs);
         }
         let mut is_counted = false;
         for quota in &self.quotas {
             for bound in &quota.bounds {
                 let grows = quota_bytes_per_pod(&pods, quota, bound) > quota_bytes_per_pod(&before, quota, bound);
                 is_counted |= grows;
-                if grows && let Some(reason) = self.describe_quota_excess(after, quota, bound) {
+                if grows && let Some(reason) = self.describe_quota_excess(with_fix, quota, bound) {
                     let (name, hard, resource) = (&quota.name, Quantity::of_bytes(bound.hard), bound.resource);
                     return Some(format!("ResourceQuota {name} allows {hard} of {resource}, {reason}"));
                 }
             }
         }
         let class = pods.runtime_class().filter(|_| is_counted && !pods.is_overhead_known())?;
-        self.reject_growth_if_quota_unknown(&before, &pods, &format!("the overhead of RuntimeClass {}", class.name))
+        self.withhold_reason_for_unverifiable_growth(
+            &before,
+            &pods,
+            &format!("the overhead of RuntimeClass {}", class.name),
+        )
     }
 
     /// Returns a reason to withhold a fix when the quotas can't be checked; `None` if the Pods don't grow beyond both
     /// `before` and their running size.
-    fn reject_growth_if_quota_unknown(&self, before: &Pods, after: &Pods, needs: &str) -> Option<String> {
+    fn withhold_reason_for_unverifiable_growth(
+        &self,
+        before: &Pods,
+        after: &Pods,
+        missing_input: &str,
+    ) -> Option<String> {
         let running = self.stored.map(|stored| Pods::read(stored, self.inventory));
-        let grows = takes_more_memory(after, before) && running.is_none_or(|old| takes_more_memory(after, &old));
-        grows.then(|| format!("cannot check it against the ResourceQuotas without {needs}"))
+        let grows = has_higher_memory_request_or_limit(after, before)
+            && running.is_none_or(|old| has_higher_memory_request_or_limit(after, &old));
+        grows.then(|| format!("cannot check it against the ResourceQuotas without {missing_input}"))
     }
 
     /// Lists the look-ups for the `RuntimeClasses` of all workloads, because quotas count their Pod overhead. The list
@@ -126,7 +136,7 @@ impl<'a> NamespaceCapacity<'a> {
             .usage_by_others
             .borrow_mut()
             .entry(key)
-            .or_insert_with(|| self.sum_quota_usage_of_others(quota, bound));
+            .or_insert_with(|| self.sum_quota_usage_of_other_workloads(quota, bound));
         if at_once.saturating_mul(bytes_per_pod).saturating_add(others) <= bound.hard {
             return None;
         }
@@ -139,7 +149,7 @@ impl<'a> NamespaceCapacity<'a> {
     /// Returns the bytes of a quota that other Pods use, plus the bytes of Pods that other workloads have yet to
     /// create. This workload's Pods are subtracted from the quota's usage only if they certainly exist and are
     /// certainly counted.
-    fn sum_quota_usage_of_others(&self, quota: &ResourceQuota, bound: &Bound) -> u64 {
+    fn sum_quota_usage_of_other_workloads(&self, quota: &ResourceQuota, bound: &Bound) -> u64 {
         let empty_inventory = Snapshot::new(); // LimitRange defaults may have changed since the Pods were created.
         let own_bytes = self.stored.map_or(0, |stored| {
             let pods = Pods::read(stored, &empty_inventory).with_overhead(self.inventory);
@@ -162,10 +172,10 @@ impl<'a> NamespaceCapacity<'a> {
 
 /// Lists the look-ups for a namespace's memory capacity. LimitRanges and workloads, which may still have Pods to
 /// create, are listed only if a quota exists.
-pub(crate) fn namespace_lookups(namespace: &str, inventory: &dyn Inventory) -> Vec<Lookup> {
+pub(crate) fn quota_check_lookups(namespace: &str, inventory: &dyn Inventory) -> Vec<Lookup> {
     let quotas = Lookup::All(&Kind::RESOURCE_QUOTA, namespace.to_owned());
     let mut lookups = Vec::new();
-    if !read_quotas(inventory.look(&quotas)).is_empty() {
+    if !read_memory_quotas(inventory.look(&quotas)).is_empty() {
         lookups.push(Lookup::All(&Kind::LIMIT_RANGE, namespace.to_owned()));
         lookups.extend(related::workload_lookups(namespace));
     }
@@ -174,12 +184,12 @@ pub(crate) fn namespace_lookups(namespace: &str, inventory: &dyn Inventory) -> V
 }
 
 /// Returns the quotas that limit memory.
-pub(super) fn read_quotas(seen: Seen<&[Arc<Value>]>) -> Vec<ResourceQuota> {
+pub(super) fn read_memory_quotas(seen: Seen<&[Arc<Value>]>) -> Vec<ResourceQuota> {
     seen.found().unwrap_or_default().iter().filter_map(|quota| ResourceQuota::read(quota)).collect()
 }
 
 /// Returns true if `pods` have a higher memory request or limit than `other`.
-fn takes_more_memory(pods: &Pods, other: &Pods) -> bool {
+fn has_higher_memory_request_or_limit(pods: &Pods, other: &Pods) -> bool {
     [Counted::Requests, Counted::Limits].iter().any(|counted| pods.memory(*counted) > other.memory(*counted))
 }
 

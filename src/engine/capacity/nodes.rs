@@ -41,7 +41,7 @@ struct ReplacedPod<'a> {
     bytes: u64,
 }
 
-pub(super) fn node_lookup() -> Lookup {
+pub(super) fn all_nodes_lookup() -> Lookup {
     Lookup::All(&Kind::NODE, String::new())
 }
 
@@ -50,12 +50,12 @@ impl<'a> Nodes<'a> {
     pub(super) fn read(
         workload: &'a Value,
         stored: Option<&'a Value>,
-        owners: Vec<ObjectRef>,
+        workloads_growing_together: Vec<ObjectRef>,
         inventory: &'a dyn Inventory,
     ) -> Option<Self> {
-        let nodes = inventory.look(&node_lookup()).found()?;
+        let nodes = inventory.look(&all_nodes_lookup()).found()?;
         let usable = list_usable_nodes(workload, nodes.iter().map(|node| &**node));
-        Some(Self { inventory, workload, usable, stored, owners })
+        Some(Self { inventory, workload, usable, stored, owners: workloads_growing_together })
     }
 
     /// Returns the memory request of one Pod of an object, in bytes.
@@ -63,9 +63,9 @@ impl<'a> Nodes<'a> {
         Pods::read(object, self.inventory).memory(Counted::Requests)
     }
 
-    /// Returns the reason why Pods that each request `pod_bytes` might stay Pending; `None` if they fit.
-    pub(super) fn find_unschedulable_reason(&self, pod_bytes: u64) -> Option<String> {
-        let pod = Quantity::of_bytes(pod_bytes);
+    /// Returns the reason why Pods that each request `pod_request_bytes` might stay Pending; `None` if they fit.
+    pub(super) fn find_unschedulable_reason(&self, pod_request_bytes: u64) -> Option<String> {
+        let pod = Quantity::of_bytes(pod_request_bytes);
         let (which, node) = match text(self.workload, "/kind") {
             "DaemonSet" => ("smallest", self.usable.last()),
             _ => ("largest", self.usable.first()),
@@ -73,33 +73,33 @@ impl<'a> Nodes<'a> {
         let Some(node) = node else {
             // The workload's node pool may be scaled to zero.
             return self
-                .exceeds_stored_request(pod_bytes)
+                .exceeds_stored_request(pod_request_bytes)
                 .then(|| format!("no node is there to tell whether a Pod of {pod} fits"));
         };
-        if pod_bytes > node.allocatable {
+        if pod_request_bytes > node.allocatable {
             let allocatable = size::quantity(node.allocatable >> 20 << 20);
             return Some(format!(
                 "a Pod of {pod} does not fit the {which} node that it may use, which has {allocatable}"
             ));
         }
-        if !self.needs_free_memory(pod_bytes) {
+        if !self.rollout_grows_pods_without_surge(pod_request_bytes) {
             return None;
         }
-        match self.rollout_fits_free_memory(pod_bytes) {
+        match self.rollout_fits_free_memory(pod_request_bytes) {
             Some(true) => None,
             Some(false) => Some(format!("a Pod of {pod} does not fit the free memory of its nodes")),
             None => Some(format!("cannot check that {pod} are free on its nodes")),
         }
     }
 
-    /// Lists the look-ups that [`Nodes::find_unschedulable_reason`] needs for a request of up to `pod_bytes`: first the
+    /// Lists the look-ups that [`Nodes::find_unschedulable_reason`] needs for a request of up to `max_pod_request_bytes`: first the
     /// workload's Pods, then all Pods on the candidate nodes.
-    pub(super) fn free_memory_lookups(&self, pod_bytes: u64) -> Vec<Lookup> {
-        if !self.needs_free_memory(pod_bytes) || self.usable.is_empty() {
+    pub(super) fn free_memory_lookups(&self, max_pod_request_bytes: u64) -> Vec<Lookup> {
+        if !self.rollout_grows_pods_without_surge(max_pod_request_bytes) || self.usable.is_empty() {
             return Vec::new();
         }
         let Some(pods) = self.list_pods_to_replace() else { return vec![self.namespace_pods_lookup()] };
-        self.list_candidate_nodes(&pods).iter().map(|node| pods_on_node_lookup(node.name)).collect()
+        self.list_nodes_for_replacement_pods(&pods).iter().map(|node| pods_on_node_lookup(node.name)).collect()
     }
 
     fn exceeds_stored_request(&self, pod_bytes: u64) -> bool {
@@ -107,7 +107,7 @@ impl<'a> Nodes<'a> {
     }
 
     /// Returns true if a rollout deletes a Pod before its larger successor runs.
-    fn needs_free_memory(&self, pod_bytes: u64) -> bool {
+    fn rollout_grows_pods_without_surge(&self, pod_bytes: u64) -> bool {
         let Some(stored) = self.stored else { return false };
         let number = Pods::read(stored, self.inventory).number;
         number > 0
@@ -121,7 +121,7 @@ impl<'a> Nodes<'a> {
     fn rollout_fits_free_memory(&self, pod_bytes: u64) -> Option<bool> {
         let pods = self.list_pods_to_replace()?;
         let mut free = BTreeMap::new();
-        for node in self.list_candidate_nodes(&pods) {
+        for node in self.list_nodes_for_replacement_pods(&pods) {
             let requests =
                 self.read_listed_pods(&pods_on_node_lookup(node.name))?.iter().filter_map(|pod| requested_memory(pod));
             free.insert(node.name, node.allocatable.saturating_sub(requests.fold(0, u64::saturating_add)));
@@ -172,7 +172,7 @@ impl<'a> Nodes<'a> {
     }
 
     /// Lists the nodes that run `pods`, and the largest other nodes if a Pod could be scheduled there.
-    fn list_candidate_nodes(&self, pods: &[ReplacedPod]) -> Vec<UsableNode<'a>> {
+    fn list_nodes_for_replacement_pods(&self, pods: &[ReplacedPod]) -> Vec<UsableNode<'a>> {
         let (mut candidates, others): (Vec<UsableNode>, Vec<UsableNode>) =
             self.usable.iter().partition(|node| pods.iter().any(|pod| pod.node == node.name));
         if may_change_nodes(self.workload) || pods.iter().any(|pod| pod.node.is_empty()) {
@@ -196,6 +196,6 @@ impl<'a> Nodes<'a> {
     }
 }
 
-fn pods_on_node_lookup(node: &str) -> Lookup {
-    Lookup::All(&Kind::PODS_OF_NODE, node.to_owned())
+fn pods_on_node_lookup(node_name: &str) -> Lookup {
+    Lookup::All(&Kind::PODS_OF_NODE, node_name.to_owned())
 }

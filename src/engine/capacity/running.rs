@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::assess::withhold_reason::WithholdReason;
-use crate::engine::findings::derivation::maxmemory_derivation_for;
+use crate::engine::findings::derivation::effective_maxmemory_derivation;
 use crate::engine::resource::{ComponentModel, find_component};
 use crate::kubernetes::capacity::bytes;
 use crate::kubernetes::{Pointer, json, plain};
@@ -46,7 +46,8 @@ impl Assessor<'_, '_> {
                 continue;
             }
             let Some(revision) = self.rollback_revision else {
-                let is_adopted = maxmemory_derivation_for(assessment.policy, resource).existing == Existing::AtRollout;
+                let is_adopted =
+                    effective_maxmemory_derivation(assessment.policy, resource).existing == Existing::AtRollout;
                 let is_released_by_user =
                     self.build_rule_context(resource, component).owned.is_waiting(&key.container, MEMORY_REQUEST_PATH)
                         && request < stored_request_bytes(old.object(stored.object), &key);
@@ -62,7 +63,7 @@ impl Assessor<'_, '_> {
                 continue;
             };
             if let Some(entry) = revision.mark.entries.get(&key).filter(|entry| request < bytes(&entry.set)) {
-                cap_request_fix(&mut assessment.violation, &entry.set);
+                cap_request_fix_at_rollback_value(&mut assessment.violation, &entry.set);
             } else {
                 assessment.withhold_fix_as_risky("this revision ran with it", false);
                 assessment.add_withhold_reason(WithholdReason::RanWithSameRequest);
@@ -89,21 +90,31 @@ impl Assessor<'_, '_> {
             };
             let was_lower =
                 last_memory.request.as_ref().is_some_and(|request| Some(request.bytes) < last_memory.limit_bytes());
-            if was_lower && maxmemory_derivation_for(assessment.policy, resource).existing != Existing::AtRollout {
+            if was_lower && effective_maxmemory_derivation(assessment.policy, resource).existing != Existing::AtRollout
+            {
                 assessment.withhold_fix_as_risky("it ran with less, and might then fit on no node", true);
             }
         }
     }
 
-    /// Returns the owned values that the stored component `old` contains.
-    fn owned_values_of_stored_component(&self, stored: MarkedObject, resource: &Value, old: &ComponentModel) -> Mark {
-        let Some(component) = old.component() else { return stored.mark.owned.clone() };
-        let listed = self.build_component_mark(resource, old, &self.read_owned_operator_fields(resource).owned);
+    /// Returns the owned values that the stored component `stored_component` contains.
+    fn owned_values_of_stored_component(
+        &self,
+        stored: MarkedObject,
+        resource: &Value,
+        stored_component: &ComponentModel,
+    ) -> Mark {
+        let Some(component) = stored_component.component() else { return stored.mark.owned.clone() };
+        let listed = self.build_component_mark_from_fields(
+            resource,
+            stored_component,
+            &self.read_owned_operator_fields(resource).owned,
+        );
         ParsedMark::from_content(&component.object, MarkContent { listed, ..MarkContent::default() }).owned
     }
 }
 
-fn cap_request_fix(finding: &mut Violation, max_request: &Value) {
+fn cap_request_fix_at_rollback_value(finding: &mut Violation, max_request: &Value) {
     if let Some(fix) = &mut finding.fix
         && let [Edit::Set { value, .. }, ..] = fix.edits.as_mut_slice()
         && bytes(max_request) < bytes(value)

@@ -6,12 +6,12 @@ use std::borrow::Cow;
 
 use serde_json::Value;
 
-use super::is_requested_memory_fix;
-use super::nodes::{Nodes, node_lookup};
+use super::is_memory_fix_with_mutate_action;
+use super::nodes::{Nodes, all_nodes_lookup};
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::{Assessor, CapacityCheck};
 use crate::engine::assess::withhold_reason::WithholdReason;
-use crate::engine::findings::derivation::maxmemory_derivation_for;
+use crate::engine::findings::derivation::effective_maxmemory_derivation;
 use crate::engine::resource::{ComponentModel, Resource, find_component};
 use crate::kubernetes::capacity::{Pods, bytes};
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, plain, text};
@@ -20,18 +20,18 @@ use crate::patch::ownership::MEMORY_REQUEST_PATH;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{Edit, Existing, MemoryScaler, Remark, SettingGroup, settings_of};
 
-pub(crate) fn autoscaler_lookup(namespace: &str) -> Lookup {
+pub(crate) fn vertical_pod_autoscalers_lookup(namespace: &str) -> Lookup {
     Lookup::All(&Kind::VERTICAL_POD_AUTOSCALER, namespace.to_owned())
 }
 
-/// Finds the VerticalPodAutoscaler that sets the memory of `container` in any of `workloads`.
-pub(crate) fn find_autoscaler<'a>(
+/// Finds the VerticalPodAutoscaler that sets the memory of `container_name` in any of `workloads`.
+pub(crate) fn find_vertical_pod_autoscaler<'a>(
     workloads: &[ObjectRef],
-    container: &str,
+    container_name: &str,
     inventory: &'a dyn Inventory,
 ) -> Option<MemoryScaler<'a>> {
-    let autoscalers = inventory.look(&autoscaler_lookup(&workloads.first()?.namespace)).found()?;
-    MemoryScaler::find(autoscalers, workloads, container)
+    let autoscalers = inventory.look(&vertical_pod_autoscalers_lookup(&workloads.first()?.namespace)).found()?;
+    MemoryScaler::find(autoscalers, workloads, container_name)
 }
 
 impl<'a> Assessor<'_, 'a> {
@@ -43,16 +43,17 @@ impl<'a> Assessor<'_, 'a> {
         resource: Resource,
         component: &ComponentModel,
     ) {
-        if self.capacity_check == CapacityCheck::Unchecked || !assessments.iter().any(is_requested_memory_fix) {
+        if self.capacity_check == CapacityCheck::Unchecked || !assessments.iter().any(is_memory_fix_with_mutate_action)
+        {
             return;
         }
         let nodes = self.read_nodes(resource, component);
         let mut patched = Cow::Borrowed(component.object(resource.object));
         let mut refused = Vec::new();
-        for assessment in assessments.iter_mut().filter(|assessment| is_requested_memory_fix(assessment)) {
+        for assessment in assessments.iter_mut().filter(|assessment| is_memory_fix_with_mutate_action(assessment)) {
             let refusal = match (self.describe_autoscaler_conflict(assessment, component), &nodes) {
-                (None, Some(nodes)) if assessment.has_safe_fix() || self.owns_memory_request() => {
-                    self.fit_fix_to_nodes_or_explain(assessment, &mut patched, component, nodes)
+                (None, Some(nodes)) if assessment.has_safe_fix() || self.stored_mark_lists_memory_request() => {
+                    self.reduce_fix_or_find_unschedulable_reason(assessment, &mut patched, component, nodes)
                 }
                 (refusal, _) => refusal,
             };
@@ -72,15 +73,15 @@ impl<'a> Assessor<'_, 'a> {
         }
     }
 
-    /// Returns true if the Pod fits no node, or if an autoscaler sets the memory of `container`. The user's request
+    /// Returns true if the Pod fits no node, or if an autoscaler sets the memory of `container_name`. The user's request
     /// must then replace the owned request.
     pub(crate) fn is_unschedulable_or_autoscaled(
         &self,
         resource: Resource,
         component: &ComponentModel,
-        container: &str,
+        container_name: &str,
     ) -> bool {
-        self.find_autoscaler(component, container).is_some()
+        self.find_vertical_autoscaler_of_component(component, container_name).is_some()
             || self.read_nodes(resource, component).is_some_and(|nodes| {
                 nodes.find_unschedulable_reason(nodes.pod_request_bytes(component.object(resource.object))).is_some()
             })
@@ -89,13 +90,14 @@ impl<'a> Assessor<'_, 'a> {
     /// Lists the look-ups that are needed to check a component's memory fixes against nodes and autoscalers. Pods are
     /// listed only if the request may grow beyond the stored request.
     pub(crate) fn scheduling_lookups(&self, resource: Resource, component: &ComponentModel) -> Vec<Lookup> {
-        let mut lookups = vec![node_lookup(), autoscaler_lookup(&component.model.object.namespace)];
+        let mut lookups = vec![all_nodes_lookup(), vertical_pod_autoscalers_lookup(&component.model.object.namespace)];
         let Some(nodes) = self.read_nodes(resource, component) else { return lookups };
         let object = component.object(resource.object);
         lookups.extend(Pods::read(object, self.surroundings.inventory).runtime_class().map(Lookup::Object));
         let existing =
-            maxmemory_derivation_for(self.policy_for_component(resource.object, component), resource.object).existing;
-        let is_owned = self.owns_memory_request();
+            effective_maxmemory_derivation(self.policy_for_component(resource.object, component), resource.object)
+                .existing;
+        let is_owned = self.stored_mark_lists_memory_request();
         if is_owned || existing == Existing::AtRollout {
             let mut max_request = nodes.pod_request_bytes(object);
             for container in component.model.redis_containers() {
@@ -112,27 +114,31 @@ impl<'a> Assessor<'_, 'a> {
         lookups
     }
 
-    fn owns_memory_request(&self) -> bool {
+    fn stored_mark_lists_memory_request(&self) -> bool {
         self.stored
-            .is_some_and(|stored| stored.listed_entries().entries.keys().any(|key| key.path == MEMORY_REQUEST_PATH))
+            .is_some_and(|stored| stored.all_mark_entries().entries.keys().any(|key| key.path == MEMORY_REQUEST_PATH))
     }
 
     fn describe_autoscaler_conflict(&self, assessment: &Assessment, component: &ComponentModel) -> Option<String> {
-        let scaler = self.find_autoscaler(component, &assessment.violation.subject)?;
+        let scaler = self.find_vertical_autoscaler_of_component(component, &assessment.violation.subject)?;
         let sets_limit = settings_of(&assessment.violation.rule) == Some(SettingGroup::Limit);
         let name = text(scaler.autoscaler, "/metadata/name");
         (scaler.moves_limit || !sets_limit).then(|| format!("VerticalPodAutoscaler {name} sets its memory"))
     }
 
-    fn find_autoscaler(&self, component_model: &ComponentModel, container: &str) -> Option<MemoryScaler<'a>> {
+    fn find_vertical_autoscaler_of_component(
+        &self,
+        component_model: &ComponentModel,
+        container_name: &str,
+    ) -> Option<MemoryScaler<'a>> {
         let mut workloads = component_model.list_child_workloads();
         workloads.extend(component_model.component().map(|component| component.resource.clone()));
-        find_autoscaler(&workloads, container, self.surroundings.inventory)
+        find_vertical_pod_autoscaler(&workloads, container_name, self.surroundings.inventory)
     }
 
     /// Returns the reason why the Pod would fit no node after the fix; `None` if it fits, or if the fix could be
     /// reduced to the stored request. `patched` is the object with the preceding fixes applied.
-    fn fit_fix_to_nodes_or_explain(
+    fn reduce_fix_or_find_unschedulable_reason(
         &self,
         assessment: &mut Assessment,
         patched: &mut Cow<Value>,
@@ -150,7 +156,7 @@ impl<'a> Assessor<'_, 'a> {
             assessment.add_withhold_reason(WithholdReason::RanWithSameRequest);
         }
         let is_applied = assessment.is_fix_allowed_by_policy(self.policies);
-        let reason = try_fix_against_nodes(assessment, patched, nodes, is_applied)?;
+        let reason = apply_fix_or_find_unschedulable_reason(assessment, patched, nodes, is_applied)?;
         let mut reduced = assessment.clone();
         let can_be_reduced =
             assessment.fix_edits().len() == 1 || settings_of(&assessment.violation.rule) == Some(SettingGroup::Request);
@@ -161,7 +167,7 @@ impl<'a> Assessor<'_, 'a> {
             value.clone_from(stored);
             fix.description = format!("raise the request to {}, with which it ran", plain(stored));
             reduced.violation.remarks.retain(|remark| !matches!(remark, Remark::MoreToSchedule { .. }));
-            if try_fix_against_nodes(&reduced, patched, nodes, is_applied).is_none() {
+            if apply_fix_or_find_unschedulable_reason(&reduced, patched, nodes, is_applied).is_none() {
                 *assessment = reduced;
                 return None;
             }
@@ -185,7 +191,7 @@ impl<'a> Assessor<'_, 'a> {
     }
 
     fn stored_object_of_component(&self, component: &ComponentModel) -> Option<&'a Value> {
-        let stored = self.stored_json()?;
+        let stored = self.prior_object()?;
         if component.expanded.is_some() {
             Some(find_component(self.old_components, component.name())?.object(stored))
         } else {
@@ -194,27 +200,27 @@ impl<'a> Assessor<'_, 'a> {
     }
 }
 
-/// Returns the reason why the Pods of `patched` would fit no node after the fix. If they fit and `is_applied` is true,
+/// Returns the reason why the Pods of `patched` would fit no node after the fix. If they fit and `should_apply` is true,
 /// the fix is written into `patched`.
-fn try_fix_against_nodes(
+fn apply_fix_or_find_unschedulable_reason(
     assessment: &Assessment,
     patched: &mut Cow<Value>,
     nodes: &Nodes,
-    is_applied: bool,
+    should_apply: bool,
 ) -> Option<String> {
     let mut fixed = Value::clone(patched);
     patch::apply_fix(&mut fixed, None, &assessment.violation).ok()?;
     let pod_bytes = nodes.pod_request_bytes(&fixed);
     let refusal =
         if pod_bytes > nodes.pod_request_bytes(patched) { nodes.find_unschedulable_reason(pod_bytes) } else { None };
-    if refusal.is_none() && is_applied {
+    if refusal.is_none() && should_apply {
         *patched = Cow::Owned(fixed);
     }
     refusal
 }
 
 /// Returns a container's memory request, or its limit if it has no request.
-fn effective_memory_request<'v>(object: &'v Value, container: &str) -> Option<&'v Value> {
-    let at = patch::container_at(object, container)?;
+fn effective_memory_request<'v>(object: &'v Value, container_name: &str) -> Option<&'v Value> {
+    let at = patch::container_at(object, container_name)?;
     ["resources/requests/memory", "resources/limits/memory"].iter().find_map(|path| at.join(path).find(object))
 }

@@ -7,7 +7,7 @@
 use serde_json::Value;
 
 use super::lookups::quota_lookup_for_growing_update;
-use super::namespace::read_quotas;
+use super::namespace::read_memory_quotas;
 use crate::engine::request::review::Review;
 use crate::engine::resource::{ComponentModel, find_component};
 use crate::kubernetes::capacity::{Bound, Pods, ResourceQuota};
@@ -42,8 +42,8 @@ pub(crate) fn list_quota_shortage_warnings(policies: &Policies, review: &Review)
         changes.push(PodsChange { before, after: read_component_pods(component, &review.request.object, inventory) });
     }
     let mut warnings = Vec::new();
-    for quota in read_quotas(inventory.look(&lookup)) {
-        warnings.extend(quota.bounds.iter().filter_map(|bound| format_shortage_warning(&changes, &quota, bound)));
+    for quota in read_memory_quotas(inventory.look(&lookup)) {
+        warnings.extend(quota.bounds.iter().filter_map(|bound| format_quota_shortage_warning(&changes, &quota, bound)));
     }
     warnings
 }
@@ -61,7 +61,7 @@ fn read_component_pods<'a>(
 
 /// Returns a warning if the components together add more memory than remains under the hard limit `bound`. The Pod
 /// count in the warning covers only the components that grow.
-fn format_shortage_warning(changes: &[PodsChange], quota: &ResourceQuota, bound: &Bound) -> Option<String> {
+fn format_quota_shortage_warning(changes: &[PodsChange], quota: &ResourceQuota, bound: &Bound) -> Option<String> {
     let (mut added_bytes, mut freed_bytes, mut pods) = (0_u64, 0_u64, 0_u64);
     for PodsChange { before, after } in changes.iter().filter(|change| quota.surely_counts(&change.after)) {
         let bytes_per_pod = after.memory(bound.counted);

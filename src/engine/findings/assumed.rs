@@ -9,16 +9,16 @@ use crate::workload::{Workload, describe_assumptions};
 /// Runs `check` on a workload. Older rulesets did not read a file that shares a projected volume with a Secret. Under
 /// such a ruleset, a finding that depends on that file gets the newer ruleset as its `since`, unless its fix keeps an
 /// `owned` directive.
-pub(super) fn run_check_under_ruleset<'p>(
+pub(super) fn run_check_with_ruleset_compatibility<'p>(
     policy: &'p Policy,
     workload: &Workload,
     owned: &OwnedValues,
     check: impl Fn(&Workload) -> Vec<Violation>,
 ) -> Vec<Assessment<'p>> {
-    let mut findings = run_check_and_flag_assumed(policy, workload, &check);
+    let mut findings = run_check_and_flag_unproven_findings(policy, workload, &check);
     let hidden = if reads_beside_secrets(policy.ruleset) { None } else { workload.hidden_by_secrets() };
     let Some(hidden) = hidden else { return findings };
-    let under_old_ruleset = run_check_and_flag_assumed(policy, &hidden, &check);
+    let under_old_ruleset = run_check_and_flag_unproven_findings(policy, &hidden, &check);
     for assessment in findings.iter_mut().filter(|assessment| assessment.violation.needs.is_none()) {
         let is_owned =
             assessment.missing_directive().is_some_and(|name| owned.contains(&assessment.violation.subject, name));
@@ -36,7 +36,7 @@ pub(super) fn run_check_under_ruleset<'p>(
 
 /// Runs `check` on a workload with and without its assumed facts. A finding that the proven facts alone do not produce
 /// gets a remark that lists the assumptions.
-fn run_check_and_flag_assumed<'p>(
+fn run_check_and_flag_unproven_findings<'p>(
     policy: &'p Policy,
     workload: &Workload,
     check: impl Fn(&Workload) -> Vec<Violation>,

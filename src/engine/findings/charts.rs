@@ -36,7 +36,7 @@ impl<'a> ChartMessages<'a> {
     }
 
     /// Rewrites the advice of all `assessments` as Helm values, if the resource comes from a known chart.
-    pub(crate) fn rewrite_all_as_helm_values(
+    pub(crate) fn rewrite_all_advice_as_helm_values(
         assessor: &Assessor<'_, 'a>,
         resource: Resource<'a>,
         assessments: &mut [Assessment],
@@ -45,13 +45,13 @@ impl<'a> ChartMessages<'a> {
             && let Some(chart) = Self::for_resource(assessor, resource, None)
         {
             for assessment in assessments {
-                chart.rewrite_unfixed_as_helm_values(&mut assessment.violation);
+                chart.rewrite_unfixed_advice_as_helm_values(&mut assessment.violation);
             }
         }
     }
 
     /// Rewrites the advice of a finding that Plimsoll does not fix, so that it names the Helm values to set.
-    pub(crate) fn rewrite_unfixed_as_helm_values(&self, finding: &mut Violation) {
+    pub(crate) fn rewrite_unfixed_advice_as_helm_values(&self, finding: &mut Violation) {
         if finding.fact == Some(FactName::MaxmemoryBytes)
             && let Some(hint) = self.maxmemory_hint_for_unreadable_config()
         {
@@ -74,7 +74,7 @@ impl<'a> ChartMessages<'a> {
 
     /// Rewrites the advice of a finding that admission fixes, so that it names the equivalent Helm values. A safe fix
     /// keeps its explanations.
-    pub(crate) fn rewrite_fixed_as_helm_values(&self, finding: &mut Violation) {
+    pub(crate) fn rewrite_applied_fix_as_helm_values(&self, finding: &mut Violation) {
         self.add_resource_preset_remark(finding);
         let Some(Advice::Set { words: values, .. }) = self.advice_as_helm_values(finding) else { return };
         if finding.fix.as_ref().is_some_and(|fix| fix.applicability != Applicability::Safe) {
@@ -121,7 +121,12 @@ impl<'a> ChartMessages<'a> {
 
     /// Adds a remark to `finding` if the user set a Helm value that was meant to prevent it, but that the chart
     /// ignores.
-    pub(crate) fn add_ignored_helm_value_remarks(&self, finding: &mut Violation, values: &Value, unread_keys: &[&str]) {
+    pub(crate) fn remark_on_helm_values_chart_ignores(
+        &self,
+        finding: &mut Violation,
+        values: &Value,
+        ineffective_keys: &[&str],
+    ) {
         let Some(entry) = rules::entry(&finding.rule) else { return };
         if finding.container.as_ref() != self.workload.servers().next().map(|server| &server.name) {
             return;
@@ -136,7 +141,7 @@ impl<'a> ChartMessages<'a> {
         if !entry.traits.follows_resources {
             return;
         }
-        let Some(ignored) = self.release.find_ignored_size(values, prefix, unread_keys) else { return };
+        let Some(ignored) = self.release.find_ignored_size(values, prefix, ineffective_keys) else { return };
         if finding.severity == Severity::High {
             finding.remarks.push(Remark::IgnoredValue(ignored.key.clone()));
         }

@@ -9,7 +9,7 @@ use crate::rules::{ADOPT, Derivation, Existing};
 
 /// Returns the policy's settings for deriving maxmemory, with `existing` set to `AtRollout` if `object` has the adopt
 /// annotation.
-pub(crate) fn maxmemory_derivation_for(policy: &Policy, object: &Value) -> Derivation {
+pub(crate) fn effective_maxmemory_derivation(policy: &Policy, object: &Value) -> Derivation {
     let is_adopted = field(object, "/metadata/annotations", ADOPT) == Some("true");
     let existing = if is_adopted { Existing::AtRollout } else { policy.derivation.existing };
     Derivation { existing, ..policy.derivation }

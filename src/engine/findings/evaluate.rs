@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::assumed::run_check_under_ruleset;
+use super::assumed::run_check_with_ruleset_compatibility;
 use super::causes::group_unknown_facts_by_cause;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::withhold_reason::WithholdReason;
@@ -41,7 +41,7 @@ pub(crate) enum Scope<'a> {
 
 impl Scope<'_> {
     /// Returns true if the findings in this scope get an action, in which case the custom rules must run too.
-    pub(crate) fn assigns_actions(self) -> bool {
+    pub(crate) fn gives_findings_an_action(self) -> bool {
         matches!(self, Self::All | Self::Outcome(_) | Self::Denying)
     }
 
@@ -80,7 +80,7 @@ pub(crate) fn evaluate_rules<'p>(policy: &'p Policy, scene: &Scene, scope: Scope
     let model_with_followers = scene.model_with_followers();
     let (workload, door) = (model_with_followers.as_ref().unwrap_or(scene.workload()), scene.context().door);
     let owned = &scene.context().owned;
-    let mut assessments = run_check_under_ruleset(policy, workload, owned, |workload| {
+    let mut assessments = run_check_with_ruleset_compatibility(policy, workload, owned, |workload| {
         let scene = scene.with_model(workload).with_writes(policy.writes).under_ruleset(policy.ruleset);
         let scene = scene.with_default_memory(policy.default_memory.map(MemorySize::bytes));
         let mut findings = Vec::new();
@@ -97,16 +97,16 @@ pub(crate) fn evaluate_rules<'p>(policy: &'p Policy, scene: &Scene, scope: Scope
     });
     for assessment in &mut assessments {
         assessment.has_replicas_in_other_workload = model_with_followers.is_some();
-        withhold_fix_if_container_reads_request(assessment, workload);
+        withhold_fix_if_downward_api_reads_request(assessment, workload);
         // Only the cluster audit uses data from running servers. Admission has no such data, so a simulation of
         // admission must not use it.
         if door == Door::Cluster {
             crate::rules::distrust_maxmemory_below_data(&mut assessment.violation, workload);
         }
     }
-    if scope.assigns_actions() && policy.custom.iter().any(|rule| rule.action() != Action::Off) {
-        assessments.extend(run_check_under_ruleset(policy, workload, owned, |workload| {
-            custom_findings(policy, workload, scene)
+    if scope.gives_findings_an_action() && policy.custom.iter().any(|rule| rule.action() != Action::Off) {
+        assessments.extend(run_check_with_ruleset_compatibility(policy, workload, owned, |workload| {
+            run_custom_rules_guarding_inferred_purpose(policy, workload, scene)
         }));
     }
     if scope.reports_unknown_facts() {
@@ -122,7 +122,7 @@ pub(crate) fn evaluate_rules<'p>(policy: &'p Policy, scene: &Scene, scope: Scope
 
 /// Runs the custom rules. An inferred purpose must neither cause nor prevent a denial, so the rules also run without
 /// that purpose.
-fn custom_findings(policy: &Policy, workload: &Workload, scene: &Scene) -> Vec<Violation> {
+fn run_custom_rules_guarding_inferred_purpose(policy: &Policy, workload: &Workload, scene: &Scene) -> Vec<Violation> {
     let with_purpose = run_custom_rules(policy, workload, scene, scene.purpose());
     let Some(inferred) = scene.purpose().filter(|purpose| !purpose.is_declared()) else { return with_purpose };
     let mut violations = run_custom_rules(policy, workload, scene, None);
@@ -153,7 +153,7 @@ fn run_custom_rules(
 
 /// Withholds a fix that changes a memory request which the container reads through a `resourceFieldRef`. The container
 /// may compute its maxmemory from that request, so the user must decide.
-fn withhold_fix_if_container_reads_request(assessment: &mut Assessment, workload: &Workload) {
+fn withhold_fix_if_downward_api_reads_request(assessment: &mut Assessment, workload: &Workload) {
     let changes_read_request = |container: &Container| {
         let request = container.at.join("resources/requests/memory");
         container.memory.is_request_read
@@ -232,11 +232,11 @@ fn findings_for_unknown_facts(
     findings
 }
 
-/// Lists the ids of the active rules that have no finding because their input is unknown for the same cause as `facts`.
+/// Lists the ids of the active rules that have no finding because their input is unknown for the same cause as `unknown_facts`.
 fn list_rules_with_unknown_input(
     policy: &Policy,
     scene: &Scene,
-    facts: &[FactName],
+    unknown_facts: &[FactName],
     assessments: &[Assessment],
 ) -> Vec<&'static str> {
     let mut unchecked_rules = Vec::new();
@@ -246,7 +246,7 @@ fn list_rules_with_unknown_input(
     for setting in policy.active_at(scene.context().door) {
         let id = setting.info.id;
         let input = crate::rules::entry(id).and_then(|entry| entry.traits.input);
-        let is_hidden = input.is_some_and(|input| input.is_hidden_with(facts, scene));
+        let is_hidden = input.is_some_and(|input| input.is_hidden_with(unknown_facts, scene));
         if is_hidden && assessments.iter().all(|assessment| assessment.violation.rule != id) {
             unchecked_rules.push(id);
         }

@@ -6,7 +6,7 @@ use super::provenance::Provenance;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::findings::charts::ChartMessages;
 use crate::engine::operator::fields::translate_edit_to_field_write;
-use crate::engine::operator::messages::find_field_enabling_feature;
+use crate::engine::operator::messages::find_field_enabling_missing_feature;
 use crate::engine::request::maker::find_managing_owner_kind;
 use crate::engine::resource::{ComponentModel, OperatorComponent, Resource};
 use crate::kubernetes::Inventory;
@@ -68,7 +68,7 @@ impl Alternative {
 
 /// Lists the fix of a finding, followed by the equivalent Helm values if the chart is known; `None` if the finding has
 /// no automatic fix.
-pub(super) fn list_fix_alternatives(
+pub(super) fn list_automatic_fix_and_helm_equivalent(
     assessment: &Assessment,
     chart: Option<&ChartMessages>,
 ) -> Option<Vec<Alternative>> {
@@ -115,12 +115,12 @@ pub(super) fn list_suggested_alternatives(
     else {
         return Vec::new();
     };
-    let precaution = find_precaution_missing_from_description(assessment, component_model);
+    let precaution = find_precaution_to_take_before_fix(assessment, component_model);
     // Chart output that was saved to a file has no Helm values, so it is edited like any manifest.
     let mut alternatives = match (chart.zip(provenance.values), &component_model.expanded) {
         (Some((chart, values)), _) => {
-            chart.rewrite_unfixed_as_helm_values(&mut assessment.violation);
-            chart.add_ignored_helm_value_remarks(&mut assessment.violation, values, provenance.unread_keys);
+            chart.rewrite_unfixed_advice_as_helm_values(&mut assessment.violation);
+            chart.remark_on_helm_values_chart_ignores(&mut assessment.violation, values, provenance.unread_keys);
             list_alternatives_as_helm_values(assessment, component_model)
         }
         (None, Some(expanded)) => {
@@ -144,7 +144,7 @@ pub(super) fn list_suggested_alternatives(
 
 /// Returns a message that asks the user to declare the workload's purpose, if the advice would replace the server's
 /// eviction policy and no purpose is declared.
-pub(super) fn format_request_to_declare_purpose(
+pub(super) fn format_advice_to_declare_purpose(
     assessment: &Assessment,
     component_model: &ComponentModel,
     find_purpose: impl FnOnce() -> Option<KnownPurpose>,
@@ -164,15 +164,15 @@ pub(super) fn format_request_to_declare_purpose(
         .find(|server| sets_policy && assessment.violation.container.as_ref() == Some(&server.name))?;
     server.config.as_ref()?.maxmemory_policy.value()?;
     let Some(purpose) = find_purpose() else { return Some(format!("first declare its purpose with `{PURPOSE}`")) };
-    let others = describe_other_clients(&purpose.other_clients);
+    let others = format_clause_on_clients_sharing_server(&purpose.other_clients);
     let question = format!("the purpose of {} is a guess{others}. If it is right, declare", purpose.name_server());
     (!purpose.is_declared()).then(|| format!("{question} `{PURPOSE}: {}`", purpose.value))
 }
 
 /// Formats a clause about the other clients of a server. Up to two clients are named; if there are more, the first is
 /// named and the rest are counted.
-fn describe_other_clients(clients: &[String]) -> String {
-    let users = match clients {
+fn format_clause_on_clients_sharing_server(client_names: &[String]) -> String {
+    let users = match client_names {
         [] => return String::new(),
         [client] => format!("{client} uses"),
         [first, second] => format!("{first} and {second} use"),
@@ -239,10 +239,7 @@ fn list_alternatives_as_object_edits(
 
 /// Returns the precaution to take before a fix. The fix's own description omits the precaution, because the same text
 /// also reports a fix that was already applied.
-fn find_precaution_missing_from_description(
-    assessment: &Assessment,
-    component_model: &ComponentModel,
-) -> Option<Precaution> {
+fn find_precaution_to_take_before_fix(assessment: &Assessment, component_model: &ComponentModel) -> Option<Precaution> {
     let Some(first) = list_suggestions(assessment).next() else {
         return Precaution::for_replacement(&assessment.violation.workload);
     };
@@ -265,8 +262,8 @@ fn list_alternatives_as_operator_edits(
             fields: list_operator_fields_to_set(assessment),
             ..fix_as_alternative_without_edits(assessment, component_model)
         });
-    } else if let Some(edit) =
-        find_field_enabling_feature(&assessment.violation, component).and_then(build_edit_to_enable_feature)
+    } else if let Some(edit) = find_field_enabling_missing_feature(&assessment.violation, component)
+        .and_then(build_edit_to_enable_operator_feature)
     {
         return vec![Alternative {
             edits: vec![edit],
@@ -275,7 +272,7 @@ fn list_alternatives_as_operator_edits(
     }
     let recipient =
         Recipient::new(&component_model.model, &component.object, inventory, assessment.violation.container.as_deref());
-    let skipped = usize::from(!alternatives.is_empty() || assessment.field_blocker().is_some());
+    let skipped = usize::from(!alternatives.is_empty() || assessment.operator_field_blocker().is_some());
     for suggestion in list_suggestions(assessment).skip(skipped) {
         if let Some(edits) = recipient.as_ref().and_then(|recipient| recipient.list_edits(&suggestion.steps)) {
             alternatives.extend(translate_edits_to_operator_resource(
@@ -290,7 +287,7 @@ fn list_alternatives_as_operator_edits(
 }
 
 /// Returns the edit that turns on an operator's feature; `None` if the feature's value is not a boolean.
-fn build_edit_to_enable_feature(Switch { field, value, .. }: &Switch) -> Option<Edit> {
+fn build_edit_to_enable_operator_feature(Switch { field, value, .. }: &Switch) -> Option<Edit> {
     Some(Edit::Set { object: None, at: field.clone(), value: value.parse::<bool>().ok()?.into() })
 }
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::detailed_finding::{DetailedFinding, FailAdjustments, MessageWithAssumptions};
-use super::ignore::suppress_ignored_and_list_unused;
+use super::ignore::suppress_findings_and_report_unused_ignores;
 use super::resource::ResourceComponent;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::{Assessor, ComparisonBase};
@@ -16,7 +16,7 @@ use crate::rules::{self, Before, Door, Lifecycle, Remark, Ruleset, Severity};
 use crate::workload::Surroundings;
 
 /// Lists the findings that a change to a component causes. `inventory` contains the other objects after the change.
-pub(crate) fn judge_change(
+pub(crate) fn judge_manifest_change(
     policies: &Policies,
     changed: ResourceComponent,
     before: Before,
@@ -55,8 +55,12 @@ pub(crate) fn judge_change(
         }
         let assumed = MessageWithAssumptions::from_violation(&assessment.violation);
         let exception = assessment.find_exception_title(policies);
-        let mut judged = Judged::new(assessment.into_finding(), changed.provenance.limit_action(action), exception);
-        suppress_ignored_and_list_unused(vec![&mut judged], changed.workload, changed.resource);
+        let mut judged = Judged::new(
+            assessment.into_finding(),
+            changed.provenance.cap_action_if_unserved_or_assumed(action),
+            exception,
+        );
+        suppress_findings_and_report_unused_ignores(vec![&mut judged], changed.workload, changed.resource);
         changed.provenance.suppress_if_ignored(&mut judged);
         findings.push(DetailedFinding { fail_adjustments: weight, assumed, ..judged.into() });
     }

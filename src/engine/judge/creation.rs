@@ -57,7 +57,8 @@ impl SimulatedCreate {
         let is_patched =
             !mutated.patch.is_empty() && json_patch::patch(Arc::make_mut(&mut request.object), &mutated.patch).is_ok();
         if is_patched && component_model.expanded.is_none() {
-            model = read_patched_workload(&model, object, &request.object, surroundings).map_or(model, Arc::new);
+            model = read_patched_workload_if_spec_changed(&model, object, &request.object, surroundings)
+                .map_or(model, Arc::new);
         }
         // A finding that is denied at creation is also reported for a running workload.
         let mut prior = PriorState::for_new_workload();
@@ -109,9 +110,9 @@ impl SimulatedCreate {
     }
 }
 
-/// Returns the options of a simulated create, which also runs the rules in `rule_ids`.
-fn simulation_options<'a>(rule_ids: &'a [&'a str], prior: PriorSource) -> ReviewOptions<'a> {
-    ReviewOptions { scope: Scope::Outcome(rule_ids), now: None, is_dry_run: false, is_lone_edit: false, prior }
+/// Returns the options of a simulated create, which also runs the rules in `extra_rule_ids`.
+fn simulation_options<'a>(extra_rule_ids: &'a [&'a str], prior: PriorSource) -> ReviewOptions<'a> {
+    ReviewOptions { scope: Scope::Outcome(extra_rule_ids), now: None, is_dry_run: false, is_lone_edit: false, prior }
 }
 
 /// Returns true if admission detects every finding of `rule` that a check of files detects. Rules added after 0.1 may
@@ -126,7 +127,7 @@ fn find_strongest_action_for_finding(judged: &[Judged], finding: &Finding) -> Op
 
 /// Returns the model of the `patched` object; `None` if the patch leaves the spec unchanged, as when it only writes the
 /// mark.
-fn read_patched_workload(
+fn read_patched_workload_if_spec_changed(
     workload: &Workload,
     object: &Value,
     patched: &Arc<Value>,

@@ -43,10 +43,13 @@ pub(crate) struct MessageWithAssumptions {
 }
 
 impl MessageWithAssumptions {
-    /// Adds `assuming`, the assumption under which the manifest was rendered, to the remarks of `violation`. Returns
+    /// Adds `rendering_assumption`, the assumption under which the manifest was rendered, to the remarks of `violation`. Returns
     /// the split message; `None` if the violation has no assumptions.
-    pub(super) fn add_rendering_assumption(violation: &mut Violation, assuming: Option<&str>) -> Option<Self> {
-        let Some(assuming) = assuming else { return Self::from_violation(violation) };
+    pub(super) fn add_rendering_assumption(
+        violation: &mut Violation,
+        rendering_assumption: Option<&str>,
+    ) -> Option<Self> {
+        let Some(assuming) = rendering_assumption else { return Self::from_violation(violation) };
         let brief = violation.word_briefly().message.unwrap_or_else(|| violation.clone().into_finding().message);
         violation.remarks.push(Remark::Assumption(assuming.to_owned()));
         Some(Self { without_caveat: Some(brief), ..Self::from_violation(violation)? })

@@ -6,7 +6,8 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::alternatives::{
-    Alternative, FixTrust, format_request_to_declare_purpose, list_fix_alternatives, list_suggested_alternatives,
+    Alternative, FixTrust, format_advice_to_declare_purpose, list_automatic_fix_and_helm_equivalent,
+    list_suggested_alternatives,
 };
 use super::ignore::is_ignored_by_annotation;
 use super::outside_admission::with_assessor_outside_admission;
@@ -81,7 +82,7 @@ impl FixableFinding {
 
 /// Lists the findings on all components of `object`. `workload` is the model of the first component.
 ///
-/// Suggestions need a run of all rules, which is much slower, so they are listed only if `lowest_trust` is `Suggested`
+/// Suggestions need a run of all rules, which is much slower, so they are listed only if `least_trusted_to_list` is `Suggested`
 /// or `Conditional`.
 pub(crate) fn list_fixable_findings(
     policies: &Policies,
@@ -89,7 +90,7 @@ pub(crate) fn list_fixable_findings(
     object: &Value,
     inventory: &dyn Inventory,
     provenance: &Provenance,
-    lowest_trust: FixTrust,
+    least_trusted_to_list: FixTrust,
 ) -> Vec<FixableFinding> {
     let mut components =
         expand_components(object, Surroundings::from(inventory).with_aliases(policies.image_aliases()));
@@ -111,13 +112,13 @@ pub(crate) fn list_fixable_findings(
         for assessment in assess(Scope::Staged) {
             fixes.extend(to_fixable_if_automatic_fix(assessment, object, chart.as_ref()));
         }
-        if lowest_trust <= FixTrust::Unsafe {
+        if least_trusted_to_list <= FixTrust::Unsafe {
             return fixes;
         }
         let mut fixables = Vec::new();
         for mut assessment in assess(Scope::All) {
             let question = components.get(assessment.component_index).and_then(|component| {
-                format_request_to_declare_purpose(&assessment, component, || {
+                format_advice_to_declare_purpose(&assessment, component, || {
                     find_purpose_outside_admission(policies, &component.model, component.object(object), inventory)
                 })
             });
@@ -141,7 +142,7 @@ pub(crate) fn list_fixable_findings(
 }
 
 /// Returns the fix that admission applies to a new Service that no workload refers to.
-pub(crate) fn find_fixable_finding_on_service(policies: &Policies, service: &Value) -> Option<FixableFinding> {
+pub(crate) fn find_fixable_finding_on_new_service(policies: &Policies, service: &Value) -> Option<FixableFinding> {
     let assessments = findings_for_unreferenced_object(policies, text(service, "/metadata/namespace"), service);
     assessments
         .into_iter()
@@ -154,8 +155,8 @@ fn to_fixable_if_automatic_fix(
     object: &Value,
     chart: Option<&ChartMessages>,
 ) -> Option<FixableFinding> {
-    let alternatives =
-        list_fix_alternatives(&assessment, chart).filter(|_| find_managing_owner_kind(object).is_none())?;
+    let alternatives = list_automatic_fix_and_helm_equivalent(&assessment, chart)
+        .filter(|_| find_managing_owner_kind(object).is_none())?;
     Some(FixableFinding::new(assessment, alternatives))
 }
 

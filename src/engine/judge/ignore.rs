@@ -22,22 +22,22 @@ const ALL_RULES: &str = "*";
 /// Suppresses the findings that the ignore annotation of `object` lists, and adds a finding for each listed rule id
 /// that suppresses nothing.
 pub fn suppress(judged: &mut Vec<Judged>, workload: &Workload, object: &Value) {
-    let unused = suppress_ignored_and_list_unused(judged.iter_mut().collect(), workload, object);
+    let unused = suppress_findings_and_report_unused_ignores(judged.iter_mut().collect(), workload, object);
     judged.extend(unused.into_iter().map(|finding| Judged::new(finding, Action::Audit, None)));
 }
 
 /// Sets `suppressed_by` on the findings that the ignore annotation of `object` lists. Returns a new finding for each
 /// listed rule id that suppresses nothing.
-pub(super) fn suppress_ignored_and_list_unused(
+pub(super) fn suppress_findings_and_report_unused_ignores(
     mut judged: Vec<&mut Judged>,
     workload: &Workload,
     object: &Value,
 ) -> Vec<Finding> {
     let mut unused = Vec::new();
-    for word in read_ignored_ids(object).filter(|word| is_ignorable_rule_id(word)) {
+    for word in read_ignored_rule_ids(object).filter(|word| is_ignorable_rule_id(word)) {
         let mut is_used = false;
         for judged in judged.iter_mut().filter(|judged| word == ALL_RULES || judged.finding.rule == *word) {
-            judged.suppressed_by = Some(format_suppression_source(object));
+            judged.suppressed_by = Some(format_ignore_annotation_with_reason(object));
             is_used = true;
         }
         if !is_used {
@@ -48,18 +48,18 @@ pub(super) fn suppress_ignored_and_list_unused(
 }
 
 /// Formats the text for `suppressed_by`: the name of the ignore annotation, and the reason if there is one.
-fn format_suppression_source(object: &Value) -> String {
+fn format_ignore_annotation_with_reason(object: &Value) -> String {
     let reason = read_ignore_reason(object);
     if reason.is_empty() { format!("annotation {IGNORE}") } else { format!("annotation {IGNORE}: {reason}") }
 }
 
 /// Returns the shortened text of the [`IGNORE_REASON`] annotation; empty if there is none.
 pub(crate) fn read_ignore_reason(object: &Value) -> String {
-    shorten_reason(read_annotation(object, IGNORE_REASON))
+    shorten_ignore_reason(read_annotation(object, IGNORE_REASON))
 }
 
 /// Returns `reason` as one printable line of at most `MAX_REASON_CHARS` characters.
-pub(crate) fn shorten_reason(reason: &str) -> String {
+pub(crate) fn shorten_ignore_reason(reason: &str) -> String {
     let words: Vec<&str> = reason.split_whitespace().collect();
     printable(&words.join(" ")).chars().take(MAX_REASON_CHARS).collect()
 }
@@ -68,35 +68,39 @@ fn read_annotation<'a>(object: &'a Value, key: &str) -> &'a str {
     json::at(object, "/metadata/annotations").and_then(|annotations| annotations.get(key)?.as_str()).unwrap_or_default()
 }
 
-/// Returns true if the ignore annotation of `object` suppresses the findings of `rule`.
-pub(super) fn is_ignored_by_annotation(object: &Value, rule: &str) -> bool {
-    read_ignored_ids(object).any(|word| ignore_item_matches_rule(word, rule))
+/// Returns true if the ignore annotation of `object` suppresses the findings of `rule_id`.
+pub(super) fn is_ignored_by_annotation(object: &Value, rule_id: &str) -> bool {
+    read_ignored_rule_ids(object).any(|word| ignore_item_matches_rule(word, rule_id))
 }
 
-/// Returns true if `word`, an item of the ignore annotation or of the ignore settings, is `*` or the id of `rule`.
-pub(crate) fn ignore_item_matches_rule(word: &str, rule: &str) -> bool {
-    word == ALL_RULES || word == rule
+/// Returns true if `ignore_item`, an item of the ignore annotation or of the ignore settings, is `*` or the id of `rule_id`.
+pub(crate) fn ignore_item_matches_rule(ignore_item: &str, rule_id: &str) -> bool {
+    ignore_item == ALL_RULES || ignore_item == rule_id
 }
 
-fn build_unused_ignore_finding(word: &str, workload: &Workload) -> Finding {
+fn build_unused_ignore_finding(ignored_rule_id: &str, workload: &Workload) -> Finding {
     let at = Pointer::new("/metadata/annotations").key(IGNORE);
-    let message = format!("annotation {IGNORE}: no finding of {word} to suppress; remove it");
-    let identity = Identity { rule: IGNORE_UNUSED.into(), workload: workload.object.clone(), subject: word.to_owned() };
+    let message = format!("annotation {IGNORE}: no finding of {ignored_rule_id} to suppress; remove it");
+    let identity =
+        Identity { rule: IGNORE_UNUSED.into(), workload: workload.object.clone(), subject: ignored_rule_id.to_owned() };
     Finding::new(identity, Severity::Info, workload.place(at), message)
 }
 
 /// Lists the items of the ignore annotation that are not rule ids. A typo would otherwise suppress nothing, silently.
 pub fn unknown_words(object: &Value) -> impl Iterator<Item = &str> {
-    read_ignored_ids(object).filter(|word| !is_ignorable_rule_id(word))
+    read_ignored_rule_ids(object).filter(|word| !is_ignorable_rule_id(word))
 }
 
-/// Returns true if `word` is valid in an ignore list: `*`, `UNKNOWN_FACT`, or the id of a built-in or custom rule.
-pub(crate) fn is_ignorable_rule_id(word: &str) -> bool {
-    word == ALL_RULES || word == UNKNOWN_FACT || word.starts_with("custom/") || rules::entry(word).is_some()
+/// Returns true if `ignore_item` is valid in an ignore list: `*`, `UNKNOWN_FACT`, or the id of a built-in or custom rule.
+pub(crate) fn is_ignorable_rule_id(ignore_item: &str) -> bool {
+    ignore_item == ALL_RULES
+        || ignore_item == UNKNOWN_FACT
+        || ignore_item.starts_with("custom/")
+        || rules::entry(ignore_item).is_some()
 }
 
 /// Lists the items of the ignore annotation, with each alias resolved to its rule id.
-pub(crate) fn read_ignored_ids(object: &Value) -> impl Iterator<Item = &str> {
+pub(crate) fn read_ignored_rule_ids(object: &Value) -> impl Iterator<Item = &str> {
     read_annotation(object, IGNORE)
         .split([',', '\n'])
         .map(str::trim)

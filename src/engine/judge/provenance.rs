@@ -31,7 +31,7 @@ pub(crate) struct Provenance<'a> {
 impl Provenance<'_> {
     /// Lowers `Mutate` to `Warn` if the manifest's `apiVersion` is not served, since the webhook never receives such an
     /// object. Lowers `Deny` to `Warn` if the manifest was rendered under assumptions, which prove nothing.
-    pub(super) fn limit_action(&self, action: Action) -> Action {
+    pub(super) fn cap_action_if_unserved_or_assumed(&self, action: Action) -> Action {
         match action {
             Action::Mutate if self.needed_version.is_some() => Action::Warn,
             Action::Deny if self.assuming.is_some() => Action::Warn,
@@ -39,9 +39,9 @@ impl Provenance<'_> {
         }
     }
 
-    /// Finds the ignore setting that matches `rule`.
-    pub(super) fn find_ignore_setting(&self, rule: &str) -> Option<&Ignored> {
-        self.ignored.iter().copied().find(|ignored| ignore_item_matches_rule(&ignored.rule, rule))
+    /// Finds the ignore setting that matches `rule_id`.
+    pub(super) fn find_ignore_setting(&self, rule_id: &str) -> Option<&Ignored> {
+        self.ignored.iter().copied().find(|ignored| ignore_item_matches_rule(&ignored.rule, rule_id))
     }
 
     /// Suppresses a finding whose rule the settings ignore, unless the finding is already suppressed.

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::detailed_finding::DetailedFinding;
-use super::ignore::suppress_ignored_and_list_unused;
+use super::ignore::suppress_findings_and_report_unused_ignores;
 use super::outside_admission::with_assessor_outside_admission;
 use super::provenance::Provenance;
 use super::workload::{judge_first_component, judge_plain_workload};
@@ -49,7 +49,8 @@ pub(crate) fn judge_component(
     };
     findings.retain(|finding| resource_component.owner_relation.should_report_rule(&finding.judged.finding.rule));
     let judged = findings.iter_mut().map(|finding| &mut finding.judged).collect();
-    for mut unused in suppress_ignored_and_list_unused(judged, resource_component.workload, resource_component.resource)
+    for mut unused in
+        suppress_findings_and_report_unused_ignores(judged, resource_component.workload, resource_component.resource)
     {
         if let Some(component) = resource_component.component {
             if component.is_twin {
@@ -91,10 +92,10 @@ fn judge_operator_component(
 }
 
 /// Keeps one finding for each unused item of the ignore annotation, and only if the item is unused in all components.
-/// `components` has the findings on each component of one resource, except twins (workloads that differ from another
+/// `findings_per_component` has the findings on each component of one resource, except twins (workloads that differ from another
 /// component only in name).
-pub(crate) fn deduplicate_unused_ignore_findings(components: &mut [Vec<DetailedFinding>]) {
-    let Some((first, others)) = components.split_first_mut() else { return };
+pub(crate) fn deduplicate_unused_ignore_findings(findings_per_component: &mut [Vec<DetailedFinding>]) {
+    let Some((first, others)) = findings_per_component.split_first_mut() else { return };
     for other in others {
         first.retain(|DetailedFinding { judged, .. }| {
             judged.finding.rule != IGNORE_UNUSED

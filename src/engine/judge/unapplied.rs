@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::engine::assess::assessment::Assessment;
-use crate::engine::request::copy_origin::is_restored_pod;
+use crate::engine::request::copy_origin::is_pod_restored_from_backup;
 use crate::engine::request::kind::reason_kind_is_never_patched;
 use crate::engine::request::maker::find_managing_owner_kind;
 use crate::policy::{Action, Mode, Policies, Replaces};
@@ -25,7 +25,7 @@ pub(crate) fn explain_unapplied_safe_fix(
     if let Some(kind) = find_managing_owner_kind(object) {
         return Some(format!("it is created from a {kind}; change that instead"));
     }
-    if is_restored_pod(object) {
+    if is_pod_restored_from_backup(object) {
         return Some("a Pod from a backup is restored unchanged".to_owned());
     }
     let name = &policy.name;

@@ -82,12 +82,14 @@ pub(super) fn judge_first_component(
             None
         };
         match &chart {
-            Some(chart) if action == Action::Mutate => chart.rewrite_fixed_as_helm_values(&mut assessment.violation),
-            Some(chart) => chart.rewrite_unfixed_as_helm_values(&mut assessment.violation),
+            Some(chart) if action == Action::Mutate => {
+                chart.rewrite_applied_fix_as_helm_values(&mut assessment.violation)
+            }
+            Some(chart) => chart.rewrite_unfixed_advice_as_helm_values(&mut assessment.violation),
             None => {}
         }
         if let (Some(chart), Some(values)) = (&chart, provenance.values) {
-            chart.add_ignored_helm_value_remarks(&mut assessment.violation, values, provenance.unread_keys);
+            chart.remark_on_helm_values_chart_ignores(&mut assessment.violation, values, provenance.unread_keys);
         }
         if find_managing_owner_kind(object).is_some() {
             assessment.violation.fix =
@@ -98,7 +100,7 @@ pub(super) fn judge_first_component(
             _ => build_fix_patches(&assessment, &component_model.model, object, assessor.surroundings.inventory),
         };
         let suppressed_by = assessment.find_exception_title(policies);
-        let action = provenance.limit_action(action);
+        let action = provenance.cap_action_if_unserved_or_assumed(action);
         let assumed = MessageWithAssumptions::add_rendering_assumption(&mut assessment.violation, provenance.assuming);
         let mut weight = FailAdjustments::for_finding(policies, &assessment, &component_model.model, action);
         if provenance.minimum_ruleset > assessment.policy.ruleset {

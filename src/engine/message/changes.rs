@@ -16,12 +16,12 @@ struct Change<'a> {
     container: Option<&'a str>,
 }
 
-/// Summarises the applied fixes and their costs as warnings. `gitops` is the GitOps tool that tracks the object.
+/// Summarises the applied fixes and their costs as warnings. `gitops_tool` is the GitOps tool that tracks the object.
 pub(crate) fn format_fix_summary(
-    opening: &str,
+    warning_prefix: &str,
     fixed: &[Violation],
     target: &ObjectRef,
-    gitops: Option<&str>,
+    gitops_tool: Option<&str>,
 ) -> Vec<String> {
     let mut items = Vec::new();
     for violation in fixed {
@@ -29,20 +29,20 @@ pub(crate) fn format_fix_summary(
         push_if_absent(&mut items, format!("{} ({})", format_changes(&changes), violation.rule));
     }
     let mut costs = list_costs_of_fixes(fixed);
-    if let Some(tool) = gitops
+    if let Some(tool) = gitops_tool
         && !fixed.is_empty()
     {
         costs.push(format!("{tool} may see drift until Git has what `plimsoll generate values` prints"));
     }
     let name = object_name_or_kind(target);
-    let mut warnings = pack_items_into_warnings(&format!("{opening} {name}"), items, ", ", "");
+    let mut warnings = pack_items_into_warnings(&format!("{warning_prefix} {name}"), items, ", ", "");
     warnings.extend(pack_items_into_warnings(&format!("cost: {name}"), costs, "; ", ""));
     warnings
 }
 
-fn list_changes_of_rule<'a>(fixed: &'a [Violation], rule: &str) -> Vec<Change<'a>> {
+fn list_changes_of_rule<'a>(fixed: &'a [Violation], rule_id: &str) -> Vec<Change<'a>> {
     let mut changes = Vec::new();
-    for violation in fixed.iter().filter(|violation| violation.rule == *rule) {
+    for violation in fixed.iter().filter(|violation| violation.rule == *rule_id) {
         let Some(fix) = &violation.fix else { continue };
         for edit in &fix.edits {
             let change = match edit {

@@ -5,7 +5,12 @@ use crate::rules::{ADOPT, Finding, Withheld};
 
 /// Formats a finding's message, prefixed with its workload and configuration line if needed.
 pub(crate) fn format_problem_with_location(finding: &Finding, target: &ObjectRef) -> String {
-    format!("{}{}{}", format_workload_prefix(finding, target), format_line_prefix(finding, target), finding.message)
+    format!(
+        "{}{}{}",
+        format_workload_prefix(finding, target),
+        format_config_line_prefix(finding, target),
+        finding.message
+    )
 }
 
 /// Returns the clauses that describe a finding's fix, and the reason why the fix was not applied.
@@ -51,7 +56,7 @@ fn format_workload_prefix(finding: &Finding, target: &ObjectRef) -> String {
 
 /// Returns a prefix with the finding's configuration line. Keys are free text, so a key is shown only for the object
 /// under review.
-fn format_line_prefix(finding: &Finding, target: &ObjectRef) -> String {
+fn format_config_line_prefix(finding: &Finding, target: &ObjectRef) -> String {
     let place = &finding.at;
     let Some(line) = place.line else { return String::new() };
     let column = place.column.map_or(String::new(), |column| format!(", column {column}"));

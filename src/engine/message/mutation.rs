@@ -23,19 +23,19 @@ struct FindingWarnings {
 }
 
 /// Returns the verdict for a mutation. A simulation gets no warnings, because no user reads them.
-pub(crate) fn format_mutation(policies: &Policies, review: &Review, mutation: Mutation) -> Verdict {
+pub(crate) fn build_verdict_for_mutation(policies: &Policies, review: &Review, mutation: Mutation) -> Verdict {
     let Mutation { object, mut fixed, mut unfixed, warnings: side_effects } = mutation;
     let Some(object) = object else { return Verdict::default() };
     let is_brief = review.uses_brief_messages(policies);
     if is_brief {
         // In the brief style, the validating webhook lists the other unfixed findings only by their rule ids.
-        unfixed.retain(|assessment| should_report_with_fixes(policies, assessment, &fixed));
+        unfixed.retain(|assessment| should_warn_of_finding_made_relevant_by_fix(policies, assessment, &fixed));
     }
     drop_duplicate_refuses_writes_cost(policies, &mut fixed, &unfixed, is_brief);
     update_maxmemory_in_default_limit_cost(&mut fixed);
     let mut reported = Vec::new();
     for assessment in &unfixed {
-        if should_report_with_fixes(policies, assessment, &fixed) {
+        if should_warn_of_finding_made_relevant_by_fix(policies, assessment, &fixed) {
             reported.push(assessment.clone().into_violation());
         }
     }
@@ -64,17 +64,17 @@ fn format_brief_warnings(
     policies: &Policies,
     review: &Review,
     fixed: &[Violation],
-    reported: &[Violation],
+    unfixed_to_report: &[Violation],
 ) -> FindingWarnings {
     let target = &review.request.target;
     let opening =
         if denies_alone(review.policy_for_message_style(policies).ruleset) { "Plimsoll changed" } else { "changed:" };
     let mut unfixed = Vec::new();
-    for violation in reported {
+    for violation in unfixed_to_report {
         unfixed.extend(format_brief_violation_warnings(violation, target, None, &|_| {}));
     }
     FindingWarnings {
-        fixed: format_fix_summary(opening, fixed, target, find_drifting_gitops_tool(policies, review)),
+        fixed: format_fix_summary(opening, fixed, target, find_gitops_tool_that_may_see_drift(policies, review)),
         unfixed,
     }
 }
@@ -85,9 +85,9 @@ fn format_detailed_warnings(
     review: &Review,
     fixed: &[Violation],
     unfixed: &[Assessment],
-    reported: &[Violation],
+    unfixed_to_report: &[Violation],
 ) -> FindingWarnings {
-    let gitops = find_drifting_gitops_tool(policies, review);
+    let gitops = find_gitops_tool_that_may_see_drift(policies, review);
     let mut warnings = FindingWarnings { fixed: Vec::new(), unfixed: Vec::new() };
     for violation in fixed {
         let leaves_finding = unfixed
@@ -98,14 +98,14 @@ fn format_detailed_warnings(
             AppliedFixContext { gitops, leaves_related_finding: leaves_finding },
         ));
     }
-    for violation in reported {
+    for violation in unfixed_to_report {
         warnings.unfixed.extend(warn_of_unfixed_violation(violation, &review.request.target, &|_| {}));
     }
     warnings
 }
 
 /// Returns the GitOps tool that tracks the workload and may see the patch as drift. A plan causes no drift.
-fn find_drifting_gitops_tool(policies: &Policies, review: &Review) -> Option<&'static str> {
+fn find_gitops_tool_that_may_see_drift(policies: &Policies, review: &Review) -> Option<&'static str> {
     if review.should_write_plan(policies) { None } else { review.new.first()?.model.gitops }
 }
 
@@ -125,14 +125,16 @@ fn drop_duplicate_refuses_writes_cost(
             covered_containers.push(assessment.violation.subject.clone());
         }
     }
-    for violation in fixed.iter().filter(|violation| adds_directive(violation, MAXMEMORY_POLICY)) {
+    for violation in fixed.iter().filter(|violation| is_from_rule_that_adds_directive(violation, MAXMEMORY_POLICY)) {
         // The brief list of changes doesn't explain what `noeviction` does, so the cost must stay there.
         if !is_brief || !violation.remarks.contains(&Remark::Cost(Cost::RefusesWrites)) {
             covered_containers.push(violation.subject.clone());
         }
     }
     for violation in fixed.iter_mut().filter(|violation| covered_containers.contains(&violation.subject)) {
-        if adds_directive(violation, MAXMEMORY) || adds_directive(violation, MAXMEMORY_POLICY) {
+        if is_from_rule_that_adds_directive(violation, MAXMEMORY)
+            || is_from_rule_that_adds_directive(violation, MAXMEMORY_POLICY)
+        {
             violation.remarks.retain(|remark| *remark != Remark::Cost(Cost::RefusesWrites));
         }
     }
@@ -160,19 +162,21 @@ fn update_maxmemory_in_default_limit_cost(fixed: &mut [Violation]) {
     }
 }
 
-fn adds_directive(fixed: &Violation, directive: &str) -> bool {
+fn is_from_rule_that_adds_directive(fixed: &Violation, directive: &str) -> bool {
     rules::entry(&fixed.rule).is_some_and(|entry| entry.info.adds_directive == Some(directive))
 }
 
 /// Returns true if `fixed` adds the directive that makes the finding `unfixed` relevant, in the same container.
 fn is_made_relevant_by_fix(unfixed: &Assessment, fixed: &Violation) -> bool {
     unfixed.violation.subject == fixed.subject
-        && unfixed.directive_that_triggers_report().is_some_and(|directive| adds_directive(fixed, directive))
+        && unfixed
+            .directive_that_makes_finding_relevant()
+            .is_some_and(|directive| is_from_rule_that_adds_directive(fixed, directive))
 }
 
 /// Returns true if the mutation warns of `unfixed`: an applied fix makes the finding relevant, the policy only audits
 /// it, and no exception covers it.
-fn should_report_with_fixes(policies: &Policies, unfixed: &Assessment, fixed: &[Violation]) -> bool {
+fn should_warn_of_finding_made_relevant_by_fix(policies: &Policies, unfixed: &Assessment, fixed: &[Violation]) -> bool {
     fixed.iter().any(|violation| is_made_relevant_by_fix(unfixed, violation))
         && unfixed.policy.action_on(&unfixed.violation).0 == Action::Audit
         && unfixed.find_exception_title(policies).is_none()

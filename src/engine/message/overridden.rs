@@ -22,10 +22,13 @@ pub(super) fn warn_of_overridden_user_changes(review: &Review, patched: &Value, 
             format_owned_values(&kept)
         )];
     }
-    let find_requests =
-        if is_resource { resource::list_overwritten_requests } else { ownership::list_overwritten_requests };
+    let find_requests = if is_resource {
+        resource::list_user_requests_overwritten_by_patch
+    } else {
+        ownership::list_user_requests_overwritten_by_patch
+    };
     let mut warnings: Vec<String> =
-        find_requests(stored, received, patched).iter().map(format_kept_memory_request).collect();
+        find_requests(stored, received, patched).iter().map(warn_that_memory_request_stays_raised).collect();
     if intent.is_planned {
         warnings.clear(); // With a plan, the Pod template keeps the user's memory request.
     }
@@ -64,7 +67,7 @@ pub(crate) fn replaces_users_directive(fix: &Fix) -> bool {
     fix.replaces && matches!(fix.edits[..], [Edit::Directive { .. }])
 }
 
-fn format_kept_memory_request(request: &OverwrittenRequest) -> String {
+fn warn_that_memory_request_stays_raised(request: &OverwrittenRequest) -> String {
     let OverwrittenRequest { place, requested: asked, owned: kept } = request;
     format!(
         "{place}: the memory request stays {kept}, to which Plimsoll raised it, and is not lowered to {asked}; to ask for \

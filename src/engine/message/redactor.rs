@@ -82,7 +82,7 @@ impl<'a> Redactor<'a> {
             self.redact_path(finding, &path);
         }
         if finding.rule.is_custom() && self.reads_other_objects {
-            self.redact_text_from_models(finding);
+            self.redact_model_text_from_custom_finding(finding);
         }
         // The quote is checked regardless of the finding's place, because a variable or a script may have copied it
         // from another object.
@@ -106,7 +106,7 @@ impl<'a> Redactor<'a> {
 
     /// Redacts the free text that a custom rule's expression can read from a model: the names in its `Needs`, and its
     /// data directory.
-    fn redact_text_from_models(&self, finding: &mut Finding) {
+    fn redact_model_text_from_custom_finding(&self, finding: &mut Finding) {
         for model in &self.models {
             for unknown in &model.unknown {
                 self.redact_needs(&mut finding.message, Some(&mut unknown.needs.clone()));
@@ -138,17 +138,17 @@ impl<'a> Redactor<'a> {
 
     /// Returns a name or path with only the segments that the object under review contains. Redacting only the text
     /// found in other objects would not be enough, because a start script can transform that text arbitrarily.
-    fn redact_segments_not_in_object(&self, name: &str) -> String {
-        if !self.reads_other_objects || is_path_of_image(name) {
-            return name.to_owned();
+    fn redact_segments_not_in_object(&self, name_or_path: &str) -> String {
+        if !self.reads_other_objects || is_path_of_image(name_or_path) {
+            return name_or_path.to_owned();
         }
         let (mut shown, mut end) = (String::new(), 0);
-        for (index, segment) in name.split_inclusive(SEPARATORS).enumerate() {
+        for (index, segment) in name_or_path.split_inclusive(SEPARATORS).enumerate() {
             if index == MAX_SEGMENTS {
                 return shown + REDACTED;
             }
             end += segment.len();
-            let (word, so_far) = (segment.trim_end_matches(SEPARATORS), name[..end].trim_matches(SEPARATORS));
+            let (word, so_far) = (segment.trim_end_matches(SEPARATORS), name_or_path[..end].trim_matches(SEPARATORS));
             let is_own = so_far == DEFAULT_DATA_DIRECTORY
                 || self.is_in_reviewed_object(if word.len() < MIN_SEGMENT_LENGTH { so_far } else { word });
             shown.push_str(&if word.is_empty() || is_own { segment.to_owned() } else { redact_segment(segment) });
@@ -159,13 +159,13 @@ impl<'a> Redactor<'a> {
 
 /// Replaces `path` in `text`, except inside a longer word. For example, `/purpose` is also the end of Plimsoll's
 /// annotation `plimsoll.dev/purpose`.
-fn replace_at_word_boundaries(text: &str, path: &str, shown: &str) -> String {
+fn replace_at_word_boundaries(text: &str, path: &str, replacement: &str) -> String {
     let (mut replaced, mut end) = (String::new(), 0);
     for (at, _) in text.match_indices(path) {
         let (before, after) = (&text[..at], &text[at + path.len()..]);
         if !before.ends_with(char::is_alphanumeric) && !after.starts_with(char::is_alphanumeric) {
             replaced.push_str(&text[end..at]);
-            replaced.push_str(shown);
+            replaced.push_str(replacement);
             end = at + path.len();
         }
     }

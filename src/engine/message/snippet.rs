@@ -45,16 +45,16 @@ impl Snippet {
 
     /// Builds the snippet for a directive: at the line that already sets the directive, or else at a location that
     /// takes precedence. Returns `None` if the server has no configuration.
-    fn for_directive(workload: &Workload, server: &Container, name: &str, value: &str) -> Option<Self> {
+    fn for_directive(workload: &Workload, server: &Container, directive: &str, value: &str) -> Option<Self> {
         let config = server.config.as_ref()?;
-        let written = config.directive(name);
-        let line = Value::from(format!("{name} {value}"));
+        let written = config.directive(directive);
+        let line = Value::from(format!("{directive} {value}"));
         if let Some(origin) = written.value().map(|setting| &setting.origin) {
             let heading = match origin.line {
                 Some(number) if origin.object != workload.object => {
                     format!("In place of line {number} in {} {}", origin.object.kind, origin.object.name)
                 }
-                _ => format!("In place of the present {name} of container {}", server.name),
+                _ => format!("In place of the present {directive} of container {}", server.name),
             };
             return Some(Self { heading, body: line });
         }
@@ -66,7 +66,7 @@ impl Snippet {
             let heading = format!("At the end of the last configuration file that container {} reads", server.name);
             return Some(Self { heading, body: line });
         }
-        let mut args = vec![format!("--{name}")];
+        let mut args = vec![format!("--{directive}")];
         args.extend(value.split(' ').map(|word| word.trim_matches('"').to_owned()));
         Some(Self { heading: format!("Add to container {}", server.name), body: json!({"args": args}) })
     }

@@ -35,7 +35,7 @@ pub(crate) fn warn_of_unfixed_violation(
 }
 
 /// Formats the warnings for an unfixed `Finding`, whose text is final and so can't be shortened.
-pub(crate) fn warn_of_formatted_finding(finding: &Finding, target: &ObjectRef) -> Vec<String> {
+pub(crate) fn warn_of_unfixed_finding_unshortened(finding: &Finding, target: &ObjectRef) -> Vec<String> {
     pack_clauses_into_warnings(&finding.rule, list_problem_and_fix_clauses(finding, target))
 }
 
@@ -86,30 +86,25 @@ fn format_shortened_warnings(violation: &mut Violation, list_clauses: &dyn Fn(Fi
 }
 
 /// Joins clauses into as few warnings as possible. Each warning begins with the rule id.
-fn pack_clauses_into_warnings(rule: &str, clauses: Vec<String>) -> Vec<String> {
-    pack_items_into_warnings(rule, clauses, "; ", "")
+fn pack_clauses_into_warnings(prefix: &str, clauses: Vec<String>) -> Vec<String> {
+    pack_items_into_warnings(prefix, clauses, "; ", "")
 }
 
-/// Joins items into as few warnings as possible. Each warning has the `opening` and the `ending`, so that it can be
+/// Joins items into as few warnings as possible. Each warning has the `prefix` and the `suffix`, so that it can be
 /// read alone.
-pub(crate) fn pack_items_into_warnings(
-    opening: &str,
-    items: Vec<String>,
-    separator: &str,
-    ending: &str,
-) -> Vec<String> {
+pub(crate) fn pack_items_into_warnings(prefix: &str, items: Vec<String>, separator: &str, suffix: &str) -> Vec<String> {
     let mut warnings: Vec<String> = Vec::new();
     for item in items {
         match warnings.last_mut() {
-            Some(last) if last.len() + separator.len() + item.len() + ending.len() <= MAX_WARNING_LENGTH => {
+            Some(last) if last.len() + separator.len() + item.len() + suffix.len() <= MAX_WARNING_LENGTH => {
                 last.push_str(separator);
                 last.push_str(&item);
             }
-            _ => warnings.push(format!("{opening}: {item}")),
+            _ => warnings.push(format!("{prefix}: {item}")),
         }
     }
     for warning in &mut warnings {
-        warning.push_str(ending);
+        warning.push_str(suffix);
     }
     warnings
 }
@@ -120,12 +115,12 @@ pub(crate) fn object_name_or_kind(object: &ObjectRef) -> &str {
     if object.name.is_empty() { &object.kind } else { &object.name }
 }
 
-/// Formats the warnings for a violation in the brief style. If the advice doesn't fit, the warning refers to `command`
+/// Formats the warnings for a violation in the brief style. If the advice doesn't fit, the warning refers to `command_showing_fix`
 /// instead. Without a command, the advice gets its own warning.
 pub(crate) fn format_brief_violation_warnings(
     violation: &Violation,
     target: &ObjectRef,
-    command: Option<&str>,
+    command_showing_fix: Option<&str>,
     redact: &dyn Fn(&mut Finding),
 ) -> Vec<String> {
     let mut violation = violation.clone();
@@ -149,7 +144,7 @@ pub(crate) fn format_brief_violation_warnings(
         }
     }
     let fault = clauses.remove(0);
-    if let Some(command) = command {
+    if let Some(command) = command_showing_fix {
         let with_command = format!("{opening}: {fault}; for the fix, run `{command}`");
         if with_command.len() <= MAX_WARNING_LENGTH {
             return vec![with_command];

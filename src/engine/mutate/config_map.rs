@@ -102,16 +102,16 @@ pub(crate) fn choose_config_map_policy<'a>(policies: &'a Policies, review: &Revi
     }
 }
 
-/// Returns the lines to append to the ConfigMap `object`, based on the only workload that reads it. `object` must
+/// Returns the lines to append to the ConfigMap `config_map`, based on the only workload that reads it. `config_map` must
 /// contain no owned lines.
 fn compute_lines_to_append(
     policies: &Policies,
     policy: &Policy,
     review: &Review,
     owned_lines: &OwnedLines,
-    object: &Value,
+    config_map: &Value,
 ) -> Vec<Line> {
-    let Some((maxmemory, workload)) = choose_maxmemory_line(policy, review, owned_lines, object) else {
+    let Some((maxmemory, workload)) = choose_maxmemory_line(policy, review, owned_lines, config_map) else {
         return Vec::new();
     };
     let previous_lines = &owned_lines.lines;
@@ -169,7 +169,8 @@ fn list_lines_added_with_maxmemory(
     }
     let mut lines = Vec::new();
     for assessment in assessor.assess_workload(&related.object, &Arc::new(with_maxmemory)) {
-        if assessment.directive_that_triggers_report() != Some(size::MAXMEMORY) || !assessment.is_policy_action_mutate()
+        if assessment.directive_that_makes_finding_relevant() != Some(size::MAXMEMORY)
+            || !assessment.is_policy_action_mutate()
         {
             continue;
         }
@@ -187,14 +188,14 @@ fn choose_maxmemory_line(
     policy: &Policy,
     review: &Review,
     owned_lines: &OwnedLines,
-    object: &Value,
+    config_map: &Value,
 ) -> Option<(Line, Arc<Workload>)> {
     let lines = &owned_lines.lines;
     let [RelatedWorkload { object: reader, .. }] = review.related.as_slice() else { return None };
     if review.has_unread_related || (lines.is_empty() && has_ready_pod(reader)) {
         return None;
     }
-    let without_lines = Layered::with(review.surroundings.inventory, Arc::new(object.clone()));
+    let without_lines = Layered::with(review.surroundings.inventory, Arc::new(config_map.clone()));
     let workload = review
         .surroundings
         .with(&without_lines)
@@ -202,7 +203,7 @@ fn choose_maxmemory_line(
         .filter(|workload| workload.operator.is_none())?;
     let servers: Vec<&Container> = workload.servers().collect();
     let [server] = *servers.as_slice() else { return None };
-    let key = find_key_to_append_maxmemory_to(server, &ObjectRef::of(object))?;
+    let key = find_key_to_append_maxmemory_to(server, &ObjectRef::of(config_map))?;
     let previous_line = lines.iter().find(|line| line.key == key && line.name == size::MAXMEMORY);
     if previous_line.is_none() && !lines.is_empty() {
         return None;
@@ -223,15 +224,20 @@ fn choose_maxmemory_line(
     Some((line, workload))
 }
 
-fn derive_maxmemory_line(context: &Context, workload: &Workload, server: &Container, key: String) -> Option<Line> {
+fn derive_maxmemory_line(
+    context: &Context,
+    workload: &Workload,
+    server: &Container,
+    config_map_key: String,
+) -> Option<Line> {
     let (limit, text) = server.memory.limit_bytes().zip(server.memory.limit_text())?;
     let maxmemory = context.maxmemory_for(workload, server, limit)?;
     let derived = Some(Derived { limit: text, by: context.derivation.name() });
-    Some(Line { key, name: size::MAXMEMORY.to_owned(), value: size::directive(maxmemory), derived })
+    Some(Line { key: config_map_key, name: size::MAXMEMORY.to_owned(), value: size::directive(maxmemory), derived })
 }
 
-fn has_lower_maxmemory(line: &Line, other: &Line) -> bool {
-    size::of_directive(&line.value) < size::of_directive(&other.value)
+fn has_lower_maxmemory(line: &Line, compared_to: &Line) -> bool {
+    size::of_directive(&line.value) < size::of_directive(&compared_to.value)
 }
 
 /// Returns true if a stored workload has a ready Pod, which may contain data.

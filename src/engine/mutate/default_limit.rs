@@ -11,11 +11,11 @@ use crate::patch::ownership::{MEMORY_LIMIT_PATH, MEMORY_REQUEST_PATH, Rollout};
 use crate::patch::{self, Key, Mark};
 
 /// Writes the memory limit from a LimitRange default into each container that has an owned memory request or limit and
-/// would otherwise have no limit. `staying` lists the owned values that stay even if no rule is applied.
+/// would otherwise have no limit. `values_kept_without_fixes` lists the owned values that stay even if no rule is applied.
 pub(super) fn keep_limit_range_default_limits(
     rollout: &mut Rollout,
     stored: &Value,
-    staying: &Mark,
+    values_kept_without_fixes: &Mark,
     inventory: &dyn Inventory,
 ) {
     let amounts = rollout.carried.entries.keys().filter(|key| key.is_request_or_limit());
@@ -31,9 +31,9 @@ pub(super) fn keep_limit_range_default_limits(
             limit: rollout.carried.entries.get(&limit),
             request: rollout.carried.entries.get(&request),
             had_limit: has_memory_limit(stored, &name),
-            keeps_request: staying.entries.contains_key(&request),
+            keeps_request: values_kept_without_fixes.entries.contains_key(&request),
         };
-        if let Some(limit) = owned.choose_limit(&rollout.object, &at, inventory) {
+        if let Some(limit) = owned.choose_default_limit_to_write(&rollout.object, &at, inventory) {
             rollout.write_limit_from_limit_range(&name, &limit);
         }
     }

@@ -111,11 +111,15 @@ fn is_rollback_to_same_external_maxmemory(review: &Review, model: &Workload, ser
         .any(|settings| settings.contains(maxmemory))
 }
 
-fn format_overridden_maxmemory_warning(assessment: &Assessment, server: &Container, kept: &str) -> Option<String> {
+fn format_overridden_maxmemory_warning(
+    assessment: &Assessment,
+    server: &Container,
+    kept_maxmemory: &str,
+) -> Option<String> {
     let written = size::as_written(server, server.config.as_ref()?.maxmemory.value()?.value);
     let source = &assessment.violation.at.object;
     Some(format!(
-        "{}: Plimsoll keeps its maxmemory {kept} in container {}, which overrides {} {}: maxmemory {written} is too high \
+        "{}: Plimsoll keeps its maxmemory {kept_maxmemory} in container {}, which overrides {} {}: maxmemory {written} is too high \
          for the limit {}; lower it, or raise the limit",
         assessment.violation.rule,
         server.name,

@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use super::owned::{is_directive_obsolete, restore_directives_if_config_unreadable};
+use super::owned::{is_owned_directive_no_longer_needed, restore_directives_if_config_unreadable};
 use super::prior_maxmemory::{MaxmemoryValue, PriorMaxmemory, find_maxmemory_and_limit};
 use crate::patch::ownership::{MEMORY_LIMIT_PATH, ObjectStates, Rollout};
 use crate::patch::{self, Key};
@@ -13,7 +13,7 @@ use crate::rules::{Buffer, Derived, SAVE, is_unbounded};
 use crate::workload::{Surroundings, Workload};
 
 /// Writes the owned values back into the rollout's object, and returns the model of the result.
-pub(super) fn rewrite_owned_values(
+pub(super) fn restore_owned_values_and_read_model(
     rollout: &mut Rollout,
     prior_maxmemory: &PriorMaxmemory,
     states: &ObjectStates,
@@ -77,13 +77,13 @@ fn list_directives_to_restore_except_maxmemory(
     workload: &Workload,
 ) -> Vec<DirectiveToRestore> {
     let mut entries = rollout.carried.entries.clone();
-    entries.extend(prior_maxmemory.list_rollback_directives());
+    entries.extend(prior_maxmemory.list_save_and_buffer_entries_of_rollback());
     entries.retain(|key, entry| key.path != MAXMEMORY && entry.via.is_some());
     let mut directives = Vec::new();
     for (key, entry) in entries {
         let Some(server) = workload.servers().find(|server| server.name == key.container) else { continue };
         let is_unset = server.config.as_ref().is_some_and(|config| config.directive(&key.path).is_unset());
-        if !is_unset || is_directive_obsolete(&key, server) {
+        if !is_unset || is_owned_directive_no_longer_needed(&key, server) {
             continue;
         }
         match Buffer::of_directive(&key.path).and_then(|buffer| buffer.derive(server)) {

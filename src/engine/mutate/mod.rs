@@ -15,7 +15,7 @@ mod service;
 mod template;
 mod workload;
 
-use super::request::copy_origin::is_restored_pod;
+use super::request::copy_origin::is_pod_restored_from_backup;
 use super::request::kind::{RequestKind, is_sent_by_redis_operator, reason_kind_is_never_patched};
 use super::request::review::Review;
 use super::verdict::{Operation, Verdict};
@@ -27,11 +27,11 @@ pub(crate) fn mutate(policies: &Policies, review: Review) -> Verdict {
     let is_created = request.operation == Operation::Create;
     match review.kind {
         RequestKind::Workload if request.target.kind == "Pod" && !is_created => restore_owned_values_in_pod(&review),
-        RequestKind::Workload if is_restored_pod(&request.object) => Verdict::default(),
+        RequestKind::Workload if is_pod_restored_from_backup(&request.object) => Verdict::default(),
         RequestKind::Workload if reason_kind_is_never_patched(&request.target).is_some() => Verdict::default(),
         RequestKind::Workload => workload::mutate_workload(policies, review),
         RequestKind::Child if is_created && review.operator.is_none() => {
-            pod::patch_controller_created_pod(policies, &review)
+            pod::adjust_directives_to_limits_of_new_pod(policies, &review)
         }
         RequestKind::ConfigMap => config_map::patch_config_map(policies, &review),
         RequestKind::Service if is_created && !is_sent_by_redis_operator(request) => {

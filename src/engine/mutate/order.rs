@@ -12,8 +12,11 @@ use crate::rules::{Buffer, Edit, Violation};
 ///
 /// A new server gets that buffer limit in the same round as its maxmemory. A running server qualifies for the buffer
 /// limit only after it has a maxmemory, but its options must end up in the same order.
-pub(super) fn sort_fixes_as_for_new_server(applicable: &mut [Violation], last_round: &[Violation]) {
-    if last_round.iter().any(|violation| writes_directive(violation, MAXMEMORY)) {
+pub(super) fn sort_pubsub_buffer_fix_first_after_maxmemory(
+    applicable: &mut [Violation],
+    fixed_in_last_round: &[Violation],
+) {
+    if fixed_in_last_round.iter().any(|violation| writes_directive(violation, MAXMEMORY)) {
         applicable.sort_by_key(|violation| !writes_directive(violation, Buffer::Subscriber.directive()));
     }
 }

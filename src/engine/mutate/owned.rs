@@ -52,7 +52,7 @@ pub(super) fn restore_directives_if_config_unreadable(
     for (key, entry) in previous_mark.entries.iter().filter(|(_, entry)| entry.via.is_some()) {
         let Some(server) = workload.containers.iter().find(|server| server.name == key.container) else { continue };
         if server.config.as_ref().is_some_and(|config| config.directive(&key.path).is_known())
-            || is_directive_obsolete(key, server)
+            || is_owned_directive_no_longer_needed(key, server)
         {
             continue;
         }
@@ -76,7 +76,7 @@ pub(super) fn restore_directives_if_config_unreadable(
 
 /// Returns true if an owned directive is no longer needed: `save ""` if the server may have a volume for snapshots, or
 /// an output buffer limit if the memory limit is large enough.
-pub(super) fn is_directive_obsolete(key: &Key, server: &Container) -> bool {
+pub(super) fn is_owned_directive_no_longer_needed(key: &Key, server: &Container) -> bool {
     match Buffer::of_directive(&key.path) {
         Some(buffer) => server.memory.limit_bytes().is_some_and(|limit| !buffer.is_sized_under(limit)),
         None => key.path == SAVE && !is_on_no_volume(server),

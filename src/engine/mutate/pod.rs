@@ -7,7 +7,7 @@
 
 use serde_json::Value;
 
-use crate::engine::capacity::scheduling::{autoscaler_lookup, find_autoscaler};
+use crate::engine::capacity::scheduling::{find_vertical_pod_autoscaler, vertical_pod_autoscalers_lookup};
 use crate::engine::request::review::Review;
 use crate::engine::verdict::{FIXED_RULES_ANNOTATION, Verdict};
 use crate::kubernetes::Lookup;
@@ -17,7 +17,7 @@ use crate::rules::maxmemory::headroom::most_data_under;
 use crate::rules::{self, Buffer, Derivation, maxmemory::size};
 use crate::workload::{Container, Fact, Topology, VolumeSource, Workload};
 
-pub(crate) fn patch_controller_created_pod(policies: &Policies, review: &Review) -> Verdict {
+pub(crate) fn adjust_directives_to_limits_of_new_pod(policies: &Policies, review: &Review) -> Verdict {
     let request = review.request;
     let Some((pod, owner)) = find_pod_and_owner(review) else { return Verdict::default() };
     let derivation = policies.of(&Target::workload(pod, &request.object)).derivation;
@@ -48,7 +48,7 @@ pub(crate) fn autoscaler_lookup_if_limit_changed(review: &Review) -> Option<Look
     let mut resized = mark.entries.keys().filter_map(|key| find_server_with_changed_limit(pod, &mark, key));
     resized
         .any(|server| may_load_data_at_startup(pod, server))
-        .then(|| autoscaler_lookup(&review.request.target.namespace))
+        .then(|| vertical_pod_autoscalers_lookup(&review.request.target.namespace))
 }
 
 fn find_pod_and_owner<'r>(review: &'r Review) -> Option<(&'r Workload, &'r Value)> {
@@ -61,7 +61,7 @@ fn find_pod_and_owner<'r>(review: &'r Review) -> Option<(&'r Workload, &'r Value
 /// Pod has no plan.
 fn read_mark_of_plan_or_owner(review: &Review, owner: &Value) -> Mark {
     if plan::has_expanded_plan(&review.request.object) {
-        review.received().listed_entries().clone()
+        review.received().all_mark_entries().clone()
     } else {
         Mark::of(owner)
     }
@@ -88,7 +88,7 @@ fn choose_maxmemory_for_changed_limit(
     }
     // A previous Pod may have had a higher maxmemory than the template sets. The memory request that the autoscaler
     // chose covers the memory which that Pod used.
-    let used = match find_autoscaler(&review.owners, &server.name, review.surroundings.inventory) {
+    let used = match find_vertical_pod_autoscaler(&review.owners, &server.name, review.surroundings.inventory) {
         Some(_) => server.memory.request.as_ref().map_or(limit, |request| request.bytes).min(most_data_under(limit)),
         None => 0,
     };

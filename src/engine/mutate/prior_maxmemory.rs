@@ -37,13 +37,13 @@ pub(crate) struct MaxmemoryValue {
 impl PriorMaxmemory<'_> {
     /// Replaces the fix for a missing maxmemory if a rollback determines the value, or if the server had a maxmemory
     /// and would otherwise lose it.
-    pub(crate) fn adjust_missing_maxmemory_fix(&self, assessment: &mut Assessment, workload: &Workload) {
+    pub(crate) fn restore_prior_maxmemory_through_fix(&self, assessment: &mut Assessment, workload: &Workload) {
         let server = workload.servers().find(|server| server.name == assessment.violation.subject);
         let (Some(server), Some(MAXMEMORY)) = (server, assessment.missing_directive()) else { return };
         let (maxmemory, reason) = match self.maxmemory_from_rollback_revision(workload, server) {
             Some(maxmemory) => (maxmemory, "this revision ran with it"),
             None if assessment.has_safe_fix() || self.is_exempt_as_existing_workload(&assessment.violation) => return,
-            None => match self.higher_of_derived_and_previous(
+            None => match self.higher_of_derived_and_previous_maxmemory(
                 find_maxmemory_and_limit(self.stored_workload, &server.name),
                 workload,
                 server,
@@ -73,7 +73,7 @@ impl PriorMaxmemory<'_> {
         // If the user took the directive over, its entry has no value, so the stored workload's maxmemory is used.
         let entry = owned().or_else(waiting)?;
         self.maxmemory_from_mark_entry(entry, workload, server).or_else(|| {
-            self.higher_of_derived_and_previous(
+            self.higher_of_derived_and_previous_maxmemory(
                 find_maxmemory_and_limit(self.stored_workload, &server.name),
                 workload,
                 server,
@@ -82,7 +82,7 @@ impl PriorMaxmemory<'_> {
     }
 
     /// Lists the `save ""` directives and output buffer limits that were owned in the target revision of a rollback.
-    pub(super) fn list_rollback_directives(&self) -> Vec<(Key, Entry)> {
+    pub(super) fn list_save_and_buffer_entries_of_rollback(&self) -> Vec<(Key, Entry)> {
         let mut entries = self.rollback_revision.map(|revision| revision.mark.entries.clone()).unwrap_or_default();
         entries.retain(|key, _| key.path == SAVE || Buffer::of_directive(&key.path).is_some());
         entries.into_iter().collect()
@@ -114,15 +114,16 @@ impl PriorMaxmemory<'_> {
         ))
     }
 
-    /// Returns the higher of the derived and the `previous` maxmemory, because lowering maxmemory could evict keys or
-    /// make the server refuse writes. `previous` is a maxmemory and its memory limit, in bytes.
-    fn higher_of_derived_and_previous(
+    /// Returns the higher of the derived and the `previous_maxmemory_and_limit` maxmemory, because lowering maxmemory could evict keys or
+    /// make the server refuse writes. `previous_maxmemory_and_limit` is a maxmemory and its memory limit, in bytes.
+    fn higher_of_derived_and_previous_maxmemory(
         &self,
-        previous: Option<(u64, Option<u64>)>,
+        previous_maxmemory_and_limit: Option<(u64, Option<u64>)>,
         workload: &Workload,
         server: &Container,
     ) -> Option<MaxmemoryValue> {
-        let kept = self.fit_previous_maxmemory_to_limit(previous?, KEPT_DERIVATION_NAME, workload, server);
+        let kept =
+            self.fit_previous_maxmemory_to_limit(previous_maxmemory_and_limit?, KEPT_DERIVATION_NAME, workload, server);
         Some(
             derive_maxmemory(self.policy.derivation, workload, server)
                 .filter(|derived| derived.bytes >= kept.bytes)
@@ -130,21 +131,21 @@ impl PriorMaxmemory<'_> {
         )
     }
 
-    /// Returns the `previous` maxmemory, or the derived value if the memory limit was lowered and the derived value is
-    /// smaller. `previous` is a maxmemory and the memory limit that it ran under, in bytes.
+    /// Returns the `previous_maxmemory_and_limit` maxmemory, or the derived value if the memory limit was lowered and the derived value is
+    /// smaller. `previous_maxmemory_and_limit` is a maxmemory and the memory limit that it ran under, in bytes.
     fn fit_previous_maxmemory_to_limit(
         &self,
-        previous: (u64, Option<u64>),
-        by: &str,
+        previous_maxmemory_and_limit: (u64, Option<u64>),
+        derivation_name: &str,
         workload: &Workload,
         server: &Container,
     ) -> MaxmemoryValue {
-        let (bytes, limit) = previous;
+        let (bytes, limit) = previous_maxmemory_and_limit;
         let is_lowered =
             server.memory.limit_bytes().is_some_and(|new_limit| limit.is_none_or(|limit| new_limit < limit));
         let lower = derive_maxmemory(self.policy.derivation, workload, server)
             .filter(|derived| is_lowered && derived.bytes < bytes);
-        let derived = server.memory.limit_text().map(|limit| Derived { limit, by: by.to_owned() });
+        let derived = server.memory.limit_text().map(|limit| Derived { limit, by: derivation_name.to_owned() });
         lower.unwrap_or(MaxmemoryValue { bytes, derived })
     }
 }
@@ -176,8 +177,11 @@ pub(crate) fn restore_maxmemory_of_recreated_workload(
         is_marked: false,
     };
     if let Some(server) = workload.servers().find(|server| server.name == assessment.violation.subject)
-        && let Some(maxmemory) =
-            prior_maxmemory.higher_of_derived_and_previous(read_maxmemory_and_limit(previous_server), workload, server)
+        && let Some(maxmemory) = prior_maxmemory.higher_of_derived_and_previous_maxmemory(
+            read_maxmemory_and_limit(previous_server),
+            workload,
+            server,
+        )
     {
         maxmemory.set_as_safe_fix(assessment, server, "it had a maxmemory before");
     }

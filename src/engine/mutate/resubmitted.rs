@@ -30,30 +30,34 @@ enum EffectOnPods {
 }
 
 /// Returns the received object without the values that may be Plimsoll's own patch; `None` if there are none.
-pub(super) fn remove_claimed_values(review: &Review) -> Option<WithoutResubmitted> {
+pub(super) fn without_values_new_in_received_mark(review: &Review) -> Option<WithoutResubmitted> {
     let (stored, received) = (review.stored()?, review.received());
     match review.operator {
         Some(operator) => resource::remove_values_not_owned_in_stored(operator, received, stored),
-        None if claims_directive_taken_over_by_user(stored, received) => None,
+        None if received_mark_owns_users_directive(stored, received) => None,
         None => ownership::remove_values_not_owned_in_stored(received, stored.mark),
     }
 }
 
 /// Returns true if the received mark has no receipt and claims a directive that the user has taken over. The first
 /// apply of a copied manifest makes its directives the user's, whereas Plimsoll's own patch would have a receipt.
-fn claims_directive_taken_over_by_user(stored: MarkedObject, received: MarkedObject) -> bool {
+fn received_mark_owns_users_directive(stored: MarkedObject, received: MarkedObject) -> bool {
     let claimed = &received.mark.owned;
     let is_taken_over = claimed.entries.iter().any(|(key, entry)| {
         entry.is_directive()
-            && stored.listed_entries().entries.get(key) == Some(&Entry::awaited())
+            && stored.all_mark_entries().entries.get(key) == Some(&Entry::awaited())
             && ownership::has_marked_value(stored.object, claimed, key)
     });
     is_taken_over && !has_valid_receipt(stored.object, received.mark)
 }
 
-/// Decides whether the `claimed` values are Plimsoll's or the user's. `repatched` is the result of removing those
+/// Decides whether the `keys_new_in_mark` values are Plimsoll's or the user's. `repatched` is the result of removing those
 /// values from the update and patching it again.
-pub(super) fn choose_claim_interpretation(review: &Review, claimed: &[Key], repatched: &Value) -> ClaimInterpretation {
+pub(super) fn decide_if_values_are_plimsolls_or_users(
+    review: &Review,
+    keys_new_in_mark: &[Key],
+    repatched: &Value,
+) -> ClaimInterpretation {
     let Some(stored) = review.stored() else { return ClaimInterpretation::AsReceived };
     let is_resource = review.operator.is_some();
     let keeps_template = !is_resource && ownership::have_same_pod_template(repatched, stored.object);
@@ -69,12 +73,12 @@ pub(super) fn choose_claim_interpretation(review: &Review, claimed: &[Key], repa
         }
         (EffectOnPods::RollsOut, EffectOnPods::KeepsPods) => ClaimInterpretation::AsReceived,
         // The effect on the Pods does not decide, so accept the claim if the new patch owns every claimed value.
-        _ if are_all_keys_owned(repatched, claimed, is_resource) => ClaimInterpretation::WithoutClaimedValues,
+        _ if are_all_keys_owned(repatched, keys_new_in_mark, is_resource) => ClaimInterpretation::WithoutClaimedValues,
         _ => ClaimInterpretation::AsReceived,
     }
 }
 
-fn are_all_keys_owned(object: &Value, keys: &[Key], is_resource: bool) -> bool {
-    let owned = resource::read_owned_entries(ParsedMark::read(object).with_object(object), is_resource);
+fn are_all_keys_owned(object: &Value, keys: &[Key], is_custom_resource: bool) -> bool {
+    let owned = resource::read_owned_entries(ParsedMark::read(object).with_object(object), is_custom_resource);
     keys.iter().all(|key| owned.entries.contains_key(key))
 }

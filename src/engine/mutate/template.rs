@@ -8,8 +8,8 @@ use serde_json::Value;
 
 use super::default_limit::keep_limit_range_default_limits;
 use super::denied_maxmemory::keep_owned_maxmemory_over_denied_value;
-use super::kept::rewrite_owned_values;
-use super::order::{sort_fixes_as_for_new_server, warn_of_reordered_options};
+use super::kept::restore_owned_values_and_read_model;
+use super::order::{sort_pubsub_buffer_fix_first_after_maxmemory, warn_of_reordered_options};
 use super::owned::{only_restores_owned_values, restore_directives_if_config_unreadable};
 use super::patched::Mutation;
 use super::prior_maxmemory::PriorMaxmemory;
@@ -45,7 +45,9 @@ pub(super) fn patch_pod_template<'p>(
         return Some(remove_owned_values_from_non_redis_workload(policies, review, update));
     };
     let policy = component.policy(policies, received);
-    if !can_be_patched(&component.model) || (policies.mode(policy) != Mode::Enforce && !review.has_owned_values()) {
+    if !has_no_operator_and_valid_container_names(&component.model)
+        || (policies.mode(policy) != Mode::Enforce && !review.has_owned_values())
+    {
         return Some(Mutation::default());
     }
     let rollout = match update {
@@ -61,16 +63,16 @@ pub(super) fn patch_pod_template<'p>(
         None => rollout_without_stored_object(review.received(), review.prior.lifecycle),
     };
     let mutation = patch_rollout(policies, policy, review, Arc::clone(&component.model), rollout)?;
-    Some(object_without_needless_rollout(review, &mutation).map_or(mutation, Mutation::from_object_to_store))
+    Some(undo_rollout_if_all_owned_values_stay(review, &mutation).map_or(mutation, Mutation::from_object_to_store))
 }
 
 /// Returns the object with its stored Pod template if the update only asked to remove owned values and `mutation` keeps
 /// them all. The Pods then need no restart.
-fn object_without_needless_rollout(review: &Review, mutation: &Mutation) -> Option<Value> {
+fn undo_rollout_if_all_owned_values_stay(review: &Review, mutation: &Mutation) -> Option<Value> {
     if !review.intent.may_force_rollout() {
         return None;
     }
-    let stored = review.intent.stored_after_takeover(review.stored()?);
+    let stored = review.intent.stored_with_mark_after_user_takeover(review.stored()?);
     let kept = ownership::still_owned(mutation.object.as_ref()?);
     let keeps_all = stored.mark.owned.entries.keys().all(|key| kept.entries.contains_key(key));
     match ownership::classify_update(stored, review.received()) {
@@ -168,7 +170,7 @@ fn received_and_stored_objects<'a>(review: &'a Review) -> ObjectStates<'a> {
 /// restored.
 fn apply_rollback_and_opt_out(rollout: &mut Rollout, review: &Review, revision: Option<&EarlierRevision>) {
     if let Some(revision) = revision
-        && !review.intent.manifest_has_directive_of(&revision.mark)
+        && !review.intent.manifest_has_any_directive_in_mark(&revision.mark)
     {
         rollout.keep_values_restored_by_rollback(&received_and_stored_objects(review), revision);
     }
@@ -199,7 +201,7 @@ fn keep_owned_values_without_fixes<'p>(
         let staying = prior_maxmemory.rollback_revision.map_or(&rollout.carried, |revision| &revision.mark).clone();
         keep_limit_range_default_limits(&mut rollout, states.stored, &staying, review.surroundings.inventory);
     }
-    let model = rewrite_owned_values(&mut rollout, &prior_maxmemory, &states, review.surroundings);
+    let model = restore_owned_values_and_read_model(&mut rollout, &prior_maxmemory, &states, review.surroundings);
     write_mark_and_record(policies, &mut rollout, model.as_ref(), review)?;
     Some(Mutation::from_object_to_store(rollout.object))
 }
@@ -216,7 +218,7 @@ fn add_waiting_directives(
         rollout.waiting =
             list_directives_awaiting_configuration(prior_maxmemory.policy, workload, review.surroundings.inventory);
     }
-    for (key, entry) in prior_maxmemory.list_rollback_directives() {
+    for (key, entry) in prior_maxmemory.list_save_and_buffer_entries_of_rollback() {
         rollout.waiting.entries.entry(key).or_insert(entry);
     }
 }
@@ -238,10 +240,10 @@ fn apply_fixes<'p>(
         let components = Vec::from_iter(model.clone().map(ComponentModel::from_plain_workload));
         let resource = Resource { object, components: &components };
         unfixed = assessor.assess(resource);
-        let applicable = unfixed.extract_if(.., |assessment| assessment.should_apply(assessor.policies));
+        let applicable = unfixed.extract_if(.., |assessment| assessment.should_apply_fix(assessor.policies));
         let mut applicable: Vec<Violation> = applicable.map(Assessment::into_violation).collect();
-        sort_fixes_as_for_new_server(&mut applicable, fixed);
-        unfixed.retain(|assessment| assessment.directive_that_triggers_report().is_some());
+        sort_pubsub_buffer_fix_first_after_maxmemory(&mut applicable, fixed);
+        unfixed.retain(|assessment| assessment.directive_that_makes_finding_relevant().is_some());
         (model.clone(), applicable)
     });
     if !is_settled {
@@ -249,7 +251,7 @@ fn apply_fixes<'p>(
     }
     if !review.is_simulation() {
         let components = Vec::from_iter(model.clone().map(ComponentModel::from_plain_workload));
-        ChartMessages::rewrite_all_as_helm_values(
+        ChartMessages::rewrite_all_advice_as_helm_values(
             assessor,
             Resource { object: &rollout.object, components: &components },
             &mut unfixed,
@@ -262,19 +264,19 @@ fn apply_fixes<'p>(
 }
 
 /// Returns the model after the fixes of `fixed` were applied. Most fixes change only resource amounts that the Redis
-/// configuration does not depend on, and then `object` is not parsed again.
+/// configuration does not depend on, and then `patched_object` is not parsed again.
 fn model_after_fixes(
     mut model: Arc<Workload>,
     fixed: &[Violation],
-    object: &Value,
+    patched_object: &Value,
     surroundings: Surroundings,
 ) -> Option<Arc<Workload>> {
     let mut edits = fixed.iter().filter_map(|finding| finding.fix.as_ref()).flat_map(|fix| &fix.edits);
     let only_amounts = edits.all(|edit| matches!(edit, Edit::Set { at, .. } if model.is_resource_field(at)));
-    if only_amounts && Arc::make_mut(&mut model).refresh_resources(object) {
+    if only_amounts && Arc::make_mut(&mut model).refresh_resources(patched_object) {
         return Some(model);
     }
-    surroundings.read_draft(object)
+    surroundings.read_draft(patched_object)
 }
 
 /// Writes the mark, including the rollout's record, into `rollout.object`, and returns the mark. Returns `None` if the
@@ -337,7 +339,7 @@ fn remove_owned_values_from_non_redis_workload<'p>(
 /// Returns false if an operator manages the workload, because the operator would overwrite the patch. Also returns
 /// false if a container name is empty, duplicated or contains `/`: the mark can't tell such containers apart, and the
 /// API server rejects them anyway.
-fn can_be_patched(workload: &Workload) -> bool {
+fn has_no_operator_and_valid_container_names(workload: &Workload) -> bool {
     let mut seen = BTreeSet::new();
     let mut names = workload.containers.iter().map(|container| &container.name);
     workload.operator.is_none() && names.all(|name| !name.is_empty() && !name.contains('/') && seen.insert(name))

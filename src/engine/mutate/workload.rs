@@ -5,11 +5,13 @@ use std::sync::Arc;
 use json_patch::PatchOperation;
 
 use super::patched::Mutation;
-use super::resubmitted::{ClaimInterpretation, choose_claim_interpretation, remove_claimed_values};
+use super::resubmitted::{
+    ClaimInterpretation, decide_if_values_are_plimsolls_or_users, without_values_new_in_received_mark,
+};
 use super::template::patch_pod_template;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::findings::evaluate::Scope;
-use crate::engine::message::mutation::format_mutation;
+use crate::engine::message::mutation::build_verdict_for_mutation;
 use crate::engine::operator::rollout::FieldChanges;
 use crate::engine::request::options::{CachedReads, PriorSource, ReviewOptions};
 use crate::engine::request::review::Review;
@@ -32,7 +34,7 @@ pub(super) fn mutate_workload(policies: &Policies, mut review: Review) -> Verdic
         (Some(_), Some(mutation)) if mutation.to_json_patch(&review.request.object).is_empty() => Verdict::default(),
         // The response to the first invocation already included the warnings.
         (Some(patch), _) => Verdict { patch, ..Verdict::default() },
-        (None, Some(mutation)) => format_mutation(policies, &review, mutation),
+        (None, Some(mutation)) => build_verdict_for_mutation(policies, &review, mutation),
         (None, None) => Verdict { unsettled: true, ..Verdict::default() },
     }
 }
@@ -40,7 +42,7 @@ pub(super) fn mutate_workload(policies: &Policies, mut review: Review) -> Verdic
 /// Returns the patch for an update that [already contains Plimsoll's patch](super::resubmitted); `None` for any other
 /// request.
 fn answer_reinvocation(policies: &Policies, review: &Review) -> Option<Vec<PatchOperation>> {
-    let without_claimed = remove_claimed_values(review)?;
+    let without_claimed = without_values_new_in_received_mark(review)?;
     let first_request = Request { object: Arc::new(without_claimed.object), ..review.request.clone() };
     let options = ReviewOptions {
         scope: Scope::All,
@@ -56,7 +58,7 @@ fn answer_reinvocation(policies: &Policies, review: &Review) -> Option<Vec<Patch
     if let Some(mutation) = compute_workload_mutation(policies, &first_review, update) {
         json_patch::patch(&mut repatched, &mutation.to_json_patch(&first_request.object)).ok()?;
     }
-    match choose_claim_interpretation(review, &without_claimed.keys, &repatched) {
+    match decide_if_values_are_plimsolls_or_users(review, &without_claimed.keys, &repatched) {
         ClaimInterpretation::WithoutClaimedValues => Some(patch::diff(&review.request.object, &repatched)),
         ClaimInterpretation::AsReceived => None,
     }
@@ -70,7 +72,7 @@ fn compute_workload_mutation<'p>(
 ) -> Option<Mutation<'p>> {
     let Some(operator) = review.operator else { return patch_pod_template(policies, review, update) };
     let assessor = review.assessor(policies);
-    let stored = assessor.stored.map(|stored| review.intent.stored_after_takeover(stored));
+    let stored = assessor.stored.map(|stored| review.intent.stored_with_mark_after_user_takeover(stored));
     let assessor = Assessor { scope: Scope::Builtin, stored, ..assessor };
     FieldChanges::new(&assessor, operator, review.received()).map(FieldChanges::into_mutation)
 }

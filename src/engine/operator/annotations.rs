@@ -41,7 +41,11 @@ impl Assessor<'_, '_> {
     /// An annotation that a Pod template already has is not listed, because that would remove it from the template. An
     /// annotation that the stored resource lists stays listed in any mode and ruleset, because it would otherwise be
     /// added to the template.
-    pub(super) fn add_annotations_to_ignore_list(&self, operator: &dyn Operator, received: &Value) -> Option<Value> {
+    pub(super) fn with_annotations_excluded_from_pods(
+        &self,
+        operator: &dyn Operator,
+        received: &Value,
+    ) -> Option<Value> {
         let at = operator.ignored_annotations()?;
         let mut names = ANNOTATIONS_NEEDING_NO_RESTART.to_vec();
         names.retain(|name| read_annotation_if_copied_to_pods(operator, received, name).is_some());
@@ -50,7 +54,7 @@ impl Assessor<'_, '_> {
         }
         let components = expand_components(received, self.surroundings);
         let may_list = self.is_patch_feature_enabled(received, &components, ruleset::hides_annotations_from_pods);
-        let listed = self.stored_json().map_or(&[][..], |stored| list(stored, at));
+        let listed = self.prior_object().map_or(&[][..], |stored| list(stored, at));
         let mut hidden = None;
         for name in names {
             if listed.iter().any(|listed| listed == name)
@@ -64,32 +68,32 @@ impl Assessor<'_, '_> {
 
     /// Returns true if the ignore list of `resource` has one of Plimsoll's annotations that the stored list lacks. That
     /// change increments `metadata.generation`.
-    pub(super) fn has_newly_ignored_annotation(&self, operator: &dyn Operator, resource: &Value) -> bool {
-        let Some((stored, at)) = self.stored_json().zip(operator.ignored_annotations()) else { return false };
+    pub(super) fn newly_excludes_annotation_from_pods(&self, operator: &dyn Operator, resource: &Value) -> bool {
+        let Some((stored, at)) = self.prior_object().zip(operator.ignored_annotations()) else { return false };
         let lists = |object: &Value, name: &str| list(object, at).iter().any(|listed| listed == name);
         ANNOTATIONS_NEEDING_NO_RESTART.into_iter().any(|name| lists(resource, name) && !lists(stored, name))
     }
 
-    /// Returns true if the existing Pod templates have the annotation `name`. These are the templates of the stored
+    /// Returns true if the existing Pod templates have the annotation `annotation_key`. These are the templates of the stored
     /// resource or, on a create, of the orphaned workloads that the new resource takes over.
     fn is_annotation_in_pod_template(
         &self,
         operator: &dyn Operator,
         components: &[ComponentModel],
-        name: &str,
+        annotation_key: &str,
     ) -> bool {
-        if let Some(stored) = self.stored_json() {
-            return read_annotation_if_copied_to_pods(operator, stored, name).is_some();
+        if let Some(stored) = self.prior_object() {
+            return read_annotation_if_copied_to_pods(operator, stored, annotation_key).is_some();
         }
         let mut orphans =
             components.iter().filter_map(|component| find_orphaned_workload(component, self.surroundings.inventory));
-        orphans.any(|orphan| field(orphan, "/spec/template/metadata/annotations", name).is_some())
+        orphans.any(|orphan| field(orphan, "/spec/template/metadata/annotations", annotation_key).is_some())
     }
 
     /// Returns a warning if the update restarts the Pods by changing one of Plimsoll's annotations that the operator
     /// copies into the Pod templates.
     pub(crate) fn warn_of_restart_by_copied_annotations(&self, resource: &Value) -> Option<String> {
-        let (stored, old) = (self.stored_json()?, self.old_components.first().filter(|old| old.expanded.is_some())?);
+        let (stored, old) = (self.prior_object()?, self.old_components.first().filter(|old| old.expanded.is_some())?);
         let object = ObjectRef::of(resource);
         let operator = operator_of(&object)?;
         let mut changed = Vec::from(ANNOTATIONS_NEEDING_NO_RESTART);

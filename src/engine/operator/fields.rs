@@ -21,26 +21,29 @@ impl Assessor<'_, '_> {
     pub(crate) fn map_fixes_to_resource_fields(&self, assessments: &mut Vec<Assessment>, resource: Resource) {
         let marked = self.read_owned_operator_fields(resource.object);
         for assessment in assessments.iter_mut() {
-            let Some(expanded) = find_expanded_component(assessment, resource) else { continue };
+            let Some(expanded) = find_operator_component_of_finding(assessment, resource) else { continue };
             choose_fields_for_fix(assessment, resource.object, expanded);
-            withhold_if_blocked_by_users_lines(assessment, resource.object, expanded);
+            withhold_if_users_config_blocks_directive(assessment, resource.object, expanded);
         }
-        unify_or_withhold_shared_directives(assessments, resource);
+        unify_or_withhold_fixes_to_shared_fields(assessments, resource);
         for assessment in assessments.iter_mut() {
-            self.restrict_fix_to_live_field(assessment, resource, &marked);
+            self.make_live_field_fix_safe_or_withhold(assessment, resource, &marked);
             withhold_maxmemory_above_operator_maximum(assessment, resource);
         }
-        assessments.retain(|assessment| !Self::is_maxmemory_change_delayed_by_plimsoll(assessment, resource, &marked));
+        assessments.retain(|assessment| !Self::asks_to_resize_owned_live_maxmemory(assessment, resource, &marked));
         if self.capacity_check != CapacityCheck::Unchecked {
             self.withhold_fixes_exceeding_quota(assessments, resource);
         }
         for assessment in assessments {
-            self.format_finding_for_resource(assessment, resource);
+            self.rewrite_finding_for_custom_resource(assessment, resource);
         }
     }
 }
 
-fn find_expanded_component<'a>(assessment: &Assessment, resource: Resource<'a>) -> Option<&'a OperatorComponent> {
+fn find_operator_component_of_finding<'a>(
+    assessment: &Assessment,
+    resource: Resource<'a>,
+) -> Option<&'a OperatorComponent> {
     resource.components.get(assessment.component_index)?.expanded.as_deref()
 }
 
@@ -56,7 +59,7 @@ fn choose_fields_for_fix(assessment: &mut Assessment, resource: &Value, expanded
                 writes.iter().any(|write| write.field.via().is_some() || write.field.get(resource).is_some());
             assessment.field_writes = writes;
         }
-        Err(Some(instructions)) => assessment.block_field_writes(FieldBlocker::Other(instructions)),
+        Err(Some(instructions)) => assessment.withhold_operator_field_writes(FieldBlocker::Other(instructions)),
         Ok(_) | Err(None) => {}
     }
 }
@@ -65,7 +68,7 @@ fn choose_fields_for_fix(assessment: &mut Assessment, resource: &Value, expanded
 /// instructions for a manual edit, or `None` if the fix's own description is enough.
 pub(crate) fn translate_edit_to_field_write(
     edit: &Edit,
-    is_delivered: bool,
+    is_delivery_allowed: bool,
     resource: &Value,
     expanded: &OperatorComponent,
 ) -> Result<FieldWrite, Option<String>> {
@@ -74,7 +77,7 @@ pub(crate) fn translate_edit_to_field_write(
     match edit {
         Edit::Directive { container, name, value, derived } if container == server_container => {
             let mut fields = operator.directive_fields(resource, &component.name, name);
-            if !is_delivered && fields.iter().any(Field::is_live) {
+            if !is_delivery_allowed && fields.iter().any(Field::is_live) {
                 // For a manual fix, adding one configuration line is easier than writing a whole command.
                 fields.retain(Field::is_live);
             }
@@ -101,14 +104,18 @@ pub(crate) fn translate_edit_to_field_write(
 
 /// Withholds a fix that adds a directive if the operator would never send the directive to the server, or if the fix
 /// would replace the user's own value.
-fn withhold_if_blocked_by_users_lines(assessment: &mut Assessment, resource: &Value, expanded: &OperatorComponent) {
+fn withhold_if_users_config_blocks_directive(
+    assessment: &mut Assessment,
+    resource: &Value,
+    expanded: &OperatorComponent,
+) {
     let (Some(write), Some(_)) = (assessment.field_writes.first(), assessment.missing_directive()) else { return };
     let list = write.field.list();
     if let Some(line) = expanded.component.refused_line().filter(|line| list.is_some_and(|list| line.is_within(&list)))
     {
-        assessment.block_field_writes(FieldBlocker::RefusedLine(line.clone()));
+        assessment.withhold_operator_field_writes(FieldBlocker::RefusedLine(line.clone()));
     } else if write.field.get(resource).is_some_and(|value| value != write.value) {
-        assessment.block_field_writes(FieldBlocker::Other(format!(
+        assessment.withhold_operator_field_writes(FieldBlocker::Other(format!(
             "your own value in {} is not replaced",
             write.field.path()
         )));
@@ -118,12 +125,12 @@ fn withhold_if_blocked_by_users_lines(assessment: &mut Assessment, resource: &Va
 /// Gives the same value to all components that share a directive field. The fixes are withheld unless every such
 /// component needs the fix, because the value would override the settings of the others. A size that depends on the
 /// memory limit is also withheld if the components' limits differ, because no value fits them all.
-fn unify_or_withhold_shared_directives(assessments: &mut [Assessment], resource: Resource) {
+fn unify_or_withhold_fixes_to_shared_fields(assessments: &mut [Assessment], resource: Resource) {
     let fields: BTreeSet<Field> =
         assessments.iter().flat_map(|assessment| &assessment.field_writes).map(|write| write.field.clone()).collect();
     for field in fields.iter().filter(|field| field.via().is_some()) {
         let mut sharing: Vec<&mut Assessment> =
-            assessments.iter_mut().filter(|assessment| assessment.writes_to_field(field)).collect();
+            assessments.iter_mut().filter(|assessment| assessment.fix_writes_operator_field(field)).collect();
         let lowest = sharing
             .iter()
             .filter_map(|assessment| assessment.field_writes.first())
@@ -142,10 +149,10 @@ fn unify_or_withhold_shared_directives(assessments: &mut [Assessment], resource:
                 assessment.field_writes = Vec::from_iter(lowest.clone());
                 continue;
             };
-            let unshared = find_expanded_component(assessment, resource)
+            let unshared = find_operator_component_of_finding(assessment, resource)
                 .and_then(|expanded| expanded.operator.unshared_directives());
             let instead = unshared.map_or(String::new(), |place| format!(", so use {place}"));
-            assessment.block_field_writes(FieldBlocker::Other(format!(
+            assessment.withhold_operator_field_writes(FieldBlocker::Other(format!(
                 "{} would set it for {} too{instead}",
                 field.path(),
                 other.name()
@@ -157,14 +164,14 @@ fn unify_or_withhold_shared_directives(assessments: &mut [Assessment], resource:
 /// Withholds a maxmemory fix if the value is so high that the operator would reject the resource.
 fn withhold_maxmemory_above_operator_maximum(assessment: &mut Assessment, resource: Resource) {
     let (Some(write), Some(expanded)) =
-        (assessment.field_writes.first(), find_expanded_component(assessment, resource))
+        (assessment.field_writes.first(), find_operator_component_of_finding(assessment, resource))
     else {
         return;
     };
     let Some(ceiling) = expanded.operator.ceiling(resource.object, &write.field) else { return };
     if write.maxmemory_bytes() > Some(ceiling.bytes) {
         let (most, path) = (size::about(ceiling.bytes), write.field.path());
-        assessment.block_field_writes(FieldBlocker::Other(format!(
+        assessment.withhold_operator_field_writes(FieldBlocker::Other(format!(
             "first raise the memory request: {} {most} in {path}",
             ceiling.reason
         )));

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use super::live::{derive_highest_maxmemory, derive_lowest_maxmemory};
+use super::live::{derive_maxmemory_for_largest_component, derive_maxmemory_for_smallest_component};
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::assess::withhold_reason::WithholdReason;
@@ -22,39 +22,41 @@ use crate::workload::Fact;
 const REQUEST: &str = "resources.requests.memory";
 const LIMIT: &str = "resources.limits.memory";
 
-/// Writes into the unset fields `limits` each [memory limit from a LimitRange
+/// Writes into the unset fields `unset_limit_fields` each [memory limit from a LimitRange
 /// default](crate::engine::capacity::default_limit) that must be kept.
 pub(super) fn keep_limit_range_default_limits(
     assessor: &Assessor,
     draft: &mut ResourceDraft,
-    released: &FieldEntries,
-    limits: &[Field],
+    previously_owned: &FieldEntries,
+    unset_limit_fields: &[Field],
 ) {
-    if limits.is_empty() {
+    if unset_limit_fields.is_empty() {
         return;
     }
     let components = expand_components(&draft.object, assessor.surroundings);
-    for limit in limits {
+    for limit in unset_limit_fields {
         let Some((_, component)) = find_components_reading_field(&draft.object, &components, limit).into_iter().next()
         else {
             continue;
         };
-        let Some(container) = component.operator_container() else { continue };
+        let Some(container) = component.operator_generated_container() else { continue };
         let policy = assessor.policy_for_component(&draft.object, component);
         let is_enforced = assessor.policies.mode(policy) == Mode::Enforce;
         if is_opted_out(&draft.object) && !(is_enforced && denies_low_memory_request(policy)) {
             continue;
         }
         let request = limit.sibling(REQUEST);
-        let (staying, returning) = (draft.field_mark.owned.get(&request), released.get(&request));
+        let (staying, returning) = (draft.field_mark.owned.get(&request), previously_owned.get(&request));
         let owned = OwnedMemory {
-            limit: released.get(limit),
+            limit: previously_owned.get(limit),
             request: staying.or(returning),
-            had_limit: assessor.stored_json().is_some_and(|stored| limit.get(stored).is_some()),
+            had_limit: assessor.prior_object().is_some_and(|stored| limit.get(stored).is_some()),
             keeps_request: staying.is_some() || (returning.is_some() && !is_enforced),
         };
         let inventory = assessor.surroundings.inventory;
-        let Some(value) = owned.choose_limit(component.object(&draft.object), &container.at, inventory) else {
+        let Some(value) =
+            owned.choose_default_limit_to_write(component.object(&draft.object), &container.at, inventory)
+        else {
             continue;
         };
         draft.write_limit_from_limit_range(limit, &value);
@@ -69,24 +71,26 @@ pub(super) fn keep_limit_range_default_limits(
     }
 }
 
-/// Lists the memory limit fields that are unset in the draft, for the containers with an owned or `released` memory
+/// Lists the memory limit fields that are unset in the draft, for the containers with an owned or `previously_owned` memory
 /// request or limit.
-pub(super) fn list_unset_limit_fields(draft: &ResourceDraft, released: &FieldEntries) -> Vec<Field> {
-    let amounts =
-        released.keys().chain(draft.field_mark.owned.keys()).filter(|field| [REQUEST, LIMIT].contains(&field.name()));
+pub(super) fn list_unset_limit_fields(draft: &ResourceDraft, previously_owned: &FieldEntries) -> Vec<Field> {
+    let amounts = previously_owned
+        .keys()
+        .chain(draft.field_mark.owned.keys())
+        .filter(|field| [REQUEST, LIMIT].contains(&field.name()));
     let limits: BTreeSet<Field> = amounts.map(|field| field.sibling(LIMIT)).collect();
     limits.into_iter().filter(|limit| limit.get(&draft.object).is_none()).collect()
 }
 
-/// Restores the previously owned values in `released` that are still needed. `unfixed` lists the findings that remain
+/// Restores the previously owned values in `previously_owned` that are still needed. `unfixed` lists the findings that remain
 /// on the draft.
 pub(super) fn restore_needed_owned_values(
     assessor: &Assessor,
     draft: &mut ResourceDraft,
-    released: &FieldEntries,
+    previously_owned: &FieldEntries,
     unfixed: &[Assessment],
 ) {
-    let (directives, values): (Vec<_>, Vec<_>) = released
+    let (directives, values): (Vec<_>, Vec<_>) = previously_owned
         .iter()
         .filter(|(field, _)| !draft.field_mark.owned.contains_key(field))
         .partition(|(_, entry)| entry.is_directive());
@@ -126,7 +130,7 @@ fn restore_directive_if_needed(
     }
     let readers = find_components_reading_field(&draft.object, components, field);
     let (mut is_set, mut is_unknown) = (false, false);
-    for server in readers.iter().filter_map(|(_, component)| component.operator_server()) {
+    for server in readers.iter().filter_map(|(_, component)| component.operator_generated_redis_server()) {
         match server.config.as_ref().map(|config| config.directive(field.name())) {
             Some(Fact::Set(_)) => is_set |= field.name() != MAXMEMORY || !is_unbounded(server),
             Some(Fact::Unset) => {}
@@ -144,7 +148,7 @@ fn restore_directive_if_needed(
     }
     let smallest = readers
         .iter()
-        .filter_map(|(_, component)| component.operator_server())
+        .filter_map(|(_, component)| component.operator_generated_redis_server())
         .min_by_key(|server| server.memory.limit_bytes());
     if let Some((buffer, server)) = Buffer::of_directive(field.name()).zip(smallest) {
         if let Some((value, derived)) = buffer.derive(server) {
@@ -156,7 +160,7 @@ fn restore_directive_if_needed(
         readers.first().map(|(_, component)| assessor.policy_for_component(&draft.object, component).derivation);
     if let Some(derivation) = derivation
         && let Some(running) = entry.maxmemory_bytes()
-        && let Some(higher) = derive_lowest_maxmemory(&readers, derivation, field)
+        && let Some(higher) = derive_maxmemory_for_smallest_component(&readers, derivation, field)
         && higher.maxmemory_bytes() > Some(running)
         && let Some(restored) = assessor.choose_maxmemory_for_rollback(&higher, running)
     {
@@ -165,8 +169,9 @@ fn restore_directive_if_needed(
     }
     let is_lowered = field.name() == MAXMEMORY
         && assessor.lowers_memory_limit(Resource { object: &draft.object, components }, field);
-    let lower =
-        derivation.filter(|_| is_lowered).and_then(|derivation| derive_highest_maxmemory(&readers, derivation, field));
+    let lower = derivation
+        .filter(|_| is_lowered)
+        .and_then(|derivation| derive_maxmemory_for_largest_component(&readers, derivation, field));
     match lower.filter(|lower| lower.maxmemory_bytes() < entry.maxmemory_bytes()) {
         Some(lower) => draft.write_owned_value(field, &lower.value, lower.derived.as_ref()),
         None => draft.restore_owned_value(field, entry),
@@ -192,14 +197,14 @@ fn is_owned_value_still_needed(
         (policies.mode(assessor.policy_for_component(&draft.object, component)) != Mode::Enforce
             && !is_opted_out(&draft.object))
             || component_findings.any(|assessment| {
-                (assessment.writes_to_field(field) && !assessment.is_unschedulable())
+                (assessment.fix_writes_operator_field(field) && !assessment.is_unschedulable())
                     || assessment.missing_directive() == Some(field.name())
             })
     })
 }
 
 fn read_maxmemory(component: &ComponentModel) -> Option<u64> {
-    Some(component.operator_server()?.config.as_ref()?.maxmemory.value()?.value)
+    Some(component.operator_generated_redis_server()?.config.as_ref()?.maxmemory.value()?.value)
 }
 
 /// Lowers an owned memory request or raises an owned memory limit if the request exceeds the limit, which Kubernetes

@@ -20,7 +20,7 @@ use crate::rules::{self, Buffer, Derivation, Derived, Edit};
 
 impl Assessor<'_, '_> {
     /// Restricts a fix to a live field to a value that is safe for the running servers, or withholds the fix.
-    pub(super) fn restrict_fix_to_live_field(
+    pub(super) fn make_live_field_fix_safe_or_withhold(
         &self,
         assessment: &mut Assessment,
         resource: Resource,
@@ -47,7 +47,7 @@ impl Assessor<'_, '_> {
         let safe_write = match write.maxmemory_bytes() {
             Some(_) => self.choose_safe_live_maxmemory(&write, resource, assessment.policy.derivation, marked),
             None => self
-                .stored_json()
+                .prior_object()
                 .filter(|old| write.field.get(old).as_ref() == Some(&write.value))
                 .map(|_| write.clone()),
         };
@@ -82,7 +82,7 @@ impl Assessor<'_, '_> {
 
     /// Returns true if the finding asks a live maxmemory to follow the memory limit, and that maxmemory is owned.
     /// Plimsoll then delays the change on purpose.
-    pub(super) fn is_maxmemory_change_delayed_by_plimsoll(
+    pub(super) fn asks_to_resize_owned_live_maxmemory(
         assessment: &Assessment,
         resource: Resource,
         marked: &FieldMark,
@@ -101,9 +101,9 @@ impl Assessor<'_, '_> {
     /// Returns a warning if the update raises a live maxmemory to or above the memory limit of the running Pods, which
     /// get the new value immediately.
     pub(crate) fn warn_of_maxmemory_above_running_limit(&self, resource: &Value) -> Option<String> {
-        let stored = self.stored_json()?;
+        let stored = self.prior_object()?;
         for old in self.old_components {
-            let Some(memory) = old.operator_server().map(|server| &server.memory) else { continue };
+            let Some(memory) = old.operator_generated_redis_server().map(|server| &server.memory) else { continue };
             let fields = old.directive_fields(resource, MAXMEMORY);
             let Some(field) = fields.iter().find(|field| field.is_live()) else { continue };
             let [before, now] = [stored, resource].map(|object| size::of_directive(field.get(object)?.as_str()?));
@@ -133,8 +133,8 @@ impl Assessor<'_, '_> {
         let mut lookups = Vec::new();
         for (field, entry) in marked.owned.iter().filter(|(field, _)| field.is_live() && field.name() == MAXMEMORY) {
             let readers = find_components_reading_field(stored.object, self.old_components, field);
-            if lowest_memory_limit(&readers) > entry.limit_bytes()
-                || earlier_maxmemory::read_highest_maxmemory(stored, field).is_some()
+            if smallest_memory_limit_among_components(&readers) > entry.limit_bytes()
+                || earlier_maxmemory::read_highest_earlier_maxmemory(stored, field).is_some()
             {
                 lookups.extend(
                     readers.iter().flat_map(|(_, component)| component.list_child_workloads()).map(Lookup::Object),
@@ -147,11 +147,15 @@ impl Assessor<'_, '_> {
     /// Returns true if the update lowers the smallest memory limit of the components that read `field`, or sets their
     /// first limit.
     pub(super) fn lowers_memory_limit(&self, resource: Resource, field: &Field) -> bool {
-        let before = self
-            .stored_json()
-            .and_then(|stored| lowest_memory_limit(&find_components_reading_field(stored, self.old_components, field)));
-        lowest_memory_limit(&find_components_reading_field(resource.object, resource.components, field))
-            .is_some_and(|now| before.is_none_or(|before| now < before))
+        let before = self.prior_object().and_then(|stored| {
+            smallest_memory_limit_among_components(&find_components_reading_field(stored, self.old_components, field))
+        });
+        smallest_memory_limit_among_components(&find_components_reading_field(
+            resource.object,
+            resource.components,
+            field,
+        ))
+        .is_some_and(|now| before.is_none_or(|before| now < before))
     }
 
     /// Returns the maxmemory nearest to `write` that is safe for the running servers; `None` if one of them has no
@@ -164,11 +168,17 @@ impl Assessor<'_, '_> {
         marked: &FieldMark,
     ) -> Option<FieldWrite> {
         let (field, wanted) = (&write.field, write.maxmemory_bytes()?);
-        let old = find_components_reading_field(self.stored_json()?, self.old_components, field);
+        let old = find_components_reading_field(self.prior_object()?, self.old_components, field);
         let running_values: Option<Vec<u64>> = old
             .iter()
             .map(|(_, component)| {
-                Some(find_maxmemory_and_limit(Some(&component.model), &component.operator_server()?.name)?.0)
+                Some(
+                    find_maxmemory_and_limit(
+                        Some(&component.model),
+                        &component.operator_generated_redis_server()?.name,
+                    )?
+                    .0,
+                )
             })
             .collect();
         let running = running_values?.into_iter().max()?;
@@ -183,37 +193,41 @@ impl Assessor<'_, '_> {
         let is_rollout_complete = old.iter().all(|(_, component)| {
             component.list_child_workloads().iter().all(|child| self.all_pods_have_stored_limit(component, child))
         });
-        let within_old_limit = derive_lowest_maxmemory(&old, derivation, field)
+        let within_old_limit = derive_maxmemory_for_smallest_component(&old, derivation, field)
             .filter(|within_old_limit| is_rollout_complete && within_old_limit.maxmemory_bytes() > Some(running));
         match within_old_limit.filter(|_| wanted > running) {
             Some(within_old_limit) if within_old_limit.maxmemory_bytes() < Some(wanted) => Some(within_old_limit),
             Some(_) => Some(write.clone()),
             None => {
                 // If the new limit allows more than the earlier, higher maxmemory, restore at least that earlier value.
-                let earlier_value = earlier_maxmemory::read_highest_maxmemory(self.stored?, field)
+                let earlier_value = earlier_maxmemory::read_highest_earlier_maxmemory(self.stored?, field)
                     .unwrap_or(0)
                     .min(wanted)
                     .max(running);
                 let restored = self.choose_maxmemory_for_rollback(
-                    &maxmemory_write_with_previous_limit(earlier_value, field, marked),
+                    &maxmemory_write_keeping_limit_in_mark(earlier_value, field, marked),
                     running,
                 );
-                Some(restored.unwrap_or_else(|| maxmemory_write_with_previous_limit(running, field, marked)))
+                Some(restored.unwrap_or_else(|| maxmemory_write_keeping_limit_in_mark(running, field, marked)))
             }
         }
     }
 
     /// Returns the maxmemory to write if `write` is a rollback to a value that the servers had before; `None` if it is
-    /// not. `running` is their current maxmemory in bytes.
+    /// not. `running_maxmemory` is their current maxmemory in bytes.
     ///
     /// The old Pods get the value immediately, because they may refuse writes until they do. The exception is if all
     /// Pods are ready and run under a memory limit that is too low for the value. They then get the highest maxmemory
     /// that fits.
-    pub(super) fn choose_maxmemory_for_rollback(&self, write: &FieldWrite, running: u64) -> Option<FieldWrite> {
+    pub(super) fn choose_maxmemory_for_rollback(
+        &self,
+        write: &FieldWrite,
+        running_maxmemory: u64,
+    ) -> Option<FieldWrite> {
         let stored = self.stored?;
         let wanted = write.maxmemory_bytes()?;
-        let earlier_value = earlier_maxmemory::read_highest_maxmemory(stored, &write.field)?;
-        if wanted > earlier_value || (wanted < running && wanted != earlier_value) {
+        let earlier_value = earlier_maxmemory::read_highest_earlier_maxmemory(stored, &write.field)?;
+        if wanted > earlier_value || (wanted < running_maxmemory && wanted != earlier_value) {
             return None;
         }
         let old = find_components_reading_field(stored.object, self.old_components, &write.field);
@@ -221,16 +235,16 @@ impl Assessor<'_, '_> {
         let lags = FieldMark::from_marked_object(stored)
             .owned
             .get(&write.field)
-            .is_some_and(|entry| lowest_memory_limit(&old) > entry.limit_bytes());
+            .is_some_and(|entry| smallest_memory_limit_among_components(&old) > entry.limit_bytes());
         if write.field.is_live() && lags && old.iter().any(|(_, component)| self.has_unfinished_rollout(component)) {
             return None;
         }
-        let most = lowest_memory_limit(&old).map_or(wanted, most_data_under).max(running);
+        let most = smallest_memory_limit_among_components(&old).map_or(wanted, most_data_under).max(running_maxmemory);
         if write.field.is_live()
             && wanted > most
             && old.iter().all(|(_, component)| self.are_all_pods_ready_with_stored_limit(component))
         {
-            return Some(maxmemory_write_with_previous_limit(
+            return Some(maxmemory_write_keeping_limit_in_mark(
                 most,
                 &write.field,
                 &FieldMark::from_marked_object(stored),
@@ -261,19 +275,19 @@ impl Assessor<'_, '_> {
     /// Returns true if all Pods of the workload `child` are known to have the memory limit of the stored `component`.
     fn all_pods_have_stored_limit(&self, component: &ComponentModel, child: &ObjectRef) -> bool {
         let Some(child) = self.surroundings.inventory.object(child).found() else { return false };
-        let Some(server) = component.operator_server() else { return false };
+        let Some(server) = component.operator_generated_redis_server() else { return false };
         let limit = patch::container_at(child, &server.name).map(|at| at.join("resources/limits/memory"));
         limit.and_then(|at| bytes(at.find(child)?)) == server.memory.limit_bytes()
             && json::at(child, "/status/replicas").and_then(Value::as_u64) == Some(count_updated(child))
     }
 }
 
-/// Returns a write that sets maxmemory to `bytes` but keeps the previous memory limit in the mark's entry. A later
+/// Returns a write that sets maxmemory to `maxmemory_bytes` but keeps the previous memory limit in the mark's entry. A later
 /// update uses that limit to detect that the maxmemory still has to be raised.
-fn maxmemory_write_with_previous_limit(bytes: u64, field: &Field, marked: &FieldMark) -> FieldWrite {
+fn maxmemory_write_keeping_limit_in_mark(maxmemory_bytes: u64, field: &Field, marked: &FieldMark) -> FieldWrite {
     let entry = marked.owned.get(field);
     let derived = entry.and_then(|entry| Some(Derived { limit: entry.limit.clone()?, by: entry.derive.clone()? }));
-    FieldWrite { field: field.clone(), value: size::directive(bytes).into(), derived }
+    FieldWrite { field: field.clone(), value: size::directive(maxmemory_bytes).into(), derived }
 }
 
 /// Returns the live field that sets maxmemory, if the finding's rule requires maxmemory to follow the memory limit.
@@ -283,12 +297,12 @@ fn find_live_maxmemory_field_for_finding(assessment: &Assessment, resource: Reso
     fields.into_iter().find(|field| field.is_live() && field.get(resource.object).is_some())
 }
 
-fn lowest_memory_limit(readers: &[(usize, &ComponentModel)]) -> Option<u64> {
+fn smallest_memory_limit_among_components(readers: &[(usize, &ComponentModel)]) -> Option<u64> {
     readers.iter().filter_map(|(_, component)| component.server_memory_limit_bytes()).min()
 }
 
 /// Derives a maxmemory for each component in `readers` and returns the lowest, which fits all their memory limits.
-pub(super) fn derive_lowest_maxmemory(
+pub(super) fn derive_maxmemory_for_smallest_component(
     readers: &[(usize, &ComponentModel)],
     derivation: Derivation,
     field: &Field,
@@ -298,7 +312,7 @@ pub(super) fn derive_lowest_maxmemory(
 
 /// Derives a maxmemory for each component in `readers` and returns the highest. A lower value would evict keys that fit
 /// in the largest component.
-pub(super) fn derive_highest_maxmemory(
+pub(super) fn derive_maxmemory_for_largest_component(
     readers: &[(usize, &ComponentModel)],
     derivation: Derivation,
     field: &Field,
@@ -314,7 +328,7 @@ fn derive_maxmemory_per_component(
     let mut writes = Vec::new();
     for (_, component) in readers {
         let MaxmemoryValue { bytes, derived } =
-            derive_maxmemory(derivation, &component.model, component.operator_server()?)?;
+            derive_maxmemory(derivation, &component.model, component.operator_generated_redis_server()?)?;
         writes.push(FieldWrite { field: field.clone(), value: size::directive(bytes).into(), derived });
     }
     Some(writes)

@@ -14,7 +14,7 @@ use crate::rules::{self, ALSO_HERE, Cost, Door, Edit, Finding, Fix, Remark, Reso
 impl Assessor<'_, '_> {
     /// Rewrites a finding's location and text in terms of the operator's resource. The edits of its fix still refer to
     /// the component.
-    pub(super) fn format_finding_for_resource(&self, assessment: &mut Assessment, resource: Resource) {
+    pub(super) fn rewrite_finding_for_custom_resource(&self, assessment: &mut Assessment, resource: Resource) {
         let Some(component_model) = resource.components.get(assessment.component_index) else { return };
         let Some(expanded) = component_model.expanded.as_deref() else { return };
         for remark in &mut assessment.violation.remarks {
@@ -98,7 +98,7 @@ impl Assessor<'_, '_> {
         resource: Resource,
         component_model: &ComponentModel,
     ) -> Option<String> {
-        let blocker = assessment.field_blocker().cloned();
+        let blocker = assessment.operator_field_blocker().cloned();
         let in_fields = match (&blocker, assessment.fix_edits()) {
             (Some(FieldBlocker::RefusedLine(line)), _) => {
                 assessment.violation.remarks.retain(|remark| !remark.is_about_fix());
@@ -157,7 +157,8 @@ impl Assessor<'_, '_> {
 /// Returns true if the last configuration file that the server reads is in a ConfigMap that the operator does not
 /// generate.
 fn reads_users_config_map_last(component_model: &ComponentModel, component: &Component) -> bool {
-    let last = component_model.operator_server().and_then(|server| server.config.as_ref()?.files.last());
+    let last =
+        component_model.operator_generated_redis_server().and_then(|server| server.config.as_ref()?.files.last());
     last.is_some_and(|file| file.object.kind == "ConfigMap" && !component.makes(&file.object))
 }
 
@@ -169,7 +170,7 @@ fn explain_maxmemory_derivation(
     let limit = &write.derived.as_ref()?.limit;
     Some(assessment.policy.derivation.explain(
         &component_model.model,
-        component_model.operator_server()?,
+        component_model.operator_generated_redis_server()?,
         write.maxmemory_bytes()?,
         limit,
     ))
@@ -177,7 +178,7 @@ fn explain_maxmemory_derivation(
 
 /// Returns instructions that name the resource fields to set; `None` if the fix has no edits or an edit has no field.
 fn format_fields_to_set(assessment: &Assessment, component: &Component) -> Option<String> {
-    if let Some(Switch { field, value, .. }) = find_field_enabling_feature(&assessment.violation, component) {
+    if let Some(Switch { field, value, .. }) = find_field_enabling_missing_feature(&assessment.violation, component) {
         return Some(format!("set {} to {value}", field_name(field)));
     }
     let mut steps = Vec::new();
@@ -201,7 +202,7 @@ fn describe_edit(edit: &Edit, component: &Component) -> Option<String> {
 
 fn locate_finding_in_resource(finding: &Finding, component: &Component) -> Place {
     let in_resource = |field: &Pointer| Place::new(component.resource.clone(), field.clone());
-    if let Some(switch) = find_field_enabling_feature(finding, component) {
+    if let Some(switch) = find_field_enabling_missing_feature(finding, component) {
         return in_resource(&switch.field);
     }
     let place = component.locate(&finding.at);
@@ -215,14 +216,17 @@ fn locate_finding_in_resource(finding: &Finding, component: &Component) -> Place
 
 /// Returns the resource field that enables the feature which `finding` reports as missing; `None` if the operator has
 /// no such field.
-pub(crate) fn find_field_enabling_feature<'c>(finding: &Finding, component: &'c Component) -> Option<&'c Switch> {
+pub(crate) fn find_field_enabling_missing_feature<'c>(
+    finding: &Finding,
+    component: &'c Component,
+) -> Option<&'c Switch> {
     let feature = rules::entry(&finding.rule)?.traits.feature?;
     component.switches.iter().find(|switch| switch.feature == feature)
 }
 
 /// Points a finding's identity and places at the operator's resource. The message then begins with the component and
 /// the field, instead of a container name that the user never wrote.
-fn relocate_finding_to_resource(finding: &mut Violation, component: &Component, names_field: bool) {
+fn relocate_finding_to_resource(finding: &mut Violation, component: &Component, should_name_field_in_message: bool) {
     if finding.workload == component.resource {
         return; // Findings of the rule group `operators` already refer to the resource.
     }
@@ -237,7 +241,7 @@ fn relocate_finding_to_resource(finding: &mut Violation, component: &Component, 
         0 => component.name.clone(),
         more => format!("{} and {more} more", component.name),
     };
-    if names_field && finding.at.object == component.resource && !component.is_home(&finding.at) {
+    if should_name_field_in_message && finding.at.object == component.resource && !component.is_home(&finding.at) {
         name = format!("{name}, {}", field_name(&finding.at.at));
     }
     finding.name_component(name, component.container_name());

@@ -11,7 +11,7 @@ use crate::kubernetes::capacity::bytes;
 use crate::kubernetes::{Snapshot, json};
 use crate::operators::{CONTAINER, Component, Field, Operator, expand, operator_of, same_meaning};
 use crate::patch::ownership::MarkedObject;
-use crate::patch::ownership::report::lowest_memory_limit_for_field;
+use crate::patch::ownership::report::min_memory_limit_of_components_using;
 use crate::patch::resource::{FieldMark, ResourceDraft, has_marked_value, has_users_original_value};
 use crate::patch::{Entry, Mark};
 use crate::rules::maxmemory::size::MAXMEMORY;
@@ -103,7 +103,7 @@ fn find_live_fields_to_recompute(draft: &ResourceDraft, stored: &Value) -> Vec<F
     for (field, entry) in &draft.field_mark.owned {
         if field.is_live()
             && field.name() == MAXMEMORY
-            && lowest_memory_limit_for_field(&draft.object, field).as_ref().and_then(bytes) > entry.limit_bytes()
+            && min_memory_limit_of_components_using(&draft.object, field).as_ref().and_then(bytes) > entry.limit_bytes()
         {
             reopened.push(field.clone());
         }
@@ -111,19 +111,19 @@ fn find_live_fields_to_recompute(draft: &ResourceDraft, stored: &Value) -> Vec<F
     reopened
 }
 
-/// Keeps or restores an owned value in `draft`, unless the user has set a different value. `is_read` is true if any
+/// Keeps or restores an owned value in `draft`, unless the user has set a different value. `is_read_by_any_component` is true if any
 /// component reads `field`.
-fn preserve_owned_value(draft: &mut ResourceDraft, field: &Field, entry: &Entry, is_read: bool) {
+fn preserve_owned_value(draft: &mut ResourceDraft, field: &Field, entry: &Entry, is_read_by_any_component: bool) {
     let is_present = has_marked_value(&draft.object, field, entry);
     // If the directive appears twice, the operator sends both lines at each reconciliation, and the lower value evicts
     // keys.
     let is_doubled = field.is_live() && entry.was.is_none() && field.values(&draft.object).len() > 1;
-    if is_present && is_read && !is_doubled {
+    if is_present && is_read_by_any_component && !is_doubled {
         draft.field_mark.owned.insert(field.clone(), entry.clone());
         return;
     }
     if !is_present
-        && is_read
+        && is_read_by_any_component
         && has_users_original_value(&draft.object, field, entry)
         && draft.restore_owned_value(field, entry)
     {

@@ -56,13 +56,13 @@ impl Assessor<'_, '_> {
         for assessment in assessments {
             let refused =
                 assessment.field_writes.first().map(|write| &write.field).filter(|field| refusals.contains_key(field));
-            let Some(field) = refused.cloned().or_else(|| self.find_raised_resource_field(assessment)) else {
+            let Some(field) = refused.cloned().or_else(|| self.find_request_or_limit_raised_by_fix(assessment)) else {
                 continue;
             };
             let refusal = refusals.entry(field.clone()).or_insert_with(|| {
                 let readers = find_components_reading_field(resource.object, resource.components, &field);
                 let refusal = self.find_capacity_shortage(assessment, &readers, &objects);
-                if refusal.is_none() && assessment.should_apply(self.policies) {
+                if refusal.is_none() && assessment.should_apply_fix(self.policies) {
                     apply_fix_to_components(&mut objects, assessment, &readers);
                 }
                 refusal
@@ -82,15 +82,15 @@ impl Assessor<'_, '_> {
         let resource = Resource { object, components: &components };
         find_components_reading_field(object, &components, field).iter().any(|(_, component)| {
             component
-                .operator_container()
+                .operator_generated_container()
                 .is_some_and(|container| self.is_unschedulable_or_autoscaled(resource, component, &container.name))
         })
     }
 
     /// Returns the resource field that the fix raises above its stored value; `None` if the fix raises no amount.
-    fn find_raised_resource_field(&self, assessment: &Assessment) -> Option<Field> {
+    fn find_request_or_limit_raised_by_fix(&self, assessment: &Assessment) -> Option<Field> {
         let write = assessment.field_writes.first().filter(|write| write.field.name().starts_with("resources."))?;
-        let stored = self.stored_json().and_then(|stored| bytes(&write.field.get(stored)?));
+        let stored = self.prior_object().and_then(|stored| bytes(&write.field.get(stored)?));
         (bytes(&write.value) > stored).then(|| write.field.clone())
     }
 
@@ -100,7 +100,7 @@ impl Assessor<'_, '_> {
         &self,
         assessment: &Assessment,
         readers: &[(usize, &ComponentModel)],
-        objects: &[Arc<Value>],
+        component_objects: &[Arc<Value>],
     ) -> Option<String> {
         let (_, component) = readers.iter().find(|(index, _)| *index == assessment.component_index)?;
         let below = self.surroundings.inventory;
@@ -111,7 +111,7 @@ impl Assessor<'_, '_> {
         let (children, others): (Vec<_>, Vec<_>) =
             existing.iter().cloned().partition(|workload| names.contains(&ObjectRef::of(workload)));
         let mut inventory = InventoryWithNewComponents { inner: below, stateful_set_lookup: list, workloads: others };
-        for (index, object) in objects.iter().enumerate() {
+        for (index, object) in component_objects.iter().enumerate() {
             let name = ObjectRef::of(object);
             let exists = find_component(self.old_components, &name.name).is_some()
                 || existing.iter().any(|other| ObjectRef::of(other) == name);
@@ -119,13 +119,15 @@ impl Assessor<'_, '_> {
                 inventory.workloads.push(Arc::clone(object));
             }
         }
-        let object =
-            with_total_replicas_of(objects.get(assessment.component_index)?, readers.iter().map(|(_, reader)| *reader));
+        let object = with_replicas_summed_over_components(
+            component_objects.get(assessment.component_index)?,
+            readers.iter().map(|(_, reader)| *reader),
+        );
         let stored =
             find_component(self.old_components, component.name()).and_then(ComponentModel::component).map(|old| {
                 let old_readers =
                     readers.iter().filter_map(|(_, reader)| find_component(self.old_components, reader.name()));
-                let mut stored = with_total_replicas_of(&old.object, old_readers);
+                let mut stored = with_replicas_summed_over_components(&old.object, old_readers);
                 stored["status"] =
                     json!({"updatedReplicas": children.iter().map(|child| count_updated(child)).sum::<u64>()});
                 stored
@@ -144,7 +146,10 @@ impl Assessor<'_, '_> {
 }
 
 /// Returns a copy of the workload `object` whose `spec.replicas` is the total number of Pods of `components`.
-fn with_total_replicas_of<'p>(object: &Value, components: impl Iterator<Item = &'p ComponentModel>) -> Value {
+fn with_replicas_summed_over_components<'p>(
+    object: &Value,
+    components: impl Iterator<Item = &'p ComponentModel>,
+) -> Value {
     let replicas = components.map(|component| component.pod_count().unwrap_or(1)).fold(0, u64::saturating_add);
     let mut object = object.clone();
     object["spec"]["replicas"] = replicas.into();

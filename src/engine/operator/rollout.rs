@@ -49,7 +49,7 @@ impl<'p> FieldChanges<'p> {
         operator: &'static dyn Operator,
         received: MarkedObject,
     ) -> Option<Self> {
-        let hidden = assessor.add_annotations_to_ignore_list(operator, received.object);
+        let hidden = assessor.with_annotations_excluded_from_pods(operator, received.object);
         let received = received.mark.with_object(hidden.as_ref().unwrap_or(received.object));
         let mut preserved = PreservedResource::new(operator, assessor.stored, received);
         let before = preserved.mark_before.clone();
@@ -63,12 +63,12 @@ impl<'p> FieldChanges<'p> {
                     && (assessor.stored.is_some() || assessor.is_new_workload())
             });
             keep_limit_range_default_limits(&assessor, &mut preserved.draft, &released, &limits);
-            unfixed = apply_fixes(&assessor, &mut preserved, &mut applied)?;
+            unfixed = apply_fixes_and_list_unfixed(&assessor, &mut preserved, &mut applied)?;
             restore_needed_owned_values(&assessor, &mut preserved.draft, &released, &unfixed);
             if let Some(stored) = assessor.stored
                 && preserved.restarting_components.is_empty()
             {
-                restore_values_not_rewritten(&mut preserved.draft, &released, stored.object);
+                restore_owned_values_that_no_fix_wrote(&mut preserved.draft, &released, stored.object);
             }
         }
         let mut object = preserved.draft.object;
@@ -79,7 +79,7 @@ impl<'p> FieldChanges<'p> {
         }
         if operator.raises_generation() {
             let is_patched = !preserved.restarting_components.is_empty()
-                || assessor.has_newly_ignored_annotation(operator, received.object);
+                || assessor.newly_excludes_annotation_from_pods(operator, received.object);
             initial_limits::write_initial_limits(
                 &mut mark,
                 compute_initial_limits_record(&assessor, &object, is_patched).as_ref(),
@@ -91,11 +91,11 @@ impl<'p> FieldChanges<'p> {
         // If the mark is already copied into the Pod templates, excluding it would restart the Pods, so that waits for
         // a rollout.
         if !preserved.restarting_components.is_empty()
-            || !assessor.stored_json().is_some_and(|stored| copies_mark_to_pod_templates(operator, stored))
+            || !assessor.prior_object().is_some_and(|stored| copies_mark_to_pod_templates(operator, stored))
         {
             exclude_mark_from_pod_templates(operator, &mut object);
         }
-        if let Some(stored) = assessor.stored_json()
+        if let Some(stored) = assessor.prior_object()
             && hidden.is_some()
         {
             restore_order_of_excluded_annotations(operator, stored, &mut object);
@@ -117,7 +117,8 @@ impl<'p> FieldChanges<'p> {
             let is_already_reported = assessment.field_writes.iter().all(|write| {
                 only_restores_owned_value(write, &self.mark_before.owned, &self.mark_after.owned)
                     || fixed.iter().any(|other| {
-                        other.violation.rule == assessment.violation.rule && other.writes_to_field(&write.field)
+                        other.violation.rule == assessment.violation.rule
+                            && other.fix_writes_operator_field(&write.field)
                     })
             });
             if !is_already_reported {
@@ -142,7 +143,7 @@ fn compute_initial_limits_record(assessor: &Assessor, object: &Value, is_patched
             .then(|| InitialLimits::for_new_resource(object));
     };
     let limits = InitialLimits::from_mark(&stored.mark.content).filter(|_| !is_opted_out(object))?;
-    if is_patched { limits.advance_if_limits_unchanged(stored.object, object) } else { Some(limits) }
+    if is_patched { limits.advance_generation_if_limits_unchanged(stored.object, object) } else { Some(limits) }
 }
 
 /// Returns true if `write` sets the previously owned value, and replaces the same value of the user's as before.
@@ -176,10 +177,10 @@ fn remove_owned_values_of_restarting_components(
     released
 }
 
-/// Restores the `released` values that no fix wrote again, in their stored order, because only a rollout may remove a
+/// Restores the `previously_owned` values that no fix wrote again, in their stored order, because only a rollout may remove a
 /// value.
-fn restore_values_not_rewritten(draft: &mut ResourceDraft, released: &FieldEntries, stored: &Value) {
-    for (field, entry) in released {
+fn restore_owned_values_that_no_fix_wrote(draft: &mut ResourceDraft, previously_owned: &FieldEntries, stored: &Value) {
+    for (field, entry) in previously_owned {
         if !draft.field_mark.owned.contains_key(field) {
             draft.restore_owned_value(field, entry);
         }
@@ -190,7 +191,7 @@ fn restore_values_not_rewritten(draft: &mut ResourceDraft, released: &FieldEntri
 }
 
 /// Applies the fixes stage by stage, and returns the remaining findings; `None` if the fixes do not converge.
-fn apply_fixes<'p>(
+fn apply_fixes_and_list_unfixed<'p>(
     assessor: &Assessor<'p, '_>,
     preserved: &mut PreservedResource,
     applied: &mut Vec<Assessment<'p>>,
@@ -210,14 +211,14 @@ fn apply_fixes<'p>(
         else {
             return false;
         };
-        ineffective_fields.extend(write_fixes_of_stage(&mut preserved.draft, applicable, applied));
+        ineffective_fields.extend(write_fixes_and_list_ineffective_fields(&mut preserved.draft, applicable, applied));
         true
     });
     is_settled.then_some(assessments)
 }
 
 /// Writes the fixes of one stage into `draft`. Returns the fields that could not be written or that had no effect.
-fn write_fixes_of_stage<'p>(
+fn write_fixes_and_list_ineffective_fields<'p>(
     draft: &mut ResourceDraft,
     applicable: Vec<&Assessment<'p>>,
     applied: &mut Vec<Assessment<'p>>,
@@ -232,7 +233,7 @@ fn write_fixes_of_stage<'p>(
         if let Some(entry) = draft.field_mark.owned.get(&write.field).cloned() {
             draft.revert_owned_value(&write.field, &entry);
         }
-        applied.retain(|assessment| !assessment.writes_to_field(&write.field));
+        applied.retain(|assessment| !assessment.fix_writes_operator_field(&write.field));
         ineffective_fields.push(write.field.clone());
     }
     for assessment in applicable {
@@ -267,7 +268,7 @@ fn can_apply_fix(
     } else {
         None
     };
-    assessment.should_apply(assessor.policies)
+    assessment.should_apply_fix(assessor.policies)
         && assessment.field_writes.iter().all(|write| {
             preserved.can_change_without_extra_restart(&write.field)
                 && orphan.is_none_or(|orphan| workload_already_has_value(orphan, component, write))
@@ -276,7 +277,8 @@ fn can_apply_fix(
 
 /// Returns true if `workload` already has the value of `write`, so that writing the value restarts no Pod.
 fn workload_already_has_value(workload: &Value, component: &ComponentModel, write: &FieldWrite) -> bool {
-    let container = component.operator_container().and_then(|container| patch::container_at(workload, &container.name));
+    let container =
+        component.operator_generated_container().and_then(|container| patch::container_at(workload, &container.name));
     let at = container.map(|at: Pointer| at.join(&write.field.container_path().replace('.', "/")));
     at.and_then(|at| at.find(workload)).is_some_and(|value| same_meaning(value, &write.value))
 }

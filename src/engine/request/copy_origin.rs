@@ -46,8 +46,10 @@ impl CopyOrigin {
     /// Returns the origin of a copied Pod or ReplicaSet from the object alone, regardless of the requesting user.
     pub(crate) fn from_object(object: &Value) -> Option<Self> {
         match text(object, "/kind") {
-            "Pod" | "ReplicaSet" | "ReplicationController" if has_restore_metadata(object) => Some(Self::Restored),
-            "ReplicaSet" if is_old_revision(object) => Some(Self::Restored),
+            "Pod" | "ReplicaSet" | "ReplicationController" if has_backup_restore_metadata(object) => {
+                Some(Self::Restored)
+            }
+            "ReplicaSet" if is_replica_set_revision_scaled_to_zero(object) => Some(Self::Restored),
             "Pod" if has_any_label_or_annotation(object, &SYNC_KEYS) => Some(Self::Synced),
             _ => None,
         }
@@ -71,20 +73,20 @@ pub(crate) fn is_restored_by_velero(request: &Request) -> bool {
 
 /// Returns true if `object` is a Pod from a backup. Such a Pod is never patched, because it already has the values that
 /// it ran with.
-pub(crate) fn is_restored_pod(object: &Value) -> bool {
-    text(object, "/kind") == "Pod" && has_restore_metadata(object)
+pub(crate) fn is_pod_restored_from_backup(object: &Value) -> bool {
+    text(object, "/kind") == "Pod" && has_backup_restore_metadata(object)
 }
 
 /// Returns true if `object` has a label or annotation of a known backup tool. Other tools are recognised by a key such
 /// as `example.com/restore-id` on an object that a controller created.
-fn has_restore_metadata(object: &Value) -> bool {
+fn has_backup_restore_metadata(object: &Value) -> bool {
     let mut names = label_and_annotation_keys(object).filter_map(|key| Some(key.split_once('/')?.1));
     has_any_label_or_annotation(object, &RESTORE_KEYS)
         || (has_any_label_or_annotation(object, &CONTROLLER_KEYS) && names.any(|name| name.contains("restore")))
 }
 
 /// Returns true if a ReplicaSet is an old revision of a Deployment or Argo Rollout, scaled to zero replicas.
-fn is_old_revision(object: &Value) -> bool {
+fn is_replica_set_revision_scaled_to_zero(object: &Value) -> bool {
     let revisions = ["deployment.kubernetes.io/revision", "rollout.argoproj.io/revision"];
     json::at(object, "/spec/replicas").and_then(Value::as_u64) == Some(0)
         && revisions.iter().any(|key| field(object, "/metadata/annotations", key).is_some())
@@ -95,8 +97,8 @@ fn is_velero_service_account(user: &str) -> bool {
     account.is_some_and(|(namespace, name)| VELERO_NAMESPACES.contains(&namespace) && name.starts_with("velero"))
 }
 
-fn has_any_label_or_annotation(object: &Value, wanted: &[&str]) -> bool {
-    label_and_annotation_keys(object).any(|key| wanted.contains(&key))
+fn has_any_label_or_annotation(object: &Value, wanted_keys: &[&str]) -> bool {
+    label_and_annotation_keys(object).any(|key| wanted_keys.contains(&key))
 }
 
 /// Lists the keys of an object's labels and annotations.

@@ -12,7 +12,7 @@ pub(crate) fn is_user_exempt(policies: &Policies, review: &Review) -> bool {
     if !policies.any(exempts) {
         return false;
     }
-    if !review.kind.is_judged_by_workloads() {
+    if !review.kind.is_judged_by_effect_on_workloads() {
         return !review.new.is_empty()
             && review.new.iter().all(|component| exempts(component.policy(policies, &request.object)));
     }

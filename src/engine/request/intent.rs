@@ -6,7 +6,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::marks::RequestMarks;
-use super::sender::{Sender, read_last_applied};
+use super::sender::{Sender, read_last_applied_configuration};
 use crate::engine::verdict::Request;
 use crate::kubernetes::capacity::bytes;
 use crate::kubernetes::field;
@@ -64,13 +64,13 @@ impl Intent {
         let Some(stored) = marks.stored(request) else { return Self::default() };
         let (received, is_resource) = (&*request.object, operator_of(&request.target).is_some());
         let owned = resource::read_owned_entries(stored, is_resource);
-        let (mut mark, received_mark) = (stored.listed_entries().clone(), marks.received(request).listed_entries());
+        let (mut mark, received_mark) = (stored.all_mark_entries().clone(), marks.received(request).all_mark_entries());
         if owned.entries.is_empty() && mark.entries.is_empty() {
             return Self::default();
         }
-        let is_edit = sender.is_some_and(|sender| sender.is_editing_stored_object(request));
+        let is_edit = sender.is_some_and(|sender| sender.is_manual_edit_of_marked_object(request));
         let opts_out = is_opted_out(received) && !is_opted_out(stored.object);
-        let mut manifests: Vec<Value> = read_last_applied(received).into_iter().chain(manifest).collect();
+        let mut manifests: Vec<Value> = read_last_applied_configuration(received).into_iter().chain(manifest).collect();
         if !is_resource {
             manifests.extend(
                 sender.and_then(|sender| sender.extract_users_manifest(stored, marks.received(request), opts_out)),
@@ -128,20 +128,20 @@ impl Intent {
     }
 
     /// Returns true if the user's manifest contains any directive that `mark` lists.
-    pub(crate) fn manifest_has_directive_of(&self, mark: &Mark) -> bool {
+    pub(crate) fn manifest_has_any_directive_in_mark(&self, mark: &Mark) -> bool {
         let mut directives = mark.entries.iter().filter(|(_, entry)| entry.is_directive());
         directives
             .any(|(key, _)| self.manifests.iter().any(|manifest| ownership::has_marked_value(manifest, mark, key)))
     }
 
     /// Returns the stored object with a mark that no longer owns the values that the user takes over in this update.
-    pub(crate) fn stored_after_takeover<'a>(&'a self, stored: MarkedObject<'a>) -> MarkedObject<'a> {
+    pub(crate) fn stored_with_mark_after_user_takeover<'a>(&'a self, stored: MarkedObject<'a>) -> MarkedObject<'a> {
         self.mark_after_takeover.as_ref().map_or(stored, |mark| mark.with_object(stored.object))
     }
 
     /// Classifies the update as a rollout, or as an update that leaves the Pod template unchanged.
     pub(crate) fn classify_update(&self, stored: MarkedObject, received: MarkedObject) -> Update {
-        let stored = self.stored_after_takeover(stored);
+        let stored = self.stored_with_mark_after_user_takeover(stored);
         if self.may_force_rollout() {
             return Update::Rollout(ownership::begin_rollout_from_stored_mark(stored.mark, received.object));
         }

@@ -52,7 +52,7 @@ impl RequestKind {
 
     /// Returns true if the object is judged by its effect on related workloads. Findings that the workloads had before
     /// the request don't count against it.
-    pub(crate) fn is_judged_by_workloads(self) -> bool {
+    pub(crate) fn is_judged_by_effect_on_workloads(self) -> bool {
         matches!(self, Self::ConfigMap | Self::Service | Self::Claim)
     }
 }

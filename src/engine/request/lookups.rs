@@ -14,7 +14,7 @@ use super::sentinels::OtherWorkloads;
 use crate::engine::capacity::lookups::{
     namespace_capacity_lookups, quota_lookup_for_growing_update, scheduling_lookups,
 };
-use crate::engine::capacity::namespace::namespace_lookups;
+use crate::engine::capacity::namespace::quota_check_lookups;
 use crate::engine::mutate::pod::autoscaler_lookup_if_limit_changed;
 use crate::engine::operator::preserve::PreservedResource;
 use crate::engine::resource::{ComponentModel, expand_components, find_component};
@@ -41,7 +41,7 @@ impl Review<'_> {
             if self.operator.is_some() {
                 self.add_operator_field_lookups(policies, &mut wanted);
             }
-        } else if self.kind.is_judged_by_workloads() {
+        } else if self.kind.is_judged_by_effect_on_workloads() {
             self.add_related_workload_lookups(policies, &mut wanted);
         }
         wanted.remove(&Lookup::Object(ObjectRef::of(&self.request.object)));
@@ -104,7 +104,7 @@ impl Review<'_> {
         for component in old.into_iter().chain([component]) {
             wanted.extend(component.list_lookups(inventory, |lookup| needs.includes_lookup(lookup)));
         }
-        wanted.extend(needs.neighbour_list_lookups(&request.target.namespace));
+        wanted.extend(needs.list_lookups_for_kinds_read_by_rules(&request.target.namespace));
         if self.kind != RequestKind::Workload {
             return;
         }
@@ -115,7 +115,7 @@ impl Review<'_> {
         if self.hook == Hook::Mutate && is_judged && component.model.needs_more_sentinels() {
             wanted.extend(OtherWorkloads::read(&component.model.object, self.surroundings).unseen);
         }
-        if self.may_need_default_limit() {
+        if self.may_need_limit_range_default() {
             wanted.insert(Lookup::All(&Kind::LIMIT_RANGE, request.target.namespace.clone()));
         }
         if self.intent.lowers_request {
@@ -137,10 +137,10 @@ impl Review<'_> {
 
     /// Returns true if the update may be a rollout and the mark lists a limit that was copied from a LimitRange's
     /// default. The model then has no reference to a LimitRange, so the look-up must be added.
-    fn may_need_default_limit(&self) -> bool {
+    fn may_need_limit_range_default(&self) -> bool {
         let mut objects = self.stored().into_iter().chain([self.received()]);
         !matches!(self.update, Some(Update::Unchanged(_)))
-            && objects.any(|object| object.listed_entries().has_limit_from_limit_range())
+            && objects.any(|object| object.all_mark_entries().has_limit_from_limit_range())
     }
 
     fn has_server_without_password(&self, component: &ComponentModel) -> bool {
@@ -156,7 +156,7 @@ impl Review<'_> {
         let received = FieldMark::from_marked_object(self.received());
         // An owned amount is taken out and fixed again, so the components as received don't tell what is raised.
         if marked.owned.keys().chain(received.owned.keys()).any(|field| field.name().starts_with("resources.")) {
-            wanted.extend(namespace_lookups(&request.target.namespace, self.surroundings.inventory));
+            wanted.extend(quota_check_lookups(&request.target.namespace, self.surroundings.inventory));
         }
         if self.hook == Hook::Mutate {
             wanted.extend(self.assessor(policies).list_lookups_for_live_maxmemory(&marked));

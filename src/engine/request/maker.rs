@@ -44,8 +44,8 @@ impl Maker {
             return Some(if owner.is_redis_operator { Self::Operator } else { Self::Controller });
         }
         let owner = controller(object)?;
-        let is_owners_controller =
-            find_controller_account(&owner).is_some_and(|account| account == user || user == CONTROLLER_MANAGER);
+        let is_owners_controller = find_user_name_of_builtin_controller(&owner)
+            .is_some_and(|account| account == user || user == CONTROLLER_MANAGER);
         is_owners_controller.then_some(Self::Controller)
     }
 
@@ -66,7 +66,7 @@ pub fn usual_user(object: &Value) -> Option<String> {
     if CustomOwner::of(object).is_some() {
         return Some(format!("{SERVICE_ACCOUNT}operators:operator"));
     }
-    controller(object).as_ref().and_then(find_controller_account)
+    controller(object).as_ref().and_then(find_user_name_of_builtin_controller)
 }
 
 /// Returns the kind of the owner from which a controller or operator creates `object`; `None` if a user writes the
@@ -75,7 +75,7 @@ pub(crate) fn find_managing_owner_kind(object: &Value) -> Option<String> {
     if let Some(owner) = CustomOwner::of(object) {
         return Some(owner.kind.to_owned());
     }
-    controller(object).filter(|owner| find_controller_account(owner).is_some()).map(|owner| owner.kind)
+    controller(object).filter(|owner| find_user_name_of_builtin_controller(owner).is_some()).map(|owner| owner.kind)
 }
 
 /// Returns `workload`, with its Redis configuration marked as incomplete if a Redis operator owns `object`. The
@@ -95,7 +95,7 @@ pub(crate) fn with_operator_settings_unknown<'w>(workload: &'w Workload, object:
 
 /// Returns the user name of the controller of a built-in `owner`. Static Pods are owned by their Node, and created by
 /// that node's kubelet.
-fn find_controller_account(owner: &ObjectRef) -> Option<String> {
+fn find_user_name_of_builtin_controller(owner: &ObjectRef) -> Option<String> {
     if (owner.group(), owner.kind.as_str()) == ("", "Node") {
         return Some(format!("system:node:{}", owner.name));
     }

@@ -1,6 +1,6 @@
 //! Determines which look-ups a webhook's active rules need. An object that can't affect the answer is never fetched.
 
-use super::copy_origin::is_restored_pod;
+use super::copy_origin::is_pod_restored_from_backup;
 use super::kind::RequestKind;
 use crate::engine::verdict::{Hook, Operation, Request};
 use crate::kubernetes::{Kind, KindRole, Lookup};
@@ -107,7 +107,7 @@ impl LookupNeeds {
     }
 
     /// Returns a list look-up for each kind of neighbouring object that the active rules declare.
-    pub(crate) fn neighbour_list_lookups(&self, namespace: &str) -> impl Iterator<Item = Lookup> {
+    pub(crate) fn list_lookups_for_kinds_read_by_rules(&self, namespace: &str) -> impl Iterator<Item = Lookup> {
         let neighbours = Kind::all().iter().filter(|kind| kind.listed && kind.role == KindRole::Neighbour);
         neighbours.filter(|kind| self.kinds.contains(&kind.name)).map(|kind| Lookup::All(kind, namespace.to_owned()))
     }
@@ -142,13 +142,13 @@ pub(crate) fn runs_denying_rules_at_mutation(policy: &Policy) -> bool {
 /// Returns true if the mutation may change the object under review. Otherwise the mutation needs no look-ups.
 pub(crate) fn may_be_patched(kind: RequestKind, request: &Request, policies: &Policies) -> bool {
     match kind {
-        RequestKind::Workload if is_restored_pod(&request.object) => false,
+        RequestKind::Workload if is_pod_restored_from_backup(&request.object) => false,
         // The spec of an existing Pod can't be changed.
         RequestKind::Workload if request.target.kind == "Pod" => request.operation == Operation::Create,
         RequestKind::Workload => true,
         RequestKind::Child => request.operation == Operation::Create && request.target.kind == "Pod",
         RequestKind::ConfigMap => may_change_config_map_lines(request, policies),
-        RequestKind::Service => request.operation == Operation::Create && policies.any(fixes_other_objects),
+        RequestKind::Service => request.operation == Operation::Create && policies.any(fixes_objects_besides_workload),
         RequestKind::Claim | RequestKind::Resize | RequestKind::Scale | RequestKind::Other => false,
     }
 }
@@ -162,7 +162,7 @@ fn may_change_config_map_lines(request: &Request, policies: &Policies) -> bool {
 }
 
 /// Returns true if `policy` applies a fix to an object other than the workload, such as its Service.
-fn fixes_other_objects(policy: &Policy) -> bool {
+fn fixes_objects_besides_workload(policy: &Policy) -> bool {
     let mut fixing = policy.active_at(Door::Admission).filter(|setting| setting.info.fixes_kind.is_some());
     fixing.any(|setting| setting.may_respond(|response| response.action == Action::Mutate))
 }

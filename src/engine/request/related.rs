@@ -34,7 +34,7 @@ pub(crate) fn workload_lookups(namespace: &str) -> impl Iterator<Item = Lookup> 
 
 /// Returns the namespace's workloads, Redis or not, that refer to the object under review; `None` if any list is
 /// unknown. This cheap filter leaves few workloads whose model has to be read.
-pub(crate) fn find_candidate_workloads(
+pub(crate) fn find_workloads_referring_to_object(
     kind: RequestKind,
     request: &Request,
     inventory: &dyn Inventory,
@@ -66,11 +66,12 @@ pub(crate) fn find_candidate_workloads(
     Some(candidates)
 }
 
-/// Returns true if a Pod template mentions `name` in a ConfigMap or projected volume, in `envFrom` or in `valueFrom`.
+/// Returns true if a Pod template mentions `config_map_name` in a ConfigMap or projected volume, in `envFrom` or in `valueFrom`.
 /// No other field is searched, because a namespace may have a thousand workloads.
-fn mentions_config_map(object: &Value, name: &str) -> bool {
+fn mentions_config_map(object: &Value, config_map_name: &str) -> bool {
     let Some(spec) = json::at(object, "/spec/template/spec") else { return false };
-    let mentions_name = |value: &Value, field: &str| member(value, field).is_some_and(|value| json::holds(value, name));
+    let mentions_name =
+        |value: &Value, field: &str| member(value, field).is_some_and(|value| json::holds(value, config_map_name));
     if list(spec, "/volumes")
         .iter()
         .any(|volume| mentions_name(volume, "configMap") || mentions_name(volume, "projected"))
@@ -103,7 +104,7 @@ pub(crate) fn read_related_workloads(
         }
         bytes += workload.size();
         has_unread |= workload.unknown.iter().any(|unknown| unknown.needs == Needs::Budget);
-        let is_matched = kind == RequestKind::Claim || is_external_service(request);
+        let is_matched = kind == RequestKind::Claim || is_externally_reachable_service(request);
         if is_matched
             || workload.references.contains(&reviewed)
             || needs_lookups_to_identify_containers(&workload, &after)
@@ -116,7 +117,7 @@ pub(crate) fn read_related_workloads(
 
 /// Returns true for a Service that is reachable from outside the cluster. Such a Service affects every workload that it
 /// selects.
-pub(crate) fn is_external_service(request: &Request) -> bool {
+pub(crate) fn is_externally_reachable_service(request: &Request) -> bool {
     request.target.kind == "Service" && is_external(&request.object)
 }
 

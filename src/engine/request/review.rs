@@ -104,20 +104,25 @@ impl<'a> Review<'a> {
     }
 
     /// Reads the models of the object under review, or of the workloads that use the object.
-    fn read_models(&mut self, model: Option<Arc<Workload>>, candidates: Option<&[Arc<Value>]>, is_new: bool) {
+    fn read_models(
+        &mut self,
+        cached_model: Option<Arc<Workload>>,
+        referring_workloads: Option<&[Arc<Value>]>,
+        assume_new_workload: bool,
+    ) {
         let Self { request, surroundings, .. } = *self;
         if self.operator.is_some() {
-            self.read_operator_components(is_new);
-        } else if let Some(model) = model {
+            self.read_operator_components(assume_new_workload);
+        } else if let Some(model) = cached_model {
             self.new = vec![ComponentModel::from_plain_workload(model)];
         } else if self.kind.is_workload() {
             self.read_plain_workload();
-        } else if let Some(candidates) = candidates {
+        } else if let Some(candidates) = referring_workloads {
             (self.related, self.has_unread_related) =
                 related::read_related_workloads(self.kind, request, surroundings, candidates);
         }
-        if self.kind == RequestKind::Workload && !is_new {
-            self.prior.assume_data_on_volumes(&request.object, &self.new);
+        if self.kind == RequestKind::Workload && !assume_new_workload {
+            self.prior.assume_data_if_volume_has_no_claim(&request.object, &self.new);
         }
         self.read_models_of_deleted_workloads();
     }
@@ -168,7 +173,7 @@ impl<'a> Review<'a> {
             new: Vec::new(),
             old: Vec::new(),
             related: Vec::new(),
-            has_unread_related: kind.is_judged_by_workloads(),
+            has_unread_related: kind.is_judged_by_effect_on_workloads(),
             owners: Vec::new(),
             prior,
             marks,
@@ -225,7 +230,7 @@ impl<'a> Review<'a> {
     pub(crate) fn has_owned_values(&self) -> bool {
         match self.operator {
             Some(_) => !FieldMark::from_marked_object(self.stored().unwrap_or(self.received())).owned.is_empty(),
-            None => self.stored().is_some_and(|stored| !stored.listed_entries().entries.is_empty()),
+            None => self.stored().is_some_and(|stored| !stored.all_mark_entries().entries.is_empty()),
         }
     }
 
@@ -263,7 +268,7 @@ impl<'a> Review<'a> {
             lifecycle: self.prior.lifecycle,
             leftover: self.prior.leftover.as_deref(),
             stored: self.stored(),
-            owned: OwnedValueSource::ParsedEntries(self.received().listed_entries()),
+            owned: OwnedValueSource::ParsedEntries(self.received().all_mark_entries()),
             old_components: &self.old,
             comparison_base: if self.request.old.is_some() { ComparisonBase::Stored } else { ComparisonBase::Nothing },
             keeps_stored_memory_requests: is_applied,
@@ -311,13 +316,13 @@ impl<'a> Review<'a> {
         }
     }
 
-    fn read_operator_components(&mut self, is_new: bool) {
+    fn read_operator_components(&mut self, assume_new_workload: bool) {
         let Self { request, surroundings, .. } = *self;
         self.new = expand_components(&request.object, surroundings);
         self.is_allowed_unchanged = self.new.is_empty();
         if let Some(stored) = &request.old {
             self.old = expand_components(stored, surroundings);
-        } else if !is_new {
+        } else if !assume_new_workload {
             self.prior = PriorState::read_for_custom_resource(request, &self.new, surroundings.inventory, self.now);
         }
     }
@@ -332,7 +337,7 @@ impl<'a> Review<'a> {
         }
         match self.kind {
             RequestKind::Workload | RequestKind::Scale if self.hook == Hook::Validate => {
-                self.add_sentinels_of_other_workloads();
+                self.add_sentinels_from_rest_of_namespace();
             }
             RequestKind::Child => self.owners = related::list_owner_chain(request, &self.surroundings),
             _ => {}
@@ -355,7 +360,7 @@ impl<'a> Review<'a> {
 
     /// Adds the Sentinels of the namespace's other workloads to the models, but only if this workload has too few of
     /// its own.
-    fn add_sentinels_of_other_workloads(&mut self) {
+    fn add_sentinels_from_rest_of_namespace(&mut self) {
         let Some(new) = self.new.first().filter(|new| new.model.needs_more_sentinels()) else { return };
         let others = OtherWorkloads::read(&new.model.object, self.surroundings);
         for component in self.new.iter_mut().chain(&mut self.old) {

@@ -30,18 +30,18 @@ impl Sender {
     pub(crate) const MAX_TREE_BYTES: usize = 512 << 10;
 
     /// Returns true if the JSON text of the stored object may have a mark. Without a mark, the sender is irrelevant.
-    pub(crate) fn is_needed_for_stored_json(stored: &str) -> bool {
+    pub(crate) fn json_text_may_contain_mark(stored: &str) -> bool {
         stored.contains(MARK_ANNOTATION)
     }
 
     /// Returns true for `kubectl edit` and `kubectl patch`. An apply, a create or a replace may be one step of a
     /// release that changes other objects too.
-    pub(crate) fn edits_one_object(&self) -> bool {
+    pub(crate) fn is_kubectl_edit_or_patch(&self) -> bool {
         matches!(self.manager.as_str(), "kubectl-edit" | "kubectl-patch")
     }
 
     /// Returns true if a person changes the stored object, as opposed to applying a manifest again.
-    pub(crate) fn is_editing_stored_object(&self, request: &Request) -> bool {
+    pub(crate) fn is_manual_edit_of_marked_object(&self, request: &Request) -> bool {
         EDITING_FIELD_MANAGERS.contains(&self.manager.as_str()) && mark_text(&request.object).is_some()
     }
 
@@ -81,7 +81,7 @@ impl Sender {
 
 /// Returns the manifest of the last `kubectl apply`. A manifest with a mark is ignored, because it is a copy of a
 /// stored object, such as `kubectl edit` leaves behind.
-pub(crate) fn read_last_applied(object: &Value) -> Option<Value> {
+pub(crate) fn read_last_applied_configuration(object: &Value) -> Option<Value> {
     let text = field(object, "/metadata/annotations", LAST_APPLIED)?;
     if tree_bytes(text) > Sender::MAX_TREE_BYTES {
         return None;
@@ -89,9 +89,9 @@ pub(crate) fn read_last_applied(object: &Value) -> Option<Value> {
     parse_object(text).ok().filter(|manifest| mark_text(manifest).is_none())
 }
 
-/// Returns a copy of `value` with only the fields that the `fieldsV1` tree `fields` lists.
-fn select_managed_fields(value: &Value, fields: &Value) -> Option<Value> {
-    let fields = fields.as_object()?;
+/// Returns a copy of `value` with only the fields that the `fieldsV1` tree `fields_v1` lists.
+fn select_managed_fields(value: &Value, fields_v1: &Value) -> Option<Value> {
+    let fields = fields_v1.as_object()?;
     match value {
         Value::Object(members) => {
             let mut selected = Map::new();

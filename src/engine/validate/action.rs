@@ -1,6 +1,8 @@
 //! Decides the action for a finding: the policy's action, limited by the kind of request and then by the ratchet.
 
-use super::bad_config_map::{can_deny_config_map, is_config_map_edit_that_prevents_start, is_in_reviewed_config_map};
+use super::bad_config_map::{
+    can_deny_config_map, is_config_map_edit_that_prevents_start, is_in_reviewed_config_map_and_deniable,
+};
 use super::caps::strongest_allowed_action;
 use super::ratchet::PriorFindings;
 use crate::engine::assess::assessment::Assessment;
@@ -18,13 +20,15 @@ pub(super) fn action_at_admission(review: &Review, assessment: &Assessment, prio
     let is_new_workload = review.request.operation == Operation::Create && review.kind == RequestKind::Workload;
     let existed_before = prior_findings.contains_same_or_worse(&assessment.violation)
         || (assessment.withhold_reasons.contains(&WithholdReason::RanWithSameRequest) && !review.prior.is_forgeable);
-    if existed_before && review.kind.is_judged_by_workloads() {
+    if existed_before && review.kind.is_judged_by_effect_on_workloads() {
         return Action::Off;
     }
-    if assessment.violation.needs.is_some() && (is_new_workload || is_in_reviewed_config_map(review, assessment)) {
+    if assessment.violation.needs.is_some()
+        && (is_new_workload || is_in_reviewed_config_map_and_deniable(review, assessment))
+    {
         return Action::Warn;
     }
-    let action = action_for_new_workload(review, assessment);
+    let action = action_if_workload_had_never_run(review, assessment);
     let is_exempt_as_recovery = assessment.policy.on_recovery == OnRecovery::Warn && review.prior.recovery.is_some();
     let may_have_run = existed_before
         || is_exempt_as_recovery
@@ -35,7 +39,7 @@ pub(super) fn action_at_admission(review: &Review, assessment: &Assessment, prio
 
 /// Returns the action that a finding would get if its workload had never run: the policy's action, limited only by the
 /// kind of request.
-pub(super) fn action_for_new_workload(review: &Review, assessment: &Assessment) -> Action {
+pub(super) fn action_if_workload_had_never_run(review: &Review, assessment: &Assessment) -> Action {
     let mut action = action_for_unfixed_finding(assessment);
     if action == Action::Warn && is_config_map_edit_that_prevents_start(review, assessment) {
         return Action::Deny;

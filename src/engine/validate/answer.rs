@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::bad_config_map::explain_config_map_denial;
 use super::denial::DenialFormatter;
-use super::stored_config::{explain_already_stored_config_map, explain_half_applied_release};
+use super::stored_config::{explain_config_map_changed_since_rollout, explain_half_applied_helm_release};
 use crate::engine::message;
 use crate::engine::message::redactor::Redactor;
-use crate::engine::message::warning::{warn_of_formatted_finding, warn_of_unfixed_violation};
+use crate::engine::message::warning::{warn_of_unfixed_finding_unshortened, warn_of_unfixed_violation};
 use crate::engine::notices::list_newly_owned_values;
 use crate::engine::request::review::Review;
 use crate::engine::verdict::{Judged, Verdict};
@@ -47,9 +47,9 @@ pub(super) fn build_verdict(
     }
     if !lines.is_empty() {
         lines.extend(explain_config_map_denial(review, &denied));
-        let stored_config = explain_already_stored_config_map(policies, review, &judged);
+        let stored_config = explain_config_map_changed_since_rollout(policies, review, &judged);
         if is_brief {
-            lines.extend(stored_config.or_else(|| explain_half_applied_release(review, &judged)));
+            lines.extend(stored_config.or_else(|| explain_half_applied_helm_release(review, &judged)));
             lines.extend(format_exception_command(&judged, review, policies));
         } else {
             lines.extend(stored_config);
@@ -67,7 +67,7 @@ pub(super) fn build_verdict(
 /// Formats a warning for each finding whose action is `Warn`. `violations` contains the findings that have remarks.
 pub(super) fn format_finding_warnings(
     review: &Review,
-    quotes: &Redactor,
+    redactor: &Redactor,
     judged: &[Judged],
     violations: &[Violation],
 ) -> Vec<String> {
@@ -79,9 +79,9 @@ pub(super) fn format_finding_warnings(
             message::ReportedFinding::Finding(finding) => {
                 warnings.extend(match find_violation(violations, finding) {
                     Some(violation) => {
-                        warn_of_unfixed_violation(violation, target, &|finding| quotes.redact_finding(finding))
+                        warn_of_unfixed_violation(violation, target, &|finding| redactor.redact_finding(finding))
                     }
-                    None => warn_of_formatted_finding(finding, target),
+                    None => warn_of_unfixed_finding_unshortened(finding, target),
                 });
             }
         }

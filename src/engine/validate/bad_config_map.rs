@@ -21,8 +21,11 @@ pub(super) fn can_deny_config_map(review: &Review, assessment: &Assessment) -> b
     if review.kind != RequestKind::ConfigMap || is_sent_by_redis_operator(review.request) {
         return false;
     }
-    let when_loaded =
-        if is_in_reviewed_config_map(review, assessment) { assessment.violation.when_loaded } else { None };
+    let when_loaded = if is_in_reviewed_config_map_and_deniable(review, assessment) {
+        assessment.violation.when_loaded
+    } else {
+        None
+    };
     if when_loaded == Some(WhenLoaded::Exits) {
         return true;
     }
@@ -59,7 +62,7 @@ fn prevents_server_start(finding: &Finding) -> bool {
 }
 
 /// Returns true if the finding is in the ConfigMap under review, and the ruleset denies bad ConfigMaps.
-pub(super) fn is_in_reviewed_config_map(review: &Review, assessment: &Assessment) -> bool {
+pub(super) fn is_in_reviewed_config_map_and_deniable(review: &Review, assessment: &Assessment) -> bool {
     let object = &assessment.violation.at.object;
     review.kind == RequestKind::ConfigMap
         && ruleset::refuses_bad_config_maps(assessment.policy.ruleset)
@@ -82,7 +85,7 @@ pub(super) fn explain_config_map_denial(review: &Review, denied: &[&Finding]) ->
         let ObjectRef { kind, name, .. } = &finding.workload;
         lines.push(if finding.at.object.kind != "ConfigMap" {
             format!("Any Pod of {kind}/{name} that restarts would run without a maxmemory, even without a rollout")
-        } else if is_maxmemory_overridden_by_other_object(review, finding) {
+        } else if is_effective_maxmemory_set_elsewhere(review, finding) {
             format!("Only Plimsoll's argument would keep {kind}/{name} from loading this maxmemory. {FIT_LIMIT_ADVICE}")
         } else {
             format!("Any Pod of {kind}/{name} that restarts would load this maxmemory, even without a rollout. {FIT_LIMIT_ADVICE}")
@@ -101,7 +104,7 @@ pub(super) fn explain_config_map_denial(review: &Review, denied: &[&Finding]) ->
     lines.iter().map(|line| printable(line)).collect()
 }
 
-fn is_maxmemory_overridden_by_other_object(review: &Review, finding: &Finding) -> bool {
+fn is_effective_maxmemory_set_elsewhere(review: &Review, finding: &Finding) -> bool {
     let Some(RelatedWorkload { workload, .. }) = find_related_workload(review, finding) else { return false };
     let server = workload.servers().find(|server| server.name == finding.subject);
     let maxmemory = server.and_then(|server| server.config.as_ref()?.maxmemory.value());

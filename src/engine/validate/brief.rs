@@ -25,7 +25,7 @@ const MUTATION_WARNING_COUNT: usize = 2;
 pub(super) fn format_brief_finding_warnings(
     policies: &Policies,
     review: &Review,
-    quotes: &Redactor,
+    redactor: &Redactor,
     judged: &[Judged],
     violations: &[Violation],
 ) -> Vec<String> {
@@ -55,7 +55,7 @@ pub(super) fn format_brief_finding_warnings(
         match grouped {
             ReportedFinding::Unseen(text) => unseen.push(format!("{UNKNOWN_FACT}: {text}")),
             ReportedFinding::Finding(finding) => {
-                let is_repeated = is_covered_by_other_message(finding, &reported, gets_maxmemory)
+                let is_repeated = is_implied_by_finding_or_maxmemory_warning(finding, &reported, gets_maxmemory)
                     || (!is_only_reported_at_admission(finding)
                         && causes.iter().any(|cause| cause.rule == finding.rule));
                 if is_repeated { others.push(finding) } else { causes.push(finding) }
@@ -79,7 +79,7 @@ pub(super) fn format_brief_finding_warnings(
         let command = if must_show || shows_full_advice { None } else { Some(command.as_str()) };
         warnings.extend(match find_violation(violations, finding) {
             Some(violation) => {
-                format_brief_violation_warnings(violation, target, command, &|finding| quotes.redact_finding(finding))
+                format_brief_violation_warnings(violation, target, command, &|finding| redactor.redact_finding(finding))
             }
             None => format_brief_violation_warnings(&finding.clone().into(), target, command, &|_| {}),
         });
@@ -113,7 +113,7 @@ fn can_cause_outage_or_data_loss(finding: &Finding) -> bool {
 
 /// Returns true if another reported finding is the cause of `finding`, or if the warning on the cost of a new maxmemory
 /// already covers `finding`.
-fn is_covered_by_other_message(finding: &Finding, reported: &[&Finding], gets_maxmemory: bool) -> bool {
+fn is_implied_by_finding_or_maxmemory_warning(finding: &Finding, reported: &[&Finding], gets_maxmemory: bool) -> bool {
     match rules::entry(&finding.rule).and_then(|entry| entry.traits.same_cause) {
         Some(SameCause::After(rule)) => gets_maxmemory || reported.iter().any(|cause| cause.rule == *rule),
         _ => reported.iter().any(|cause| is_caused_by(finding, cause)),
@@ -122,8 +122,8 @@ fn is_covered_by_other_message(finding: &Finding, reported: &[&Finding], gets_ma
 
 /// Returns the command that shows the findings: `audit` if the object gets stored, and otherwise `check`, because the
 /// audit reads only stored objects.
-fn format_command_to_show_findings(policies: &Policies, review: &Review, is_stored: bool) -> String {
-    let mut command = if is_stored {
+fn format_command_to_show_findings(policies: &Policies, review: &Review, will_be_stored: bool) -> String {
+    let mut command = if will_be_stored {
         format!("plimsoll audit -n {}", shell_word(&review.request.target.namespace))
     } else {
         "plimsoll check PATH".to_owned()

@@ -7,7 +7,11 @@ use crate::workload::{Needs, Role, guess_original};
 
 /// Returns a warning for each server whose image looks like a copy of a public image, if the server has no maxmemory
 /// and an unknown fact about it is reported to the user.
-pub(super) fn warn_of_copied_images(policies: &Policies, review: &Review, judged: &[Judged]) -> Vec<String> {
+pub(super) fn warn_of_undeclared_copies_of_public_images(
+    policies: &Policies,
+    review: &Review,
+    judged: &[Judged],
+) -> Vec<String> {
     let object = &review.request.object;
     let mut warnings = Vec::new();
     for server in review

@@ -60,7 +60,7 @@ impl DenialFormatter<'_> {
             }
         }
         if self
-            .find_directly_editable_workload()
+            .find_workload_unless_chart_or_operator()
             .is_some_and(|workload| self.needs_adopt_annotation(violation, workload))
         {
             let leftover = self.review.prior.leftover.as_deref().unwrap_or_default();
@@ -75,7 +75,7 @@ impl DenialFormatter<'_> {
     fn split_by_remedy(&self, violation: &Violation) -> Vec<Violation> {
         let mut original = violation.clone();
         original.remarks.retain(|remark| !matches!(remark, Remark::WriteRate(_) | Remark::Reason(_)));
-        if original.remedies.is_empty() || self.find_directly_editable_workload().is_none() {
+        if original.remedies.is_empty() || self.find_workload_unless_chart_or_operator().is_none() {
             return vec![original];
         }
         let mut alternatives = Vec::new();
@@ -94,7 +94,7 @@ impl DenialFormatter<'_> {
 
     /// Returns the workload if the user writes its fields directly. A known Helm chart and an operator's resource get
     /// advice in terms of their own settings.
-    fn find_directly_editable_workload(&self) -> Option<&Workload> {
+    fn find_workload_unless_chart_or_operator(&self) -> Option<&Workload> {
         let review = self.review;
         let workload = &*review.new.first()?.model;
         let is_of_chart =
@@ -111,14 +111,14 @@ impl DenialFormatter<'_> {
             }
             return snippets;
         }
-        let Some(workload) = self.find_directly_editable_workload() else { return Vec::new() };
+        let Some(workload) = self.find_workload_unless_chart_or_operator() else { return Vec::new() };
         let mut steps = match violation.remedies.first() {
             Some(Remedy::Suggestion(suggestion)) => suggestion.steps.clone(),
             Some(Remedy::Decision(Decision::ChooseLimit { .. })) => vec![Step::Memory(EXAMPLE_LIMIT.to_owned())],
             Some(Remedy::Decision(_)) => return Vec::new(),
             None => violation.steps.clone(),
         };
-        if !steps.iter().all(is_step_free_of_user_text) {
+        if !steps.iter().all(is_step_safe_to_show_unredacted) {
             return Vec::new();
         }
         if self.needs_adopt_annotation(violation, workload) {
@@ -143,7 +143,7 @@ impl DenialFormatter<'_> {
 
 /// Returns false if the edit of `step` may repeat text from a command line or a ConfigMap, which can contain a
 /// password.
-fn is_step_free_of_user_text(step: &Step) -> bool {
+fn is_step_safe_to_show_unredacted(step: &Step) -> bool {
     match step {
         Step::Field { object, at, .. } => object.is_none() && at.as_str().contains("/resources/"),
         _ => matches!(

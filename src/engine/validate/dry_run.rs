@@ -38,7 +38,7 @@ pub(super) fn downgrade_uncertain_dry_run_denials(
         ..review.assessor(policies)
     };
     let certain_denials = match review.kind {
-        RequestKind::Workload => list_denials_ignoring_other_objects(&assessor, review),
+        RequestKind::Workload => list_denials_from_workload_alone(&assessor, review),
         RequestKind::ConfigMap => list_denials_ignoring_image_tags(&assessor, review),
         _ => return None, // An apply contains no scale or resize request.
     };
@@ -59,7 +59,7 @@ pub(super) fn downgrade_uncertain_dry_run_denials(
 }
 
 /// Returns the denied findings that the workload under review has when all other objects are unknown.
-fn list_denials_ignoring_other_objects(assessor: &Assessor, review: &Review) -> Vec<Finding> {
+fn list_denials_from_workload_alone(assessor: &Assessor, review: &Review) -> Vec<Finding> {
     let object = &review.request.object;
     let mut components = expand_components(object, assessor.surroundings);
     if let Some(workload) = assessor.policies.read_workload(object, assessor.surroundings.inventory) {

@@ -15,7 +15,11 @@ use crate::policy::{Action, Policies};
 use crate::rules::{Lifecycle, ruleset};
 
 /// Adds `WithholdReason::ExistingData` to each finding that would have been fixed if the workload were entirely new.
-pub(super) fn add_reasons_for_existing_data(policies: &Policies, review: &Review, assessments: &mut [Assessment]) {
+pub(super) fn add_withhold_reasons_for_existing_data(
+    policies: &Policies,
+    review: &Review,
+    assessments: &mut [Assessment],
+) {
     let is_over_old_data = review.kind == RequestKind::Workload
         && review.request.operation == Operation::Create
         && review.prior.lifecycle == Lifecycle::MayHoldData;

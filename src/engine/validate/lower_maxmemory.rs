@@ -29,8 +29,9 @@ pub(super) fn warn_of_lower_maxmemory(policies: &Policies, review: &Review) -> V
     for component in &review.new {
         let Some(old) = at_rollout.as_ref().or(find_component(&review.old, component.name())) else { continue };
         for server in component.model.servers() {
-            if let Some(old_maxmemory) = read_maxmemory(stored.mark, old, server)
-                && let Some(new_maxmemory) = read_maxmemory(review.received().mark, component, server)
+            if let Some(old_maxmemory) = read_maxmemory_from_config_or_mark(stored.mark, old, server)
+                && let Some(new_maxmemory) =
+                    read_maxmemory_from_config_or_mark(review.received().mark, component, server)
                 && new_maxmemory < old_maxmemory
             {
                 let new_maxmemory = size::directive(new_maxmemory);
@@ -59,7 +60,11 @@ pub(super) fn warn_of_lower_maxmemory(policies: &Policies, review: &Review) -> V
 }
 
 /// Returns a server's maxmemory in bytes, from the mark if the configuration can't be read.
-fn read_maxmemory(mark: &ParsedMark, component: &ComponentModel, server: &Container) -> Option<u64> {
+fn read_maxmemory_from_config_or_mark(
+    mark: &ParsedMark,
+    component: &ComponentModel,
+    server: &Container,
+) -> Option<u64> {
     match find_maxmemory_and_limit(Some(&component.model), &server.name) {
         Some((bytes, _)) => Some(bytes),
         None => Some(mark.owned.owned_values().maxmemory(&server.name)?.bytes),

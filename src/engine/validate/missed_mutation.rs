@@ -21,11 +21,15 @@ const NO_ANSWER_REASON: &str = "the mutating webhook gave no answer";
 
 /// Adds a withhold reason to each fix that the mutating webhook should have applied to a new object, but didn't. A
 /// workload that takes over running Pods is skipped: it stays like those Pods, with or without a mark.
-pub(super) fn add_reasons_for_missed_mutation(policies: &Policies, review: &Review, assessments: &mut [Assessment]) {
+pub(super) fn add_withhold_reasons_for_missed_mutation(
+    policies: &Policies,
+    review: &Review,
+    assessments: &mut [Assessment],
+) {
     let request = review.request;
     let is_new =
         review.kind == RequestKind::Workload && request.operation == Operation::Create && review.prior.object.is_none();
-    if !is_new || !assessments.iter().any(|assessment| assessment.should_apply(policies)) {
+    if !is_new || !assessments.iter().any(|assessment| assessment.should_apply_fix(policies)) {
         return;
     }
     if let Some(operator) = review.operator {
@@ -35,7 +39,7 @@ pub(super) fn add_reasons_for_missed_mutation(policies: &Policies, review: &Revi
             .iter_mut()
             .filter(|assessment| changes.applied.iter().any(|fixed| fixed.violation.is_same(&assessment.violation)))
         {
-            let is_pruned = missing_fields.keys().any(|field| assessment.writes_to_field(field));
+            let is_pruned = missing_fields.keys().any(|field| assessment.fix_writes_operator_field(field));
             assessment.withhold_fix_as_risky(
                 if is_pruned { "the operator's CRD has no such field" } else { NO_ANSWER_REASON },
                 false,
@@ -47,7 +51,7 @@ pub(super) fn add_reasons_for_missed_mutation(policies: &Policies, review: &Revi
     if request.target.kind == "Pod" || Record::from_mark(&review.received().mark.content).is_some() {
         return;
     }
-    for assessment in assessments.iter_mut().filter(|assessment| assessment.should_apply(policies)) {
+    for assessment in assessments.iter_mut().filter(|assessment| assessment.should_apply_fix(policies)) {
         let needs_adoption = rules::entry(&assessment.violation.rule)
             .is_some_and(|entry| entry.info.fix == FixSafety::SafeOnCreate)
             && assessment.policy.derivation.existing != Existing::AtRollout;

@@ -81,8 +81,8 @@ fn list_dropped_owned_values(policies: &Policies, review: &Review) -> Vec<String
     let mut dropped = Vec::new();
     for (key, entry) in content.listed.entries {
         let had_maxmemory = key.path == MAXMEMORY && find_maxmemory_and_limit(old, &key.container).is_some();
-        let was_there = stored.listed_entries().entries.contains_key(&key) || had_maxmemory;
-        let marked = new.listed_entries().entries.get(&key);
+        let was_there = stored.all_mark_entries().entries.contains_key(&key) || had_maxmemory;
+        let marked = new.all_mark_entries().entries.get(&key);
         let is_dropped = if !owned.entries.contains_key(&key) {
             was_there && marked.is_none() && !key.is_request_or_limit() // An awaited directive exists only in the mark.
         } else if ownership::has_marked_value(new.object, &owned, &key) {
@@ -146,17 +146,17 @@ fn may_have_missed_mutation(stored: MarkedObject, new: MarkedObject) -> bool {
             false
         }
         _ if stored_mark == new_mark => !ownership::have_same_pod_template(stored.object, new.object),
-        _ => !is_mutated_by_earlier_release(stored, new),
+        _ => !is_mutated_by_older_plimsoll_version(stored, new),
     }
 }
 
 /// Returns true if the update was mutated by an older Plimsoll replica, which writes a different receipt or none. This
 /// happens during an upgrade. A mark that was copied from another object may look the same, but then the object lacks
 /// the marked values.
-fn is_mutated_by_earlier_release(stored: MarkedObject, new: MarkedObject) -> bool {
+fn is_mutated_by_older_plimsoll_version(stored: MarkedObject, new: MarkedObject) -> bool {
     let is_marked = has_legacy_receipt_without_uid(stored.object, new.mark)
         || Record::from_mark(&new.mark.content).is_some_and(|record| record.was_written_for_rollout(stored, new));
-    let mark = new.listed_entries();
+    let mark = new.all_mark_entries();
     is_marked
         && mark
             .entries

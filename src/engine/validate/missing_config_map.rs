@@ -21,7 +21,10 @@ const CONFIG_MAP_REFERENCE_FIELDS: [&str; 3] = ["configMap", "configMapRef", "co
 
 /// Lists a finding for each component whose maxmemory depends on a missing ConfigMap, if the policy requires a
 /// maxmemory.
-pub(super) fn find_missing_config_maps<'p>(policies: &'p Policies, review: &Review) -> Vec<Assessment<'p>> {
+pub(super) fn list_findings_for_missing_config_maps<'p>(
+    policies: &'p Policies,
+    review: &Review,
+) -> Vec<Assessment<'p>> {
     let mut assessments = Vec::new();
     let is_new = review.request.operation == Operation::Create && review.prior.recovery.is_none();
     if !is_new || review.kind != RequestKind::Workload {
@@ -68,9 +71,9 @@ fn build_missing_config_map_violation(review: &Review, component: &ComponentMode
     Some(Violation::new(identity, rule.severity, place, message.into()).fix(Fix::display(&advice)))
 }
 
-/// Returns true if `value`, a subtree of a workload, refers to `config_map` without `optional: true`.
-fn requires_config_map(value: &Value, config_map: &ObjectRef) -> bool {
-    match value {
+/// Returns true if `workload_subtree`, a subtree of a workload, refers to `config_map` without `optional: true`.
+fn requires_config_map(workload_subtree: &Value, config_map: &ObjectRef) -> bool {
+    match workload_subtree {
         Value::Array(items) => items.iter().any(|item| requires_config_map(item, config_map)),
         Value::Object(fields) => fields.iter().any(|(key, field)| {
             if CONFIG_MAP_REFERENCE_FIELDS.contains(&key.as_str()) {

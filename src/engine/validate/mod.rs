@@ -25,19 +25,19 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use self::action::{action_at_admission, action_for_new_workload, action_for_unfixed_finding};
+use self::action::{action_at_admission, action_for_unfixed_finding, action_if_workload_had_never_run};
 use self::answer::{build_verdict, format_finding_warnings};
 use self::brief::format_brief_finding_warnings;
-use self::copied_images::warn_of_copied_images;
+use self::copied_images::warn_of_undeclared_copies_of_public_images;
 use self::denial::DenialFormatter;
 use self::dry_run::downgrade_uncertain_dry_run_denials;
-use self::existing_data::add_reasons_for_existing_data;
+use self::existing_data::add_withhold_reasons_for_existing_data;
 use self::lower_maxmemory::warn_of_lower_maxmemory;
-use self::missed_mutation::add_reasons_for_missed_mutation;
+use self::missed_mutation::add_withhold_reasons_for_missed_mutation;
 use self::missed_update::{MissedUpdate, check_update_for_missed_mutation};
-use self::missing_config_map::find_missing_config_maps;
-use self::neighbours::{collect_findings_of_related_workloads, warn_of_overridden_directives};
-use self::next_rollout::warn_of_next_rollouts;
+use self::missing_config_map::list_findings_for_missing_config_maps;
+use self::neighbours::{collect_findings_of_related_workloads, warn_of_edits_overridden_by_owned_values};
+use self::next_rollout::warn_of_denial_or_fix_at_next_rollout;
 use self::ratchet::{PriorFindings, RequestFindings, RolloutHistory, component_at_last_rollout};
 use self::recorded_findings::ConfigMapChange;
 use self::requests::replace_memory_request_advice;
@@ -71,7 +71,7 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Answer {
         downgrade_uncertain_dry_run_denials(policies, review, &mut judged);
         return Verdict { judged, ..Verdict::default() }.into();
     }
-    let waiver_warning = warn_of_denial_waived_for_leftovers(policies, review, &findings);
+    let waiver_warning = warn_of_denial_waived_by_old_pods_or_claims(policies, review, &findings);
     let quotes = Redactor::for_review(review);
     let mut violations = Vec::new();
     let mut judged = assign_actions_to_findings(policies, review, findings, &mut violations);
@@ -95,7 +95,7 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Answer {
     let is_brief = review.uses_brief_messages(policies);
     let mut all_warnings = None;
     let finding_warnings = if is_brief && review.kind == RequestKind::Workload {
-        if Notices::are_needed_for_request(review.request) {
+        if Notices::is_request_from_service_account(review.request) {
             let full_warnings = format_finding_warnings(review, &quotes, &judged, &violations);
             all_warnings = Some([leading_warnings.as_slice(), &full_warnings, &trailing_warnings].concat());
         }
@@ -152,7 +152,7 @@ fn assign_actions_to_findings(
 }
 
 /// Returns a warning if a create escapes a denial only because Pods or claims of an earlier workload still exist.
-fn warn_of_denial_waived_for_leftovers(
+fn warn_of_denial_waived_by_old_pods_or_claims(
     policies: &Policies,
     review: &Review,
     findings: &RequestFindings,
@@ -160,7 +160,7 @@ fn warn_of_denial_waived_for_leftovers(
     let leftover = review.prior.leftover.as_ref().or(review.prior.recovery.as_ref())?;
     let is_waived = findings.current.iter().any(|assessment| {
         policies.mode(assessment.policy).cap() == Action::Deny
-            && action_for_new_workload(review, assessment) == Action::Deny
+            && action_if_workload_had_never_run(review, assessment) == Action::Deny
             && action_at_admission(review, assessment, &findings.prior) < Action::Deny
     });
     let kind = &review.request.target.kind;
@@ -174,13 +174,16 @@ fn warn_of_side_effects(policies: &Policies, review: &Review, judged: &[Judged])
         if judged.iter().any(Judged::is_denied) {
             return Vec::new();
         }
-        return [warn_of_overridden_directives(policies, review), warn_of_next_rollouts(policies, review, judged)]
-            .concat();
+        return [
+            warn_of_edits_overridden_by_owned_values(policies, review),
+            warn_of_denial_or_fix_at_next_rollout(policies, review, judged),
+        ]
+        .concat();
     }
     let mut warnings =
         Vec::from_iter(review.assessor(policies).warn_of_maxmemory_above_running_limit(&review.request.object));
     warnings.extend(list_quota_shortage_warnings(policies, review));
-    warnings.extend(warn_of_copied_images(policies, review, judged));
+    warnings.extend(warn_of_undeclared_copies_of_public_images(policies, review, judged));
     warnings.extend(review.assessor(policies).warn_of_adoption_without_measurement(&review.request.object));
     warnings.extend(review.assessor(policies).warn_of_restart_by_copied_annotations(&review.request.object));
     warnings
@@ -230,17 +233,17 @@ fn collect_workload_findings<'p>(policies: &'p Policies, review: &Review) -> Req
                 .includes_missing_input(needs)
         })
     });
-    ChartMessages::rewrite_all_as_helm_values(&assessor, review.resource(), &mut assessments);
-    let missing_config_maps = find_missing_config_maps(policies, review);
+    ChartMessages::rewrite_all_advice_as_helm_values(&assessor, review.resource(), &mut assessments);
+    let missing_config_maps = list_findings_for_missing_config_maps(policies, review);
     if !missing_config_maps.is_empty() {
         // The advice on a memory limit also depends on the missing ConfigMap, and the next apply may not need that
         // advice.
         assessments.retain(|assessment| assessment.violation.fix.as_ref().is_none_or(|fix| fix.needs.is_none()));
         assessments.splice(..0, missing_config_maps);
     }
-    add_reasons_for_existing_data(policies, review, &mut assessments);
+    add_withhold_reasons_for_existing_data(policies, review, &mut assessments);
     let prior_findings = collect_prior_findings(policies, review, &assessments);
-    add_reasons_for_missed_mutation(policies, review, &mut assessments);
+    add_withhold_reasons_for_missed_mutation(policies, review, &mut assessments);
     replace_memory_request_advice(review, &prior_findings, &mut assessments);
     RequestFindings { current: assessments, prior: prior_findings }
 }
@@ -260,7 +263,7 @@ fn collect_prior_findings(policies: &Policies, review: &Review, assessments: &[A
     let assessor = Assessor {
         stored: None,
         old_components: &[],
-        owned: OwnedValueSource::ParsedEntries(stored.listed_entries()),
+        owned: OwnedValueSource::ParsedEntries(stored.all_mark_entries()),
         purpose_from,
         capacity_check: CapacityCheck::Unchecked,
         ..review.assessor(policies)
@@ -294,7 +297,7 @@ fn collect_prior_findings(policies: &Policies, review: &Review, assessments: &[A
     }
     let (Some(rollout), Some(old)) = (RolloutHistory::from_review(review), old.first()) else { return prior_findings };
     prior_findings.at_last_rollout = rollout
-        .component_with_recorded_settings(&old.model)
+        .stored_component_with_startup_settings(&old.model)
         .map(|component| list_deniable_findings(&assessor, stored.object, &[component]));
     // A harmful change to a ConfigMap also shows in the stored object, so its findings must not count as prior
     // findings.

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::bad_config_map::is_in_reviewed_config_map;
+use super::bad_config_map::is_in_reviewed_config_map_and_deniable;
 use super::ratchet::RequestFindings;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
@@ -57,7 +57,7 @@ pub(super) fn collect_findings_of_related_workloads<'a>(
         // The ConfigMap's author should learn of a line that redis-server may reject. Other unknown facts are dropped.
         assessments.retain(|assessment| {
             assessment.violation.needs.is_none()
-                || (assessment.violation.fact.is_none() && is_in_reviewed_config_map(review, assessment))
+                || (assessment.violation.fact.is_none() && is_in_reviewed_config_map_and_deniable(review, assessment))
         });
         if review.kind == RequestKind::ConfigMap
             && let Some(without_owned_values) = strip_owned_values(object)
@@ -69,7 +69,7 @@ pub(super) fn collect_findings_of_related_workloads<'a>(
                 assess_overridden_maxmemory(&Assessor { surroundings: before, ..assessor }, &without_owned_values);
             findings.prior.in_stored_objects.extend(prior_assessments.into_iter().map(Assessment::into_finding));
         }
-        ChartMessages::rewrite_all_as_helm_values(&assessor, resource, &mut assessments);
+        ChartMessages::rewrite_all_advice_as_helm_values(&assessor, resource, &mut assessments);
         replace_maxmemory_fixes_with_advice(review, &mut assessments);
         findings.current.extend(assessments);
         let prior_components = Vec::from_iter(before.read_workload(object).map(ComponentModel::from_plain_workload));
@@ -85,12 +85,12 @@ pub(super) fn collect_findings_of_related_workloads<'a>(
             findings.prior.in_stored_objects.extend(prior_assessments.into_iter().map(Assessment::into_finding));
         }
     }
-    add_findings_of_exposed_resources(policies, review, before, review.surroundings.with(&after), &mut findings);
+    add_findings_of_resources_behind_service(policies, review, before, review.surroundings.with(&after), &mut findings);
     findings
 }
 
 /// Adds the findings on the operators' resources whose Pods the Service under review exposes.
-fn add_findings_of_exposed_resources<'a>(
+fn add_findings_of_resources_behind_service<'a>(
     policies: &'a Policies,
     review: &Review,
     before: Surroundings,
@@ -113,7 +113,7 @@ fn add_findings_of_exposed_resources<'a>(
 /// Replaces each fix that would add maxmemory as an argument, which a request for a ConfigMap can't do.
 fn replace_maxmemory_fixes_with_advice(review: &Review, findings: &mut [Assessment]) {
     for assessment in findings.iter_mut().filter(|assessment| assessment.missing_directive() == Some(MAXMEMORY)) {
-        if is_in_reviewed_config_map(review, assessment) && assessment.violation.when_loaded.is_some() {
+        if is_in_reviewed_config_map_and_deniable(review, assessment) && assessment.violation.when_loaded.is_some() {
             assessment.replace_fix(Fix::display("correct the line").into());
         } else if review.kind == RequestKind::ConfigMap && review.is_lone_edit {
             assessment.replace_fix(Fix::display("keep the maxmemory line").into());
@@ -122,7 +122,7 @@ fn replace_maxmemory_fixes_with_advice(review: &Review, findings: &mut [Assessme
 }
 
 /// Warns of each directive that this request changes in a ConfigMap, but that an owned directive overrides.
-pub(super) fn warn_of_overridden_directives(policies: &Policies, review: &Review) -> Vec<String> {
+pub(super) fn warn_of_edits_overridden_by_owned_values(policies: &Policies, review: &Review) -> Vec<String> {
     let before = inventory_before_request(review);
     let after = Layered::with(review.surroundings.inventory, Arc::clone(&review.request.object));
     let (before, after) = (review.surroundings.with(&before), review.surroundings.with(&after));

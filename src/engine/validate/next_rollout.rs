@@ -26,7 +26,11 @@ const MAX_SIMULATED_WORKLOADS: usize = 8;
 const MAX_WORKLOAD_BYTES: usize = 256 << 10;
 
 /// Returns warnings for each workload whose next rollout will be denied or patched because of a reported finding.
-pub(crate) fn warn_of_next_rollouts(policies: &Policies, review: &Review, judged: &[Judged]) -> Vec<String> {
+pub(crate) fn warn_of_denial_or_fix_at_next_rollout(
+    policies: &Policies,
+    review: &Review,
+    judged: &[Judged],
+) -> Vec<String> {
     let after = Layered::with(review.surroundings.inventory, Arc::clone(&review.request.object));
     let mut warnings = Vec::new();
     let mut simulated_count = 0;

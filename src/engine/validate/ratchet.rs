@@ -75,10 +75,10 @@ impl<'a> RolloutHistory<'a> {
     }
 
     /// Returns the stored workload with the external settings of its last rollout; `None` if no setting is known.
-    pub(crate) fn component_with_recorded_settings(&self, old: &Workload) -> Option<ComponentModel> {
-        let mut settings = self.record.list_startup_settings_of_stored(self.stored);
+    pub(crate) fn stored_component_with_startup_settings(&self, old: &Workload) -> Option<ComponentModel> {
+        let mut settings = self.record.list_settings_stored_pods_started_with(self.stored);
         self.add_owned_config_map_maxmemory(old, &mut settings);
-        if settings.is_empty() { None } else { Some(build_component_with_settings(old.clone(), &settings)) }
+        if settings.is_empty() { None } else { Some(build_component_with_external_settings(old.clone(), &settings)) }
     }
 
     /// Adds to `settings` the maxmemory that Plimsoll wrote into a ConfigMap. The record of a workload that was created
@@ -119,7 +119,8 @@ impl<'a> RolloutHistory<'a> {
             if let Some(workload) = self.review.surroundings.read_workload(&object) {
                 self.add_owned_config_map_maxmemory(&workload, &mut settings);
                 settings.retain(|setting| !is_maxmemory_set_in_pod_template(&workload, setting));
-                models.push((object, build_component_with_settings(Arc::unwrap_or_clone(workload), &settings)));
+                models
+                    .push((object, build_component_with_external_settings(Arc::unwrap_or_clone(workload), &settings)));
             }
         }
         models
@@ -130,7 +131,7 @@ impl<'a> RolloutHistory<'a> {
 pub(crate) fn component_at_last_rollout(review: &Review) -> Option<ComponentModel> {
     let (stored, old) = review.prior_plain_workload()?;
     let record = Record::from_mark(&stored.mark.content)?;
-    Some(build_component_with_settings(old.clone(), record.external_settings_at_last_rollout(stored)?))
+    Some(build_component_with_external_settings(old.clone(), record.external_settings_at_last_rollout(stored)?))
 }
 
 /// Returns true if `setting` is a maxmemory, and the Pod template itself sets the effective value.
@@ -140,7 +141,7 @@ fn is_maxmemory_set_in_pod_template(workload: &Workload, setting: &ExternalSetti
     setting.name == MAXMEMORY && maxmemory.is_some_and(|maxmemory| maxmemory.origin.object == workload.object)
 }
 
-fn build_component_with_settings(mut workload: Workload, settings: &[ExternalSetting]) -> ComponentModel {
+fn build_component_with_external_settings(mut workload: Workload, settings: &[ExternalSetting]) -> ComponentModel {
     for setting in settings {
         workload.assume(setting);
     }

@@ -40,7 +40,7 @@ pub(crate) fn list_denied_findings_for_record(
     let assessor = Assessor {
         policy: Some(policy),
         scope: Scope::Denying,
-        owned: OwnedValueSource::ParsedEntries(patched.listed_entries()),
+        owned: OwnedValueSource::ParsedEntries(patched.all_mark_entries()),
         lifecycle: Lifecycle::MayHoldData,
         ..Assessor::new(policies, review.surroundings)
     };
@@ -50,8 +50,8 @@ pub(crate) fn list_denied_findings_for_record(
             denied.push(format_recorded_finding_id(&assessment.violation));
         }
     }
-    let services =
-        digest_exposed_services(review, object, model).unwrap_or_else(|| digest_governing_service(review, model));
+    let services = digest_services_exposing_workload(review, object, model)
+        .unwrap_or_else(|| digest_governing_service(review, model));
     Some(RolloutFindings {
         denied,
         config_maps,
@@ -81,7 +81,7 @@ impl ConfigMapChange {
         // Services are listed only for a server without a password, so the recorded digest may cover only the governing
         // Service.
         let keeps_services = recorded.services == digest_governing_service(review, model)
-            || Some(recorded.services) == digest_exposed_services(review, stored.object, model);
+            || Some(recorded.services) == digest_services_exposing_workload(review, stored.object, model);
         Some(Self { denied: recorded.denied, are_services_unchanged: keeps_services })
     }
 
@@ -117,12 +117,16 @@ fn digest_config_maps(review: &Review, model: &Workload) -> Option<String> {
     if contents.is_empty() { None } else { Some(format!("{:.CONFIG_MAP_DIGEST_LENGTH$}", digest(&json!(contents)))) }
 }
 
-/// Digests the policy, the replicas of `scaled` and the purpose of `annotated`. Each of these inputs can change the
+/// Digests the policy, the replicas of `object_with_replicas` and the purpose of `object_with_purpose`. Each of these inputs can change the
 /// findings without a rollout.
-fn digest_policy_replicas_and_purpose(policy: &Policy, scaled: &Value, annotated: &Value) -> String {
-    let purposes =
-        ["/metadata/annotations", "/spec/template/metadata/annotations"].map(|at| field(annotated, at, PURPOSE));
-    let replicas = scaled["spec"]["replicas"].as_u64().unwrap_or(1);
+fn digest_policy_replicas_and_purpose(
+    policy: &Policy,
+    object_with_replicas: &Value,
+    object_with_purpose: &Value,
+) -> String {
+    let purposes = ["/metadata/annotations", "/spec/template/metadata/annotations"]
+        .map(|at| field(object_with_purpose, at, PURPOSE));
+    let replicas = object_with_replicas["spec"]["replicas"].as_u64().unwrap_or(1);
     format!("{:.8}", digest(&json!([policy.name, policy.checksum, policy.ruleset, replicas, purposes])))
 }
 
@@ -135,7 +139,7 @@ fn digest_governing_service(review: &Review, model: &Workload) -> String {
 }
 
 /// Digests the governing Service and the Services that expose the workload; `None` if the Services were not listed.
-fn digest_exposed_services(review: &Review, object: &Value, model: &Workload) -> Option<String> {
+fn digest_services_exposing_workload(review: &Review, object: &Value, model: &Workload) -> Option<String> {
     let listed = match review.surroundings.look(&Lookup::All(&Kind::SERVICE, model.object.namespace.clone())) {
         Seen::Found(services) => services,
         Seen::Absent => &[],

@@ -35,7 +35,7 @@ pub(super) fn replace_memory_request_advice(
         let container =
             component.model.redis_containers().find(|container| container.name == assessment.violation.subject);
         let Some(request) = container.and_then(|container| container.memory.request.as_ref()) else { continue };
-        if let Some(raised) = find_overwritten_memory_request(review, assessment, request) {
+        if let Some(raised) = find_owned_memory_request_lowered_by_webhook(review, assessment, request) {
             assessment.violation.advise_instead(format!(
                 "another mutating webhook changed it after Plimsoll had set {raised}: have that webhook skip this workload, \
                  or set the limit to {} too",
@@ -54,19 +54,23 @@ pub(super) fn replace_memory_request_advice(
 }
 
 /// Returns true if an update lowers the memory request to a value above zero.
-fn is_memory_request_lowered(review: &Review, assessment: &Assessment, request: &Amount) -> bool {
+fn is_memory_request_lowered(review: &Review, assessment: &Assessment, memory_request: &Amount) -> bool {
     let old =
         review.new.get(assessment.component_index).and_then(|component| find_component(&review.old, component.name()));
     let container = old
         .and_then(|old| old.model.redis_containers().find(|container| container.name == assessment.violation.subject));
     let Some(memory) = container.map(|container| &container.memory) else { return false };
     let old_request = memory.request.as_ref().or(memory.limit.as_ref());
-    request.bytes > 0 && old_request.is_some_and(|old_request| old_request.bytes > request.bytes)
+    memory_request.bytes > 0 && old_request.is_some_and(|old_request| old_request.bytes > memory_request.bytes)
 }
 
 /// Returns the memory request that Plimsoll wrote while mutating this admission request, if the object has a lower
 /// value at validation.
-fn find_overwritten_memory_request(review: &Review, assessment: &Assessment, request: &Amount) -> Option<String> {
+fn find_owned_memory_request_lowered_by_webhook(
+    review: &Review,
+    assessment: &Assessment,
+    memory_request: &Amount,
+) -> Option<String> {
     let received = review.received();
     // A mark that this request's mutation didn't write may be older than the user's own change.
     let is_mutated = match review.request.old.as_deref() {
@@ -77,6 +81,6 @@ fn find_overwritten_memory_request(review: &Review, assessment: &Assessment, req
         Some(write) => resource::mark_key_for_field(&write.field),
         None => Key::directive(&assessment.violation.subject, MEMORY_REQUEST_PATH),
     };
-    let set = &received.listed_entries().entries.get(&key)?.set;
-    (is_mutated && bytes(set)? > request.bytes).then(|| plain(set))
+    let set = &received.all_mark_entries().entries.get(&key)?.set;
+    (is_mutated && bytes(set)? > memory_request.bytes).then(|| plain(set))
 }

@@ -17,7 +17,7 @@ use crate::workload::{ExternalSetting, Workload};
 const MAX_NAMED_CONFIG_MAPS: usize = 3;
 
 /// Returns the last line of a denial if the running Pods may load a ConfigMap that has changed since their rollout.
-pub(super) fn explain_already_stored_config_map(
+pub(super) fn explain_config_map_changed_since_rollout(
     policies: &Policies,
     review: &Review,
     judged: &[Judged],
@@ -44,7 +44,8 @@ pub(super) fn explain_already_stored_config_map(
     if names.is_empty() {
         return None;
     }
-    let previous_maxmemory = changed.into_iter().flatten().find_map(format_maxmemory_suffix).unwrap_or_default();
+    let previous_maxmemory =
+        changed.into_iter().flatten().find_map(format_maxmemory_in_parentheses).unwrap_or_default();
     Some(printable(&format!(
         "ConfigMap {} is already stored, and the next restart of any Pod will load it despite this denial. To go back, apply \
          its previous content{previous_maxmemory} or run `helm -n {} rollback`, then delete the Pods that have restarted since",
@@ -55,7 +56,7 @@ pub(super) fn explain_already_stored_config_map(
 
 /// Returns the line for a denied finding in a stored ConfigMap, which warns that the release may be half applied. The
 /// line doesn't depend on whether running Pods would load the faulty setting.
-pub(super) fn explain_half_applied_release(review: &Review, judged: &[Judged]) -> Option<String> {
+pub(super) fn explain_half_applied_helm_release(review: &Review, judged: &[Judged]) -> Option<String> {
     if review.kind != RequestKind::Workload || review.request.old.is_none() {
         return None;
     }
@@ -83,32 +84,32 @@ fn list_existing_config_maps<'a>(review: &Review, workload: &'a Workload) -> BTr
     names
 }
 
-/// Returns the ConfigMaps in `names` that contain a server's configuration files, or all of `names` if none does.
+/// Returns the ConfigMaps in `config_maps` that contain a server's configuration files, or all of `config_maps` if none does.
 fn prefer_config_maps_with_config_files<'a>(
     workload: &Workload,
-    mut names: BTreeSet<&'a ObjectRef>,
+    mut config_maps: BTreeSet<&'a ObjectRef>,
 ) -> BTreeSet<&'a ObjectRef> {
     let configs = workload.servers().filter_map(|server| server.config.as_ref());
     let sources: Vec<&ObjectRef> = configs.flat_map(|config| &config.files).map(|file| &file.object).collect();
-    if names.iter().any(|name| sources.contains(name)) {
-        names.retain(|name| sources.contains(name));
+    if config_maps.iter().any(|name| sources.contains(name)) {
+        config_maps.retain(|name| sources.contains(name));
     }
-    names
+    config_maps
 }
 
 /// Lists the `maxmemory*` directives of the last rollout whose values differ in the stored ConfigMaps.
 fn list_changed_maxmemory_directives<'a>(
-    at_rollout: &'a [ExternalSetting],
+    settings_at_last_rollout: &'a [ExternalSetting],
     old: &Workload,
 ) -> Vec<&'a ExternalSetting> {
     let current_settings = old.outside_facts();
-    at_rollout
+    settings_at_last_rollout
         .iter()
         .filter(|setting| setting.name.starts_with(MAXMEMORY) && !current_settings.contains(setting))
         .collect()
 }
 
-fn format_maxmemory_suffix(setting: &ExternalSetting) -> Option<String> {
+fn format_maxmemory_in_parentheses(setting: &ExternalSetting) -> Option<String> {
     let bytes = size::of_directive(setting.value.as_deref().filter(|_| setting.name == MAXMEMORY)?)?;
     Some(format!(" (maxmemory {})", size::directive(bytes)))
 }

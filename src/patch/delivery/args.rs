@@ -14,7 +14,7 @@ use crate::patch::edit::{self, TreeError};
 use crate::redis::{has_option, is_buffer_limit, to_arguments};
 
 /// Writes the image's default `command` into `args`, if the container has neither `command` nor `args`.
-pub(crate) fn write_image_command_if_unset(
+pub(crate) fn write_image_command_to_args_if_unset(
     object: &mut Value,
     container: &Pointer,
     command: Option<&Value>,
@@ -53,12 +53,12 @@ pub(crate) fn find_directive_index(object: &Value, container: &Pointer, directiv
 }
 
 /// Returns true if `args` have the option `--<name>`, whether Plimsoll or the user wrote it.
-pub(crate) fn has_option_named(object: &Value, container: &Pointer, name: &str) -> bool {
+pub(crate) fn has_option_named(object: &Value, container: &Pointer, directive_name: &str) -> bool {
     let words = read_args(object, container).unwrap_or_default();
-    if is_buffer_limit(name) {
-        return has_option(words.iter().filter_map(Value::as_str).flat_map(str::split_whitespace), name);
+    if is_buffer_limit(directive_name) {
+        return has_option(words.iter().filter_map(Value::as_str).flat_map(str::split_whitespace), directive_name);
     }
-    let option = format!("--{name}");
+    let option = format!("--{directive_name}");
     words.iter().any(|word| starts_with_option(word, &option))
 }
 

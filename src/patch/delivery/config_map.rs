@@ -70,9 +70,10 @@ pub fn lines(config_map: &Value) -> Vec<Line> {
     lines
 }
 
-fn has_trailing_line(config_map: &Value, line: &Line, marked: &[Line]) -> bool {
-    read_data_text(config_map, &line.key)
-        .is_some_and(|text| split_trailing_directives(text, &line.key, marked).contains_directive(line.as_directive()))
+fn has_trailing_line(config_map: &Value, line: &Line, lines_in_mark: &[Line]) -> bool {
+    read_data_text(config_map, &line.key).is_some_and(|text| {
+        split_trailing_directives(text, &line.key, lines_in_mark).contains_directive(line.as_directive())
+    })
 }
 
 /// Removes the owned lines from a ConfigMap, together with the mark's entries.
@@ -145,10 +146,11 @@ fn list_data_keys(lines: &[Line]) -> BTreeSet<&str> {
     lines.iter().map(|line| line.key.as_str()).collect()
 }
 
-/// Splits the `text` of the ConfigMap key `key` into the user's text and the trailing directives that `lines` name.
-fn split_trailing_directives<'t>(text: &'t str, key: &str, lines: &[Line]) -> Tail<'t> {
-    let owned: Vec<Directive> = lines.iter().filter(|line| line.key == key).map(Line::as_directive).collect();
-    Tail::split_text(DirectiveSyntax::Lines, text, &owned)
+/// Splits the `text` of the ConfigMap key `data_key` into the user's text and the trailing directives that `owned_lines` name.
+fn split_trailing_directives<'t>(text: &'t str, data_key: &str, owned_lines: &[Line]) -> Tail<'t> {
+    let owned: Vec<Directive> =
+        owned_lines.iter().filter(|line| line.key == data_key).map(Line::as_directive).collect();
+    Tail::split_off_trailing_directives(DirectiveSyntax::Lines, text, &owned)
 }
 
 fn pointer_to_data_key(key: &str) -> Pointer {

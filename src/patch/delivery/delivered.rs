@@ -43,9 +43,9 @@ impl DeliveredDirectives<'_> {
         let container = self.find_container(object)?;
         match self.location_in_container(&container) {
             DirectiveLocation::Args(at) => args::find_directive_index(object, at, directive),
-            DirectiveLocation::Env(variable) => variable.find_directive_index(object, directive),
-            DirectiveLocation::Overlay(mounted) => mounted.find_directive_index(object, directive),
-            DirectiveLocation::Script(script) => script.find_directive_index(object, directive),
+            DirectiveLocation::Env(variable) => variable.find_index_among_owned_directives(object, directive),
+            DirectiveLocation::Overlay(mounted) => mounted.find_index_among_owned_directives(object, directive),
+            DirectiveLocation::Script(script) => script.find_index_among_owned_directives(object, directive),
         }
     }
 
@@ -56,14 +56,14 @@ impl DeliveredDirectives<'_> {
         match self.location_in_container(&container) {
             DirectiveLocation::Args(at) => args::has_option_named(object, at, name),
             DirectiveLocation::Env(variable) => variable.has_option_named(object, name),
-            DirectiveLocation::Overlay(mounted) => mounted.has_conflicting_overlay(object, name),
+            DirectiveLocation::Overlay(mounted) => mounted.sets_directive_or_lacks_owned_lines(object, name),
             DirectiveLocation::Script(script) => script.has_option_named(object, name),
         }
     }
 
     /// Returns the value for the `was` field of the mark's entry: the environment variable without the owned
     /// directives, or the image's default command that `args` would replace. Returns `None` if there is neither.
-    pub(crate) fn read_original_value(&self, object: &Value) -> Option<Value> {
+    pub(crate) fn read_original_env_value_or_command(&self, object: &Value) -> Option<Value> {
         let container = self.find_container(object)?;
         match self.location_in_container(&container) {
             DirectiveLocation::Env(variable) => variable.read_value_without_owned_directives(object),
@@ -72,23 +72,35 @@ impl DeliveredDirectives<'_> {
         }
     }
 
-    /// Returns true if the user has overridden the directive `name`: `args` have that option, or the user's text in the
-    /// environment variable differs from `was`, the text from before Plimsoll added the directive.
-    pub(crate) fn is_overridden_by_user(&self, object: &Value, name: &str, was: Option<&Value>) -> bool {
+    /// Returns true if the user has overridden the directive `directive_name`: `args` have that option, or the user's text in the
+    /// environment variable differs from `original_env_value`, the text from before Plimsoll added the directive.
+    pub(crate) fn is_overridden_by_user(
+        &self,
+        object: &Value,
+        directive_name: &str,
+        original_env_value: Option<&Value>,
+    ) -> bool {
         let Some(container) = self.find_container(object) else { return false };
         match self.location_in_container(&container) {
-            DirectiveLocation::Args(at) => args::has_option_named(object, at, name),
-            DirectiveLocation::Env(variable) => !variable.is_users_text_unchanged(object, was),
+            DirectiveLocation::Args(at) => args::has_option_named(object, at, directive_name),
+            DirectiveLocation::Env(variable) => !variable.is_users_text_unchanged(object, original_env_value),
             DirectiveLocation::Overlay(_) | DirectiveLocation::Script(_) => false,
         }
     }
 
     /// Removes a directive. Once the last owned directive is removed, `object` is as the user wrote it.
-    pub(crate) fn remove_directive(&self, object: &mut Value, directive: Directive, was: Option<&Value>) {
+    pub(crate) fn remove_directive(
+        &self,
+        object: &mut Value,
+        directive: Directive,
+        original_env_value_or_command: Option<&Value>,
+    ) {
         let Some(container) = self.find_container(object) else { return };
         match self.location_in_container(&container) {
-            DirectiveLocation::Args(at) => args::remove_directive(object, at, directive, was),
-            DirectiveLocation::Env(variable) => variable.remove_directive(object, directive, was),
+            DirectiveLocation::Args(at) => args::remove_directive(object, at, directive, original_env_value_or_command),
+            DirectiveLocation::Env(variable) => {
+                variable.remove_directive(object, directive, original_env_value_or_command)
+            }
             DirectiveLocation::Overlay(mounted) => mounted.remove_directive(object, directive),
             DirectiveLocation::Script(script) => script.remove_directive(object, directive),
         }
@@ -99,7 +111,7 @@ impl DeliveredDirectives<'_> {
     ///
     /// # Errors
     /// Fails if `object` no longer has a field that can take the directive.
-    pub(crate) fn restore_directive(
+    pub(crate) fn restore_directive_from_stored(
         &self,
         object: &mut Value,
         stored: &Value,
@@ -111,7 +123,7 @@ impl DeliveredDirectives<'_> {
         };
         match self.location_in_container(&container) {
             DirectiveLocation::Args(at) => {
-                args::write_image_command_if_unset(object, at, self.image_command)?;
+                args::write_image_command_to_args_if_unset(object, at, self.image_command)?;
                 args::append_directive(object, at, directive)
             }
             DirectiveLocation::Script(script) => script.append_directive(object, directive),
@@ -122,9 +134,9 @@ impl DeliveredDirectives<'_> {
             }
             DirectiveLocation::Env(variable) => {
                 let index = EnvVariable { container: &stored_container, ..variable }.find_index_in_env(stored);
-                variable.restore_directive(object, index, directive)
+                variable.append_directive_unless_value_from(object, index, directive)
             }
-            DirectiveLocation::Overlay(mounted) => mounted.restore_directive(
+            DirectiveLocation::Overlay(mounted) => mounted.restore_directive_from_stored(
                 object,
                 &StoredContainer { object: stored, container: stored_container },
                 directive,
@@ -140,11 +152,13 @@ impl DeliveredDirectives<'_> {
         let Some(container) = self.find_container(object) else { return Ok(()) };
         match (self.location_in_container(&container), &self.path) {
             (DirectiveLocation::Args(at), _) => {
-                args::write_image_command_if_unset(object, at, self.image_command)?;
+                args::write_image_command_to_args_if_unset(object, at, self.image_command)?;
                 args::append_directive(object, at, directive)
             }
             (DirectiveLocation::Script(script), _) => script.append_directive(object, directive),
-            (DirectiveLocation::Env(variable), _) => variable.restore_directive(object, None, directive),
+            (DirectiveLocation::Env(variable), _) => {
+                variable.append_directive_unless_value_from(object, None, directive)
+            }
             (DirectiveLocation::Overlay(mounted), Via::Path(DeliveryPath::Overlay { key, .. })) => {
                 mounted.add_directive(object, key, directive)
             }

@@ -32,12 +32,12 @@ impl EnvVariable<'_> {
         insert_into_list(object, &self.container.key("env"), usize::MAX, json!({"name": self.name, "value": option}))
     }
 
-    /// Restores a directive, unless the variable uses `valueFrom`. A missing variable is created at `stored_index`, its
+    /// Restores a directive, unless the variable uses `valueFrom`. A missing variable is created at `env_index_if_missing`, its
     /// index in the stored object's `env`.
-    pub(crate) fn restore_directive(
+    pub(crate) fn append_directive_unless_value_from(
         &self,
         object: &mut Value,
-        stored_index: Option<usize>,
+        env_index_if_missing: Option<usize>,
         directive: Directive,
     ) -> Result<(), TreeError> {
         match self.find_index_and_value(object) {
@@ -45,19 +45,23 @@ impl EnvVariable<'_> {
             Some(_) => self.append_directive(object, directive),
             None => {
                 let entry = json!({"name": self.name, "value": DirectiveSyntax::Options.format_directive(directive)});
-                insert_into_list(object, &self.container.key("env"), stored_index.unwrap_or(usize::MAX), entry)
+                insert_into_list(object, &self.container.key("env"), env_index_if_missing.unwrap_or(usize::MAX), entry)
             }
         }
     }
 
     /// Returns true if `env` lacks the variable, and a new or changed `envFrom` may set it. Restoring the owned `env`
     /// entry would then hide the value from `envFrom`.
-    pub(crate) fn may_be_set_by_changed_env_from(&self, object: &Value, stored: (&Value, &Pointer)) -> bool {
+    pub(crate) fn may_be_set_by_changed_env_from(
+        &self,
+        object: &Value,
+        stored_object_and_container: (&Value, &Pointer),
+    ) -> bool {
         let sources = |object, container: &Pointer| container.key("envFrom").find(object)?.as_array();
         let current_sources = sources(object, self.container).filter(|sources| !sources.is_empty());
         self.find_index_and_value(object).is_none()
             && current_sources.is_some()
-            && current_sources != sources(stored.0, stored.1)
+            && current_sources != sources(stored_object_and_container.0, stored_object_and_container.1)
     }
 
     /// Returns the index of the variable in the container's `env`; `None` if the variable is missing.
@@ -66,7 +70,7 @@ impl EnvVariable<'_> {
     }
 
     /// Returns the index of a directive among the owned directives at the end of the value; `None` if it is absent.
-    pub(crate) fn find_directive_index(&self, object: &Value, directive: Directive) -> Option<usize> {
+    pub(crate) fn find_index_among_owned_directives(&self, object: &Value, directive: Directive) -> Option<usize> {
         let tail = self.split_trailing_directives(object).filter(|tail| tail.contains_directive(directive))?;
         tail.find_directive_index(directive.name)
     }
@@ -92,28 +96,28 @@ impl EnvVariable<'_> {
         Some(Value::from(tail.format_whole_text()))
     }
 
-    /// Returns true if the user's text in the variable still equals `was`, the value from before Plimsoll added
-    /// directives. `was` is `None` if the variable did not exist.
-    pub(crate) fn is_users_text_unchanged(&self, object: &Value, was: Option<&Value>) -> bool {
+    /// Returns true if the user's text in the variable still equals `original_value`, the value from before Plimsoll added
+    /// directives. `original_value` is `None` if the variable did not exist.
+    pub(crate) fn is_users_text_unchanged(&self, object: &Value, original_value: Option<&Value>) -> bool {
         let users_text = self.read_value_without_owned_directives(object);
         if !self.has_any_owned_directive(object) {
-            return users_text.as_ref() == was;
+            return users_text.as_ref() == original_value;
         }
         // Appending directives loses trailing whitespace, and the difference between an empty and a missing variable.
         let [users_text, was] =
-            [users_text.as_ref(), was].map(|value| value.and_then(Value::as_str).unwrap_or_default());
+            [users_text.as_ref(), original_value].map(|value| value.and_then(Value::as_str).unwrap_or_default());
         users_text.trim_end() == was.trim_end()
     }
 
-    /// Removes a directive. If the value is then empty, also removes the variable, unless `was` shows that the user had
+    /// Removes a directive. If the value is then empty, also removes the variable, unless `original_value` shows that the user had
     /// declared an empty variable.
-    pub(crate) fn remove_directive(&self, object: &mut Value, directive: Directive, was: Option<&Value>) {
+    pub(crate) fn remove_directive(&self, object: &mut Value, directive: Directive, original_value: Option<&Value>) {
         let Some(index) = self.find_index_in_env(object) else { return };
         let Some(mut tail) = self.split_trailing_directives(object) else { return };
         tail.remove_directive(directive.name);
         let text = tail.format_whole_text();
-        let original_text = was.and_then(Value::as_str).filter(|was| was.trim_end() == text);
-        if text.is_empty() && was.is_none_or(|was| was != "") {
+        let original_text = original_value.and_then(Value::as_str).filter(|was| was.trim_end() == text);
+        if text.is_empty() && original_value.is_none_or(|was| was != "") {
             edit::remove(object, &self.container.key("env").key(index));
         } else {
             // This can't fail, because the `env` entry was just found.
@@ -145,7 +149,7 @@ impl EnvVariable<'_> {
 
     fn split_trailing_directives<'o>(&self, object: &'o Value) -> Option<Tail<'o>> {
         let (_, value) = self.find_index_and_value(object)?;
-        Some(Tail::split_text(DirectiveSyntax::Options, value.as_str()?, self.owned))
+        Some(Tail::split_off_trailing_directives(DirectiveSyntax::Options, value.as_str()?, self.owned))
     }
 
     fn has_any_owned_directive(&self, object: &Value) -> bool {
@@ -153,12 +157,12 @@ impl EnvVariable<'_> {
             .is_some_and(|tail| self.owned.iter().any(|owned| tail.contains_directive(*owned)))
     }
 
-    fn write_value(&self, object: &mut Value, index: usize, text: String) -> Result<(), TreeError> {
-        edit::set(object, &self.container.key("env").key(index).key("value"), Value::from(text)).map(drop)
+    fn write_value(&self, object: &mut Value, env_index: usize, text: String) -> Result<(), TreeError> {
+        edit::set(object, &self.container.key("env").key(env_index).key("value"), Value::from(text)).map(drop)
     }
 
-    fn uses_value_from(&self, object: &Value, index: usize) -> bool {
-        let value_from = self.container.key("env").key(index).key("valueFrom");
+    fn uses_value_from(&self, object: &Value, env_index: usize) -> bool {
+        let value_from = self.container.key("env").key(env_index).key("valueFrom");
         value_from.find(object).is_some_and(|value_from| !value_from.is_null())
     }
 }

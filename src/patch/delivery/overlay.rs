@@ -86,7 +86,7 @@ fn format_file_with_directive(text: &str, directive: Directive) -> String {
         let name = split_directive(line).map_or(line, |(name, _)| name);
         known_directives.push(Directive { name, value: "" });
     }
-    let mut tail = Tail::split_text(DirectiveSyntax::Lines, text, &known_directives);
+    let mut tail = Tail::split_off_trailing_directives(DirectiveSyntax::Lines, text, &known_directives);
     tail.insert_sorted(directive);
     tail.format_whole_text()
 }
@@ -106,35 +106,46 @@ pub(crate) struct OverlayMount<'a> {
 
 impl OverlayMount<'_> {
     /// Returns the index of a directive among the owned lines of the overlay file; `None` if it is absent.
-    pub(crate) fn find_directive_index(&self, object: &Value, directive: Directive) -> Option<usize> {
+    pub(crate) fn find_index_among_owned_directives(&self, object: &Value, directive: Directive) -> Option<usize> {
         let tail = self.split_trailing_directives(object).filter(|tail| tail.contains_directive(directive))?;
         tail.find_directive_index(directive.name)
     }
 
-    /// Returns true if the mount has an overlay whose file already sets the directive `name`, or has none of the owned
+    /// Returns true if the mount has an overlay whose file already sets the directive `directive_name`, or has none of the owned
     /// lines.
-    pub(crate) fn has_conflicting_overlay(&self, object: &Value, name: &str) -> bool {
+    pub(crate) fn sets_directive_or_lacks_owned_lines(&self, object: &Value, directive_name: &str) -> bool {
         if !self.find_volume_mount(object).is_some_and(|mount| mounts_overlay_volume(object, &mount)) {
             return false;
         }
         let Some(tail) = self.split_trailing_directives(object) else { return true };
-        tail.find_directive_index(name).is_some() || !self.owned.iter().any(|owned| tail.contains_directive(*owned))
+        tail.find_directive_index(directive_name).is_some()
+            || !self.owned.iter().any(|owned| tail.contains_directive(*owned))
     }
 
-    /// Adds a directive to the overlay of the user's file `key`. Fails unless the mounted volume is a ConfigMap.
-    pub(crate) fn add_directive(&self, object: &mut Value, key: &str, directive: Directive) -> Result<(), TreeError> {
+    /// Adds a directive to the overlay of the user's file `config_map_key`. Fails unless the mounted volume is a ConfigMap.
+    pub(crate) fn add_directive(
+        &self,
+        object: &mut Value,
+        config_map_key: &str,
+        directive: Directive,
+    ) -> Result<(), TreeError> {
         let template = container_path::pod_template_pointer(object);
-        let overlay = self.read_overlay_target(object, &template, key);
+        let overlay = self.describe_overlay_for_config_map_key(object, &template, config_map_key);
         let overlay =
             overlay.ok_or_else(|| edit::unwritable_path_error(self.container, "no ConfigMap is mounted there"))?;
         add_overlay_directive_to_template(object, &template, &overlay, directive).map(drop)
     }
 
-    fn read_overlay_target(&self, object: &Value, template: &Pointer, key: &str) -> Option<Overlay> {
+    fn describe_overlay_for_config_map_key(
+        &self,
+        object: &Value,
+        template: &Pointer,
+        config_map_key: &str,
+    ) -> Option<Overlay> {
         let mount = self.find_volume_mount(object)?;
         let volumes = template.join("spec/volumes").find(object)?.as_array()?;
         let mounted_name = text(mount.find(object)?, "/name");
-        let volume = find_users_volume(volumes, mounted_name).unwrap_or(mounted_name);
+        let volume = find_volume_replaced_by_overlay(volumes, mounted_name).unwrap_or(mounted_name);
         let source = volumes.get(find_volume_index(volumes, volume)?)?;
         Some(Overlay {
             volume: volume.to_owned(),
@@ -142,7 +153,7 @@ impl OverlayMount<'_> {
             mount,
             mount_path: self.mount_path.to_owned(),
             config_map: source.pointer("/configMap/name")?.as_str()?.to_owned(),
-            key: key.to_owned(),
+            key: config_map_key.to_owned(),
         })
     }
 
@@ -162,7 +173,7 @@ impl OverlayMount<'_> {
     }
 
     /// Restores a directive as it is in `stored`, and also the overlay's volume and mount if `object` lacks them.
-    pub(crate) fn restore_directive(
+    pub(crate) fn restore_directive_from_stored(
         &self,
         object: &mut Value,
         stored: &StoredContainer,
@@ -175,7 +186,7 @@ impl OverlayMount<'_> {
         else {
             return Ok(());
         };
-        let Some(text) = self.format_restored_file(object, stored, directive) else { return Ok(()) };
+        let Some(text) = self.format_file_with_restored_directive(object, stored, directive) else { return Ok(()) };
         let name = stored_mount.key("name").find(stored).cloned().unwrap_or_default();
         let volumes = container_path::pod_template_pointer(stored).join("spec/volumes");
         let Some(index) = find_volume_index_in_object(stored, &volumes, &name) else { return Ok(()) };
@@ -201,9 +212,15 @@ impl OverlayMount<'_> {
     }
 
     /// Returns the overlay file of `stored`, without the owned lines that `object` lacks, except for `directive`.
-    fn format_restored_file(&self, object: &Value, stored: &Value, directive: Directive) -> Option<String> {
+    fn format_file_with_restored_directive(
+        &self,
+        object: &Value,
+        stored: &Value,
+        directive: Directive,
+    ) -> Option<String> {
         let current_tail = self.split_trailing_directives(object);
-        let mut tail = Tail::split_text(DirectiveSyntax::Lines, read_overlay_annotation(stored)?, self.owned);
+        let mut tail =
+            Tail::split_off_trailing_directives(DirectiveSyntax::Lines, read_overlay_annotation(stored)?, self.owned);
         tail.directives.retain(|line| {
             !self.owned.contains(line)
                 || *line == directive
@@ -218,7 +235,7 @@ impl OverlayMount<'_> {
         if !mounts_overlay_volume(object, &mount) {
             return None;
         }
-        Some(Tail::split_text(DirectiveSyntax::Lines, read_overlay_annotation(object)?, self.owned))
+        Some(Tail::split_off_trailing_directives(DirectiveSyntax::Lines, read_overlay_annotation(object)?, self.owned))
     }
 
     fn find_volume_mount(&self, object: &Value) -> Option<Pointer> {
@@ -238,7 +255,7 @@ fn remove_overlay(object: &mut Value, mount: &Pointer) {
     };
     let volumes = template.join("spec/volumes");
     let Some(volume_list) = volumes.find(object).and_then(Value::as_array) else { return };
-    let Some(users_volume) = find_users_volume(volume_list, &overlay_name).map(str::to_owned) else {
+    let Some(users_volume) = find_volume_replaced_by_overlay(volume_list, &overlay_name).map(str::to_owned) else {
         return;
     };
     if let Some(index) = find_volume_index(volume_list, &overlay_name) {
@@ -283,11 +300,11 @@ fn mounts_overlay_volume(object: &Value, mount: &Pointer) -> bool {
     let name = mount.key("name").find(object).and_then(Value::as_str).unwrap_or_default();
     let volumes =
         container_path::pod_template_pointer(object).join("spec/volumes").find(object).and_then(Value::as_array);
-    volumes.is_some_and(|volumes| find_users_volume(volumes, name).is_some())
+    volumes.is_some_and(|volumes| find_volume_replaced_by_overlay(volumes, name).is_some())
 }
 
 /// Returns the name of the user's volume that the volume `overlay_name` replaces. Both names share a prefix.
-fn find_users_volume<'a>(volumes: &'a [Value], overlay_name: &str) -> Option<&'a str> {
+fn find_volume_replaced_by_overlay<'a>(volumes: &'a [Value], overlay_name: &str) -> Option<&'a str> {
     const SHARED_PREFIX_BYTES: usize = 32;
     let names = volumes.iter().map(|volume| text(volume, "/name"));
     let candidates = names.filter(|name| overlay_name.starts_with(name.get(..SHARED_PREFIX_BYTES).unwrap_or(name)));
@@ -313,7 +330,7 @@ fn find_volume_index(volumes: &[Value], name: &str) -> Option<usize> {
 
 /// Builds the overlay's projected volume. It contains the files of the user's ConfigMap, a copy of the overridden file
 /// in a subfolder, and the overlay annotation under the overridden file's name.
-fn build_projected_volume(name: &str, overlay: &Overlay) -> Value {
+fn build_projected_volume(volume_name: &str, overlay: &Overlay) -> Value {
     let source = &overlay.source["configMap"];
     let items: &[Value] = source["items"].as_array().map_or(&[], Vec::as_slice);
     let is_overridden = |item: &&Value| item["key"] == overlay.key.as_str();
@@ -329,7 +346,7 @@ fn build_projected_volume(name: &str, overlay: &Overlay) -> Value {
     let file = path_of_key.unwrap_or(&overlay.key);
     sources.push(json!({"downwardAPI": {"items": [{"path": file, "fieldRef": field}]}}));
     let mode = source.get("defaultMode").filter(|mode| !mode.is_null()).cloned().unwrap_or(Value::from(0o644));
-    json!({"name": name, "projected": {"sources": sources, "defaultMode": mode}})
+    json!({"name": volume_name, "projected": {"sources": sources, "defaultMode": mode}})
 }
 
 fn build_config_map_projection(overlay: &Overlay, items: Vec<Value>) -> Value {

@@ -40,7 +40,7 @@ pub(crate) fn add_directive_to_server(
         }
         Delivery::Args => {
             let command = server.config.as_ref().and_then(|config| config.image_command).map(Value::from);
-            args::write_image_command_if_unset(object, &server.at, command.as_ref())?;
+            args::write_image_command_to_args_if_unset(object, &server.at, command.as_ref())?;
             args::append_directive(object, &server.at, directive)?;
             Some(AddedDirective { path: Via::Path(DeliveryPath::Args), was: command, is_changed: true })
         }

@@ -36,10 +36,11 @@ impl Script<'_> {
 
     /// Returns the index of a directive among the owned options at the end of a server command; `None` if no command
     /// has the directive.
-    pub(crate) fn find_directive_index(&self, object: &Value, directive: Directive) -> Option<usize> {
+    pub(crate) fn find_index_among_owned_directives(&self, object: &Value, directive: Directive) -> Option<usize> {
         let script = self.find_inline_script(object)?;
-        let mut tails =
-            script.command_texts().map(|command| Tail::split_text(DirectiveSyntax::Options, command, self.owned));
+        let mut tails = script
+            .command_texts()
+            .map(|command| Tail::split_off_trailing_directives(DirectiveSyntax::Options, command, self.owned));
         tails.find(|tail| tail.contains_directive(directive))?.find_directive_index(directive.name)
     }
 
@@ -70,7 +71,8 @@ impl Script<'_> {
         let option = format_option(directive);
         let mut ranges = Vec::new();
         for (range, command) in script.commands.iter().zip(script.command_texts()) {
-            if Tail::split_text(DirectiveSyntax::Options, command, self.owned).contains_directive(directive)
+            if Tail::split_off_trailing_directives(DirectiveSyntax::Options, command, self.owned)
+                .contains_directive(directive)
                 && let Some(start) = command.rfind(&option)
             {
                 ranges.push(range.start + start..range.start + start + option.len());
@@ -131,12 +133,15 @@ mod tests {
         ] {
             let container_with = |options: &str| json!({"command": ["sh", "-c", template.replace('@', options)]});
             let mut container = container_with("");
-            assert_eq!(script.find_directive_index(&container, OWNED[0]), None, "{template}");
+            assert_eq!(script.find_index_among_owned_directives(&container, OWNED[0]), None, "{template}");
             for directive in OWNED {
                 script.append_directive(&mut container, directive).unwrap();
             }
             assert_eq!(container, container_with(" --maxmemory 384mb --maxmemory-policy allkeys-lru"));
-            assert_eq!(OWNED.map(|directive| script.find_directive_index(&container, directive)), [Some(0), Some(1)]);
+            assert_eq!(
+                OWNED.map(|directive| script.find_index_among_owned_directives(&container, directive)),
+                [Some(0), Some(1)]
+            );
             script.set_directive_value(&mut container, OWNED[0], "1gb");
             assert_eq!(container, container_with(" --maxmemory 1gb --maxmemory-policy allkeys-lru"));
             script.remove_directive(&mut container, Directive { value: "1gb", ..OWNED[0] });

@@ -30,7 +30,11 @@ pub(crate) struct Tail<'t> {
 
 impl<'t> Tail<'t> {
     /// Splits off the directives at the end of `text` that have the name of a directive in `known_directives`.
-    pub(crate) fn split_text(form: DirectiveSyntax, text: &'t str, known_directives: &[Directive]) -> Self {
+    pub(crate) fn split_off_trailing_directives(
+        form: DirectiveSyntax,
+        text: &'t str,
+        known_directives: &[Directive],
+    ) -> Self {
         let mut tail = Self { form, users_text: text, directives: Vec::new() };
         while let Some((before, last)) = form.split_last_directive(tail.users_text) {
             let is_known = known_directives.iter().any(|known| known.name == last.name);
@@ -127,19 +131,29 @@ mod tests {
 
     #[test]
     fn splits_off_only_trailing_owned_directives() {
-        let words = Tail::split_text(
+        let words = Tail::split_off_trailing_directives(
             DirectiveSyntax::Options,
             "--io-threads 2 --maxmemory 768mb --maxmemory-policy allkeys-lru",
             &OWNED,
         );
         assert_eq!((words.users_text, words.directives.as_slice()), ("--io-threads 2", &OWNED[..]));
-        let lines = Tail::split_text(DirectiveSyntax::Lines, "hz 10\nmaxmemory 1gb\nmaxmemory 768mb\n", &OWNED);
+        let lines = Tail::split_off_trailing_directives(
+            DirectiveSyntax::Lines,
+            "hz 10\nmaxmemory 1gb\nmaxmemory 768mb\n",
+            &OWNED,
+        );
         assert_eq!((lines.users_text, lines.directives.as_slice()), ("hz 10\nmaxmemory 1gb\n", &OWNED[..1]));
         for foreign in ["", "\n", "maxmemory 768mb", "maxmemory 768mb\nhz 10\n", "maxmemory 768mb\n\n"] {
-            assert!(Tail::split_text(DirectiveSyntax::Lines, foreign, &OWNED).directives.is_empty(), "{foreign:?}");
+            assert!(
+                Tail::split_off_trailing_directives(DirectiveSyntax::Lines, foreign, &OWNED).directives.is_empty(),
+                "{foreign:?}"
+            );
         }
         for foreign in ["", "x--maxmemory 768mb", "--maxmemory 768mb --hz 10", "--maxmemory"] {
-            assert!(Tail::split_text(DirectiveSyntax::Options, foreign, &OWNED).directives.is_empty(), "{foreign:?}");
+            assert!(
+                Tail::split_off_trailing_directives(DirectiveSyntax::Options, foreign, &OWNED).directives.is_empty(),
+                "{foreign:?}"
+            );
         }
     }
 
@@ -149,7 +163,7 @@ mod tests {
             (DirectiveSyntax::Options, "--hz 10 --maxmemory 1mb --maxmemory-policy x"),
             (DirectiveSyntax::Lines, "hz 10\nmaxmemory 1mb\nmaxmemory-policy x\n"),
         ] {
-            let mut tail = Tail::split_text(form, text, &OWNED);
+            let mut tail = Tail::split_off_trailing_directives(form, text, &OWNED);
             assert_eq!(tail.format_whole_text(), text);
             tail.replace_directive(Directive { name: "maxmemory", value: "2mb" });
             assert_eq!(tail.format_whole_text(), text.replace("1mb", "2mb"));

@@ -48,9 +48,15 @@ pub fn chart_values(workload: &Workload, object: &Value) -> Option<ChartValues> 
 }
 
 impl ChartValues {
-    /// Adds the `fields` of the container at `at` to the Helm values under `section`, with their values from `object`.
+    /// Adds the `fields` of the container at `at` to the Helm values under `helm_values_section`, with their values from `object`.
     /// A field that has no Helm value or contains a secret is listed in `left` instead.
-    fn add_container_fields(&mut self, section: &str, at: &Pointer, object: &Value, fields: &Map<String, Value>) {
+    fn add_container_fields(
+        &mut self,
+        helm_values_section: &str,
+        at: &Pointer,
+        object: &Value,
+        fields: &Map<String, Value>,
+    ) {
         for field in fields.keys().filter(|field| *field != "name") {
             let value = at.key(field).find(object).unwrap_or(&Value::Null);
             let has_no_secret = Redacted::object(value).value() == value;
@@ -59,7 +65,7 @@ impl ChartValues {
                 .find(|(container_field, _)| container_field == field)
                 .filter(|_| has_no_secret)
             {
-                Some((_, name)) => self.values[section][name] = value.clone(),
+                Some((_, name)) => self.values[helm_values_section][name] = value.clone(),
                 None => self.left.push((fields["name"].as_str().unwrap_or_default().to_owned(), field.clone())),
             }
         }

@@ -67,13 +67,13 @@ impl EarlierRevision {
         if revisions.is_empty() {
             return None;
         }
-        let marked = stored.listed_entries();
+        let marked = stored.all_mark_entries();
         let new_digests = digest_without_marked_values(new, marked);
         let running_pod_digest = TemplateDigests::from_marked_object(stored).pod_spec;
         let mut with_same_pod_spec = None;
         for revision in revisions {
             // `kubectl rollout undo` sends the old template with the values that were owned then.
-            let undo_digests = revision.has_all_owned_values_in(new).then(|| {
+            let undo_digests = revision.are_all_owned_values_present_in(new).then(|| {
                 let mut mark = marked.clone();
                 mark.entries.extend(revision.mark.entries.clone());
                 digest_without_marked_values(new, &mark)
@@ -100,7 +100,7 @@ impl EarlierRevision {
     }
 
     /// Returns true if this revision had owned values, and `object` has all of them.
-    fn has_all_owned_values_in(&self, object: &Value) -> bool {
+    fn are_all_owned_values_present_in(&self, object: &Value) -> bool {
         !self.mark.entries.is_empty() && self.mark.entries.keys().all(|key| has_marked_value(object, &self.mark, key))
     }
 }
@@ -121,7 +121,9 @@ impl Rollout {
     /// Keeps the owned values of `revision` and owns them again, if the received object itself restores them, as with
     /// `kubectl rollout undo`. That command does not roll back a ConfigMap, whose maxmemory may suit a larger limit.
     pub(crate) fn keep_values_restored_by_rollback(&mut self, states: &ObjectStates, revision: &EarlierRevision) {
-        if !revision.has_all_owned_values_in(states.received) || revision.has_all_owned_values_in(states.stored) {
+        if !revision.are_all_owned_values_present_in(states.received)
+            || revision.are_all_owned_values_present_in(states.stored)
+        {
             return;
         }
         let kept = &revision.mark.entries;

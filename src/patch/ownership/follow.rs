@@ -6,9 +6,9 @@ use serde_json::Value;
 use super::mark::{Key, Mark};
 use super::owned::{directives_with_same_delivery, entry_as_directive};
 
-/// Updates each owned directive in `pod` that was derived from a memory limit. `new_value` gets the directive's key and
+/// Updates each owned directive in `pod` that was derived from a memory limit. `value_for_limit` gets the directive's key and
 /// that limit in bytes, and returns the new value, or `None` to keep the current value. Returns true if `pod` changed.
-pub fn follow_limits(pod: &mut Value, mark: &Mark, new_value: &dyn Fn(&Key, u64) -> Option<String>) -> bool {
+pub fn follow_limits(pod: &mut Value, mark: &Mark, value_for_limit: &dyn Fn(&Key, u64) -> Option<String>) -> bool {
     let mut is_changed = false;
     for (key, entry) in &mark.entries {
         let (Some(delivered), Some(directive), Some(limit)) =
@@ -19,7 +19,7 @@ pub fn follow_limits(pod: &mut Value, mark: &Mark, new_value: &dyn Fn(&Key, u64)
         if !delivered.contains_directive(pod, directive) {
             continue;
         }
-        if let Some(value) = new_value(key, limit).filter(|value| value != directive.value) {
+        if let Some(value) = value_for_limit(key, limit).filter(|value| value != directive.value) {
             delivered.set_directive_value(pod, directive, &value);
             is_changed = true;
         }

@@ -83,10 +83,17 @@ impl Mark {
         self.entries.values().any(Entry::is_limit_from_limit_range)
     }
 
-    /// Finds the entry of another directive that is delivered to the container of `key` by the delivery path `via`.
-    pub(crate) fn find_other_entry_with_same_delivery(&self, key: &Key, via: &str) -> Option<&Entry> {
-        let mut others = self.entries.iter().filter(|(other, _)| *other != key && other.container == key.container);
-        others.find(|(_, entry)| entry.via.as_deref() == Some(via)).map(|(_, entry)| entry)
+    /// Finds the entry of another directive that is delivered to the container of `excluded_key` by the delivery path `delivery_path`.
+    pub(crate) fn find_other_entry_with_same_delivery(
+        &self,
+        excluded_key: &Key,
+        delivery_path: &str,
+    ) -> Option<&Entry> {
+        let mut others = self
+            .entries
+            .iter()
+            .filter(|(other, _)| *other != excluded_key && other.container == excluded_key.container);
+        others.find(|(_, entry)| entry.via.as_deref() == Some(delivery_path)).map(|(_, entry)| entry)
     }
 }
 

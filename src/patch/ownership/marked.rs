@@ -57,7 +57,7 @@ pub(crate) struct MarkedObject<'a> {
 
 impl<'a> MarkedObject<'a> {
     /// Returns all entries of the mark, whether or not the object still has their values.
-    pub(crate) fn listed_entries(self) -> &'a Mark {
+    pub(crate) fn all_mark_entries(self) -> &'a Mark {
         &self.mark.content.listed
     }
 

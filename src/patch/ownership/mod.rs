@@ -32,7 +32,7 @@ pub use self::marked::{owned_values, still_owned};
 pub(crate) use self::owned::has_marked_value;
 pub(crate) use self::record::RolloutFindings;
 pub use self::record::{Record, forget_record};
-pub(crate) use self::restore_fields::{OverwrittenRequest, list_overwritten_requests};
+pub(crate) use self::restore_fields::{OverwrittenRequest, list_user_requests_overwritten_by_patch};
 pub use self::resubmitted::take_out_resubmitted;
 pub(crate) use self::resubmitted::{WithoutResubmitted, remove_values_not_owned_in_stored, revert_owned_values};
 pub(crate) use self::rollout::{MEMORY_LIMIT_PATH, MEMORY_REQUEST_PATH, manifest_has_owned_value};

@@ -30,7 +30,7 @@ pub(crate) struct ReorderedContainer {
 pub(crate) fn restore_stored_option_order(stored: MarkedObject, new: MarkedObject) -> Option<Value> {
     let mut copy = with_owned_values_restored(stored, new);
     for ReorderedContainer { at, .. } in
-        find_containers_with_reordered_options(stored.object, stored.listed_entries(), &copy)
+        find_containers_with_reordered_options(stored.object, stored.all_mark_entries(), &copy)
     {
         for field in OPTION_FIELDS.map(|field| at.key(field)) {
             if let Some(words) = copy.pointer_mut(field.as_str()) {
@@ -114,7 +114,7 @@ fn sort_marked_options_in_script(word: &mut Value, script: &InlineScript, marked
 
 /// Sorts the `marked` options at the end of `text`. Returns the new text, and the option names in their original order.
 fn sort_marked_options_in_text(text: &str, marked: &[Directive]) -> (String, Vec<String>) {
-    let mut tail = Tail::split_text(DirectiveSyntax::Options, text, marked);
+    let mut tail = Tail::split_off_trailing_directives(DirectiveSyntax::Options, text, marked);
     let names = tail.directives.iter().map(|directive| directive.name.to_owned()).collect();
     tail.directives.sort_by_key(|directive| directive.name);
     (tail.format_whole_text(), names)

@@ -28,7 +28,7 @@ pub(crate) fn has_legacy_receipt_without_uid(stored: &Value, new: &ParsedMark) -
 /// keeps the stored receipt, so that applying a manifest twice stores the same object.
 pub(crate) fn is_template_and_mark_unchanged(stored: MarkedObject, new: MarkedObject) -> bool {
     have_same_pod_template(stored.object, new.object)
-        && stored.listed_entries() == new.listed_entries()
+        && stored.all_mark_entries() == new.all_mark_entries()
         && stored.mark.content.record == new.mark.content.record
 }
 

@@ -81,13 +81,18 @@ impl Record {
         })
     }
 
-    /// Builds the record for a rollout of `object`. `facts` are the settings that the servers currently read from other
+    /// Builds the record for a rollout of `object`. `current_external_settings` are the settings that the servers currently read from other
     /// objects, `owned` lists the [values that are still owned](super::still_owned), and `stored_record` is the record
     /// of the stored object.
     #[must_use]
-    pub fn of_rollout(object: &Value, owned: &Mark, facts: Vec<ExternalSetting>, stored_record: Option<Self>) -> Self {
+    pub fn of_rollout(
+        object: &Value,
+        owned: &Mark,
+        current_external_settings: Vec<ExternalSetting>,
+        stored_record: Option<Self>,
+    ) -> Self {
         let TemplateDigests { template, pod_spec: pod } = TemplateDigests::without_owned_values(object, owned);
-        let newest = RecordedRollout { pod_spec_digest: pod, external_settings: facts };
+        let newest = RecordedRollout { pod_spec_digest: pod, external_settings: current_external_settings };
         let (mut revisions, ran) = stored_record
             .map(|stored_record| (stored_record.revisions, stored_record.replaced_revisions))
             .unwrap_or_default();
@@ -226,7 +231,7 @@ impl Record {
 
     /// Lists the settings that the Pods of `stored` started with: the recorded settings from other objects, and the
     /// owned maxmemory.
-    pub(crate) fn list_startup_settings_of_stored(&self, stored: MarkedObject) -> Vec<ExternalSetting> {
+    pub(crate) fn list_settings_stored_pods_started_with(&self, stored: MarkedObject) -> Vec<ExternalSetting> {
         with_owned_maxmemory(self.external_settings_at_last_rollout(stored).unwrap_or_default(), &stored.mark.owned)
     }
 
@@ -266,12 +271,14 @@ impl RecordedRollout {
     }
 }
 
-/// Returns `facts` plus the owned maxmemory of each container that has no recorded maxmemory. The recorded settings
+/// Returns `external_settings` plus the owned maxmemory of each container that has no recorded maxmemory. The recorded settings
 /// omit an owned maxmemory, and a ConfigMap may have gained a maxmemory since the rollout.
-fn with_owned_maxmemory(facts: &[ExternalSetting], owned: &Mark) -> Vec<ExternalSetting> {
+fn with_owned_maxmemory(external_settings: &[ExternalSetting], owned: &Mark) -> Vec<ExternalSetting> {
     let mut settings = list_owned_maxmemory_settings(owned);
-    settings.retain(|owned| !facts.iter().any(|fact| fact.container == owned.container && fact.name == owned.name));
-    settings.extend_from_slice(facts);
+    settings.retain(|owned| {
+        !external_settings.iter().any(|fact| fact.container == owned.container && fact.name == owned.name)
+    });
+    settings.extend_from_slice(external_settings);
     settings
 }
 
@@ -285,8 +292,8 @@ fn list_owned_maxmemory_settings(owned: &Mark) -> Vec<ExternalSetting> {
 }
 
 /// Returns the keys of the settings that have a value other than `0`.
-fn list_keys_of_nonzero_settings<'a>(facts: impl Iterator<Item = &'a ExternalSetting>) -> Vec<Key> {
-    let set = facts.filter(|fact| fact.value.as_deref().is_some_and(|value| value != "0"));
+fn list_keys_of_nonzero_settings<'a>(settings: impl Iterator<Item = &'a ExternalSetting>) -> Vec<Key> {
+    let set = settings.filter(|fact| fact.value.as_deref().is_some_and(|value| value != "0"));
     set.map(|fact| Key::directive(&fact.container, &fact.name)).collect()
 }
 

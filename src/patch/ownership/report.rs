@@ -59,7 +59,7 @@ fn list_values_applied_to_resource(resource: &Value) -> Vec<AppliedValue> {
         values.push(AppliedValue {
             holds: resource::has_marked_value(resource, &field, &entry),
             now: field.get(resource).filter(|_| entry.via.is_none()),
-            limit: lowest_memory_limit_for_field(resource, &field),
+            limit: min_memory_limit_of_components_using(resource, &field),
             key,
             entry,
         });
@@ -68,7 +68,7 @@ fn list_values_applied_to_resource(resource: &Value) -> Vec<AppliedValue> {
 }
 
 /// Returns the lowest memory limit among the components of `resource` that `field` configures.
-pub(crate) fn lowest_memory_limit_for_field(resource: &Value, field: &Field) -> Option<Value> {
+pub(crate) fn min_memory_limit_of_components_using(resource: &Value, field: &Field) -> Option<Value> {
     let operator = operator_of(&ObjectRef::of(resource))?;
     let components = expand(resource, &Snapshot::new())?.components;
     let readers = components.iter().filter(|component| operator.reads(resource, &component.name, field));

@@ -26,15 +26,15 @@ pub(super) fn has_users_original_value(object: &Value, key: &Key, entry: &Entry)
 
 impl Rollout {
     /// Writes the owned values other than directives again, without running any rule. A rollback gets the requests and
-    /// limits of `revision`. `maxmemory` returns the maxmemory that the user set for a container, in bytes: an owned
+    /// limits of `rollback_target`. `users_maxmemory_of_container` returns the maxmemory that the user set for a container, in bytes: an owned
     /// limit is restored only if the limit is higher.
     pub(crate) fn restore_owned_fields(
         &mut self,
-        revision: Option<&EarlierRevision>,
-        maxmemory: &dyn Fn(&str) -> Option<u64>,
+        rollback_target: Option<&EarlierRevision>,
+        users_maxmemory_of_container: &dyn Fn(&str) -> Option<u64>,
     ) {
         let mut entries = self.carried.entries.clone();
-        if let Some(revision) = revision {
+        if let Some(revision) = rollback_target {
             entries.retain(|key, _| key.path != MEMORY_REQUEST_PATH);
             entries.extend(revision.mark.entries.clone());
         }
@@ -47,7 +47,9 @@ impl Rollout {
             }
             let Some(at) = container_path::pointer_for_mark_key(&self.object, &key) else { continue };
             if key.path == MEMORY_LIMIT_PATH {
-                let Some(limit) = choose_limit_to_restore(&self.object, &key, &entry, maxmemory(&key.container)) else {
+                let Some(limit) =
+                    choose_limit_to_restore(&self.object, &key, &entry, users_maxmemory_of_container(&key.container))
+                else {
                     continue;
                 };
                 entry.set = limit;
@@ -61,12 +63,12 @@ impl Rollout {
 }
 
 /// Returns the owned memory limit, raised to the request if that is higher, because Kubernetes refuses a request above
-/// the limit. Returns `None` if the result is not above `maxmemory`.
-fn choose_limit_to_restore(object: &Value, key: &Key, entry: &Entry, maxmemory: Option<u64>) -> Option<Value> {
+/// the limit. Returns `None` if the result is not above `users_maxmemory`.
+fn choose_limit_to_restore(object: &Value, key: &Key, entry: &Entry, users_maxmemory: Option<u64>) -> Option<Value> {
     let limit = read_quantity(&entry.set, &Pointer::root())?;
     let request = container_path::find_container_pointer(object, &key.container)?.join("resources/requests/memory");
     let (amount, value) = read_quantity(object, &request).filter(|request| request.0 > limit.0).unwrap_or(limit);
-    (maxmemory < amount.bytes()).then_some(value)
+    (users_maxmemory < amount.bytes()).then_some(value)
 }
 
 /// An owned memory request that an update tried to lower, and that Plimsoll set back to the owned value.
@@ -82,7 +84,7 @@ pub(crate) struct OverwrittenRequest {
 /// Lists the owned memory requests that `received` resets to the user's original and `patched` restores. The list is
 /// empty unless `received` has all other owned values, as after `kubectl set resources`. An update that also lacks
 /// other owned values is just the user's manifest, applied again.
-pub(crate) fn list_overwritten_requests(
+pub(crate) fn list_user_requests_overwritten_by_patch(
     stored: MarkedObject,
     received: MarkedObject,
     patched: &Value,
@@ -90,7 +92,8 @@ pub(crate) fn list_overwritten_requests(
     let owned = &stored.mark.owned;
     let lacking: Vec<_> =
         owned.entries.iter().filter(|(key, _)| !has_marked_value(received.object, owned, key)).collect();
-    if lacking.iter().any(|(key, _)| key.path != MEMORY_REQUEST_PATH) || received.listed_entries().entries.is_empty() {
+    if lacking.iter().any(|(key, _)| key.path != MEMORY_REQUEST_PATH) || received.all_mark_entries().entries.is_empty()
+    {
         return Vec::new();
     }
     let mut overwritten = Vec::new();

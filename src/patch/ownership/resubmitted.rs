@@ -39,15 +39,15 @@ pub(crate) fn remove_values_not_owned_in_stored(
     }
     let mut object = received.object.clone();
     revert_owned_values(&mut object, &received.mark.owned, &resubmitted);
-    let mut listed = received.listed_entries().clone();
+    let mut listed = received.all_mark_entries().clone();
     listed.entries.retain(|key, _| !resubmitted.entries.contains_key(key));
     MarkContent { listed, ..received.mark.content.clone() }.write_to_object(&mut object);
     Some(WithoutResubmitted { object, keys: resubmitted.entries.into_keys().collect() })
 }
 
-/// Reverts `entries`, a subset of `owned`, in `object`: removes the added values and restores the replaced values.
-pub(crate) fn revert_owned_values(object: &mut Value, owned: &Mark, entries: &Mark) {
-    for (key, entry) in &entries.entries {
+/// Reverts `to_revert`, a subset of `owned`, in `object`: removes the added values and restores the replaced values.
+pub(crate) fn revert_owned_values(object: &mut Value, owned: &Mark, to_revert: &Mark) {
+    for (key, entry) in &to_revert.entries {
         if let Some((delivered, directive)) =
             directives_with_same_delivery(owned, key).zip(entry_as_directive(key, entry))
         {

@@ -47,7 +47,7 @@ pub fn roll_out(new: &Value, previously_owned: Mark) -> Rollout {
     let mut object = new.clone();
     let mut mark = Mark::default();
     for (key, entry) in &previously_owned.entries {
-        let entry = &entry_with_rolled_back_request(&object, key, entry);
+        let entry = &entry_with_request_restored_by_rollback(&object, key, entry);
         if let Some(delivered) = directives_with_same_delivery(&previously_owned, key)
             && let Some(value) = find_owned_directive_value(&object, &delivered, key, entry)
         {
@@ -105,35 +105,37 @@ impl Rollout {
         lower_owned_requests_to_limits(&mut self.object, &mut self.mark);
     }
 
-    /// Returns the mark to store: the owned values that the object has, and the directives that wait because `may_set`
+    /// Returns the mark to store: the owned values that the object has, and the directives that wait because `may_be_set_elsewhere`
     /// reports that another source may set them. Any other directive that was not added again is no longer owned.
     #[must_use]
-    pub fn mark_to_store(&self, may_set: &dyn Fn(&Key) -> bool) -> Mark {
+    pub fn mark_to_store(&self, may_be_set_elsewhere: &dyn Fn(&Key) -> bool) -> Mark {
         let mut mark = self.mark.clone();
         for (key, entry) in self.carried.entries.iter().chain(&self.waiting.entries) {
             let has_server = container_path::find_container_pointer(&self.object, &key.container).is_some();
-            if has_server && entry.is_directive() && (key.is_request_or_limit() || may_set(key)) {
+            if has_server && entry.is_directive() && (key.is_request_or_limit() || may_be_set_elsewhere(key)) {
                 mark.entries.entry(key.clone()).or_insert_with(|| entry.clone());
             }
         }
         mark
     }
 
-    /// Restores the owned directive at `key`, for a server whose effective configuration can't be read. `new_value`, if
+    /// Restores the owned directive at `directive_key`, for a server whose effective configuration can't be read. `new_value`, if
     /// given, replaces the directive's old value.
-    pub fn restore(&mut self, states: &ObjectStates, key: &Key, new_value: Option<&str>) {
-        let Some(entry) = self.carried.entries.get(key) else { return };
+    pub fn restore(&mut self, states: &ObjectStates, directive_key: &Key, new_value: Option<&str>) {
+        let Some(entry) = self.carried.entries.get(directive_key) else { return };
         let Some((delivered, directive)) =
-            directives_with_same_delivery(&self.carried, key).zip(entry_as_directive(key, entry))
+            directives_with_same_delivery(&self.carried, directive_key).zip(entry_as_directive(directive_key, entry))
         else {
             return;
         };
-        let sibling = self.mark.find_other_entry_with_same_delivery(key, entry.via.as_deref().unwrap_or_default());
-        let was = sibling.map_or_else(|| delivered.read_original_value(&self.object), |sibling| sibling.was.clone());
+        let sibling =
+            self.mark.find_other_entry_with_same_delivery(directive_key, entry.via.as_deref().unwrap_or_default());
+        let was = sibling
+            .map_or_else(|| delivered.read_original_env_value_or_command(&self.object), |sibling| sibling.was.clone());
         let is_received = delivered.contains_directive(states.received, directive);
         let source = if is_received { states.received } else { states.stored };
         if delivered.has_directive_named(&self.object, directive.name)
-            || delivered.restore_directive(&mut self.object, source, directive).is_err()
+            || delivered.restore_directive_from_stored(&mut self.object, source, directive).is_err()
             || !delivered.contains_directive(&self.object, directive)
         {
             return;
@@ -143,7 +145,7 @@ impl Rollout {
             delivered.set_directive_value(&mut self.object, directive, new_value);
             entry.set = Value::from(new_value);
         }
-        self.mark.entries.insert(key.clone(), entry);
+        self.mark.entries.insert(directive_key.clone(), entry);
     }
 }
 
@@ -155,7 +157,7 @@ pub(crate) fn manifest_has_owned_value(manifest: &Value, received: &Value, owned
         return value
             .is_some_and(|value| delivered.contains_directive(manifest, Directive { name: &key.path, value: &value }));
     }
-    let set = entry_with_rolled_back_request(received, key, entry).set;
+    let set = entry_with_request_restored_by_rollback(received, key, entry).set;
     [received, manifest]
         .iter()
         .all(|object| read_field_at_key(object, key).is_some_and(|value| are_equal_values_or_quantities(value, &set)))
@@ -192,7 +194,7 @@ fn list_values_derivable_from_limit(object: &Value, key: &Key, entry: &Entry) ->
 
 /// Returns `entry` with the memory request that Plimsoll owned when the Pod template of `object` was stored. A rollback
 /// restores an older owned request, which equals its limit, but does not restore the older mark.
-fn entry_with_rolled_back_request(object: &Value, key: &Key, entry: &Entry) -> Entry {
+fn entry_with_request_restored_by_rollback(object: &Value, key: &Key, entry: &Entry) -> Entry {
     let set = find_request_raised_to_limit(object, key, entry).unwrap_or_else(|| entry.set.clone());
     Entry { set, ..entry.clone() }
 }

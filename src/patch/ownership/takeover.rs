@@ -52,16 +52,16 @@ fn build_patch_for_map(before: &Map<String, Value>, after: &Map<String, Value>) 
     Value::Object(patch)
 }
 
-/// Returns the patch for a list that is merged by `key`. The patch names every element, even if unchanged, because
+/// Returns the patch for a list that is merged by `merge_key`. The patch names every element, even if unchanged, because
 /// Kustomize moves the named elements to the front, and a different order changes the Pod template.
-fn build_patch_for_keyed_list(key: &str, before: &[Value], after: &[Value]) -> Value {
+fn build_patch_for_keyed_list(merge_key: &str, before: &[Value], after: &[Value]) -> Value {
     let mut patch = Vec::with_capacity(after.len());
     for element in after {
-        let Some(old_element) = before.iter().find(|old_element| old_element[key] == element[key]) else {
+        let Some(old_element) = before.iter().find(|old_element| old_element[merge_key] == element[merge_key]) else {
             patch.push(element.clone());
             continue;
         };
-        let mut element_patch = json!({key: element[key]});
+        let mut element_patch = json!({merge_key: element[merge_key]});
         if let (Some(element_patch), Some(Value::Object(changed))) =
             (element_patch.as_object_mut(), build_strategic_merge_patch("", old_element, element))
         {

@@ -60,8 +60,8 @@ pub(crate) fn with_owned_values_restored(stored: MarkedObject, new: MarkedObject
 /// Entries whose values `stored` lacks are kept unchanged.
 fn restore_owned_values(copy: &mut Value, stored: MarkedObject) -> Mark {
     let owned = &stored.mark.owned;
-    remove_partially_present_directives(copy, owned);
-    let mut kept = stored.listed_entries().clone();
+    remove_directives_of_incomplete_deliveries(copy, owned);
+    let mut kept = stored.all_mark_entries().clone();
     for (key, entry) in list_entries_in_stored_order(stored.object, owned) {
         let is_restored = has_marked_value(copy, owned, key)
             || match entry.via {
@@ -87,7 +87,7 @@ fn list_entries_in_stored_order<'m>(stored: &Value, owned: &'m Mark) -> Vec<(&'m
 }
 
 /// Removes all owned directives of a delivery path if any of them is missing, so that all can be restored in order.
-fn remove_partially_present_directives(copy: &mut Value, owned: &Mark) {
+fn remove_directives_of_incomplete_deliveries(copy: &mut Value, owned: &Mark) {
     let keys = owned.entries.keys();
     let incomplete: Vec<&Key> = keys.filter(|key| lacks_directive_with_same_delivery(copy, owned, key)).collect();
     for key in incomplete {
@@ -113,7 +113,7 @@ fn restore_owned_directive(copy: &mut Value, stored: &Value, owned: &Mark, key: 
         return false;
     };
     !delivered.is_overridden_by_user(copy, directive.name, entry.was.as_ref())
-        && delivered.restore_directive(copy, stored, directive).is_ok()
+        && delivered.restore_directive_from_stored(copy, stored, directive).is_ok()
         && delivered.contains_directive(copy, directive)
 }
 

@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 use super::format::{ContainerPlan, Plan};
-use super::guards::{can_replace_with_planned_value, digest_start_configuration, read_short_image_name};
+use super::guards::{can_replace_with_planned_value, digest_command_line_and_deliveries, read_short_image_name};
 use super::probe_argument;
 use crate::kubernetes::capacity::bytes;
 use crate::kubernetes::text;
@@ -48,8 +48,8 @@ fn apply_planned_fields(object: &mut Value, container_name: &str, container_plan
     // The entries are sorted by path, so the memory limit is written before the memory request.
     let mut applied = Mark::default();
     for (key, entry) in applicable {
-        let Some((at, set)) =
-            container_path::pointer_for_mark_key(object, &key).zip(keep_request_within_limit(object, &key, &entry.set))
+        let Some((at, set)) = container_path::pointer_for_mark_key(object, &key)
+            .zip(fit_planned_value_to_request_and_limit(object, &key, &entry.set))
         else {
             continue;
         };
@@ -62,7 +62,7 @@ fn apply_planned_fields(object: &mut Value, container_name: &str, container_plan
 
 /// Returns the value to write at `key`, and caps a memory request at the limit. Returns `None` for a memory limit that
 /// would be below the request.
-fn keep_request_within_limit(object: &Value, key: &Key, planned_value: &Value) -> Option<Value> {
+fn fit_planned_value_to_request_and_limit(object: &Value, key: &Key, planned_value: &Value) -> Option<Value> {
     let limit = read_field_at_key(object, &Key::directive(&key.container, MEMORY_LIMIT_PATH));
     let request = read_field_at_key(object, &Key::directive(&key.container, MEMORY_REQUEST_PATH));
     match (key.path.as_str(), limit) {
@@ -78,7 +78,7 @@ fn apply_planned_directives(object: &mut Value, container_name: &str, container_
         return planned;
     }
     let mut present = Mark::default();
-    if digest_start_configuration(object, container_name, &planned).as_ref() != Some(&container_plan.start) {
+    if digest_command_line_and_deliveries(object, container_name, &planned).as_ref() != Some(&container_plan.start) {
         // A Pod may already have some directives, from a `MutatingAdmissionPolicy` or an earlier call of the webhook.
         present = planned.clone();
         present.entries.retain(|key, _| text(object, "/kind") == "Pod" && has_marked_value(object, &planned, key));
@@ -87,7 +87,7 @@ fn apply_planned_directives(object: &mut Value, container_name: &str, container_
         }
         let mut without_directives = object.clone();
         revert_owned_values(&mut without_directives, &planned, &present);
-        if digest_start_configuration(&without_directives, container_name, &planned).as_ref()
+        if digest_command_line_and_deliveries(&without_directives, container_name, &planned).as_ref()
             != Some(&container_plan.start)
         {
             // Another webhook has changed how Redis starts. The directives already present must still fit the limit.
@@ -103,7 +103,7 @@ fn apply_planned_directives(object: &mut Value, container_name: &str, container_
         };
         let was = match entry.via.as_deref().and_then(|via| applied.find_other_entry_with_same_delivery(key, via)) {
             Some(sibling) => sibling.was.clone(),
-            None => delivered.read_original_value(object),
+            None => delivered.read_original_env_value_or_command(object),
         };
         if !applied.entries.contains_key(key) && delivered.add_directive(object, directive).is_ok() {
             applied.entries.insert(key.clone(), Entry { was, ..entry.clone() });

@@ -8,8 +8,8 @@ use serde_json::{Map, Value};
 
 use super::apply::{apply_plan, read_memory_limit};
 use super::format::{ContainerPlan, PLAN, Plan, pod_annotations_pointer};
-use super::guards::{digest_start_configuration, read_short_image_name};
-use super::memory::{PLAN_MEMORY, format_memory_annotation};
+use super::guards::{digest_command_line_and_deliveries, read_short_image_name};
+use super::memory::{PLAN_MEMORY, format_plan_memory_annotation_for_cel};
 use super::probe_argument;
 use crate::kubernetes::{Pointer, json};
 use crate::patch::ownership::mark::{Entry, Mark};
@@ -33,13 +33,13 @@ pub(crate) fn has_expanded_plan(object: &Value) -> bool {
 
 /// Returns a workload as its Pods run: the values of its plan are written into the Pod template and listed in the mark.
 pub(crate) fn expand_plan_if_present(object: &Arc<Value>) -> Arc<Value> {
-    if has_plan(object) { Arc::new(expand_plan(Value::clone(object))) } else { Arc::clone(object) }
+    if has_plan(object) { Arc::new(expand_plan_into_pod_template(Value::clone(object))) } else { Arc::clone(object) }
 }
 
 /// Reverses [`expand_plan_if_present`]: moves the owned values from the Pod template back into the plan. Returns a
 /// workload without an expanded plan unchanged.
 pub(crate) fn store_as_plan_if_expanded(object: &Arc<Value>) -> Arc<Value> {
-    store_as_previous_plan(object, object, object).map_or_else(|| Arc::clone(object), Arc::new)
+    move_owned_values_into_previous_plan(object, object, object).map_or_else(|| Arc::clone(object), Arc::new)
 }
 
 /// Returns a workload whose plan is expanded as its user wrote it, without the owned values and the mark. Returns any
@@ -72,38 +72,44 @@ pub(crate) fn without_expanded_plan_flag(mut object: Value) -> Value {
 }
 
 /// Moves the owned values of a workload from its Pod template into a new plan; `None` if the plan would not give the
-/// Pods every value. `sent` is the object in the admission request.
-pub(crate) fn store_as_plan(mutated: &Value, sent: &Value) -> Option<Value> {
+/// Pods every value. `received` is the object in the admission request.
+pub(crate) fn move_owned_values_into_new_plan(mutated: &Value, received: &Value) -> Option<Value> {
     let owned = still_owned(mutated);
-    let mut stored_form = without_owned_values(mutated, sent);
+    let mut stored_form = without_owned_values(mutated, received);
     if owned.entries.is_empty() {
         return Some(stored_form);
     }
     let plan = build_plan(&owned, &stored_form, mutated)?;
     let mut annotations = Map::from_iter([(PLAN.to_owned(), plan.to_annotation())]);
-    annotations.extend(format_memory_annotation(&plan, &stored_form).map(|lines| (PLAN_MEMORY.to_owned(), lines)));
+    annotations.extend(
+        format_plan_memory_annotation_for_cel(&plan, &stored_form).map(|lines| (PLAN_MEMORY.to_owned(), lines)),
+    );
     write_template_annotations(&mut stored_form, annotations);
-    let expanded_again = expand_plan(stored_form.clone());
+    let expanded_again = expand_plan_into_pod_template(stored_form.clone());
     owned.entries.keys().all(|key| has_marked_value(&expanded_again, &owned, key)).then_some(stored_form)
 }
 
 /// Moves the owned values of `mutated` back into the exact plan annotations that `previous` was expanded from,
 /// whichever version of Plimsoll wrote them. Returns `None` unless both workloads have the same Pod template and the
 /// same owned values in it.
-pub(crate) fn store_as_previous_plan(mutated: &Value, sent: &Value, previous: &Value) -> Option<Value> {
+pub(crate) fn move_owned_values_into_previous_plan(
+    mutated: &Value,
+    received: &Value,
+    previous: &Value,
+) -> Option<Value> {
     let annotations = json::at(previous, EXPANDED_PLAN_FIELD)?.as_object()?;
     if !have_same_pod_template(mutated, previous) {
         return None;
     }
-    let mut stored_form = without_owned_values(mutated, sent);
-    if !have_same_pod_template(&stored_form, &without_owned_values(previous, sent)) {
+    let mut stored_form = without_owned_values(mutated, received);
+    if !have_same_pod_template(&stored_form, &without_owned_values(previous, received)) {
         return None;
     }
     write_template_annotations(&mut stored_form, annotations.clone());
     Some(stored_form)
 }
 
-fn expand_plan(mut object: Value) -> Value {
+fn expand_plan_into_pod_template(mut object: Value) -> Value {
     let (plan, stored_mark) = (Plan::read(&object), Mark::of(&object));
     let annotations = read_plan_annotations(&object);
     remove_plan_annotations(&mut object);
@@ -151,15 +157,15 @@ fn build_plan(owned: &Mark, users_workload: &Value, mutated: &Value) -> Option<P
         let mut container_plan =
             ContainerPlan { image, limit: read_memory_limit(mutated, name), start: String::new(), values };
         container_plan.start =
-            digest_start_configuration(users_workload, name, &container_plan.directives_as_mark(name))?;
+            digest_command_line_and_deliveries(users_workload, name, &container_plan.directives_as_mark(name))?;
         containers.insert(name.to_owned(), container_plan);
     }
     Some(Plan::new(containers))
 }
 
 /// Returns a workload without the owned values in its Pod template. If that template is equivalent to the template of
-/// `sent`, the result has the exact JSON of the latter.
-fn without_owned_values(expanded: &Value, sent: &Value) -> Value {
+/// `received`, the result has the exact JSON of the latter.
+fn without_owned_values(expanded: &Value, received: &Value) -> Value {
     let (mut object, owned) = (without_expanded_plan_flag(expanded.clone()), still_owned(expanded));
     revert_owned_values(&mut object, &owned, &owned);
     for key in owned.entries.keys() {
@@ -170,7 +176,7 @@ fn without_owned_values(expanded: &Value, sent: &Value) -> Value {
             }
         }
     }
-    let mut written = without_plan(sent);
+    let mut written = without_plan(received);
     if have_same_pod_template(&object, &written)
         && let (Some(template), Some(written)) = (object.pointer_mut(TEMPLATE), written.pointer_mut(TEMPLATE))
     {

@@ -24,7 +24,7 @@ pub(super) fn read_short_image_name<'a>(object: &'a Value, container: &str) -> O
 }
 
 /// Returns the digest of a container's command line, and of the variables and volumes that `directives` are added to.
-pub(super) fn digest_start_configuration(object: &Value, container: &str, directives: &Mark) -> Option<String> {
+pub(super) fn digest_command_line_and_deliveries(object: &Value, container: &str, directives: &Mark) -> Option<String> {
     let container = container_path::find_container_pointer(object, container)?.find(object)?;
     let mut digested_fields = vec![json!(list(container, "/command")), json!(list(container, "/args"))];
     for entry in directives.entries.values() {

@@ -35,17 +35,24 @@ struct MaxmemoryDelivery {
 
 /// Formats the [`PLAN_MEMORY`] annotation; `None` if the plan has no value that the `MutatingAdmissionPolicy` can
 /// apply. `workload` must be as its user wrote it.
-pub(super) fn format_memory_annotation(plan: &Plan, workload: &Value) -> Option<Value> {
+pub(super) fn format_plan_memory_annotation_for_cel(plan: &Plan, workload: &Value) -> Option<Value> {
     let spec = workload.pointer("/spec/template/spec")?;
     let mut lines = Vec::new();
     for container in list(spec, "/containers") {
         let container_plan = plan.containers.get(text(container, "/name"));
-        lines.extend(container_plan.and_then(|container_plan| format_container_line(spec, container, container_plan)));
+        lines.extend(
+            container_plan
+                .and_then(|container_plan| format_annotation_line_for_container(spec, container, container_plan)),
+        );
     }
     (!lines.is_empty()).then(|| Value::from(lines.join("\n")))
 }
 
-fn format_container_line(spec: &Value, container: &Value, container_plan: &ContainerPlan) -> Option<String> {
+fn format_annotation_line_for_container(
+    spec: &Value,
+    container: &Value,
+    container_plan: &ContainerPlan,
+) -> Option<String> {
     let maxmemory = container_plan.values.get(MAXMEMORY);
     let limit = container_plan.limit.or_else(|| maxmemory?.limit_bytes())?;
     let request = container_plan
@@ -82,7 +89,11 @@ fn find_maxmemory_delivery(spec: &Value, container: &Value, entry: &Entry) -> Op
         }
         Via::Script => {
             let script = InlineScript::of(container)?;
-            ("script", format!("{}/{}", script.field, script.index), format_script_ranges(&script)?)
+            (
+                "script",
+                format!("{}/{}", script.field, script.index),
+                format_ranges_split_after_server_commands(&script)?,
+            )
         }
     };
     let maxmemory = entry.set.as_str()?.to_owned();
@@ -91,7 +102,7 @@ fn find_maxmemory_delivery(spec: &Value, container: &Value, entry: &Entry) -> Op
 
 /// Splits a script after each command that starts the server, and formats the ranges like `0-120,120-135`. The offsets
 /// count characters and not bytes, as CEL does.
-fn format_script_ranges(script: &InlineScript) -> Option<String> {
+fn format_ranges_split_after_server_commands(script: &InlineScript) -> Option<String> {
     let (mut spans, mut start) = (Vec::new(), 0);
     for end in script.commands.iter().map(|command| command.end).chain([script.text.len()]) {
         let end = script.text.get(..end)?.chars().count();
@@ -103,7 +114,7 @@ fn format_script_ranges(script: &InlineScript) -> Option<String> {
 
 /// Joins the fields that determine how a container starts. The result must match the text that the variable `targets`
 /// builds in `deploy/plan/policy.yaml`.
-fn join_start_fields_for_checksum(spec: &Value, container: &Value, image: &str, place: &str) -> String {
+fn join_start_fields_for_checksum(spec: &Value, container: &Value, image: &str, delivery_location: &str) -> String {
     let mut texts = vec![image.to_owned()];
     for word in list(container, "/command").iter().chain(list(container, "/args")) {
         texts.push(word.as_str().unwrap_or_default().to_owned());
@@ -111,10 +122,10 @@ fn join_start_fields_for_checksum(spec: &Value, container: &Value, image: &str, 
     for source in list(container, "/envFrom") {
         texts.push([text(source, "/configMapRef/name"), text(source, "/secretRef/name")].concat());
     }
-    for variable in list_items_by_field(container, "/env", "/name", place) {
+    for variable in list_items_by_field(container, "/env", "/name", delivery_location) {
         texts.push(text(variable, "/value").to_owned());
     }
-    for mount in list_items_by_field(container, "/volumeMounts", "/mountPath", place) {
+    for mount in list_items_by_field(container, "/volumeMounts", "/mountPath", delivery_location) {
         for volume in list_items_by_field(spec, "/volumes", "/name", text(mount, "/name")) {
             texts.push([text(volume, "/name"), text(volume, "/configMap/name"), text(mount, "/subPath")].concat());
         }

@@ -14,12 +14,12 @@ mod pod;
 mod probe_argument;
 
 pub(crate) use self::convert::{
-    expand_plan_if_present, has_expanded_plan, has_plan, store_as_plan, store_as_plan_if_expanded,
-    store_as_previous_plan, with_plan_copied_from, without_expanded_plan_flag, without_expanded_plan_values,
-    without_plan,
+    expand_plan_if_present, has_expanded_plan, has_plan, move_owned_values_into_new_plan,
+    move_owned_values_into_previous_plan, store_as_plan_if_expanded, with_plan_copied_from, without_expanded_plan_flag,
+    without_expanded_plan_values, without_plan,
 };
 pub(crate) use self::format::PLAN;
 pub(crate) use self::missed::{UnappliedPlan, detect_unapplied_plan};
 pub(crate) use self::pod::{
-    expand_plan_into_pod, has_other_limit_than_planned, with_mark_from_applied_plan, without_mark_and_plan_flag,
+    expand_plan_into_pod, memory_limit_differs_from_plan, with_mark_from_applied_plan, without_mark_and_plan_flag,
 };

@@ -16,10 +16,10 @@ pub(super) const PLAN_APPLIED: &str = "plimsoll.dev/plan-applied";
 
 /// Returns the Pod with the values of its plan applied and listed in a mark; `None` if no value applies. A Pod without
 /// a controller gets no values, because its manifest could then not be applied again.
-pub(crate) fn expand_plan_into_pod(sent: &Value) -> Option<Value> {
-    let mut plan = Plan::read(sent)?;
-    controller(sent)?;
-    let mut pod = sent.clone();
+pub(crate) fn expand_plan_into_pod(received_pod: &Value) -> Option<Value> {
+    let mut plan = Plan::read(received_pod)?;
+    controller(received_pod)?;
+    let mut pod = received_pod.clone();
     let applied = apply_plan(&mut pod, &plan);
     if applied.entries.is_empty() {
         return None;
@@ -58,7 +58,7 @@ pub(crate) fn with_mark_from_applied_plan(stored: &Value) -> Option<Value> {
 
 /// Returns true if a planned value was derived from a memory limit that differs from its container's actual limit.
 /// `expanded_pod` is a result of [`expand_plan_into_pod`].
-pub(crate) fn has_other_limit_than_planned(expanded_pod: &Value) -> bool {
+pub(crate) fn memory_limit_differs_from_plan(expanded_pod: &Value) -> bool {
     Mark::of(expanded_pod).entries.iter().any(|(key, entry)| {
         entry
             .limit_bytes()

@@ -34,14 +34,14 @@ impl ReplicaCertificateState {
     /// so that the switch breaks no requests. Also updates `is_ready`. Returns true if the certificate was replaced.
     pub(super) fn update_certificate_and_readiness(
         &mut self,
-        stored_pair: Option<CertifiedKey>,
+        certificate_in_secret: Option<CertifiedKey>,
         webhooks: &[Webhook],
         now: i64,
     ) -> bool {
         let mut trust = self.webhook_trust_in_served_certificate(webhooks, now);
         let mut is_replaced = false;
-        if let Some(stored_pair) =
-            stored_pair.filter(|stored_pair| self.pair.as_ref().is_none_or(|pair| pair.cert != stored_pair.cert))
+        if let Some(stored_pair) = certificate_in_secret
+            .filter(|stored_pair| self.pair.as_ref().is_none_or(|pair| pair.cert != stored_pair.cert))
         {
             let stored_trust = WebhookTrust::for_certificate(&stored_pair, webhooks, now);
             if stored_trust == WebhookTrust::All || trust == WebhookTrust::None {

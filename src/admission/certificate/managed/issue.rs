@@ -72,7 +72,7 @@ pub(super) fn issue_certificate(
 }
 
 /// Returns a change that sets `ca.crt` to exactly the CAs in `bundle`.
-pub(super) fn replace_trusted_authorities(bundle: &CaBundle) -> SecretChange {
+pub(super) fn build_change_replacing_ca_bundle(bundle: &CaBundle) -> SecretChange {
     SecretChange { data: vec![(CA_CRT, bundle.to_pem())], annotations: Vec::new() }
 }
 

@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-use super::issue::{generate_certificate_authority, issue_certificate, replace_trusted_authorities};
+use super::issue::{build_change_replacing_ca_bundle, generate_certificate_authority, issue_certificate};
 use super::objects::{CertificateWatch, RequestError};
 use super::plan::{CA_BUNDLE_PROPAGATION_DELAY, LeaderTask, RenewalInputs, decide_next_renewal_step};
 use super::state::Webhook;
@@ -138,7 +138,7 @@ impl LeaderTerm {
     /// Decides and performs the next renewal step. The objects are read from the API server, because a decision based
     /// on a lagging watch could undo another leader's step.
     async fn run_next_renewal_step(&mut self) -> Result<StepOutcome, StepError> {
-        let configurations = self.watch.api.read_configurations().await?;
+        let configurations = self.watch.api.read_webhook_configurations().await?;
         let secret = self.watch.api.read_secret().await?;
         let webhooks: Vec<Webhook> =
             configurations.iter().flat_map(|configuration| configuration.webhooks.clone()).collect();
@@ -165,7 +165,7 @@ impl LeaderTerm {
                 tracing::info!(name = dns_name, "issued a new certificate");
             }
             LeaderTask::DropOldAuthorities(bundle) => {
-                objects.patch_secret(&secret, replace_trusted_authorities(&bundle)).await?;
+                objects.patch_secret(&secret, build_change_replacing_ca_bundle(&bundle)).await?;
                 tracing::info!("dropped the replaced certificate authorities");
             }
         }

@@ -98,7 +98,7 @@ impl CertificateClient {
 
     /// Reads the mutating and the validating webhook configuration. A missing configuration is returned without
     /// webhooks.
-    pub(super) async fn read_configurations(&self) -> Result<Vec<WebhookConfiguration>, RequestError> {
+    pub(super) async fn read_webhook_configurations(&self) -> Result<Vec<WebhookConfiguration>, RequestError> {
         let mut configurations = Vec::new();
         for (api, kind) in self.configurations.iter().zip(CONFIGURATION_KINDS) {
             let object = answer_within(API_REQUEST_TIMEOUT, api.get_opt(&self.names.configuration)).await;

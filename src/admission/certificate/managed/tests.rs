@@ -6,7 +6,8 @@ use rustls::sign::CertifiedKey;
 
 use super::follower::ReplicaCertificateState;
 use super::issue::{
-    CA_LIFETIME_SECONDS, SecretChange, generate_certificate_authority, issue_certificate, replace_trusted_authorities,
+    CA_LIFETIME_SECONDS, SecretChange, build_change_replacing_ca_bundle, generate_certificate_authority,
+    issue_certificate,
 };
 use super::plan::{
     CA_BUNDLE_PROPAGATION_DELAY, CA_OVERLAP_SECONDS, LeaderTask, RenewalInputs, decide_next_renewal_step,
@@ -85,7 +86,7 @@ impl Cluster {
                 self.apply_secret_change("issue", issue_certificate(&secret, *signer, DNS_NAME, now).unwrap())
             }
             LeaderTask::DropOldAuthorities(bundle) => {
-                self.apply_secret_change("drop", replace_trusted_authorities(&bundle))
+                self.apply_secret_change("drop", build_change_replacing_ca_bundle(&bundle))
             }
             LeaderTask::PublishCaBundle(bundle) => {
                 self.set_ca_bundles(&bundle.to_pem());

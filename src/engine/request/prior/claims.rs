@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::Value;
 
-use super::pods::first_ordinal;
+use super::pods::first_pod_ordinal;
 use crate::engine::request::copy_origin::CopyOrigin;
 use crate::engine::verdict::Request;
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Seen, field, is_being_deleted, json, list, text};
@@ -41,7 +41,7 @@ pub(super) fn claim_lookups(request: &Request) -> impl Iterator<Item = Lookup> {
 
 /// Returns a message about the first claim that could not be read, and so may contain data; `None` if there is no such
 /// claim.
-pub(super) fn describe_unread_claim(request: &Request, inventory: &dyn Inventory) -> Option<String> {
+pub(super) fn describe_unreadable_claim(request: &Request, inventory: &dyn Inventory) -> Option<String> {
     let mut claims = list_claims_of_first_pod(&request.target, &request.object).into_iter();
     let unseen = claims.find(|claim| matches!(inventory.object(claim), Seen::Unknown(_)))?;
     Some(format!("claim {} could not be read", unseen.name))
@@ -84,7 +84,7 @@ pub(crate) fn describe_claim_proving_prior_run(
     if list_claim_templates(target, object).any(has_data_source) {
         return Some("its claims have a dataSource".to_owned());
     }
-    let template_claim_names = list_claim_names_from_templates(target, object);
+    let template_claim_names = list_templated_claim_names_of_first_pod(target, object);
     for name in list_claims_of_first_pod(target, object) {
         let Some(claim) = inventory.object(&name).found() else { continue };
         if is_being_deleted(claim) {
@@ -136,12 +136,12 @@ fn list_volumes<'v>(target: &ObjectRef, object: &'v Value) -> &'v [Value] {
 }
 
 /// Returns the names of the claims that a StatefulSet creates for its first Pod.
-fn list_claim_names_from_templates(target: &ObjectRef, object: &Value) -> BTreeSet<String> {
+fn list_templated_claim_names_of_first_pod(target: &ObjectRef, object: &Value) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     if !text(object, "/metadata/name").is_empty() {
         for template in list(object, "/spec/volumeClaimTemplates") {
             let template = text(template, "/metadata/name");
-            names.insert(format!("{template}-{}-{}", target.name, first_ordinal(object)));
+            names.insert(format!("{template}-{}-{}", target.name, first_pod_ordinal(object)));
         }
     }
     names
@@ -149,7 +149,7 @@ fn list_claim_names_from_templates(target: &ObjectRef, object: &Value) -> BTreeS
 
 /// Lists the claims of the first Pod, from `volumeClaimTemplates` and from the Pod's volumes.
 fn list_claims_of_first_pod(target: &ObjectRef, object: &Value) -> BTreeSet<ObjectRef> {
-    let mut names = list_claim_names_from_templates(target, object);
+    let mut names = list_templated_claim_names_of_first_pod(target, object);
     for volume in list_volumes(target, object) {
         names.insert(text(volume, "/persistentVolumeClaim/claimName").to_owned());
     }

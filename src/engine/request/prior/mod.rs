@@ -11,9 +11,9 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use serde_json::Value;
 
-use self::claims::{claim_lookups, describe_data_volume_without_claim, describe_unread_claim};
+use self::claims::{claim_lookups, describe_data_volume_without_claim, describe_unreadable_claim};
 pub(crate) use self::claims::{describe_claim_proving_prior_run, describe_claim_that_may_have_data};
-use self::pods::{OrphanedPods, has_replica_sets, orphaned_pod_and_revision_lookups, read_orphaned_pods};
+use self::pods::{OrphanedPods, orphaned_pod_and_revision_lookups, read_orphaned_pods, uses_replica_sets_as_revisions};
 pub(crate) use self::recent_pods::{
     find_last_pod_or_revision, last_pod_or_revision_lookups, may_have_unscheduled_pod, unscheduled_pod_lookups,
 };
@@ -124,7 +124,7 @@ impl PriorState {
 
     /// Assumes that a new workload has existing data if a server writes to a volume such as a `hostPath`. This is a
     /// separate step because it needs the models.
-    pub(crate) fn assume_data_on_volumes(&mut self, resource: &Value, components: &[ComponentModel]) {
+    pub(crate) fn assume_data_if_volume_has_no_claim(&mut self, resource: &Value, components: &[ComponentModel]) {
         if self.lifecycle == Lifecycle::Creating
             && let Some(volume) = components
                 .iter()
@@ -148,7 +148,7 @@ impl PriorState {
         match read_orphaned_pods(request, inventory) {
             OrphanedPods::Running { name, workload } => {
                 // The role `edit` may write ReplicaSets, and no ControllerRevisions.
-                let is_forgeable = has_replica_sets(&request.target);
+                let is_forgeable = uses_replica_sets_as_revisions(&request.target);
                 Self { object: workload, is_forgeable, ..Self::for_recreated_workload(format!("Pod {name} runs")) }
             }
             OrphanedPods::Unseen => Self {
@@ -161,7 +161,7 @@ impl PriorState {
 
     fn read_from_claims(request: &Request, inventory: &dyn Inventory, now: Option<Timestamp>) -> Self {
         let Request { target, object, .. } = request;
-        let unread = describe_unread_claim(request, inventory);
+        let unread = describe_unreadable_claim(request, inventory);
         let recovery = describe_claim_proving_prior_run(target, object, inventory, now).or(unread.clone());
         let leftover = describe_claim_that_may_have_data((target, object), inventory, now).or(unread);
         let lifecycle = if leftover.is_some() { Lifecycle::MayHoldData } else { Lifecycle::Creating };

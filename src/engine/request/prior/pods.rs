@@ -40,7 +40,7 @@ pub(super) enum OrphanedPods {
 pub(super) fn orphaned_pod_and_revision_lookups(request: &Request, inventory: &dyn Inventory) -> Vec<Lookup> {
     let Some(first) = adoptable_pods_lookup(request) else { return Vec::new() };
     let revisions = match inventory.look(&first) {
-        Seen::Found(pods) => list_revisions(request, &find_remaining_pods(request, pods)),
+        Seen::Found(pods) => list_revisions_of_pods(request, &find_pods_that_outlive_deleted_workload(request, pods)),
         Seen::Absent | Seen::Unknown(_) => Vec::new(),
     };
     std::iter::once(first).chain(revisions.into_iter().map(Lookup::Object)).collect()
@@ -49,13 +49,13 @@ pub(super) fn orphaned_pod_and_revision_lookups(request: &Request, inventory: &d
 pub(super) fn read_orphaned_pods(request: &Request, inventory: &dyn Inventory) -> OrphanedPods {
     let Some(lookup) = adoptable_pods_lookup(request) else { return OrphanedPods::None };
     let pods = match inventory.look(&lookup) {
-        Seen::Found(pods) => find_remaining_pods(request, pods),
+        Seen::Found(pods) => find_pods_that_outlive_deleted_workload(request, pods),
         Seen::Absent => return OrphanedPods::None,
         Seen::Unknown(_) => return OrphanedPods::Unseen,
     };
     let Some(newest) = pods.first() else { return OrphanedPods::None };
     let name = ObjectRef::of(newest).name;
-    for revision in list_revisions(request, &pods) {
+    for revision in list_revisions_of_pods(request, &pods) {
         match inventory.object(&revision) {
             Seen::Found(revision) if would_adopt_revision(request, revision) => {
                 return OrphanedPods::Running {
@@ -68,11 +68,15 @@ pub(super) fn read_orphaned_pods(request: &Request, inventory: &dyn Inventory) -
         }
     }
     // A Deployment adopts Pods only through their ReplicaSet, and no adoptable ReplicaSet was found.
-    if has_replica_sets(&request.target) { OrphanedPods::None } else { OrphanedPods::Running { name, workload: None } }
+    if uses_replica_sets_as_revisions(&request.target) {
+        OrphanedPods::None
+    } else {
+        OrphanedPods::Running { name, workload: None }
+    }
 }
 
 /// Returns true if the revisions of a workload are ReplicaSets.
-pub(super) fn has_replica_sets(workload: &ObjectRef) -> bool {
+pub(super) fn uses_replica_sets_as_revisions(workload: &ObjectRef) -> bool {
     matches!(workload.kind.as_str(), "Deployment" | "Rollout")
 }
 
@@ -83,7 +87,7 @@ pub(super) fn adoptable_pods_lookup(request: &Request) -> Option<Lookup> {
         return None; // A bare Pod adopts nothing, and a name from `generateName` has no old Pods.
     }
     if target.kind == "StatefulSet" {
-        let name = format!("{}-{}", target.name, first_ordinal(object));
+        let name = format!("{}-{}", target.name, first_pod_ordinal(object));
         return Some(Lookup::Object(ObjectRef::new("v1", "Pod", &target.namespace, &name)));
     }
     let mut labels = Vec::new();
@@ -96,19 +100,19 @@ pub(super) fn adoptable_pods_lookup(request: &Request) -> Option<Lookup> {
 }
 
 /// Returns the ordinal of a StatefulSet's first Pod.
-pub(super) fn first_ordinal(object: &Value) -> u64 {
+pub(super) fn first_pod_ordinal(object: &Value) -> u64 {
     tree::at(object, "/spec/ordinals/start").and_then(Value::as_u64).unwrap_or(0)
 }
 
 /// Returns the Pods that will keep running, newest first. Pods that are being deleted, or that will be deleted with
 /// their owner, are omitted.
-fn find_remaining_pods<'a>(request: &Request, pods: &'a [Arc<Value>]) -> Vec<&'a Value> {
+fn find_pods_that_outlive_deleted_workload<'a>(request: &Request, pods: &'a [Arc<Value>]) -> Vec<&'a Value> {
     let mut staying: Vec<&Value> = pods.iter().map(|pod| &**pod).collect();
     staying.retain(|pod| {
         let owner = controller(pod);
         let is_orphan = match owner {
-            Some(owner) => has_replica_sets(&request.target) && owner.kind == "ReplicaSet",
-            None => !has_replica_sets(&request.target),
+            Some(owner) => uses_replica_sets_as_revisions(&request.target) && owner.kind == "ReplicaSet",
+            None => !uses_replica_sets_as_revisions(&request.target),
         };
         is_orphan && text(pod, "/metadata/deletionTimestamp").is_empty()
     });
@@ -117,13 +121,13 @@ fn find_remaining_pods<'a>(request: &Request, pods: &'a [Arc<Value>]) -> Vec<&'a
 }
 
 /// Lists the distinct revisions that `pods` were created from.
-fn list_revisions(request: &Request, pods: &[&Value]) -> Vec<ObjectRef> {
+fn list_revisions_of_pods(request: &Request, pods: &[&Value]) -> Vec<ObjectRef> {
     let target = &request.target;
     let mut revisions = Vec::new();
     for pod in pods {
         let label = field(pod, "/metadata/labels", REVISION_LABEL);
         let (kind, name) = match target.kind.as_str() {
-            _ if has_replica_sets(target) => ("ReplicaSet", controller(pod).map(|owner| owner.name)),
+            _ if uses_replica_sets_as_revisions(target) => ("ReplicaSet", controller(pod).map(|owner| owner.name)),
             // The label is the revision's name for a StatefulSet, and its suffix for a DaemonSet.
             "StatefulSet" => ("ControllerRevision", label.map(str::to_owned)),
             "CloneSet" if label.is_some_and(|label| label.contains('-')) => {
@@ -166,7 +170,7 @@ pub(super) fn rebuild_workload_from_revision(request: &Request, revision: &Value
     workload["kind"] = json!(kind);
     workload["metadata"] = json!({"name": name, "namespace": namespace, "annotations": annotations});
     workload["spec"]["template"] = template;
-    if has_replica_sets(&request.target) {
+    if uses_replica_sets_as_revisions(&request.target) {
         ownership::forget_record(&mut workload); // A forged record could exempt the next update from a denial.
     }
     plan::expand_plan_if_present(&Arc::new(workload))

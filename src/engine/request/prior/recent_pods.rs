@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::pods::{adoptable_pods_lookup, first_ordinal, has_replica_sets, rebuild_workload_from_revision};
+use super::pods::{
+    adoptable_pods_lookup, first_pod_ordinal, rebuild_workload_from_revision, uses_replica_sets_as_revisions,
+};
 use crate::engine::verdict::Request;
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Seen, controller, field, json, selects, text};
 
@@ -42,7 +44,7 @@ pub(crate) fn unscheduled_pod_lookups(request: &Request, inventory: &dyn Invento
         let replicas = json::at(&request.object, "/spec/replicas").and_then(Value::as_u64).unwrap_or(1);
         let updated = request.old.as_deref().and_then(|old| json::at(old, "/status/updatedReplicas")?.as_u64());
         for from_end in [1, updated.unwrap_or(1).max(1)] {
-            let ordinal = first_ordinal(&request.object).saturating_add(replicas.saturating_sub(from_end));
+            let ordinal = first_pod_ordinal(&request.object).saturating_add(replicas.saturating_sub(from_end));
             let name = format!("{}-{ordinal}", request.target.name);
             let pod = Lookup::Object(ObjectRef::new("v1", "Pod", &request.target.namespace, &name));
             if !lookups.contains(&pod) {
@@ -77,13 +79,13 @@ fn find_newest_pod(request: &Request, inventory: &dyn Inventory) -> Seen<ObjectR
     newest.map_or(Seen::Absent, |pod| Seen::Found(ObjectRef::of(pod)))
 }
 
-fn has_workload_name_as_prefix(request: &Request, name: &str) -> bool {
-    name.strip_prefix(request.target.name.as_str()).is_some_and(|rest| rest.starts_with('-'))
+fn has_workload_name_as_prefix(request: &Request, pod_or_revision_name: &str) -> bool {
+    pod_or_revision_name.strip_prefix(request.target.name.as_str()).is_some_and(|rest| rest.starts_with('-'))
 }
 
 fn revisions_lookup(request: &Request) -> Option<Lookup> {
     adoptable_pods_lookup(request)?;
-    let kind = if has_replica_sets(&request.target) { "ReplicaSet" } else { "ControllerRevision" };
+    let kind = if uses_replica_sets_as_revisions(&request.target) { "ReplicaSet" } else { "ControllerRevision" };
     Some(Lookup::All(Kind::find("apps", kind)?, request.target.namespace.clone()))
 }
 

@@ -89,7 +89,7 @@ pub(crate) fn read_ignored(object: &Value) -> Vec<Ignored> {
         return Vec::new();
     }
     let by = format!("annotation {IGNORE} of {}: {reason}", ObjectRef::of(object));
-    let rules = engine::read_ignored_ids(object);
+    let rules = engine::read_ignored_rule_ids(object);
     rules
         .map(|rule| Ignored { rule: rule.to_owned(), by: by.clone(), paths: Vec::new(), matches_findings: false })
         .collect()
