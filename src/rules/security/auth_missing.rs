@@ -261,7 +261,7 @@ mod tests {
         }
         advises::<AuthMissing>(&trio("", ""), "give the Sentinels `auth-pass`");
         let lone = set("cache", 1, &[server("")]) + &searching_watchers("cart-1.cart", "");
-        let advice = Fixture::new(&lone).findings_of(AuthMissing).remove(0).fix.unwrap().description;
+        let advice = Fixture::new(&lone).findings_of(AuthMissing {}).remove(0).fix.unwrap().description;
         assert!(!advice.contains("auth-pass"), "{advice}");
     }
 
