@@ -84,7 +84,7 @@ fn list_edits_affecting_other_rules(
     surroundings: Surroundings,
 ) -> Vec<Vec<Edit>> {
     let mut alternatives = Vec::new();
-    // The other rules already assume the value that the fix would give a missing directive, so that fix is skipped.
+    // A fix that adds a directive leads to no new finding: the other rules already calculate with its value.
     let adds_directive = rules::entry(&violation.rule).is_some_and(|entry| entry.info.adds_directive.is_some());
     if violation.remedies.is_empty() && !adds_directive {
         alternatives.extend(violation.fix.as_ref().map(|fix| fix.edits.clone()));

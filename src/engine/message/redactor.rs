@@ -84,7 +84,7 @@ impl<'a> Redactor<'a> {
         if finding.rule.is_custom() && self.reads_other_objects {
             self.redact_model_text_from_custom_finding(finding);
         }
-        // The quote is checked regardless of the finding's place, because a variable or a script may have copied it
+        // Text that the finding quotes is hidden unless the reviewed object has it. A variable or a script may have copied it
         // from another object.
         if let Some(quoted) = finding.quoted.take().filter(|quoted| !self.is_in_reviewed_object(quoted))
             && let Some((before, after)) = finding.message.rsplit_once(&format!("{quoted}:"))
