@@ -29,6 +29,7 @@ ln -s redis-server "$root/usr/bin/redis-check-aof"
 if [ -e "$exporter" ]; then
     put "$(command -v getent)" "$root" /usr/bin/getent
     echo 'hosts: files dns' >"$root/etc/nsswitch.conf"
+    put "$(command -v bash)" "$root" /bin/bash
 else
     printf '#!/bin/sh\ngrep -w -m1 "$2" /etc/hosts\n' >"$root/usr/bin/getent"
     chmod 755 "$root/usr/bin/getent"
@@ -66,6 +67,8 @@ image redis docker.io/library/redis:7.4,docker.io/library/redis:7.4.1,docker.io/
 image pause docker.io/library/pause:tests '"Entrypoint": ["/bin/sleep", "2147483647"]' layer.tar "$hash"
 if [ -e "$exporter" ]; then
     put "$(readlink -f "$exporter")" "$folder/exporter" /redis_exporter
+    # Some charts start it by a shell, as its Alpine image allows.
+    put "$(command -v bash)" "$folder/exporter" /bin/sh
     image exporter docker.io/oliver006/redis_exporter:v1.62.0 '"Entrypoint": ["/redis_exporter"]' \
         exporter.tar "$(layer "$folder/exporter" exporter.tar)"
     # The Pod mounts the machine's /usr, which has Python and redis-py.

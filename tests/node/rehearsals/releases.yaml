@@ -8,7 +8,8 @@ groundhog2k-redis-2.4.4:
     storage: {requestedSize: 2Gi}
   standIns:
     image: {repository: library/redis, tag: "7.4"}
-    haMode: {downAfterMilliseconds: 8000, failoverWait: 10}
+    # Its Sentinels get new ids, so the first election of a rollout may fail. The next comes after twice `failoverTimeout`.
+    haMode: {downAfterMilliseconds: 8000, failoverTimeout: 15000, failoverWait: 10}
     startupProbe: &soon {initialDelaySeconds: 1, periodSeconds: 3, timeoutSeconds: 15, failureThreshold: 40, successThreshold: 1}
     readinessProbe: &synced {initialDelaySeconds: 6, periodSeconds: 3, timeoutSeconds: 15, failureThreshold: 40, successThreshold: 1}
     metrics:
@@ -26,3 +27,16 @@ redis-ha-4.39.0:
     sentinel: {startupProbe: *soon, readinessProbe: *soon}
     splitBrainDetection: {readinessProbe: *soon}
     exporter: {image: oliver006/redis_exporter, tag: v1.62.0, readinessProbe: *soon}
+cloudpirates-redis-0.34.18:
+  sentinels: store-redis-sentinel:26379
+  master: mymaster
+  values:
+    architecture: replication
+    sentinel: {enabled: true}
+    auth: {enabled: false}
+  standIns:
+    image: &redis {tag: "7.4", pullPolicy: IfNotPresent}
+    sentinel: {image: *redis, downAfterMilliseconds: 8000}
+    metrics: {image: {tag: v1.62.0, pullPolicy: IfNotPresent}}
+    # The chart would make a password up, and the application logs in only to the servers.
+    auth: {password: a-password-of-the-tests, sentinel: false}

@@ -67,7 +67,7 @@ fn rehearse(set: &mut RunningSet) {
     follow_decisions(set);
     require_password(set);
     set.restart_last_server();
-    for rule in ["auth-missing", "replication-cannot-authenticate", "exporter-missing"] {
+    for rule in ["maxmemory-missing", "auth-missing", "replication-cannot-authenticate", "exporter-missing"] {
         assert_eq!(set.find_advice(rule), None, "{rule} is still there");
     }
 }
@@ -77,7 +77,7 @@ fn follow_fix(set: &mut RunningSet) {
     let mut rollouts = 0;
     loop {
         let before = set.read_files();
-        let printed = set.run("plimsoll fix . --suggested --memory 256Mi");
+        let printed = set.run("plimsoll fix . --suggested --memory 1Gi");
         let mut commands = list_commands(&printed).into_iter();
         while set.read_files() == before {
             let Some(command) = commands.next() else { return };
@@ -161,6 +161,9 @@ fn set_password_values(set: &RunningSet, advice: &str) {
     }
     if advice.contains("set auth to true") {
         set.site.merge_values(&json!({"auth": true}));
+    }
+    if advice.contains("set auth.enabled to true") {
+        set.site.merge_values(&json!({"auth": {"enabled": true}}));
     }
 }
 

@@ -10,6 +10,7 @@ const FIX: &str = "plimsoll fix repository --suggested --no-config --profile bou
 const PASSWORD: &str = "rehearsed";
 /// The number of large keys beside those of the application. They take about 50 MB.
 const BALLAST: usize = 3000;
+const BATCH: usize = 150;
 
 pub(super) const REHEARSALS: &[Rehearsal] = &[
     Rehearsal {
@@ -50,9 +51,12 @@ fn forget_purpose(files: &mut Files) {
 }
 
 fn follow_whole_run(site: &mut Site) {
-    let fill =
-        format!("EVAL \"for i = 1, {BALLAST} do redis.call('SET', 'ballast' .. i, string.rep('x', 16000)) end\" 0");
-    site.ask(&find_server(site), &fill);
+    let server = find_server(site);
+    // One script for all keys would hold them twice, in the buffer of the append-only file too.
+    for first in (1..BALLAST).step_by(BATCH) {
+        let script = format!("for i = {first}, {} do redis.call('SET', 'ballast' .. i, string.rep('x', 16000)) end", first + BATCH - 1);
+        site.ask(&server, &format!("EVAL \"{script}\" 0"));
+    }
     count_all_keys(site);
 
     let printed = run_fix(site, FIX);
