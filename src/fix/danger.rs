@@ -103,7 +103,7 @@ impl fmt::Display for Danger {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Harm { message, step, .. } => write!(out, "{message}: {step}"),
-            Self::NewFinding(id) => write!(out, "`check` would then fail for {}; follow that rule's advice in the same change", id.rule),
+            Self::NewFinding(id) => write!(out, "`check` would then fail for {0}; follow the advice of `plimsoll explain {0}` in the same change", id.rule),
             Self::Unmeasured => {
                 let step = Precaution::MeasureData.word(false);
                 write!(out, "a full server would refuse writes or drop keys; first {step}")

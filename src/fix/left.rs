@@ -94,6 +94,13 @@ impl Left {
             Danger::Harm { message, is_refused: true, .. } if !selection.wants_suggestion(fixable) => {
                 (format!("{message}; leave it, since the finding does not fail `check`"), false)
             }
+            Danger::NewFinding(_)
+                if selection.memory.is_some() && stage_of_finding(&fixable.finding) == Some(Stage::Limit) =>
+            {
+                (format!("{danger}, or pass a larger size to --memory"), false)
+            }
+            // It has no command of its own, and joins the one that writes the maxmemory.
+            Danger::IdlePolicy => (danger.to_string(), false),
             _ => (danger.to_string(), danger.has_step()),
         };
         let follows_servers = matches!(danger, Danger::WithServers(_));

@@ -143,6 +143,11 @@ impl NextRuns {
             run.rules.insert(held.rule.clone());
             run.needs_new |= !run.gives_size || !held.is_postponed;
         }
+        for held in left.iter().filter(|left| left.is_postponed && !left.has_step) {
+            if let Some(run) = self.0.get_mut(&held.workload) {
+                run.rules.insert(held.rule.clone());
+            }
+        }
         for held in left.iter().filter(|left| left.follows_servers) {
             let run = self.0.entry(held.workload.clone()).or_default();
             // With `--new`, an operator's resource would restart both again.

@@ -134,7 +134,7 @@ fn write_totals(page: &mut Page<'_>, outcome: &Outcome, tense: Tense) -> io::Res
     if findings > 0 {
         let (left, verb) = (counted(findings, "finding"), if findings == 1 { "waits" } else { "wait" });
         let advice =
-            "give one, as in `--memory 512Mi`. `plimsoll size --data 300mb` computes it from the size of the data";
+            "give one, as in `--memory 1Gi`. `plimsoll size --data 300mb` computes it from the size of the data";
         page.wrapped(&format!("{left} {verb} for a memory limit: {advice}."), 0)?;
     }
     if !by_hand.is_empty() {

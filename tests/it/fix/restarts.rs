@@ -85,6 +85,15 @@ fn a_size_brings_the_limit_and_the_maxmemory_in_one_run() {
 }
 
 #[test]
+fn a_size_that_is_too_small_gets_no_command_that_leaves_the_server_unbounded() {
+    let replicated = input("no-limit").replace("\"yes\"]", "\"yes\", --replicaof, other, \"6379\"]");
+    let fixed = Fixed::new(&replicated, "--profile production --memory 128Mi");
+    assert!(!fixed.text().contains("maxmemory"), "{}", fixed.said);
+    fixed.says("or pass a larger size to --memory");
+    assert!(!fixed.said.contains("--rule maxmemory-policy-missing`"), "{}", fixed.said);
+}
+
+#[test]
 fn a_cpu_value_or_a_default_waits_for_another_change() {
     let manifest = input("no-limit")
         .replace("\"yes\"]", "\"yes\", --maxmemory, 200mb]\n          resources: {limits: {memory: 1Gi, cpu: 200m}}");

@@ -54,7 +54,10 @@ fn follow_whole_run(site: &mut Site) {
     let server = find_server(site);
     // One script for all keys would hold them twice, in the buffer of the append-only file too.
     for first in (1..BALLAST).step_by(BATCH) {
-        let script = format!("for i = {first}, {} do redis.call('SET', 'ballast' .. i, string.rep('x', 16000)) end", first + BATCH - 1);
+        let script = format!(
+            "for i = {first}, {} do redis.call('SET', 'ballast' .. i, string.rep('x', 16000)) end",
+            first + BATCH - 1
+        );
         site.ask(&server, &format!("EVAL \"{script}\" 0"));
     }
     count_all_keys(site);
