@@ -38,6 +38,8 @@ pub(super) enum Danger {
         purpose: Option<Purpose>,
         effect: String,
     },
+    /// The edit declares a cache, after which a restart or a maxmemory would be allowed to drop keys.
+    DeclaresCache,
     LosesCluster,
     SharesFolder,
     /// The restart undoes the step that a held suggestion begins with.
@@ -81,7 +83,10 @@ pub(super) struct EditVerdict {
 impl Danger {
     /// Returns true if any change that restarts the server brings it.
     pub(super) fn is_of_restart(&self) -> bool {
-        !matches!(self, Self::Harm { .. } | Self::NewFinding(_) | Self::Unmeasured | Self::IdlePolicy)
+        !matches!(
+            self,
+            Self::Harm { .. } | Self::NewFinding(_) | Self::Unmeasured | Self::IdlePolicy | Self::DeclaresCache
+        )
     }
 
     /// Returns true if the change only waits for another one.
@@ -117,6 +122,7 @@ impl fmt::Display for Danger {
             Self::LosesData { purpose: Some(purpose), effect } => {
                 write!(out, "it is a {purpose}, and applying this {effect}. First move its data to a volume (docs/moving-data.md)")
             }
+            Self::DeclaresCache => out.write_str("it would be declared a cache, which may lose its keys; first make sure that it is one"),
             Self::LosesCluster => {
                 let step = Precaution::GiveUpCluster.word(false);
                 write!(out, "each node loses its nodes.conf with its Pod, so the restart leaves no Cluster: first {step}")
@@ -233,6 +239,10 @@ impl EditedWorkload<'_> {
         }
         if !selection.holds_as_in_0_6 && self.servers().any(|(was, is)| gets_idle_policy(was, is)) {
             dangers.push(Danger::IdlePolicy);
+        }
+        let was_known_cache = self.old.purpose(self.policies).is_some_and(|purpose| purpose.may_lose_keys());
+        if !selection.holds_as_in_0_6 && self.is_known_cache() && !was_known_cache {
+            dangers.push(Danger::DeclaresCache);
         }
         dangers
     }

@@ -71,6 +71,15 @@ fn only_a_declared_cache_is_emptied_and_then_with_its_maxmemory() {
 }
 
 #[test]
+fn a_deployed_server_is_not_declared_a_cache_for_its_eviction_policy() {
+    let manifest = input("emptied-for-cpu").replace("--save, \"\", ", "").replace("volatile-lru", "allkeys-lru");
+    let fixed = Fixed::new(&manifest, "");
+    assert_eq!(fixed.text(), manifest, "{}", fixed.said);
+    fixed.says("first make sure that it is one");
+    assert!(Fixed::new(&manifest, "--new").text().contains("plimsoll.dev/purpose: cache"));
+}
+
+#[test]
 fn a_size_brings_the_limit_and_the_maxmemory_in_one_run() {
     let manifest = input("no-limit");
     let fixed = Fixed::new(&manifest, "");
