@@ -281,7 +281,9 @@ impl EditedWorkload<'_> {
         if empties && self.waits_for_maxmemory(selection) {
             return Some(Danger::LacksMaxmemory);
         }
-        is_needless(self.old, self.new).then_some(Danger::Needless)
+        // An idle policy is held back by itself, and waits for the maxmemory instead of any restart.
+        let has_idle_policy = self.servers().any(|(was, is)| gets_idle_policy(was, is));
+        (!has_idle_policy && is_needless(self.old, self.new)).then_some(Danger::Needless)
     }
 
     /// Pairs each server with its edited self.

@@ -96,7 +96,10 @@ fn a_size_brings_the_limit_and_the_maxmemory_in_one_run() {
 #[test]
 fn a_size_that_is_too_small_gets_no_command_that_leaves_the_server_unbounded() {
     let replicated = input("no-limit").replace("\"yes\"]", "\"yes\", --replicaof, other, \"6379\"]");
-    let fixed = Fixed::new(&replicated, "--profile production --memory 128Mi");
+    let fixed = Fixed::new(
+        &replicated,
+        "--profile production --memory 128Mi --rule memory-limit-missing,maxmemory-policy-missing",
+    );
     assert!(!fixed.text().contains("maxmemory"), "{}", fixed.said);
     fixed.says("or pass a larger size to --memory");
     assert!(!fixed.said.contains("--rule maxmemory-policy-missing`"), "{}", fixed.said);
