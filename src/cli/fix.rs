@@ -212,7 +212,7 @@ fn fix_paths(
         return Err(Failure::Usage("nothing was fixed, since a path can't be read".to_owned()));
     }
     note_ignored_purposes(project.sets(), &policies);
-    check_workloads(&Vec::from_iter(project.sets()), selection)?;
+    check_workloads(&project.sets().collect::<Vec<_>>(), selection)?;
     let has_unread = project.unjudged.has_level(MessageLevel::Error) || project.sets().any(|set| set.unread_redis > 0);
     progress::stage("Finding fixes");
     Ok((fix_project(&mut project, &editable, &policies, selection), has_unread))

@@ -49,7 +49,7 @@ impl PlannedFixes {
         let held: Vec<&Left> = self.left.iter().filter(|left| left.has_step).collect();
         let released = held.iter().map(|left| (left.workload.clone(), left.rule.clone())).collect();
         let workloads = held.iter().map(|left| name_workload(&left.workload)).collect();
-        let after_steps = Selection { released, workloads, ..selection.clone() };
+        let after_steps = Selection { workloads, released, ..selection.clone() };
         let mut unlimited: Vec<&Left> = self.left.iter().filter(|left| left.lacks_limit).collect();
         for (workload, planned) in self.plan_next(set, policies, &after_steps) {
             unlimited.retain(|left| left.workload != workload || !planned.sets_limit);
@@ -195,7 +195,8 @@ impl NextRun {
             options.push("--new".to_owned());
         }
         if self.needs_new || !self.gives_size {
-            options.push(format!("--rule {}", Vec::from_iter(self.rules.iter().map(String::as_str)).join(",")));
+            let rules: Vec<&str> = self.rules.iter().map(String::as_str).collect();
+            options.push(format!("--rule {}", rules.join(",")));
         }
         options.join(" ")
     }

@@ -74,16 +74,10 @@ pub(super) fn judge_first_component(
         if action == Action::Off {
             continue;
         }
-        let unapplied = if action == Action::Mutate {
-            provenance.needed_version.map(|version| format!("it is applied once the apiVersion is {version}"))
-        } else if assessor.stored.is_none() {
-            explain_unapplied_safe_fix(policies, &assessment, object)
-        } else {
-            None
-        };
+        let unapplied = explain_unapplied_fix(assessor, &assessment, action, object, provenance);
         match &chart {
             Some(chart) if action == Action::Mutate => {
-                chart.rewrite_applied_fix_as_helm_values(&mut assessment.violation)
+                chart.rewrite_applied_fix_as_helm_values(&mut assessment.violation);
             }
             Some(chart) => chart.rewrite_unfixed_advice_as_helm_values(&mut assessment.violation),
             None => {}
@@ -118,6 +112,23 @@ pub(super) fn judge_first_component(
         });
     }
     findings
+}
+
+/// Returns the reason why the webhook would not apply a safe fix to the manifest; `None` if there is no such reason.
+fn explain_unapplied_fix(
+    assessor: &Assessor,
+    assessment: &Assessment,
+    action: Action,
+    object: &Value,
+    provenance: &Provenance,
+) -> Option<String> {
+    if action == Action::Mutate {
+        provenance.needed_version.map(|version| format!("it is applied once the apiVersion is {version}"))
+    } else if assessor.stored.is_none() {
+        explain_unapplied_safe_fix(assessor.policies, assessment, object)
+    } else {
+        None
+    }
 }
 
 /// Builds the fix of a finding as one JSON patch for each object that the fix changes. The patches write no mark.

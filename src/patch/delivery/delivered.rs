@@ -99,7 +99,7 @@ impl DeliveredDirectives<'_> {
         match self.location_in_container(&container) {
             DirectiveLocation::Args(at) => args::remove_directive(object, at, directive, original_env_value_or_command),
             DirectiveLocation::Env(variable) => {
-                variable.remove_directive(object, directive, original_env_value_or_command)
+                variable.remove_directive(object, directive, original_env_value_or_command);
             }
             DirectiveLocation::Overlay(mounted) => mounted.remove_directive(object, directive),
             DirectiveLocation::Script(script) => script.remove_directive(object, directive),

@@ -30,7 +30,8 @@ impl Fixed {
     #[track_caller]
     fn run_next(&self) -> String {
         let commands = list_commands(&self.said);
-        let command = commands.iter().find(|command| command.contains("--workload")).expect(&self.said);
+        let command =
+            commands.iter().find(|command| command.contains("--workload")).unwrap_or_else(|| panic!("{}", self.said));
         run_printed(&self.repository, command).out
     }
 

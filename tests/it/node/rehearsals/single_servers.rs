@@ -67,12 +67,12 @@ fn follow_whole_run(site: &mut Site) {
     site.deploy();
     count_all_keys(site);
 
-    let (_, held) = printed.split_once("Held back").expect(&printed);
+    let (_, held) = printed.split_once("Held back").unwrap_or_else(|| panic!("{printed}"));
     let (held, _) = held.split_once("\n\n").unwrap();
     for command in list_commands(held, "kubectl ") {
         site.shell(command).done();
     }
-    let (_, next) = printed.split_once("These commands").expect(&printed);
+    let (_, next) = printed.split_once("These commands").unwrap_or_else(|| panic!("{printed}"));
     make_room(site, next);
     run_fix(site, list_commands(next, "plimsoll ")[0]);
     site.deploy();
@@ -91,7 +91,8 @@ fn make_room(site: &mut Site, step: &str) {
     if used < read_number(step, "below the new maxmemory ") << 20 {
         return;
     }
-    let (_, factor) = step.split_once("raise the memory limit and request to more than ").expect(step);
+    let (_, factor) =
+        step.split_once("raise the memory limit and request to more than ").unwrap_or_else(|| panic!("{step}"));
     let tenths: u64 = factor.split(' ').next().unwrap().replace('.', "").parse().unwrap();
     let size = format!("{}Mi", (used * (tenths + 1) / 10) >> 20);
     for kind in ["requests", "limits"] {
@@ -114,7 +115,7 @@ fn list_commands<'a>(text: &'a str, program: &str) -> Vec<&'a str> {
 
 #[track_caller]
 fn read_number(text: &str, label: &str) -> u64 {
-    let (_, rest) = text.split_once(label).expect(text);
+    let (_, rest) = text.split_once(label).unwrap_or_else(|| panic!("{text}"));
     rest.split(|letter: char| !letter.is_ascii_digit()).next().unwrap().parse().unwrap()
 }
 
