@@ -38,5 +38,6 @@ cloudpirates-redis-0.34.18:
     image: &redis {tag: "7.4", pullPolicy: IfNotPresent}
     sentinel: {image: *redis, downAfterMilliseconds: 8000}
     metrics: {image: {tag: v1.62.0, pullPolicy: IfNotPresent}}
+    extraFlags: [--protected-mode, "no"]
     # The chart would make a password up, and the application logs in only to the servers.
     auth: {password: a-password-of-the-tests, sentinel: false}
