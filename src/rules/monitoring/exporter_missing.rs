@@ -73,7 +73,7 @@ rule! {
     /// `required`: report files too (default false; true in `production`).
     ///
     /// ## Fix safety
-    /// Manual fix: the exporter needs the password, and adding it restarts the Pods. `fix --suggested --details` prints its lines, with the
+    /// No automatic fix: the exporter needs the password, and adding it restarts the Pods. `fix --suggested --details` prints its lines, with the
     /// server's hardening and the same kinds of limits. Before ruleset 0.7, `fix --suggested` turns on the exporter of a chart or an
     /// operator. Turn the rule off if another agent collects the metrics.
     ///
