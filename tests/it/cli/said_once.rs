@@ -102,7 +102,7 @@ fn charts_of_clients_are_only_counted() {
 fn the_summary_agrees_with_fix() {
     let manifest = REDIS.replacen("256Mi", "200Mi", 1);
     let Some(repository) = with_overlays("the_summary_agrees", &manifest) else { return };
-    repository.write("plimsoll.toml", "ruleset = \"0.4\"\nprofile = \"resilient\"\n");
+    repository.write("plimsoll.toml", "ruleset = \"0.4\"\nprofile = \"resilient\"\n[[purpose]]\nvalue = \"cache\"\n");
     repository.write("shop/Chart.yaml", "apiVersion: v2\nname: shop\nversion: 1.0.0\n");
     repository.write("shop/templates/cache.yaml", &manifest);
     for command in ["fix .", "fix . --suggested"] {
