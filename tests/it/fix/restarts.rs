@@ -101,7 +101,7 @@ fn a_size_that_is_too_small_gets_no_command_that_leaves_the_server_unbounded() {
         &replicated,
         "--profile production --memory 128Mi --rule memory-limit-missing,maxmemory-policy-missing",
     );
-    assert!(!fixed.text().contains("maxmemory"), "{}", fixed.said);
+    assert_eq!(fixed.text(), replicated, "{}", fixed.said);
     fixed.says("or pass a larger size to --memory");
     assert!(!fixed.said.contains("--rule maxmemory-policy-missing`"), "{}", fixed.said);
 }
