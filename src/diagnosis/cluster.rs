@@ -16,6 +16,8 @@ const FORMING_SECONDS: u64 = 5 * 60;
 const DEFAULT_NODE_TIMEOUT_MILLISECONDS: u64 = 15_000;
 /// The time for an election, once the nodes agree that a master has failed.
 const ELECTION_SECONDS: u64 = 10;
+/// The fewest masters of which `redis-cli --cluster create` makes a Cluster.
+const MIN_MASTERS: usize = 3;
 /// The distance of the bus port from the client port, unless it is configured.
 const BUS_OFFSET: u16 = 10_000;
 
@@ -151,7 +153,9 @@ fn check_unassigned(set: &ServerSet, nodes: &[&Member]) -> Option<Diagnosis> {
     }
     let node = nodes.iter().max_by_key(|node| (!is_alone(node), count_unassigned(node)))?;
     // A lone node may have lost its nodes.conf. With all slots it would become a second Cluster.
-    let cure = if is_alone(node) || !set.have_all_answered() {
+    let cure = if let Some(cure) = create(set) {
+        cure
+    } else if is_alone(node) || !set.have_all_answered() {
         let advice = "start all nodes with their nodes.conf, or join new ones with `redis-cli --cluster create`";
         Cure::new(advice, vec![show_nodes(node)])
     } else {
@@ -160,6 +164,35 @@ fn check_unassigned(set: &ServerSet, nodes: &[&Member]) -> Option<Diagnosis> {
     };
     let message = format!("{} of {SLOTS} slots belong to no node, so clients get CLUSTERDOWN", count_unassigned(node));
     Some(Diagnosis::outage(Fault::SlotsUnassigned, message).cured_by(cure))
+}
+
+/// Forms a Cluster of nodes that are all empty and know no other, so that nothing can be lost.
+fn create(set: &ServerSet) -> Option<Cure> {
+    let nodes = &set.servers;
+    if !nodes.iter().all(|node| node.is_master() && is_outside(node) && node.count("keys") == 0) {
+        return None;
+    }
+    let state = "each node is empty and knows no other";
+    if nodes.iter().any(|node| node.shape.has_operator()) {
+        return Some(Cure::without_command(format!("{state}; its operator should form the Cluster, so read its log")));
+    }
+    if nodes.len() < MIN_MASTERS {
+        let advice = format!("{state}; run at least {MIN_MASTERS} nodes and audit again, or turn cluster-enabled off");
+        return Some(Cure::without_command(advice));
+    }
+    let mut addresses = Vec::with_capacity(nodes.len());
+    for node in nodes {
+        addresses.push(node.address()?.to_string());
+    }
+    let (replicas, masters) = if nodes.len() >= 2 * MIN_MASTERS { ("1", nodes.len() / 2) } else { ("0", nodes.len()) };
+    let mut words = vec!["--cluster", "create"];
+    words.extend(addresses.iter().map(String::as_str));
+    words.extend(["--cluster-replicas", replicas, "--cluster-yes"]);
+    let advice = format!(
+        "{state}, so form a Cluster of {masters} masters and {} replicas, unless they are to join another",
+        nodes.len() - masters
+    );
+    Some(Cure::new(advice, vec![nodes.first()?.send(&words)]))
 }
 
 fn check_unreached(set: &ServerSet, nodes: &[&Member]) -> Option<Diagnosis> {

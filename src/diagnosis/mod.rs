@@ -10,6 +10,7 @@ mod history;
 mod judge;
 mod last_words;
 mod member;
+mod named_hosts;
 mod replication;
 mod sentinels;
 mod server;

@@ -7,6 +7,7 @@ use super::replication::{give_password, unite};
 use super::services::needs_sentinels;
 use super::sets::{ServerSet, Watch};
 use super::verdict::Diagnosis;
+use crate::kubernetes::shell_word;
 use crate::rules::Fault;
 use crate::workload::Topology;
 
@@ -101,7 +102,12 @@ pub(super) fn check_master(set: &ServerSet) -> Option<Diagnosis> {
         let message = format!("{} runs, but Sentinel on {sentinels} tells clients that it is down", master.name);
         return Some(Diagnosis::outage(Fault::SentinelsCutOff, message).degraded_if(others_reach_it).cured_by(cure));
     }
-    let message = format!("Sentinel on {sentinels} names the master {}, which is down", watch.describe_address());
+    let mut message = format!("Sentinel on {sentinels} names the master {}, which is down", watch.describe_address());
+    if let [master] = set.masters().as_slice()
+        && !set.watches.iter().any(|watch| watch.names(master))
+    {
+        message = format!("{message}; no Sentinel watches the master {}", master.name);
+    }
     let diagnosis = Diagnosis::outage(Fault::DeadMaster, message).degraded_if(others_reach_it);
     Some(Diagnosis { cure: replace_master(set, watch, others_reach_it), ..diagnosis })
 }
@@ -126,8 +132,32 @@ fn replace_master(set: &ServerSet, watch: Watch, others_reach_it: bool) -> Optio
     let is_safe =
         !set.masters().is_empty() || set.have_all_answered() || (is_gone && replicas.len() + 1 == set.servers.len());
     let cure = if is_safe && !set.is_sharded() { unite(set) } else { None };
-    let advice = "start that server again, or audit the Sentinels together with their servers to choose another";
+    let advice = if set.servers.is_empty() {
+        "start that server again, or audit the Sentinels together with their servers to choose another"
+    } else {
+        "start that server again, or make all servers answer the audit, so that it can choose another"
+    };
+    let cure = cure.or_else(|| offer_unwatched(set, watch));
     Some(cure.unwrap_or_else(|| Cure::new(advice, vec![watch.sentinel.inspect()])))
+}
+
+/// Names the masters that the Sentinels may have lost. Nothing proves that one is theirs, so the user decides.
+fn offer_unwatched(set: &ServerSet, watch: Watch) -> Option<Cure> {
+    let mut masters = set.unwatched.clone();
+    if masters.iter().any(|master| master.number("connected_slaves") > 0) {
+        masters.retain(|master| master.number("connected_slaves") > 0);
+    }
+    let (found, address) = match masters.as_slice() {
+        [] => return None,
+        [only] => (format!("the master {} of {}; if it is theirs", only.name, only.shape.object), only.address()),
+        all => (format!("the masters {}; if one is theirs", name_all(all)), None),
+    };
+    let address = address.map_or_else(|| "IP PORT".to_owned(), |address| format!("{} {}", address.host, address.port));
+    let (name, quorum) = (shell_word(watch.name()), watch.number("quorum"));
+    Some(Cure::without_command(format!(
+        "no Sentinel watches {found}, run `SENTINEL REMOVE {name}` and `SENTINEL MONITOR {name} {address} {quorum}` on each \
+         Sentinel, and set their auth-pass and timeouts again; otherwise start the server that they name"
+    )))
 }
 
 /// Finds a Sentinel that sends clients to another server than the master.

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::cure::{Action, Cure};
 use super::member::{Member, MemberPod, Response, name_all};
 use super::sets::ServerSet;
-use super::shape::FrontService;
+use super::shape::{FrontService, Writer};
 use super::verdict::Diagnosis;
 use crate::rules::Fault;
 use crate::workload::Topology;
@@ -31,20 +31,70 @@ pub(super) fn check(set: &ServerSet) -> Option<Diagnosis> {
         return Some(Diagnosis::outage(Fault::MasterNotReady, message));
     }
     let has_other_way = has_way_to_master(set, master, &own);
-    for service in services.iter().filter(|service| !service.is_headless) {
-        // Its clients may ask the Sentinels behind it, by settings that we can't see.
-        let has_sentinels = set.sentinels.iter().any(|sentinel| service.ports.contains(&sentinel.target.port));
+    for service in &services {
+        let writers = list_writers(set, service);
+        let writer = writers.iter().copied().find(|writer| writer.pod.is_none());
+        // A headless Service also gives the Pods their names, so it takes writes only from an application that names it.
         let takes_writes =
-            !has_other_way || is_for(service, &FOR_WRITES) || (service.has_plain_client && !has_sentinels);
-        if takes_writes && let Some(diagnosis) = check_endpoints(set, service, master, pod) {
+            writer.is_some() || (!service.is_headless && (!has_other_way || is_for(service, &FOR_WRITES)));
+        if takes_writes && let Some(diagnosis) = check_endpoints(set, service, writer, master) {
+            return Some(diagnosis);
+        }
+        if let Some(diagnosis) = writers.iter().find_map(|writer| check_named_pod(set, &services, writer, master)) {
             return Some(diagnosis);
         }
     }
     None
 }
 
+/// Lists the applications that write through a Service, and don't ask the Sentinels behind it.
+fn list_writers<'a>(set: &ServerSet, service: &'a FrontService) -> Vec<&'a Writer> {
+    let is_of_sentinel = |port: &u16| set.sentinels.iter().any(|sentinel| sentinel.target.port == *port);
+    let mut writers: Vec<&Writer> = service.writers.iter().collect();
+    writers.retain(|writer| !writer.ports.iter().any(is_of_sentinel));
+    if leads_to_sentinels(set, service) {
+        writers.retain(|writer| !writer.names_master || !writer.ports.is_empty());
+    }
+    writers
+}
+
+fn leads_to_sentinels(set: &ServerSet, service: &FrontService) -> bool {
+    set.sentinels.iter().any(|sentinel| {
+        service.ports.contains(&sentinel.target.port)
+            || (service.is_headless && service.selects(&sentinel.shape.pod_labels))
+    })
+}
+
+/// Finds an application that names the Pod of a replica, and has no address of the master.
+fn check_named_pod(set: &ServerSet, services: &[&FrontService], writer: &Writer, master: &Member) -> Option<Diagnosis> {
+    let name = writer.pod.as_ref()?;
+    let is_pod = |server: &Member, name: &str| server.pod.as_ref().is_some_and(|pod| pod.object.name == name);
+    let replica = set.replicas().into_iter().find(|replica| is_pod(replica, name))?;
+    for service in services {
+        for other in service.writers.iter().filter(|other| other.application == writer.application) {
+            if other.pod.as_ref().map_or_else(|| leads_to(service, master), |name| is_pod(master, name)) {
+                return None;
+            }
+        }
+    }
+    let message = format!(
+        "{} connects to Pod {name}, where writes get READONLY; the master is {}",
+        writer.application, master.name
+    );
+    if replica.answers.is_fresh() {
+        return Some(Diagnosis::unknown(message));
+    }
+    Some(Diagnosis::outage(Fault::ServiceMissesMaster, message).cured_by(readdress(set, writer, master)))
+}
+
 /// Judges a Service for writes by the Pods that it selects.
-fn check_endpoints(set: &ServerSet, service: &FrontService, master: &Member, pod: &MemberPod) -> Option<Diagnosis> {
+fn check_endpoints(
+    set: &ServerSet,
+    service: &FrontService,
+    writer: Option<&Writer>,
+    master: &Member,
+) -> Option<Diagnosis> {
+    let pod = master.pod.as_ref()?;
     let others =
         set.select(|it| !std::ptr::eq(it, master) && it.pod.as_ref().is_some_and(|pod| service.selects(&pod.labels)));
     let reached: Vec<&Member> = others.iter().copied().filter(|other| leads_to(service, other)).collect();
@@ -69,15 +119,23 @@ fn check_endpoints(set: &ServerSet, service: &FrontService, master: &Member, pod
     } else {
         format!("leads to {}, which takes no writes", name_all(&reached))
     };
-    let message = format!("Service {} {effect}; the master is {}", service.object.name, master.name);
+    let subject = match writer {
+        Some(writer) => format!("{} connects to Service {}, which", writer.application, service.object.name),
+        None => format!("Service {}", service.object.name),
+    };
+    let message = format!("{subject} {effect}; the master is {}", master.name);
     if master.answers.is_fresh() && reached.is_empty() {
         return Some(Diagnosis::unknown(message));
     }
     let is_followed = set.servers.iter().any(|it| it.is_linked() && it.follows(master));
-    let cure = if is_named || is_followed || set.have_all_answered() {
-        redirect(service, master, pod, &others)
-    } else {
-        Cure::without_command("start the server that does not answer, since it may hold newer data")
+    // With another selector, the Pods would lose their names, and other clients their Sentinels.
+    let is_shared = service.is_headless || (leads_to_sentinels(set, service) && !is_for(service, &FOR_WRITES));
+    let cure = match writer {
+        _ if !is_named && !is_followed && !set.have_all_answered() => {
+            Cure::without_command("start the server that does not answer, since it may hold newer data")
+        }
+        Some(writer) if is_shared && find_role(service, master).is_none() => readdress(set, writer, master),
+        _ => redirect(service, master, pod, &others),
     };
     Some(Diagnosis::outage(Fault::ServiceMissesMaster, message).cured_by(cure))
 }
@@ -170,6 +228,38 @@ fn find_role<'a>(service: &'a FrontService, master: &Member) -> Option<(&'a str,
     role
 }
 
+/// Gives an application another address. Its setting may hold a password, so no command writes it.
+fn readdress(set: &ServerSet, writer: &Writer, master: &Member) -> Cure {
+    let (application, host) = (&writer.application, name_host(set, master));
+    Cure::without_command(match set.watches.first() {
+        Some(watch) => format!(
+            "make {application} ask the Sentinels for the master {}; until the next failover, it can write to {host} instead",
+            watch.name()
+        ),
+        None => format!("make {application} write to {host}"),
+    })
+}
+
+/// Names a way to the master alone.
+fn name_host(set: &ServerSet, master: &Member) -> String {
+    let namespace = &master.shape.object.namespace;
+    for service in list_writable(set, master) {
+        if leads_to(service, master)
+            && set.select(|server| leads_to(service, server)).len() == 1
+            && is_for(service, &FOR_WRITES)
+        {
+            return format!("{}.{namespace}.svc", service.object.name);
+        }
+    }
+    let mut headless = master.shape.services.iter().filter(|service| service.is_headless);
+    let governing = headless.find(|service| Some(&service.object.name) == master.shape.governing_service.as_ref());
+    match (&master.pod, governing) {
+        (Some(pod), Some(service)) => format!("{}.{}.{namespace}.svc", pod.object.name, service.object.name),
+        (Some(pod), None) => format!("a Service that selects only Pod {}", pod.object.name),
+        (None, _) => master.name.clone(),
+    }
+}
+
 fn redirect(service: &FrontService, master: &Member, pod: &MemberPod, others: &[&Member]) -> Cure {
     // A Pod that loses a label of its template may lose its controller.
     let is_movable = |(key, _): &(&str, &str)| !others.iter().any(|it| it.shape.pod_labels.contains_key(*key));
@@ -184,7 +274,7 @@ fn redirect(service: &FrontService, master: &Member, pod: &MemberPod, others: &[
         );
     }
     // An operator puts its own selector back.
-    if master.shape.has_operator() || !pod.labels.contains_key(POD_NAME) {
+    if master.shape.has_operator() || service.is_headless || !pod.labels.contains_key(POD_NAME) {
         return Cure::without_command("send writes to a Service that selects only the master");
     }
     let select = |selector: Value| {

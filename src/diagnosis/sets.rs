@@ -15,6 +15,8 @@ pub(super) struct ServerSet<'a> {
     pub(super) servers: Vec<&'a Member>,
     pub(super) sentinels: Vec<&'a Member>,
     pub(super) watches: Vec<Watch<'a>>,
+    /// For Sentinels without servers, the masters of the namespace that no Sentinel watches.
+    pub(super) unwatched: Vec<&'a Member>,
 }
 
 /// One Sentinel's view of one master.
@@ -41,7 +43,29 @@ pub(super) fn group<'a>(members: &[&'a Member]) -> Vec<ServerSet<'a>> {
     for of_workload in sentinels.values() {
         add_sentinels(&mut sets, of_workload);
     }
+    let lost: Vec<ServerSet> = sets.extract_if(.., |set| set.has_lost_its_servers()).collect();
+    for set in lost {
+        add_lost_sentinels(&mut sets, set);
+    }
     sets
+}
+
+/// Adds Sentinels that hold a stale address to the only unwatched set that their scripts name. Otherwise they stay apart.
+fn add_lost_sentinels<'a>(sets: &mut Vec<ServerSet<'a>>, mut lost: ServerSet<'a>) {
+    let hosts: Vec<&String> = lost.sentinels.iter().flat_map(|sentinel| &sentinel.shape.named_hosts).collect();
+    // Of several masters, nothing tells which one had this name.
+    let watches_one = lost.sentinels.iter().all(|sentinel| sentinel.answers.masters.len() <= 1);
+    let mut named = Vec::new();
+    for set in sets.iter_mut().filter(|set| set.is_unwatched()) {
+        lost.unwatched.extend(set.masters());
+        if set.servers.iter().any(|server| hosts.iter().any(|host| server.shape.answers_to(host))) {
+            named.push(set);
+        }
+    }
+    match named.as_mut_slice() {
+        [set] if watches_one => (set.sentinels, set.watches) = (lost.sentinels, lost.watches),
+        _ => sets.push(lost),
+    }
 }
 
 /// A workload that should hold its own master joins no other by following it: that is a foreign master.
@@ -76,7 +100,7 @@ fn add_sentinels<'a>(sets: &mut Vec<ServerSet<'a>>, sentinels: &[&'a Member]) {
                 set.sentinels.extend(sentinels);
                 set.watches.extend(watches);
             }
-            None => sets.push(ServerSet { servers: Vec::new(), sentinels: sentinels.to_vec(), watches }),
+            None => sets.push(ServerSet { sentinels: sentinels.to_vec(), watches, ..ServerSet::default() }),
         }
     }
 }
@@ -84,6 +108,14 @@ fn add_sentinels<'a>(sets: &mut Vec<ServerSet<'a>>, sentinels: &[&'a Member]) {
 impl<'a> ServerSet<'a> {
     fn is_seen_by(&self, watch: Watch) -> bool {
         self.servers.iter().any(|it| watch.names(it) || (it.is_replica() && it.upstream() == watch.address()))
+    }
+
+    fn has_lost_its_servers(&self) -> bool {
+        self.servers.is_empty() && !self.watches.is_empty() && self.watches.iter().all(|watch| watch.has_flag("s_down"))
+    }
+
+    fn is_unwatched(&self) -> bool {
+        self.sentinels.is_empty() && self.servers.iter().all(|server| server.number("cluster_enabled") == 0)
     }
 
     pub(super) fn members(&self) -> impl Iterator<Item = &'a Member> {

@@ -2,6 +2,7 @@
 
 use serde_json::{Map, Value};
 
+use super::named_hosts::list_named_hosts;
 use crate::kubernetes::{Inventory, Kind, Lookup, NamedClient, ObjectRef, list, service_key, text};
 use crate::rules::Scene;
 use crate::workload::{Container, Persistence, Sentinels, Topology, VolumeSource, Workload};
@@ -18,6 +19,10 @@ pub(crate) struct Shape {
     pub(super) watched_by: Option<ObjectRef>,
     /// The masters that its configuration names.
     pub(super) upstreams: Vec<String>,
+    /// The hosts that the scripts and settings of a workload without servers name. Its Sentinels may look one of them up.
+    pub(super) named_hosts: Vec<String>,
+    /// The Service under which its Pods have names in DNS.
+    pub(super) governing_service: Option<String>,
     /// True if its servers always start as replicas of another workload.
     pub(super) is_follower: bool,
     /// The Sentinels that are known to watch its master, in any workload.
@@ -43,6 +48,19 @@ pub(super) struct FrontService {
     /// True if an application names it, and knows nothing of Sentinel.
     pub(super) has_plain_client: bool,
     pub(super) has_sentinel_client: bool,
+    pub(super) writers: Vec<Writer>,
+}
+
+/// An application that knows nothing of Sentinel, with one address under a Service that it may write to.
+#[derive(Debug, Clone)]
+pub(super) struct Writer {
+    pub(super) application: ObjectRef,
+    /// The one Pod that the address names.
+    pub(super) pod: Option<String>,
+    /// The ports of the Pods that it connects to; empty if its settings don't tell.
+    pub(super) ports: Vec<u16>,
+    /// True if it has the name of a master, and so may ask Sentinels.
+    pub(super) names_master: bool,
 }
 
 /// A proxy that passes connections on to the workload.
@@ -73,6 +91,8 @@ impl Shape {
             sentinels: workload.sentinels.as_ref().and_then(Sentinels::known).unwrap_or(0),
             closed_by: None,
             upstreams: hosts.into_iter().flatten().map(str::to_owned).collect(),
+            named_hosts: Vec::new(),
+            governing_service: workload.governing.as_ref().map(|governing| governing.name.clone()),
             keeps_data: workload.servers().next().is_some() && workload.servers().all(keeps_data),
             pod_labels: Map::new(),
             services: Vec::new(),
@@ -83,6 +103,9 @@ impl Shape {
         let mut shape = Self::alone(scene.workload());
         shape.pod_labels = scene.pod_labels().cloned().unwrap_or_default();
         shape.proxies = FrontProxy::list(scene, inventory);
+        if scene.workload().servers().next().is_none() {
+            shape.named_hosts = list_named_hosts(scene.workload(), scene.object(), inventory);
+        }
         let mut containers = scene.workload().redis_containers();
         shape.closed_by =
             containers.find_map(|it| scene.find_closing_policy(scene.pod_labels(), Some(it))).map(ObjectRef::of);
@@ -148,12 +171,47 @@ impl FrontService {
             needs_ready_pods: service["spec"]["publishNotReadyAddresses"] != true,
             has_plain_client: clients.iter().any(|it| !it.mentions.is_empty() && !it.from.client.knows_sentinel),
             has_sentinel_client: clients.iter().any(|it| it.from.client.knows_sentinel),
+            writers: Writer::list(scene, service),
         }
     }
 
     pub(super) fn selects(&self, labels: &Map<String, Value>) -> bool {
         self.selector.iter().all(|(key, value)| labels.get(key) == Some(value))
     }
+}
+
+impl Writer {
+    fn list(scene: &Scene, service: &Value) -> Vec<Self> {
+        let mut writers = Vec::new();
+        for connection in scene.connections_to(text(service, "/metadata/name")) {
+            let NamedClient { name, client } = &connection.from;
+            if client.knows_sentinel || client.is_idle {
+                continue;
+            }
+            for mention in connection.mentions.iter().filter(|mention| !mention.is_for_reads) {
+                let named = mention.host.port.as_ref().map_or(client.ports.as_slice(), std::slice::from_ref);
+                let mut entries: Vec<&Value> = list(service, "/spec/ports").iter().collect();
+                entries.retain(|entry| named.iter().any(|port| entry["port"] == *port));
+                if !entries.is_empty() && entries.iter().all(|entry| is_side_port(entry)) {
+                    continue;
+                }
+                // A headless Service maps no ports.
+                let ports = if text(service, "/spec/clusterIP") == "None" && mention.host.port.is_some() {
+                    named.to_vec()
+                } else {
+                    entries.iter().filter_map(|entry| scene.target_port(entry)).collect()
+                };
+                let (application, pod) = (name.clone(), mention.host.pod.clone());
+                writers.push(Self { application, pod, ports, names_master: client.names_master });
+            }
+        }
+        writers
+    }
+}
+
+/// Returns true if the name of a Service's port says that no server is behind it.
+fn is_side_port(entry: &Value) -> bool {
+    ["sentinel", "metrics", "exporter"].iter().any(|word| text(entry, "/name").contains(word))
 }
 
 impl FrontProxy {

@@ -159,6 +159,7 @@ fn behind_role_label(mut old: Member, mut new: Member) -> Vec<Member> {
         needs_ready_pods: true,
         has_plain_client: false,
         has_sentinel_client: true,
+        writers: Vec::new(),
     });
     for (member, name, role) in [(&mut old, "cart-0", "master"), (&mut new, "cart-1", "slave")] {
         let object = ObjectRef::new("v1", "Pod", "shop", name);
@@ -308,4 +309,32 @@ fn a_node_that_knows_no_other_is_not_given_all_slots() {
     let mut node = server(&shape("cart", Topology::Cluster, 1), "c", "cluster_enabled:1 db0:keys=37");
     node.answers.cluster = fields("cluster_known_nodes:1 cluster_slots_assigned:37");
     assert_eq!(list_commands(&[node]), ["c CLUSTER NODES"]);
+}
+
+#[test]
+fn a_cluster_is_created_only_of_enough_nodes_that_are_all_new() {
+    let cart = shape("cart", Topology::Cluster, 6);
+    let mut nodes = ["a", "b", "c", "d", "e", "f"].map(|host| server(&cart, host, "cluster_enabled:1"));
+    let create = "a --cluster create a:6379 b:6379 c:6379";
+    assert_eq!(list_commands(&nodes), [format!("{create} d:6379 e:6379 f:6379 --cluster-replicas 1 --cluster-yes")]);
+    assert_eq!(list_commands(&nodes[..3]), [format!("{create} --cluster-replicas 0 --cluster-yes")]);
+    assert!(list_commands(&nodes[..2]).is_empty());
+    nodes[5].response = Response::Down;
+    nodes[0].answers.info.insert("db0", "keys=1".to_owned());
+    for some in [&nodes[1..], &nodes[..5]] {
+        assert!(list_commands(some)[0].ends_with("CLUSTER NODES"));
+    }
+}
+
+#[test]
+fn lost_sentinels_join_only_the_one_set_that_their_script_names() {
+    let (cart, wiki) = (shape("cart", Topology::Standalone, 1), shape("wiki", Topology::Standalone, 1));
+    for (hosts, sets) in [(&["cart-0.cart"][..], 2), (&["cart-0.cart", "wiki-0.wiki"], 3), (&["cart-0.cart.other"], 3)]
+    {
+        let mut lost = sentinel(&["name:main ip:gone port:6379 flags:s_down,master quorum:2"]);
+        Arc::make_mut(&mut lost.shape).named_hosts = hosts.iter().map(|host| (*host).to_owned()).collect();
+        let verdicts = judge(&[server(&cart, "a", ""), server(&wiki, "w", ""), lost]);
+        assert_eq!(verdicts.len(), sets, "{hosts:?}");
+        assert_eq!(verdicts.last().unwrap().diagnosis.state, ServingState::Serving);
+    }
 }

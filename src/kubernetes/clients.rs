@@ -24,9 +24,13 @@ const BACKUP_WORDS: [&str; 7] = ["--rdb", ".rdb", "backup", "snapshot", "restic"
 const COPY_WORDS: [&str; 6] = ["rdb", "cp ", "tar ", "sync ", "rclone", "restic"];
 /// Words in the name of a setting whose host gets no writes, in lower case.
 const NO_WRITE_WORDS: [&str; 5] = ["no_proxy", "replica", "slave", "readonly", "read_only"];
+/// Whole words in the name of a setting whose host is for reads, in lower case.
+const READ_WORDS: [&str; 4] = ["read", "reads", "reader", "ro"];
 /// Words in the settings of a client that asks Sentinel, in lower case. A Service may be called `redis-sentinel`.
 const SENTINEL_WORDS: [&str; 7] =
     ["26379", "sentinel_", "sentinels", "sentinel:", "sentinel=", "sentinel.master", "--sentinel"];
+/// Words in the name of a setting that holds the name under which Sentinels know a master, in lower case.
+const MASTER_NAME_WORDS: [&str; 5] = ["master_name", "master-name", "mastername", "master_set", "master_group"];
 /// Words of an image that serves or inspects Redis, and is no application.
 const TOOL_WORDS: [&str; 7] = ["proxy", "predixy", "insight", "commander", "sentinel", "operator", "redis-stack"];
 
@@ -49,6 +53,9 @@ pub(crate) struct Mention {
     pub(crate) role: ClientRole,
     #[serde(default, skip_serializing_if = "SettingUse::is_general")]
     pub(crate) usage: SettingUse,
+    /// Whether the name of its setting says so, as `REDIS_READ_HOST` does.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_for_reads: bool,
     /// The ConfigMap that holds it; `None` for the client's own object.
     config_map: Option<String>,
     at: String,
@@ -62,6 +69,15 @@ pub(crate) struct Client {
     pub(crate) mentions: Vec<Mention>,
     /// Whether anything in its configuration speaks of Sentinel.
     pub(crate) knows_sentinel: bool,
+    /// Whether a setting holds the name of a master, which only a client of Sentinel needs.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) names_master: bool,
+    /// The ports that stand in settings of their own, such as `REDIS_PORT`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) ports: Vec<u16>,
+    /// Whether it is scaled to zero.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_idle: bool,
     /// Whether its manifest and ConfigMaps were read whole, and give it no password for Redis.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) lacks_password: bool,
@@ -206,6 +222,7 @@ impl Client {
         let Some(pod) = at.find(object).filter(|_| object["spec"]["suspend"] != true && !is_chart_test(object)) else {
             return client;
         };
+        client.is_idle = object["spec"]["replicas"] == 0;
         client.lacks_password = json::at(object, template).is_some_and(|template| !may_mount_login(template));
         let runs_redis = list(pod, "/containers").iter().any(|container| is_redis_image(text(container, "/image")));
         if !runs_redis && let Some(template) = json::at(object, template) {
@@ -296,9 +313,26 @@ impl Client {
             proxy.add_line(text, origin.namespace);
         }
         let usage = self.signs.read_setting(&lower);
+        let (key, value) = lower.split_once(['=', ':']).unwrap_or_default();
+        self.names_master |= lower.contains("mymaster") || MASTER_NAME_WORDS.iter().any(|word| key.contains(word));
+        if key.trim_end_matches(['"', ' ']).ends_with("port")
+            && let Ok(port) = value.trim_matches([' ', '"', '\'', ',']).parse::<u16>()
+            && !self.ports.contains(&port)
+        {
+            self.ports.push(port);
+        }
+        let is_for_reads = key.split(|letter: char| !letter.is_alphanumeric()).any(|word| READ_WORDS.contains(&word));
         for host in find_hosts(text, origin.namespace) {
             let (config_map, at) = (origin.config_map.map(str::to_owned), at.as_str().to_owned());
-            self.mentions.push(Mention { host, role: origin.role, usage: usage.clone(), config_map, at, line });
+            self.mentions.push(Mention {
+                host,
+                role: origin.role,
+                usage: usage.clone(),
+                is_for_reads,
+                config_map,
+                at,
+                line,
+            });
         }
     }
 }

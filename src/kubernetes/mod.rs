@@ -44,6 +44,7 @@ pub(crate) use self::custom_workloads::{is_updated_in_place, referenced_deployme
 pub(crate) use self::defaults::without_defaults;
 pub(crate) use self::differences::list_differences;
 pub(crate) use self::fields::{field, is_being_deleted, is_external, list, member, plain, said, text, words};
+pub(crate) use self::hosts::find_hosts;
 pub(crate) use self::immutable::{CLAIM_SIZE, RefusalCause, RefusedChange, list_refused_changes};
 pub(crate) use self::invalid::Contradiction;
 pub use self::inventory::{Inventory, Seen};

@@ -1,6 +1,7 @@
 //! A client that connects to a Sentinel-managed server directly.
 
 use crate::kubernetes::ClientRole;
+use crate::rules::fault::Fault;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
@@ -89,6 +90,9 @@ rule! {
         profiles: Profiles::all(AUDIT).production(WARN),
         doors: Doors::FILES_AND_CLUSTER,
         since: (0, 2),
+    }
+    RuleTraits {
+        explains: &[Fault::ServiceMissesMaster],
     }
 }
 

@@ -4,6 +4,7 @@ use std::fs;
 use std::io::Write as _;
 use std::net::TcpStream;
 use std::path::Path;
+use std::time::Duration;
 
 use serde_json::json;
 
@@ -27,6 +28,26 @@ fn the_first_step_ends_each_outage() {
         lone_node,
         busy_master,
     ]);
+}
+
+#[test]
+#[ignore = "long: new nodes get five minutes to form a Cluster"]
+fn the_first_step_forms_a_cluster_of_new_nodes() {
+    run_all(&[|program| never_formed(program, 3), |program| never_formed(program, 6)]);
+}
+
+fn never_formed(program: &Path, count: usize) {
+    let mut nodes: Vec<Redis> = (0..count).map(|_| start_node(program, "")).collect();
+    let stage = stage_of(&nodes);
+    assert_eq!(stage.is_silent()["verdicts"][0]["state"], "unknown");
+    wait_until("five minutes", Duration::from_mins(5) + PATIENCE, || {
+        let uptime = nodes[count - 1].info("uptime_in_seconds");
+        expect(uptime.parse::<u64>().is_ok_and(|uptime| uptime >= 300), &uptime)
+    });
+    assert!(!warns_of_loss(&stage.drill("slots-unassigned", "CLUSTERDOWN", || nodes.iter().try_for_each(write))));
+    assert_eq!(nodes.iter().filter(|node| node.info("role") == "master").count(), 3);
+    seed(&nodes[0], &[]);
+    restart_and_count(&mut nodes, &[]);
 }
 
 fn start_node(program: &Path, more: &str) -> Redis {

@@ -10,6 +10,7 @@ mod last_words;
 mod replication;
 mod sentinels;
 mod server;
+mod services;
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -3,16 +3,29 @@
 use std::fs;
 use std::path::Path;
 
+use serde_json::json;
+
 use super::{
     Attempt, CONF, Loopback, POD_ADDRESSES, Stage as _, await_answer, expect, replicated, restart_and_count, run_all,
     seed, stall, start_replica, warns_of_loss, write_with,
 };
-use crate::support::control_plane::{PATIENCE, wait_until};
+use crate::support::control_plane::{PATIENCE, free_port, wait_until};
 use crate::support::redis::Redis;
+use crate::support::statefulset::statefulset;
 
 #[test]
 fn the_first_step_ends_each_outage() {
-    run_all(&[failover, handover, dead_master, lost_quorum, tilt, disagreement, missing_password, merged]);
+    run_all(&[
+        failover,
+        handover,
+        dead_master,
+        lost_quorum,
+        tilt,
+        disagreement,
+        missing_password,
+        merged,
+        stale_address,
+    ]);
 }
 
 struct Watched {
@@ -157,4 +170,52 @@ fn missing_password(program: &Path) {
         .with("--live-password-file", &file)
         .drill("sentinels-cut-off", "no master found", || write(&sentinels, &["-a", "hush"]));
     finish(&mut [master, replica], sentinels, &["-a", "hush"]);
+}
+
+/// Sentinels in a workload of their own have looked up an address that the master no longer has.
+fn stale_address(program: &Path) {
+    let master = Redis::start(program, &format!("{CONF}\n{POD_ADDRESSES}"));
+    seed(&master, &[]);
+    let replica = start_replica(program, &master, POD_ADDRESSES);
+    let sentinels: Vec<Redis> = (0..3).map(|_| start_sentinel(program, &master)).collect();
+    let mut servers = [master, replica];
+    let stage_with = |host: &str| {
+        let script = format!(
+            "IP=$(nslookup {host} | tail -n 1); echo sentinel monitor main $IP 6379 2 > s.conf; exec redis-sentinel s.conf"
+        );
+        let watch = statefulset("watch").namespace("shop").replicas(3).command(&["sh", "-c", &script]).build();
+        let mut stage = Loopback::of_pods(replicated(2), &servers, &[("cart-read", json!({"app": "cart"}))], &[watch]);
+        stage.arguments.extend(sentinels.iter().map(|sentinel| format!("--live-address=watch={}", sentinel.address())));
+        stage
+    };
+    let lose_master = || {
+        let gone = free_port().to_string();
+        for sentinel in &sentinels {
+            sentinel.cli(&["sentinel", "remove", "main"]);
+        }
+        for sentinel in &sentinels {
+            sentinel.cli(&["sentinel", "monitor", "main", "127.0.0.1", &gone, "2"]);
+            sentinel.cli(&["sentinel", "set", "main", "down-after-milliseconds", "3000"]);
+        }
+        for sentinel in &sentinels {
+            await_answer(sentinel, &["sentinel", "master", "main"], "s_down");
+        }
+    };
+    let stage = stage_with("cart-0.cart");
+    stage.serves();
+    lose_master();
+    let audit = stage.drill("dead-master", "no master found", || write(&sentinels, &[]));
+    assert!(audit["verdicts"][0]["message"].as_str().unwrap().contains("no Sentinel watches the master"), "{audit:#}");
+
+    // Nothing shows that this master is theirs, so the step has no command.
+    lose_master();
+    let advice = stage_with("wiki-0.wiki").await_advice("dead-master");
+    assert!(advice.contains("of StatefulSet shop/cart; if it is theirs"), "{advice}");
+    for command in advice.split('`').skip(1).step_by(2) {
+        for sentinel in &sentinels {
+            assert_eq!(sentinel.cli(&command.split(' ').collect::<Vec<_>>()).trim(), "OK", "{command}");
+        }
+    }
+    wait_until("the master", PATIENCE, || write(&sentinels, &[]));
+    finish(&mut servers, sentinels, &[]);
 }

@@ -1,0 +1,67 @@
+//! The hosts that a workload's scripts and settings name. A Sentinel keeps only the address that such a name once had.
+
+use serde_json::Value;
+
+use crate::kubernetes::{Inventory, find_hosts, list, text, words};
+use crate::workload::Workload;
+
+/// Lists the words of its commands, variables and ConfigMaps that may be hosts.
+pub(super) fn list_named_hosts(workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Vec<String> {
+    let Some(template) = workload.template.find(object) else { return Vec::new() };
+    let namespace = &workload.object.namespace;
+    let volumes = list(template, "/spec/volumes");
+    let mut config_maps: Vec<&str> = volumes.iter().map(|volume| text(volume, "/configMap/name")).collect();
+    let mut texts = Vec::new();
+    for container in list(template, "/spec/initContainers").iter().chain(list(template, "/spec/containers")) {
+        texts.push([words(container, "/command"), words(container, "/args")].concat().join(" "));
+        for variable in list(container, "/env") {
+            texts.push(format!("{}={}", text(variable, "/name"), text(variable, "/value")));
+            config_maps.push(text(variable, "/valueFrom/configMapKeyRef/name"));
+        }
+        config_maps.extend(list(container, "/envFrom").iter().map(|source| text(source, "/configMapRef/name")));
+    }
+    for name in config_maps.into_iter().filter(|name| !name.is_empty()) {
+        let data = inventory.config_map(namespace, name).found().and_then(|found| found["data"].as_object());
+        for (key, value) in data.into_iter().flatten() {
+            texts.push(format!("{key}={}", value.as_str().unwrap_or_default()));
+        }
+    }
+    let mut hosts = Vec::new();
+    for line in texts.iter().flat_map(|text| text.lines()).filter(|line| !line.trim_start().starts_with('#')) {
+        hosts.extend(read_line(line, namespace));
+    }
+    hosts.sort_unstable();
+    hosts.dedup();
+    hosts
+}
+
+/// A bare word such as `redis` is also a user and a folder, so it counts only in a line that speaks of hosts.
+fn read_line(line: &str, namespace: &str) -> Vec<String> {
+    let mut hosts = Vec::new();
+    for word in line.split(|letter: char| !letter.is_ascii_alphanumeric() && !".-_/".contains(letter)) {
+        if word.contains(['.', '-']) && !word.contains(['/', '_']) {
+            hosts.push(word.trim_start_matches('-').to_owned());
+        }
+    }
+    for host in find_hosts(line, namespace) {
+        if host.pod.is_none() && host.namespace == namespace {
+            hosts.push(host.service);
+        }
+    }
+    hosts
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_host_is_found_in_any_syntax_and_a_user_or_a_folder_is_none() {
+        let names = |line: &str, host: &str| read_line(line, "shop").iter().any(|found| found == host);
+        assert!(names("IP=$(nslookup cart-0.cart|tail -1)", "cart-0.cart"));
+        assert!(names("nodes=cart-0.cart,cart-1.cart", "cart-1.cart"));
+        assert!(names("ping ${MASTER:-cart-0.cart}", "cart-0.cart"));
+        assert!(names("MASTER_HOST=cart", "cart"));
+        assert!(!names("chown cart /etc/cart", "cart"));
+    }
+}
