@@ -7,8 +7,10 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use super::late_maxmemory::add_late_maxmemory;
+use super::oom_loop::{self, LoopingPod};
 use super::outages::{Evidence, Subject, find_outages};
 use super::pods::{Exit, PodState, Pods, TroubledContainer};
+use super::restarts::{LOOP_RESTARTS, LOOP_SECONDS, Restart, infer_restart};
 use crate::engine::{MissedPlan, OwnerRelation};
 use crate::kubernetes::{ObjectRef, field, referencing_rollout};
 use crate::manifests::ManifestWorkload;
@@ -18,10 +20,6 @@ use crate::workload::{Container, Role, Workload};
 
 /// A kill within so many seconds counts as happening now.
 const RECENT_SECONDS: i64 = 24 * 60 * 60;
-/// The kubelet's back-off starts over after a run of so many seconds.
-const LOOP_SECONDS: i64 = 10 * 60;
-/// The restarts from which short runs count as a loop, also while the container runs.
-const LOOP_RESTARTS: u64 = 3;
 const SIGKILL: i64 = 137;
 const SIGTERM: i64 = 143;
 /// The exit codes for SIGILL, SIGABRT, SIGBUS, SIGFPE and SIGSEGV.
@@ -45,7 +43,7 @@ pub(crate) fn read_histories(
         }
         // A Pod with findings of its own has its own incidents.
         let unreported = own.iter().copied().filter(|pod| pod.name == *name || !shrunk.contains(&pod.name));
-        let mut incidents = find_exits(workload, unreported, now);
+        let mut incidents = find_exits(workload, unreported, evidence, now);
         add_outages(&mut incidents, workload, evidence);
         own.retain(|pod| pod.is_active);
         add_late_maxmemory(&mut incidents, workload, &own, now);
@@ -112,6 +110,7 @@ struct Case<'a> {
 fn find_exits<'a>(
     workload: &ManifestWorkload,
     pods: impl Iterator<Item = &'a PodState>,
+    evidence: &Evidence,
     now: Option<Timestamp>,
 ) -> Vec<Incident> {
     let mut alike: BTreeMap<(IncidentKind, &str), Vec<Case>> = BTreeMap::new();
@@ -119,8 +118,12 @@ fn find_exits<'a>(
         for state in &pod.troubled {
             let container = workload.workload.containers.iter().find(|container| container.name == state.name);
             let is_redis = container.is_some_and(|it| it.shown_role().is_redis() || it.role == Role::Unknown);
-            let is_down = is_down(pod, state, now);
-            let kind = classify(state, container);
+            let restart = if state.lacks_last_state() {
+                infer_restart(pod, state, evidence)
+            } else {
+                Some(Restart { kind: classify(state, container), is_down: is_down(pod, state, now) })
+            };
+            let Some(Restart { kind, is_down }) = restart else { continue };
             // Any container that is down takes its Pod out of the Service.
             if is_down || (is_redis && (kind != IncidentKind::Crashed || state.last_exit.is_some_and(is_own_crash))) {
                 alike.entry((kind, &state.name)).or_default().push(Case { pod, state, is_down });
@@ -150,10 +153,17 @@ fn find_exits<'a>(
         incident.is_down = worst.is_down;
         incident.is_current = worst.is_down || is_within(last_time, now, RECENT_SECONDS);
         incident.harm = find_harm(kind, worst.state).filter(|harm| worst.is_down || *harm != Harm::FailedStart);
+        if kind == IncidentKind::OomKilled {
+            incident.cure = oom_loop::find_cure(workload, container, &list_looping(&cases));
+        }
         incidents.push(incident);
     }
     incidents.sort_by_key(|incident| Reverse((incident.is_down, incident.is_current)));
     incidents
+}
+
+fn list_looping<'a>(cases: &[Case<'a>]) -> Vec<LoopingPod<'a>> {
+    cases.iter().filter(|case| case.is_down).map(|case| LoopingPod { pod: case.pod, limit: case.state.limit }).collect()
 }
 
 /// Returns true if a container can't start, has ended for good, or is in a crash loop.

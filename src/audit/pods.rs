@@ -11,7 +11,8 @@ use crate::cluster::item_of_list;
 use crate::diagnosis::LastWords;
 use crate::engine::MissedPlan;
 use crate::kubernetes::{
-    Kind, ObjectRef, controller, is_being_deleted, json, list, may_concern_server, owning_workloads, text,
+    Kind, ObjectRef, Quantity, controller, is_being_deleted, json, list, may_concern_server, owning_workloads, plain,
+    text,
 };
 use crate::manifests::ManifestSet;
 
@@ -39,6 +40,7 @@ pub(super) struct PodState {
     pub(super) node: String,
     /// False once it has failed for good.
     pub(super) is_active: bool,
+    pub(super) created: Option<Timestamp>,
     /// The last start of any of its containers.
     pub(super) started: Option<Timestamp>,
     pub(super) unready_since: Option<Timestamp>,
@@ -61,7 +63,12 @@ pub(super) struct TroubledContainer {
     pub(super) stuck: Option<&'static str>,
     /// The message on a container that could not be created, ready to be shown; empty if there is none.
     pub(super) start_error: String,
+    /// `None` also after a restart, once the runtime has removed the old container.
     pub(super) last_exit: Option<Exit>,
+    /// The start of its current run.
+    pub(super) started: Option<Timestamp>,
+    /// Its memory limit in this Pod, which may be older than the template.
+    pub(super) limit: Option<u64>,
 }
 
 /// The end of a container's run.
@@ -163,10 +170,15 @@ impl PodState {
             owner: controller(pod),
             node: text(pod, "/spec/nodeName").to_owned(),
             is_active: phase != "Failed",
+            created: read_time(pod, "/metadata/creationTimestamp"),
             started,
             unready_since: unready.and_then(|condition| read_time(condition, "/lastTransitionTime")).or(pending_since),
             unready: statuses.iter().filter(|it| it["ready"] != true).map(|it| text(it, "/name").to_owned()).collect(),
-            troubled: statuses.iter().chain(initial).filter_map(TroubledContainer::read).collect(),
+            troubled: statuses
+                .iter()
+                .chain(initial)
+                .filter_map(|status| TroubledContainer::read(pod, status))
+                .collect(),
             missed_plan: MissedPlan::detect_in_pod(pod),
             object: None,
         })
@@ -174,7 +186,7 @@ impl PodState {
 }
 
 impl TroubledContainer {
-    fn read(status: &Value) -> Option<Self> {
+    fn read(pod: &Value, status: &Value) -> Option<Self> {
         let waits_for = text(status, "/state/waiting/reason");
         let (is_backing_off, stuck) =
             (waits_for == "CrashLoopBackOff", STUCK.into_iter().find(|reason| *reason == waits_for));
@@ -182,16 +194,30 @@ impl TroubledContainer {
             .into_iter()
             .find_map(|pointer| json::at(status, pointer).filter(|exit| exit.is_object()))
             .map(Exit::read);
-        (is_backing_off || stuck.is_some() || last_exit.is_some()).then(|| Self {
+        let restarts = json::at(status, "/restartCount").and_then(Value::as_u64).unwrap_or(0);
+        (is_backing_off || stuck.is_some() || last_exit.is_some() || restarts > 0).then(|| Self {
             name: text(status, "/name").to_owned(),
-            restarts: json::at(status, "/restartCount").and_then(Value::as_u64).unwrap_or(0),
+            restarts,
             is_running: json::at(status, "/state/running").is_some_and(Value::is_object),
             is_backing_off,
             stuck,
             start_error: quote(read_start_error(status)),
             last_exit,
+            started: read_time(status, "/state/running/startedAt"),
+            limit: read_limit(pod, text(status, "/name")),
         })
     }
+
+    /// Returns true if only the count of its restarts shows that it has ended.
+    pub(super) fn lacks_last_state(&self) -> bool {
+        self.last_exit.is_none() && !self.is_backing_off && self.stuck.is_none()
+    }
+}
+
+fn read_limit(pod: &Value, name: &str) -> Option<u64> {
+    let mut containers = list(pod, "/spec/containers").iter().chain(list(pod, "/spec/initContainers"));
+    let container = containers.find(|container| text(container, "/name") == name)?;
+    Quantity::parse(&plain(json::at(container, "/resources/limits/memory")?)).ok()?.bytes()
 }
 
 impl Exit {

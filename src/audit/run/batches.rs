@@ -8,6 +8,7 @@ use super::clues::{Inquiry, list_cases};
 use super::forecast::{Forecast, predict_refusals, predict_rollouts};
 use super::session::{Session, gather_evidence};
 use super::verdicts::{add_incident, check_proxies};
+use crate::audit::restarts::list_unexplained;
 use crate::audit::{Pods, read_histories};
 use crate::check::{Detail, add_workloads};
 use crate::cluster::ReadError;
@@ -71,6 +72,10 @@ impl Audited {
         let Queried { alone, mut verdicts } = queried;
         let session = inputs.session.as_ref();
         let mut evidence = gather_evidence(session, set, workloads);
+        if let Some(Session { runtime, reader }) = session {
+            let restarted = list_unexplained(workloads, &inputs.pods, evidence.now);
+            runtime.block_on(evidence.read_events_of(reader, restarted));
+        }
         let mut histories = read_histories(workloads, &inputs.pods, &evidence, inputs.now);
         for (workload, history) in workloads.iter().zip(&mut histories) {
             let proxy = check_proxies(workload, session, evidence.now);

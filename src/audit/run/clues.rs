@@ -142,7 +142,8 @@ impl<'a> Case<'a> {
 
     fn conclude(self, evidence: &Evidence) {
         let exit = self.state().and_then(|state| state.last_exit).filter(|_| self.has_ended());
-        let since = exit.and_then(|exit| exit.time).into_iter().chain(self.pod.unready_since).min();
+        let restarted = self.state().filter(|state| state.lacks_last_state()).and_then(|state| state.started);
+        let since = exit.and_then(|exit| exit.time).or(restarted).into_iter().chain(self.pod.unready_since).min();
         let notes =
             since.map(|since| evidence.list_notes(self.pod, since.as_second() - EVENT_SECONDS)).unwrap_or_default();
         let crash = self.to_crash();

@@ -102,12 +102,6 @@ impl Commands {
         let run = if incident.restarts > 0 { " --previous" } else { "" };
         Some(format!("{} -c {}{run}", self.kubectl("logs", &pod), shell_word(incident.container.as_ref()?)))
     }
-
-    /// Returns the command that sets a container's memory limit and request.
-    pub(super) fn set_memory(&self, workload: &ObjectRef, container: &str, size: &str) -> String {
-        let command = self.kubectl("set resources", workload);
-        format!("{command} -c {} --limits=memory={size} --requests=memory={size}", shell_word(container))
-    }
 }
 
 /// Returns the narrowest arguments that select all these objects.

@@ -6,13 +6,12 @@ use super::causes::{find_high, harm_of, list_known};
 use super::commands::Commands;
 use super::incident::{Incident, IncidentKind, Obstacle};
 use super::ranking::{Assessed, Growth, NextStep, Risk};
-use crate::diagnosis::{Cure, ServingState, has_data_in_pod};
+use crate::diagnosis::{Cure, ServingState};
 use crate::kubernetes::ObjectRef;
 use crate::report::CheckedWorkload;
 use crate::report::page::counted;
-use crate::rules::maxmemory::size;
 use crate::rules::{self, Fault, Finding, Harm, Severity};
-use crate::workload::{Container, LONE_SERVER};
+use crate::workload::LONE_SERVER;
 
 const MAX_STEPS: usize = 5;
 /// The percentage of its limit from which a server without maxmemory gets a step of its own.
@@ -74,8 +73,10 @@ impl Subject<'_> {
         let mut current: Vec<&Incident> =
             self.assessed.incidents.iter().filter(|incident| incident.is_current).collect();
         current.retain(|incident| self.has_workload() || incident.cure.is_some());
-        // A verdict without a cure leaves the step to the incident of a Pod. So does a load that a probe keeps ending.
-        let is_killed = current.iter().any(|it| it.restarts > 0 && it.fault == Some(Fault::Loading));
+        // A verdict without a cure leaves the step to the incident of a Pod. So does a load that is killed each time.
+        let is_killed = current.iter().any(|it| {
+            (it.restarts > 0 && it.fault == Some(Fault::Loading)) || (it.is_down && it.kind == IncidentKind::OomKilled)
+        });
         current.sort_by_key(|it| {
             it.kind == IncidentKind::NotServing
                 && (it.cure.is_none() || (is_killed && it.fault == Some(Fault::Loading)))
@@ -122,8 +123,6 @@ impl Subject<'_> {
         let is_unbounded = self.assessed.growth == Growth::Unbounded && container.is_some_and(rules::is_unbounded);
         let cause = incident.likely_cause.as_ref();
         match (incident.kind, cause.and_then(|cause| Some((&cause.rule, cause.fix.as_ref()?)))) {
-            // A server that dies while it loads its data is not helped by a maxmemory, and can't be asked.
-            (IncidentKind::OomKilled, _) if incident.is_down => self.advise_more_memory(container, &pod, commands),
             (IncidentKind::OomKilled, _) if is_unbounded => {
                 ("measure its data, and give it a maxmemory".to_owned(), commands.adopt(&[object]))
             }
@@ -142,33 +141,6 @@ impl Subject<'_> {
                 (advise_on(incident.obstacle).to_owned(), commands.kubectl("describe", described))
             }
         }
-    }
-
-    fn advise_more_memory(
-        &self,
-        container: Option<&Container>,
-        pod: &ObjectRef,
-        commands: &Commands,
-    ) -> (String, String) {
-        let object = self.object();
-        let limited = container.and_then(|container| Some((container, container.memory.limit_bytes()?)));
-        let Some((container, limit)) = limited else {
-            return ("give it the memory that its data needs".to_owned(), commands.kubectl("describe", pod));
-        };
-        let then = if rules::is_unbounded(container) { ", then give it a maxmemory" } else { "" };
-        let raise = format!("raise its memory limit of {} until it starts", size::rounded_up(limit));
-        if has_data_in_pod(container) {
-            return (format!("this step can lose data (its files end with the Pod): {raise}{then}"), String::new());
-        }
-        if object.api_version != "apps/v1" {
-            return (format!("{raise}{then}"), commands.kubectl("describe", pod));
-        }
-        // A StatefulSet waits for a Pod that is not ready.
-        let delete =
-            if object.kind == "StatefulSet" { format!(" (delete Pod {} afterwards)", pod.name) } else { String::new() };
-        let doubled = size::rounded_up(limit.saturating_mul(2));
-        let command = commands.set_memory(object, &container.name, &doubled);
-        (format!("{raise}{delete}{then}; make the same change in Git, and {CONFLICTS}"), command)
     }
 
     /// Finds a fatal finding of a workload that should run, and that has no step for dying.

@@ -89,7 +89,8 @@ fn each_kind_of_death_is_joined_to_its_cause_and_its_command() {
             looping("OOMKilled", 137),
             "oom-killed",
             "maxmemory-above-ratio",
-            "kubectl set resources sts/a -n shop -c redis --limits=memory=2048Mi --requests=memory=2048Mi",
+            "kubectl set resources sts/a -n shop -c redis --limits=memory=2048Mi --requests=memory=2048Mi \
+             && kubectl delete pod/a-0 -n shop --ignore-not-found",
         ),
         (
             probed.clone(),

@@ -8,6 +8,7 @@ mod dumps;
 mod files;
 mod last_words;
 mod replication;
+mod restarts;
 mod sentinels;
 mod server;
 mod services;

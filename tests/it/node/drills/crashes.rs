@@ -1,9 +1,9 @@
 //! Drills on servers that can't start.
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::{Drill, PATIENCE, Site, cart};
-use crate::drills::{KEYS, Stage as _, expect, warns_of_loss};
+use crate::drills::{Attempt, KEYS, Stage as _, expect, warns_of_loss};
 use crate::support::control_plane::wait_until;
 
 pub(super) const DRILLS: &[Drill] = &[
@@ -11,6 +11,8 @@ pub(super) const DRILLS: &[Drill] = &[
     ("snapshot", damaged_snapshot),
     ("nodes", damaged_nodes_file),
     ("directive", refused_directive),
+    ("oom", oom_loop),
+    ("lagging", lagging_pod),
 ];
 
 fn damaged_aof(site: &Site) {
@@ -76,5 +78,49 @@ fn refused_directive(site: &Site) {
     site.shell("plimsoll generate rbac --logs | kubectl apply -f -").done();
     site.with_options("--logs --as auditor").await_reason("config-refused");
     site.drill("config-refused", "", || site.write("cart", ""));
+    site.restart_and_count(&["cart-0"], "", KEYS);
+}
+
+/// Starts servers with 32Mi, and gives the first a file that needs 40 MB to load.
+fn start_oom_loop(site: &Site, replicas: u64) {
+    let probe = json!({"exec": {"command": ["sh", "-c", "redis-cli ping | grep PONG"]}, "periodSeconds": 2, "timeoutSeconds": 10});
+    let set = cart(&["--appendonly", "yes"]).limit("32Mi").replicas(replicas).container("readinessProbe", probe);
+    let mut set = site.with_claim(set);
+    // As in Bitnami's chart, the strategy has no partition.
+    set["spec"]["updateStrategy"] = json!({"type": "RollingUpdate"});
+    site.start_with_keys(&set, "");
+    let command = r"*4\r\n$8\r\nsetrange\r\n$3\r\nbig\r\n$8\r\n40000000\r\n$1\r\nx\r\n";
+    let append = "cat >> /data/appendonlydir/appendonly.aof.1.incr.aof";
+    site.shell(&format!("printf '{command}' | kubectl -n {} exec -i cart-0 -- sh -c '{append}'", site.namespace))
+        .done();
+    site.kubectl("delete pod cart-0");
+}
+
+fn await_oom_step(site: &Site, words: &str) -> Value {
+    wait_until(words, PATIENCE, || {
+        let audit = site.report()["audit"].take();
+        expect(audit["nextSteps"][0]["message"].to_string().contains(words), &audit).map(|()| audit)
+    })
+}
+
+fn write_to_first(site: &Site) -> Attempt {
+    let answer = site.pipe("cart-0", "", "set order 1\n");
+    expect(answer.trim() == "OK", &answer)
+}
+
+fn oom_loop(site: &Site) {
+    start_oom_loop(site, 2);
+    site.drill_with("the loop", "", || write_to_first(site), || await_oom_step(site, "raise its memory limit of 32Mi"));
+    site.kubectl("rollout status sts/cart");
+    site.restart_and_count(&["cart-0"], "", KEYS);
+}
+
+/// Somebody has raised the limit, and the StatefulSet waits for the old Pod.
+fn lagging_pod(site: &Site) {
+    start_oom_loop(site, 1);
+    await_oom_step(site, "raise its memory limit of 32Mi");
+    site.kubectl("set resources sts/cart --limits=memory=64Mi");
+    site.drill_with("the loop", "", || write_to_first(site), || await_oom_step(site, "its template has 64Mi already"));
+    assert_eq!(site.kubectl("get pod cart-0 -o jsonpath={.spec.containers[0].resources.limits.memory}"), "64Mi");
     site.restart_and_count(&["cart-0"], "", KEYS);
 }

@@ -1,0 +1,94 @@
+//! Crash loops in saved clusters: the step for an OOM kill, and restarts of which the status has only the count.
+
+use serde_json::{Value, json};
+
+use crate::support::command::{conforms, piped};
+use crate::support::statefulset::{StatefulSet, statefulset};
+
+const NOON: &str = "2026-03-10T12:00:00Z";
+const RAISE: &str = "kubectl set resources sts/cart -n shop -c redis --limits=memory=128Mi --requests=memory=128Mi";
+
+fn audit(objects: &[Value]) -> Value {
+    let mut report = piped(&["audit", "-o", "json", "--from-dump", "-"], json!(objects).to_string()).json();
+    conforms(&report, "check.schema.json");
+    report["audit"].take()
+}
+
+fn cart(limit: &str) -> StatefulSet {
+    statefulset("cart").namespace("shop").limit(limit)
+}
+
+fn pod_of(set: StatefulSet, ordinal: u32, mut status: Value) -> Value {
+    let mut pod = set.build_pod();
+    pod["metadata"]["name"] = json!(format!("cart-{ordinal}"));
+    pod["metadata"]["ownerReferences"] =
+        json!([{"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "cart", "controller": true}]);
+    status["name"] = json!("redis");
+    pod["status"] = json!({"phase": "Running", "containerStatuses": [status]});
+    pod
+}
+
+fn killed(limit: &str, ordinal: u32) -> Value {
+    let exit = json!({"reason": "OOMKilled", "exitCode": 137, "startedAt": NOON, "finishedAt": NOON});
+    let state = json!({"waiting": {"reason": "CrashLoopBackOff"}});
+    pod_of(cart(limit), ordinal, json!({"restartCount": 6, "state": state, "lastState": {"terminated": exit}}))
+}
+
+fn list_commands(objects: &[Value]) -> Vec<String> {
+    audit(objects)["nextSteps"][0]["command"].as_str().unwrap().split(" && ").map(str::to_owned).collect()
+}
+
+#[test]
+fn each_looping_pod_is_deleted_and_a_limit_that_no_pod_has_tried_stays() {
+    let [first, second] = [0, 1].map(|ordinal| format!("kubectl delete pod/cart-{ordinal} -n shop --ignore-not-found"));
+    let set = cart("64Mi").replicas(2).build();
+    assert_eq!(list_commands(&[set.clone(), killed("32Mi", 0), killed("64Mi", 1)]), [RAISE, &first, &second]);
+    assert_eq!(list_commands(&[set.clone(), killed("32Mi", 0)]), [first]);
+
+    let mut partitioned = set;
+    partitioned["spec"]["updateStrategy"] = json!({"type": "RollingUpdate", "rollingUpdate": {"partition": 1}});
+    assert_eq!(list_commands(&[partitioned.clone(), killed("64Mi", 1)]), [RAISE, &second]);
+    assert!(list_commands(&[partitioned, killed("64Mi", 0)])[1].contains(r#"{"partition":0}"#));
+}
+
+#[test]
+fn no_pod_is_deleted_whose_files_end_with_it() {
+    let set = cart("64Mi").args(&["--appendonly", "yes"]).volume("data", "/data", json!({"emptyDir": {}})).build();
+    for limit in ["32Mi", "64Mi"] {
+        assert_eq!(list_commands(&[set.clone(), killed(limit, 0)]), [""]);
+    }
+}
+
+#[test]
+fn the_count_and_the_events_show_a_loop_without_a_last_state() {
+    const KILL: &str = "Container redis failed liveness probe, will be restarted";
+    const BACK_OFF: &str = "Back-off restarting failed container redis in pod cart-0_shop(1)";
+    let (young, old) = ("2026-03-10T11:55:00Z", "2026-01-01T00:00:00Z");
+    for (restarts, is_ready, created, note, expected) in [
+        (2, false, young, KILL, Some(("probe-killed", false))),
+        (2, true, old, KILL, Some(("probe-killed", false))),
+        (3, false, old, KILL, Some(("probe-killed", true))),
+        (2, false, old, BACK_OFF, Some(("crashed", true))),
+        (4, false, young, "", Some(("crashed", true))),
+        // Its node has restarted, or it has waited for a peer.
+        (4, false, old, "", None),
+        (1, false, young, "Container metrics failed liveness probe, will be restarted", None),
+        (4, true, young, BACK_OFF, None),
+    ] {
+        let set = cart("64Mi").container("livenessProbe", json!({"tcpSocket": {"port": 6379}}));
+        let status = json!({"restartCount": restarts, "ready": is_ready, "state": {"running": {"startedAt": NOON}}});
+        let mut pod = pod_of(set.clone(), 0, status);
+        pod["metadata"]["creationTimestamp"] = json!(created);
+        let event = json!({
+            "apiVersion": "v1", "kind": "Event", "metadata": {"name": "event", "namespace": "shop"},
+            "involvedObject": {"kind": "Pod", "name": "cart-0"}, "message": note, "lastTimestamp": NOON,
+        });
+        let incident = audit(&[set.build(), pod, event])["incidents"][0].take();
+        assert_eq!(
+            incident["kind"].as_str().zip(incident["down"].as_bool()),
+            expected,
+            "{restarts} {note}: {incident}"
+        );
+        assert_eq!(incident["reason"] == "probe-failed", note == KILL, "{incident}");
+    }
+}
