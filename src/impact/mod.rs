@@ -20,7 +20,7 @@ pub(crate) use self::creation::measure_creation;
 pub(crate) use self::memory::{NamespaceMemory, Quota, Remaining, StoredWorkload};
 pub(crate) use self::namespace_modes::NamespaceMode;
 pub(crate) use self::policies::{NO_POLICY, NamedPolicies};
-pub(crate) use self::rollout::{Rollout, deny_creation, next_rollouts};
+pub(crate) use self::rollout::{Creation, Rollout, next_rollouts, simulate_creation};
 pub(crate) use self::side_effects::SideEffects;
 pub(crate) use self::summary::{RuleChanges, Summary};
 pub(crate) use self::workload::WorkloadImpact;

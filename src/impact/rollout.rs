@@ -30,15 +30,22 @@ pub(crate) fn next_rollouts(
     map_in_parallel(workloads, |workload| next_rollout(policies, reach, workload))
 }
 
-/// Returns the rules that would deny a stored workload if it were created anew, without the Pods and claims that it has.
-pub(crate) fn deny_creation(policies: &Policies, reach: &Reach, workload: &ManifestWorkload) -> BTreeSet<String> {
+/// The rules that act on the creation of a workload.
+#[derive(Debug)]
+pub(crate) struct Creation {
+    pub(crate) denied: BTreeSet<String>,
+    pub(crate) patched: BTreeSet<String>,
+}
+
+/// Creates a stored workload anew, without the Pods and claims that it has; `None` if the webhook would not be asked.
+pub(crate) fn simulate_creation(policies: &Policies, reach: &Reach, workload: &ManifestWorkload) -> Option<Creation> {
     if !workload.is_first() || reach.why_excluded(policies, &workload.name().namespace).is_some() {
-        return BTreeSet::new();
+        return None;
     }
     let namespace = FreshNamespace::new(workload.manifests(), workload.resource());
-    Simulation::without_warnings(policies, &namespace, list_references(workload))
-        .simulate_request(workload.resource(), None)
-        .denied
+    let Outcome { denied, patched, .. } = Simulation::without_warnings(policies, &namespace, list_references(workload))
+        .simulate_request(workload.resource(), None);
+    Some(Creation { denied, patched })
 }
 
 fn list_references<'a>(workload: &'a ManifestWorkload) -> &'a [Lookup] {

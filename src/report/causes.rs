@@ -14,11 +14,12 @@ use crate::rules::{self, Applicability, SameCause, Severity};
 /// The last words of the names of workloads that make one server.
 const ROLES: [&str; 8] = ["master", "primary", "leader", "replica", "slave", "secondary", "follower", "sentinel"];
 
-/// A workload in a file, with the findings that are shown.
+/// A workload with the findings that are shown.
 pub(super) struct Member<'a> {
     pub(super) title: String,
     pub(super) object: &'a ObjectRef,
-    pub(super) file: &'a str,
+    /// `None` for a workload of a cluster. Each of those has its own risk, so it shares no finding with another.
+    pub(super) file: Option<&'a str>,
     pub(super) line: usize,
     pub(super) findings: Vec<Shown<'a>>,
 }
@@ -41,7 +42,8 @@ pub(super) struct Shown<'a> {
 /// The findings that are shown with another, by its position.
 #[derive(Default)]
 pub(super) struct Merged {
-    pub(super) later: Vec<usize>,
+    /// The position of each, with that of the finding that it follows from or repeats.
+    pub(super) later: HashMap<usize, usize>,
     /// The rules whose findings follow from it.
     pub(super) covered: HashMap<usize, BTreeSet<String>>,
     /// One sentence for each other place with its fault.
@@ -65,11 +67,19 @@ struct GroupKey<'a> {
 }
 
 impl<'a> Member<'a> {
-    /// Returns `None` for a workload that is in no file.
-    pub(super) fn of_reported(reported: &'a CheckedWorkload) -> Option<Self> {
-        let (spot, workload) = (reported.spot.as_ref()?, &reported.workload);
-        let line = spot.span.start.line;
-        Some(Self { title: reported.title(), object: &workload.object, file: &spot.file, line, findings: Vec::new() })
+    pub(super) fn of_reported(reported: &'a CheckedWorkload) -> Self {
+        let spot = reported.spot.as_ref();
+        let (file, line) = (spot.map(|spot| &*spot.file), spot.map_or(0, |spot| spot.span.start.line));
+        Self { title: reported.title(), object: &reported.workload.object, file, line, findings: Vec::new() }
+    }
+
+    /// Returns false if [`merge`] would leave it as it is. An audit of a large cluster need not keep those.
+    pub(super) fn may_merge(&self) -> bool {
+        self.file.is_some() || self.findings.iter().any(|finding| self.find_cause(finding).is_some())
+    }
+
+    fn find_cause(&self, finding: &Shown) -> Option<&Shown<'a>> {
+        self.findings.iter().find(|cause| finding.follows_from(cause))
     }
 
     /// Returns false for two versions of one workload. The components of a resource have one name.
@@ -189,12 +199,14 @@ pub(super) fn merge<'a>(members: &'a [Member<'a>]) -> Merged {
     let mut groups: HashMap<GroupKey, Group> = HashMap::new();
     for member in members {
         for finding in &member.findings {
-            if member.findings.iter().any(|cause| finding.follows_from(cause)) {
-                merged.later.push(finding.position);
+            if let Some(cause) = member.find_cause(finding) {
+                merged.later.insert(finding.position, cause.position);
                 continue;
             }
             let key = GroupKey::new(member, finding);
-            let head = if let Some(group) = groups.get_mut(&key).filter(|group| group.takes(member, finding)) {
+            let head = if member.file.is_none() {
+                finding.position
+            } else if let Some(group) = groups.get_mut(&key).filter(|group| group.takes(member, finding)) {
                 merged.add(group.first.position, finding, group.describe(member, finding));
                 group.members.push(member);
                 group.first.position
@@ -212,7 +224,7 @@ pub(super) fn merge<'a>(members: &'a [Member<'a>]) -> Merged {
 
 impl Merged {
     fn add(&mut self, head: usize, finding: &Shown, sentence: String) {
-        self.later.push(finding.position);
+        self.later.insert(finding.position, head);
         self.others.entry(head).or_default().push(sentence);
     }
 }
@@ -223,7 +235,7 @@ impl<'a> GroupKey<'a> {
         let comes_with_patch = matches!(finding.same_cause(), Some(SameCause::After(_)));
         let action = if comes_with_patch { finding.action.max(Action::Warn) } else { finding.action };
         Self {
-            folder: member.file.rsplit_once('/').map_or("", |(folder, _)| folder),
+            folder: member.file.and_then(|file| file.rsplit_once('/')).map_or("", |(folder, _)| folder),
             namespace: &member.object.namespace,
             server: without_role(&member.object.name),
             rule: finding.rule,

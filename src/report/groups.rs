@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::numbered::{Numbered, number};
 use super::saved::{BySeverity, SavedFinding, SavedReport};
+use super::tally::{Counts, Tally};
 use crate::kubernetes::ObjectRef;
 
 /// What findings are counted by.
@@ -25,7 +27,7 @@ pub struct Group {
     pub name: String,
     /// How many workloads they affect.
     pub workloads: usize,
-    /// How many there are.
+    /// How many there are. Those with one cause count once.
     pub findings: BySeverity,
 }
 
@@ -54,16 +56,27 @@ impl GroupBy {
 /// The groups of what counts, the worst first. What could not be seen is counted nowhere.
 #[must_use]
 pub fn group(report: &SavedReport, by: &GroupBy) -> Vec<Group> {
-    let mut groups: BTreeMap<&str, (BTreeSet<&ObjectRef>, BySeverity)> = BTreeMap::new();
-    for (finding, label) in report.findings.iter().zip(report.label_findings(by.title())) {
+    let mut groups: BTreeMap<&str, Vec<Numbered<SavedFinding>>> = BTreeMap::new();
+    let tally = Tally::new(report);
+    for (finding, label) in number(&report.findings, 0).into_iter().zip(report.label_findings(by.title())) {
         if finding.counts() && !finding.is_unknown() {
-            let (objects, findings) = groups.entry(by.name(finding, label)).or_default();
-            objects.insert(&finding.workload);
-            findings.add(finding.severity);
+            groups.entry(by.name(finding.item, label)).or_default().push(finding);
         }
     }
+    let totals = tally.count_all().known;
     let mut all = Vec::with_capacity(groups.len());
-    for (name, (objects, findings)) in groups {
+    for (name, members) in groups {
+        let objects: BTreeSet<&ObjectRef> = members.iter().map(|finding| &finding.item.workload).collect();
+        let mut findings = Counts::of(&tally.fold(&members)).known;
+        if *by == GroupBy::Severity {
+            // A finding that follows from a worse one is counted in the row of that.
+            findings = BySeverity {
+                high: findings.high.min(totals.high),
+                medium: findings.medium.min(totals.medium),
+                low: findings.low.min(totals.low),
+                info: findings.info.min(totals.info),
+            };
+        }
         all.push(Group { name: name.to_owned(), workloads: objects.len(), findings });
     }
     all.sort_by_key(|group| std::cmp::Reverse(group.findings));

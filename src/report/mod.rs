@@ -35,6 +35,7 @@ mod saved;
 mod settings;
 mod snapshot;
 mod summary;
+mod tally;
 mod text;
 mod topics;
 mod trend;

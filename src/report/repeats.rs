@@ -17,7 +17,8 @@ const MAX_LISTED: usize = 12;
 /// The repeats among some findings, by the positions of those.
 #[derive(Default)]
 pub(super) struct Repeats {
-    later: HashSet<usize>,
+    /// The position of each finding that is shown with another, and the position of that one.
+    later: HashMap<usize, usize>,
     /// For the first of each group, where all of it occurs.
     lists: HashMap<usize, String>,
     /// The findings with one cause, where those are merged too.
@@ -77,6 +78,11 @@ impl Repeats {
         Self::group(all, copies)
     }
 
+    /// Finds the findings that every total counts with another, whatever the text shows.
+    pub(super) fn of_totals(report: &RunReport) -> Self {
+        Self::of_report(report, true).with_causes(report, false, |_| true)
+    }
+
     /// Finds the repeats among the findings that are suppressed in the same way.
     pub(super) fn of_suppressed(report: &RunReport) -> Self {
         let mut all = Vec::new();
@@ -101,17 +107,24 @@ impl Repeats {
         Self::group(all, Vec::new())
     }
 
-    /// Also merges the findings that have one cause.
-    pub(super) fn with_causes(self, report: &RunReport, is_brief: bool) -> Self {
+    /// Also merges the findings that have one cause, among those that are `is_shown`.
+    pub(super) fn with_causes(
+        self,
+        report: &RunReport,
+        is_brief: bool,
+        is_shown: impl Fn(&CheckedFinding) -> bool,
+    ) -> Self {
         let mut members = Vec::new();
         for (reported, findings) in report.number_findings() {
-            let Some(mut member) = Member::of_reported(reported) else { continue };
+            let mut member = Member::of_reported(reported);
             for found in &findings {
-                if found.counts() && !found.is_unknown() && !found.is_aside && self.is_first(found) {
+                if found.counts() && !found.is_unknown() && is_shown(found.item) && self.is_first(found) {
                     member.findings.push(Shown::of_checked(found, is_brief, self.list(found)));
                 }
             }
-            members.push(member);
+            if member.may_merge() {
+                members.push(member);
+            }
         }
         self.with_merged(merge(&members))
     }
@@ -120,20 +133,23 @@ impl Repeats {
     pub(super) fn with_saved_causes(self, report: &SavedReport, groups: &FindingGroups) -> Self {
         let mut members = Vec::new();
         for (workload, findings) in &groups.workloads {
-            let (Some(file), Some(line)) = (workload.file.as_deref(), workload.line) else { continue };
+            let (file, line) = (workload.file.as_deref(), workload.line.unwrap_or(0));
             let mut shown = Vec::new();
             for finding in findings {
                 if finding.counts() && !finding.is_unknown() && self.is_first(finding) {
                     shown.push(Shown::of_saved(finding, report, self.list(finding)));
                 }
             }
-            members.push(Member { title: workload.title(), object: &workload.object, file, line, findings: shown });
+            let member = Member { title: workload.title(), object: &workload.object, file, line, findings: shown };
+            if member.may_merge() {
+                members.push(member);
+            }
         }
         self.with_merged(merge(&members))
     }
 
     fn with_merged(mut self, merged: Merged) -> Self {
-        self.later.extend(merged.later.iter().copied());
+        self.later.extend(&merged.later);
         Self { merged, ..self }
     }
 
@@ -166,7 +182,7 @@ impl Repeats {
                 && !later.is_empty()
             {
                 repeats.lists.insert(first.position, list_workloads(group));
-                repeats.later.extend(later.iter().map(|occurrence| occurrence.position));
+                repeats.later.extend(later.iter().map(|occurrence| (occurrence.position, first.position)));
             }
         }
         repeats
@@ -174,7 +190,12 @@ impl Repeats {
 
     /// Returns false for a finding that repeats an earlier one.
     pub(super) fn is_first<T>(&self, finding: &Numbered<T>) -> bool {
-        !self.later.contains(&finding.position)
+        !self.later.contains_key(&finding.position)
+    }
+
+    /// Returns the position of the finding that the one at this position is shown with.
+    pub(super) fn find_earlier(&self, position: usize) -> Option<usize> {
+        self.later.get(&position).copied()
     }
 
     /// Says where a finding and its repeats occur, such as `in 2 overlays: dev, prod`; `None` if it has none.

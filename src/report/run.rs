@@ -12,7 +12,7 @@ use super::repair::Repair;
 use super::rollout::NextRollout;
 use super::settings::{RunSettings, SavedGate};
 use super::triage::Triage;
-use crate::impact::{NamespaceMemory, NamespaceMode, SideEffects};
+use crate::impact::{Creation, NamespaceMemory, NamespaceMode, SideEffects};
 use crate::kubernetes::ObjectRef;
 use crate::kubernetes::capacity::NodeMemory;
 use crate::manifests::UnjudgedInput;
@@ -53,6 +53,8 @@ pub(crate) struct RunReport {
     pub(crate) rollouts: Vec<NextRollout>,
     /// For a cluster, the workloads that could not be created anew.
     pub(crate) refusals: Option<Vec<Refusal>>,
+    /// For a cluster, the rules that would deny or patch each workload if it were created anew.
+    pub(crate) creations: BTreeMap<ObjectRef, Creation>,
     /// What the API server says to the fixes, the safest first; empty where it was not asked.
     pub(crate) repairs: Vec<Repair>,
     /// The amounts that fixes add to the memory requests of namespaces: at the next rollouts, or when the manifests are created.

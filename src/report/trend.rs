@@ -5,6 +5,7 @@ use jiff::Timestamp;
 use super::difference::{DiffStatus, Difference};
 use super::saved::{BySeverity, SavedReport};
 use super::summary::{Concern, count_totals, list_standings};
+use super::tally::{Counts, Tally};
 
 /// One report among those before and after it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -32,11 +33,12 @@ impl TrendPoint {
         for report in reports {
             let difference = before.map(|before| Difference::new(before, report));
             let count = |status| difference.as_ref().map(|difference| difference.of(status).count());
+            let Counts { known, unknown } = Tally::new(report).count_all();
             points.push(Self {
                 time: report.time,
                 workloads: report.summary.workloads,
                 deadly: count_totals(report, &list_standings(report)).count(Concern::OutOfMemory),
-                findings: report.summary.by_severity,
+                findings: BySeverity { info: known.info + unknown, ..known },
                 new: count(DiffStatus::New),
                 fixed: count(DiffStatus::Fixed),
             });

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 
 use super::clues::{Inquiry, list_cases};
-use super::forecast::{Forecast, predict_refusals, predict_rollouts};
+use super::forecast::{Forecast, predict_creations, predict_rollouts};
 use super::session::{Session, gather_evidence};
 use super::verdicts::{add_incident, check_proxies};
 use crate::audit::restarts::list_unexplained;
@@ -107,7 +107,7 @@ impl Audited {
     pub(super) fn add_findings(&mut self, inputs: &AuditRun, set: &ManifestSet, workloads: Vec<ManifestWorkload>) {
         let AuditRun { policies, enforced, reach, nodes, .. } = *inputs;
         Forecast::new(predict_rollouts(enforced, reach, &workloads), set, nodes).add_to(&mut self.report);
-        self.report.refusals.get_or_insert_default().extend(predict_refusals(enforced, reach, &workloads));
+        predict_creations(&mut self.report, enforced, reach, &workloads);
         let is_fleet = workloads.iter().filter(|workload| workload.is_first()).count() > MAX_IN_FULL
             && self.histories.iter().rev().take(workloads.len()).all(|history| history.incidents.is_empty());
         let shown = if is_fleet { inputs.fleet_advice } else { ShownAdvice::All };

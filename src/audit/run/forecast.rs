@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::engine::{Outcome, OwnerRelation};
 use crate::impact::{
-    Change, NamespaceMemory, NamespaceMode, Rollout, SideEffects, StoredWorkload, deny_creation, next_rollouts,
+    Change, NamespaceMemory, NamespaceMode, Rollout, SideEffects, StoredWorkload, next_rollouts, simulate_creation,
 };
 use crate::kubernetes::ObjectRef;
 use crate::kubernetes::capacity::NodeMemory;
@@ -68,16 +68,25 @@ pub(super) fn find_too_large(rollouts: &mut [NextRollout], stored: &[StoredWorkl
     }
 }
 
-/// Lists the workloads that these policies would not let be created.
-pub(super) fn predict_refusals(policies: &Policies, reach: &Reach, workloads: &[ManifestWorkload]) -> Vec<Refusal> {
-    let denied = map_in_parallel(workloads, |workload| deny_creation(policies, reach, workload));
-    let mut refusals = Vec::new();
-    for (workload, rules) in workloads.iter().zip(denied) {
-        if !rules.is_empty() && workload.standing != OwnerRelation::ShrunkPod {
-            refusals.push(Refusal { workload: workload.name().clone(), rules });
+/// Adds to a report the rules that would deny or patch each workload if it were created anew.
+pub(super) fn predict_creations(
+    report: &mut RunReport,
+    policies: &Policies,
+    reach: &Reach,
+    workloads: &[ManifestWorkload],
+) {
+    let creations = map_in_parallel(workloads, |workload| simulate_creation(policies, reach, workload));
+    let refusals = report.refusals.get_or_insert_default();
+    for (workload, creation) in workloads.iter().zip(creations) {
+        let Some(creation) = creation else { continue };
+        if workload.standing == OwnerRelation::ShrunkPod {
+            continue;
         }
+        if !creation.denied.is_empty() {
+            refusals.push(Refusal { workload: workload.name().clone(), rules: creation.denied.clone() });
+        }
+        report.creations.insert(workload.name().clone(), creation);
     }
-    refusals
 }
 
 /// Lists the namespaces of a report, each with its denials.

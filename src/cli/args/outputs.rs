@@ -40,7 +40,7 @@ pub(crate) struct OutputArgs {
     all: bool,
     /// Show each finding with its source lines, the reasons for its fix, and the webhook's action.
     ///
-    /// Under rulesets before 0.4, the text always has them.
+    /// Under rulesets before 0.4, the text always has them. In an audit of more than ten workloads, it implies `--all`.
     #[arg(long)]
     details: bool,
     #[command(flatten)]
@@ -149,12 +149,15 @@ impl Outputs {
     }
 
     pub(crate) fn is_only_folded_text(&self, gate: Gate) -> bool {
-        self.is_folded(gate) && self.targets.iter().all(|output| output.is_short || output.is_full_text())
+        self.is_folded(gate)
+            && !self.shows_details
+            && self.targets.iter().all(|output| output.is_short || output.is_full_text())
     }
 
     /// Writes what a command has found.
     pub(crate) fn write_findings(&self, report: &RunReport, gate: Gate) -> Result<(), Failure> {
-        let is_folded = self.is_folded(gate);
+        // The table of a large audit has no room for details.
+        let is_folded = self.is_folded(gate) && !(self.shows_details && report.is_of_fleet());
         let text = ReportText { report, is_folded, is_brief: report.is_brief() && !self.shows_details, gate };
         if self.targets.iter().all(Output::is_full_text) {
             self.write(|_, page| text.write_text(page))?;

@@ -10,7 +10,7 @@ use crate::report::numbered::{Numbered, number};
 use crate::report::page::counted;
 use crate::report::repeats::Repeats;
 use crate::report::saved::{SavedFinding, SavedReport, SavedUnread, describe_unread_redis};
-use crate::rules::Severity;
+use crate::report::tally::Tally;
 
 /// What joins two characters without a width: behind it neither a name nor a number is a mention or a link.
 const WORD_JOINER: char = '\u{2060}';
@@ -64,8 +64,7 @@ pub(super) fn write(out: &mut dyn Write, report: &SavedReport, forecast: &Foreca
     let mut counting = number(&report.findings, 0);
     counting.retain(|finding| finding.counts());
     let repeats = Repeats::of_saved(&counting).with_saved_causes(report, &groups);
-    counting.retain(|finding| !finding.is_unknown() && repeats.is_first(finding));
-    writeln!(out, "## Plimsoll: {}", format_headline(report, &counting))?;
+    writeln!(out, "## Plimsoll: {}", format_headline(report))?;
     let mut bytes = MAX_BYTES;
     if let Some(comparison) = &report.sections.comparison {
         write_changes(out, comparison)?;
@@ -132,23 +131,19 @@ fn is_shown(finding: &SavedFinding) -> bool {
 }
 
 /// `2 high, 1 low on 3 Redis workloads`.
-fn format_headline(report: &SavedReport, shown: &[Numbered<SavedFinding>]) -> String {
+fn format_headline(report: &SavedReport) -> String {
     let mut parts = Vec::new();
     let incidents = report.incident_notes().len();
     if incidents > 0 {
         parts.push(counted(incidents, "incident"));
     }
-    for severity in Severity::ALL.into_iter().rev() {
-        let count = shown.iter().filter(|finding| finding.severity == severity).count();
-        if count > 0 {
-            parts.push(format!("{count} {severity}"));
-        }
-    }
+    let counts = Tally::new(report).count_all();
+    parts.extend(counts.describe_known());
     let summary = &report.summary;
     if parts.is_empty() && report.unread_redis == 0 {
         parts.push(if report.sections.comparison.is_some() { "no new finding" } else { "nothing found" }.to_owned());
     }
-    parts.extend(summary.others());
+    parts.extend(summary.others(counts.unknown));
     format!("{}{} on {}", format_failure(report), parts.join(", "), counted(summary.workloads, "Redis workload"))
 }
 

@@ -41,6 +41,8 @@ struct FindingEntry<'a> {
     finding: Cow<'a, SavedFinding>,
     #[serde(flatten)]
     counting: Counting,
+    #[serde(default, rename = "countedWith", skip_serializing_if = "Option::is_none")]
+    counted_with: Option<usize>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -60,8 +62,9 @@ impl Serialize for SavedReport {
         }
         let mut findings = Vec::with_capacity(self.findings.len());
         for finding in number(&self.findings, 0) {
-            findings
-                .push(FindingEntry { finding: Cow::Borrowed(finding.item), counting: self.find_counting(&finding) });
+            let (counting, counted_with) =
+                (self.find_counting(&finding), self.counted_with.get(finding.position).copied().flatten());
+            findings.push(FindingEntry { finding: Cow::Borrowed(finding.item), counting, counted_with });
         }
         let file = ReportFile {
             version: self.version,
@@ -89,12 +92,13 @@ impl<'de> Deserialize<'de> for SavedReport {
             purposes.add(&workload, purpose);
             workloads.push(workload.into_owned());
         }
-        let (mut findings, mut countings) = (Vec::new(), Vec::new());
-        for FindingEntry { finding, mut counting } in file.findings {
+        let (mut findings, mut countings, mut links) = (Vec::new(), Vec::new(), Vec::new());
+        for FindingEntry { finding, mut counting, counted_with } in file.findings {
             // Reports up to 0.5.0 have only this list.
             counting.advisory |= file.sections.advisory.contains(&finding.fingerprint);
             findings.push(finding.into_owned());
             countings.push(counting);
+            links.push(counted_with);
         }
         Ok(Self {
             version: file.version,
@@ -110,6 +114,7 @@ impl<'de> Deserialize<'de> for SavedReport {
             sections: file.sections.into_owned(),
             purposes,
             countings,
+            counted_with: links,
             unsaved: Vec::new(),
         })
     }

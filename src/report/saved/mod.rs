@@ -77,6 +77,8 @@ pub struct SavedReport {
     pub(super) purposes: Purposes,
     /// One for each finding, in their order. The released [`SavedFinding`] can't gain a field.
     pub(super) countings: Vec<Counting>,
+    /// For each finding, the position of the one that totals for people count it with; may be empty.
+    pub(super) counted_with: Vec<Option<usize>>,
     /// One for each finding, in their order; empty if the report was read from a file.
     pub(super) unsaved: Vec<UnsavedFacts>,
 }
@@ -104,10 +106,10 @@ pub struct SavedSummary {
 }
 
 impl SavedSummary {
-    /// What is in no number of a severity, such as `2 suppressed`.
-    pub(crate) fn others(&self) -> Vec<String> {
+    /// What is in no number of a severity, such as `2 suppressed`. `unknown` is the number of facts without their repeats.
+    pub(crate) fn others(&self, unknown: usize) -> Vec<String> {
         let counts = [
-            (self.unknown, "unknown"),
+            (unknown, "unknown"),
             (self.suppressed, "suppressed"),
             (self.not_judged, "not judged"),
             (self.unreadable, "unreadable"),
@@ -156,7 +158,7 @@ impl SavedReport {
             purposes.add(saved, checked.purpose.clone());
         }
         let sections = Sections::new(report, &workloads);
-        Self {
+        let mut saved = Self {
             version: VERSION,
             time: Timestamp::from_second(time.as_second()).unwrap_or(time),
             summary: SavedSummary {
@@ -176,8 +178,11 @@ impl SavedReport {
             sections,
             purposes,
             countings,
+            counted_with: Vec::new(),
             unsaved,
-        }
+        };
+        saved.link_findings(report);
+        saved
     }
 
     pub(super) fn find_counting(&self, finding: &Numbered<SavedFinding>) -> Counting {
@@ -216,6 +221,7 @@ impl SavedReport {
             sections: Sections::default(),
             purposes: Purposes::default(),
             countings: Vec::new(),
+            counted_with: Vec::new(),
             unsaved: Vec::new(),
         }
     }

@@ -73,8 +73,10 @@ impl SavedReport {
         }
         kept.sort_by_key(|finding| finding.position);
         let countings = kept.iter().map(|finding| self.find_counting(finding)).collect();
+        let links = self.narrow_links(&kept.iter().map(|finding| finding.position).collect::<Vec<_>>());
         self.findings = kept.iter().map(|finding| finding.item.clone()).collect();
         self.countings = countings;
+        self.counted_with = links;
         self.unsaved.clear();
 
         let SavedSummary { objects, not_judged, unreadable, .. } = self.summary;

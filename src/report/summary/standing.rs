@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use super::audited::{AuditIndex, Audited};
 use super::concern::{Concern, Symptoms, Totals};
 use crate::purpose::KnownPurpose;
-use crate::report::saved::{Headroom, Outgrows, SavedFinding, SavedReport, SavedWorkload, WorkloadFindings};
+use crate::report::saved::{Headroom, Outgrows, SavedFinding, SavedReport, SavedWorkload};
+use crate::report::tally::{Counted, Tally};
 use crate::report::triage::{Risk, adds_maxmemory, is_outage};
 use crate::rules;
 use crate::workload::FactName;
@@ -14,6 +15,8 @@ use crate::workload::FactName;
 pub(in crate::report) struct Standing<'a> {
     pub(in crate::report) workload: &'a SavedWorkload,
     pub(in crate::report) findings: Vec<&'a SavedFinding>,
+    /// The same by their causes, without those that are suppressed.
+    pub(in crate::report) counted: Vec<Counted<'a>>,
     /// `None` unless the report is an audit's.
     pub(in crate::report) audited: Option<Audited<'a>>,
     /// That of its most endangered server; `None` if it runs none.
@@ -27,11 +30,15 @@ pub(in crate::report) fn list_standings(report: &SavedReport) -> Vec<Standing<'_
     let audit = AuditIndex::new(report);
     let mut purposes = report.purposes.clone();
     let mut standings = Vec::with_capacity(report.workloads.len());
-    for WorkloadFindings { workload, findings } in report.by_workload().0 {
+    let tally = Tally::new(report);
+    for (workload, numbered) in report.group_findings().workloads {
+        let (findings, counted): (Vec<_>, _) =
+            (numbered.iter().map(|finding| finding.item).collect(), tally.fold(&numbered));
         let headroom =
             workload.headroom().or_else(|| has_unknown_role(workload, &findings).then_some(Headroom::Unknown));
         let (audited, purpose) = (audit.find(workload), purposes.take(workload));
-        let mut standing = Standing { workload, findings, audited, headroom, purpose, concerns: BTreeSet::new() };
+        let mut standing =
+            Standing { workload, findings, counted, audited, headroom, purpose, concerns: BTreeSet::new() };
         standing.concerns = standing.find_concerns(report);
         standings.push(standing);
     }

@@ -6,10 +6,11 @@ use anstyle::{AnsiColor, Style};
 
 use crate::diagnosis::{ServingState, Verdict};
 use crate::kubernetes::printable;
+use crate::policy::Action;
 use crate::report::page::{BOLD, DIM, Page, counted, fill};
 use crate::report::summary::{Concern, list_concerns};
 use crate::report::triage::{Assessed, Growth, Incident, IncidentKind, Risk, fold_findings, short_kind};
-use crate::report::{CheckedWorkload, RunReport};
+use crate::report::{CheckedFinding, CheckedWorkload, RunReport};
 use crate::rules::{Fault, Finding};
 
 /// The most workloads whose findings are shown in full without `--all`, and whose incidents are.
@@ -26,7 +27,7 @@ const UNTIL_RESTART: &str = "\"at restart\": only the running servers have a max
 
 impl RunReport {
     /// Returns true if an audit has too many workloads to show their findings in full.
-    pub(super) fn is_of_fleet(&self) -> bool {
+    pub(crate) fn is_of_fleet(&self) -> bool {
         self.shown().count() > MAX_IN_FULL
     }
 
@@ -44,6 +45,29 @@ impl RunReport {
     pub(super) fn is_left_at_rollout(&self, finding: &Finding) -> bool {
         let mut rollouts = self.rollouts.iter().filter(|rollout| rollout.workload == finding.workload);
         self.triage.is_some() && !rollouts.any(|rollout| rollout.patched.iter().any(|rule| *rule == finding.rule))
+    }
+
+    /// Returns the action on a finding if its workload is created anew. An audit has simulated that for its forecast; a
+    /// finding's own action does without the fixes that are unsafe for a server with data.
+    pub(super) fn find_action_at_creation(&self, found: &CheckedFinding) -> Action {
+        let (finding, own) = (found.finding(), found.action());
+        let Some(creation) = self.creations.get(&finding.workload) else { return own };
+        let is_denied = creation.denied.contains(finding.rule.as_str());
+        match own {
+            Action::Deny if is_denied => own,
+            // The forecast names only rules, and a rule may deny just its worst findings.
+            _ if is_denied && !self.has_denied_sibling(finding) => Action::Deny,
+            _ if creation.patched.contains(finding.rule.as_str()) && finding.fix.is_some() => Action::Mutate,
+            // Another rule's patch removes it, or it depends on Pods and claims that a new workload lacks.
+            Action::Deny => Action::Audit,
+            _ => own,
+        }
+    }
+
+    fn has_denied_sibling(&self, finding: &Finding) -> bool {
+        let own = self.workloads.iter().filter(|reported| reported.workload.object == finding.workload);
+        own.flat_map(|reported| &reported.findings)
+            .any(|other| other.finding().rule == finding.rule && other.action() == Action::Deny)
     }
 
     /// Returns true if this is an audit, and each of its workloads has an outage.

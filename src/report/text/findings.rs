@@ -54,7 +54,12 @@ impl RunReport {
         let is_folded = is_folded && self.chosen_rules().is_empty();
         let mut folded: BTreeMap<&str, usize> = BTreeMap::new();
         let repeats = Repeats::of_report(self, is_folded);
-        let repeats = if is_folded { repeats.with_causes(self, text.is_brief) } else { repeats };
+        // A large audit has no findings in full without `--all`, so that merges them too.
+        let repeats = if is_folded || (self.triage.is_some() && self.chosen_rules().is_empty()) {
+            repeats.with_causes(self, text.is_brief, |found| !(is_folded && found.is_aside))
+        } else {
+            repeats
+        };
         let worst = self.find_highest(gate);
         // A repeated finding is shown at its first workload, so only the last ones can do without theirs.
         let running = self.workloads.iter().rposition(|reported| !reported.is_scaled_to_zero());
@@ -82,7 +87,7 @@ impl RunReport {
         page.folded(&folded)?;
         if is_folded && self.is_all_down() {
             page.repairs(&self.repairs)?;
-            page.summary(text, &repeats)?;
+            page.summary(text)?;
             return page.next_steps(self);
         }
         self.write_closing(page, text, &repeats, is_folded)
@@ -106,7 +111,10 @@ impl RunReport {
         page.rollouts(self, Naming::All)?;
         page.namespace_modes(&self.namespace_modes)?;
         page.deaths(self)?;
-        page.summary(text, repeats)?;
+        if !is_folded {
+            page.repeats_shown(self, repeats)?;
+        }
+        page.summary(text)?;
         page.next_steps(self)
     }
 
@@ -117,7 +125,7 @@ impl RunReport {
         page.repairs(&self.repairs)?;
         page.rollouts(self, Naming::Denied)?;
         page.namespace_modes(&self.namespace_modes)?;
-        page.summary(text, &Repeats::default())?;
+        page.summary(text)?;
         page.next_steps(self)
     }
 }
@@ -152,7 +160,7 @@ impl Page<'_> {
         repeats: &Repeats,
     ) -> io::Result<()> {
         if !text.is_brief {
-            return findings.iter().try_for_each(|located| self.finding(located, text.report, repeats));
+            return findings.iter().try_for_each(|located| self.finding(located, text, repeats));
         }
         for (index, located) in findings.iter().enumerate() {
             // The caveat of a chart holds for the whole workload, so only the first finding states it.
@@ -180,7 +188,7 @@ impl Page<'_> {
         };
         // Under `--fail-on`, the action decides the exit code.
         let action = match text.gate {
-            Gate::Action(_) => Some(describe_webhook(located, report)),
+            Gate::Action(_) => Some(describe_webhook(located, located.action(), report)),
             Gate::Severity(_) => None,
         };
         self.heading(finding, &spot, action.as_deref())?;
@@ -232,10 +240,14 @@ impl Page<'_> {
         self.wrapped(&format!("{introduction}{when}: {advice}{effect}"), INDENT)
     }
 
-    fn finding(&mut self, found: &Numbered<CheckedFinding>, report: &RunReport, repeats: &Repeats) -> io::Result<()> {
-        let finding = found.finding();
+    fn finding(&mut self, found: &Numbered<CheckedFinding>, text: &ReportText, repeats: &Repeats) -> io::Result<()> {
+        let (finding, report) = (found.finding(), text.report);
+        let action = match text.gate {
+            Gate::Action(_) => found.action(),
+            Gate::Severity(_) => report.find_action_at_creation(found),
+        };
         let spot = found.spot.as_ref().map_or_else(|| place(&finding.at), |spot| printable(&spot.to_string()));
-        self.heading(finding, &spot, Some(&describe_webhook(found, report)))?;
+        self.heading(finding, &spot, Some(&describe_webhook(found, action, report)))?;
         self.wrapped(&finding.message, INDENT)?;
         if let Some(list) = repeats.list(found) {
             self.wrapped(list, INDENT)?;
@@ -315,12 +327,24 @@ impl Page<'_> {
         writeln!(self.out, "  {DIM}{object}{}{DIM:#}", printable(&spot))
     }
 
-    fn summary(&mut self, text: &ReportText, repeats: &Repeats) -> io::Result<()> {
+    /// Says why the text has more findings than its summary counts.
+    fn repeats_shown(&mut self, report: &RunReport, shown: &Repeats) -> io::Result<()> {
+        let totals = Repeats::of_totals(report);
+        match number(report.all(), 0).iter().filter(|found| shown.is_first(found) && !totals.is_first(found)).count() {
+            0 => Ok(()),
+            1 => self.wrapped("1 finding above has the cause of another, and is counted with it.", 0),
+            count => {
+                self.wrapped(&format!("{count} findings above have the cause of another, and are counted with it."), 0)
+            }
+        }
+    }
+
+    fn summary(&mut self, text: &ReportText) -> io::Result<()> {
         let report = text.report;
         if let Some(settings) = &report.settings {
             self.wrapped(&settings.to_sentence(), 0)?;
         }
-        let parts = count_findings(report, repeats);
+        let parts = count_findings(report);
         let workloads = counted(report.workloads.len(), "Redis workload");
         let found = if parts.is_empty() { String::new() } else { format!(": {}", parts.join(", ")) };
         let objects = counted(report.objects, "object");
@@ -360,7 +384,8 @@ impl Page<'_> {
 }
 
 /// Counts the findings by severity, and then what was not judged.
-fn count_findings(report: &RunReport, repeats: &Repeats) -> Vec<String> {
+fn count_findings(report: &RunReport) -> Vec<String> {
+    let repeats = Repeats::of_totals(report);
     let mut shown = number(report.all(), 0);
     shown.retain(|found| found.counts() && repeats.is_first(found));
     let mut parts = Vec::new();
@@ -390,8 +415,7 @@ fn count_findings(report: &RunReport, repeats: &Repeats) -> Vec<String> {
 }
 
 /// Says what the webhook does about a finding, and what more it would do under a newer ruleset.
-fn describe_webhook(located: &CheckedFinding, report: &RunReport) -> String {
-    let action = located.action();
+fn describe_webhook(located: &CheckedFinding, action: Action, report: &RunReport) -> String {
     let style = if action == Action::Deny { BOLD } else { DIM };
     let newer = report.newer_action(located).map(describe_newer_action).unwrap_or_default();
     let is_left = action == Action::Mutate && report.is_left_at_rollout(located.finding());

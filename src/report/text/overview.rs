@@ -1,5 +1,6 @@
 //! A saved report for people: counted in a table, with its past.
 
+use std::collections::BTreeSet;
 use std::io;
 
 use comfy_table::{Table, presets};
@@ -9,8 +10,9 @@ use crate::report::format::ToText;
 use crate::report::groups::group;
 use crate::report::overview::Overview;
 use crate::report::page::{BOLD, DIM, Page, counted};
-use crate::report::saved::{BySeverity, describe_unread_redis, format_time};
+use crate::report::saved::{BySeverity, SavedFinding, SavedReport, describe_unread_redis, format_time};
 use crate::report::summary::{Standing, choose_tasks, count_totals, list_caveats, list_standings};
+use crate::report::tally::{Counted, Tally};
 use crate::report::trend::TrendPoint;
 use crate::report::triage::NextStep;
 use crate::rules::Severity;
@@ -40,7 +42,12 @@ impl ToText for Overview<'_> {
         for note in self.report.incident_notes() {
             writeln!(page.out, "{BOLD}incident{BOLD:#}: {}", printable(&note.why))?;
         }
-        let others = summary.others();
+        let counts = Tally::new(self.report).count_all();
+        let known = counts.describe_known();
+        if !known.is_empty() {
+            page.wrapped(&format!("Findings: {}", known.join(", ")), 0)?;
+        }
+        let others = summary.others(counts.unknown);
         if !others.is_empty() {
             writeln!(page.out, "{DIM}not in the table: {}{DIM:#}", others.join(", "))?;
         }
@@ -50,8 +57,7 @@ impl ToText for Overview<'_> {
         }
         writeln!(page.out, "{}", self.groups())?;
         if !selection.is_empty() {
-            let steps = self.report.sections.audit.as_ref().map(|audit| audit.next_steps.as_slice());
-            write_work_list(page, &standings, steps.unwrap_or_default())?;
+            write_work_list(page, self.report, &standings)?;
         }
         if self.trend.len() > 1 {
             writeln!(page.out, "\n{}", format_trend(self.trend))?;
@@ -77,21 +83,20 @@ impl Overview<'_> {
 }
 
 /// Writes each workload with its incidents, its high, medium and denied findings, and then the first tasks.
-fn write_work_list(page: &mut Page<'_>, standings: &[Standing], steps: &[NextStep]) -> io::Result<()> {
+fn write_work_list(page: &mut Page<'_>, report: &SavedReport, standings: &[Standing]) -> io::Result<()> {
+    let steps = report.sections.audit.as_ref().map(|audit| audit.next_steps.as_slice()).unwrap_or_default();
     for standing in standings {
         let title = printable(&standing.workload.title());
         writeln!(page.out, "\n{BOLD}{title}{BOLD:#} (risk: {})", standing.risk().words())?;
         write_incidents(page, standing, steps)?;
         let mut minor = 0;
-        for finding in standing.list_known() {
-            if finding.severity < Severity::Medium && !finding.is_denied() {
+        for folded in standing.counted.iter().filter(|folded| !folded.lead.is_unknown()) {
+            let is_refusing =
+                folded.others.iter().chain([&folded.lead]).any(|finding| refuses_creation(report, finding));
+            if folded.lead.severity < Severity::Medium && !is_refusing && !folded.lead.is_denied() {
                 minor += 1;
-                continue;
-            }
-            writeln!(page.out, "  {:<6}  {}", finding.severity, printable(&finding.rule))?;
-            page.wrapped(&finding.message, 10)?;
-            if let Some(advice) = finding.advice() {
-                page.wrapped(&advice, 10)?;
+            } else {
+                write_finding(page, folded, is_refusing)?;
             }
         }
         if minor > 0 {
@@ -106,6 +111,34 @@ fn write_work_list(page: &mut Page<'_>, standings: &[Standing], steps: &[NextSte
         page.wrapped(&format!("{number}. {} ({})", task.sentence, task.names), 2)?;
     }
     Ok(())
+}
+
+/// Returns true if the webhook would refuse to create the workload because of a finding. An audit has simulated that.
+fn refuses_creation(report: &SavedReport, finding: &SavedFinding) -> bool {
+    let Some(refusals) = &report.sections.refusals else { return finding.is_denied() };
+    refusals.iter().any(|refusal| refusal.workload == finding.workload && refusal.rules.contains(&finding.rule))
+}
+
+fn write_finding(page: &mut Page<'_>, folded: &Counted, is_refusing: bool) -> io::Result<()> {
+    let finding = folded.lead;
+    let mark = if is_refusing { "  (refused if created)" } else { "" };
+    writeln!(page.out, "  {:<6}  {}{mark}", finding.severity, printable(&finding.rule))?;
+    page.wrapped(&finding.message, 10)?;
+    if let Some(advice) = finding.advice() {
+        page.wrapped(&advice, 10)?;
+    }
+    let mut rules = BTreeSet::new();
+    for other in &folded.others {
+        if other.rule == finding.rule {
+            page.wrapped(&format!("also: {}", other.message), 10)?;
+        } else {
+            rules.insert(other.rule.as_str());
+        }
+    }
+    if rules.is_empty() {
+        return Ok(());
+    }
+    page.wrapped(&format!("same cause: {}", Vec::from_iter(rules).join(", ")), 10)
 }
 
 /// Writes the current incidents of a workload, and then its own steps.

@@ -65,6 +65,7 @@ mod silent;
 mod size;
 mod start_scripts;
 mod suppressions;
+mod totals;
 mod triage;
 mod trial;
 mod unread;

@@ -9,6 +9,7 @@ use crate::report::page::counted;
 use crate::report::refusals::{describe_by_rule, describe_total, offer_bounded};
 use crate::report::saved::{Headroom, SavedFinding, SavedReport, describe_unread_redis, format_time};
 use crate::report::summary::{Concern, Progress, Standing, TaskSubject, Totals, choose_tasks, list_caveats};
+use crate::report::tally::{Counts, Tally};
 use crate::report::triage::Risk;
 
 /// Returns the worst news in one sentence.
@@ -67,8 +68,8 @@ fn describe_memory(report: &SavedReport, rows: &[Row], of: &str) -> String {
 
 pub(super) fn overview(report: &SavedReport, rows: &[Row], totals: &Totals, progress: Option<&Progress>) -> Markup {
     let summary = &report.summary;
-    let counts = summary.by_severity;
-    let info = counts.info.saturating_sub(summary.unknown);
+    let Counts { known: counts, unknown } = Tally::new(report).count_all();
+    let info = counts.info;
     html! {
         section.printed aria-labelledby="overview" {
             h2 #overview { (headline(report, rows, totals)) }
@@ -87,7 +88,7 @@ pub(super) fn overview(report: &SavedReport, rows: &[Row], totals: &Totals, prog
                 "Findings: " (counts.high) " high, " (counts.medium) " medium, " (counts.low) " low"
                 @if info > 0 { ", " (info) " info" }
                 @if summary.suppressed > 0 { ", " (summary.suppressed) " suppressed" }
-                @if summary.unknown > 0 { ", " (summary.unknown) " undetermined" }
+                @if unknown > 0 { ", " (unknown) " undetermined" }
                 "."
                 @for caveat in list_caveats(report.sections.settings.as_ref(), summary.unknown) { " " (caveat) }
                 span.unprinted {

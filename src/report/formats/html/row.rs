@@ -8,6 +8,7 @@ use super::memory::{bar, figures, holds_snapshot, load, verdict};
 use crate::report::forecast::{Forecast, Outlook};
 use crate::report::saved::{BySeverity, Headroom, Outgrows, SavedFinding, SavedReport, SavedServer, SavedSnapshot};
 use crate::report::summary::{Concern, Standing};
+use crate::report::tally::Counts;
 use crate::report::triage::Risk;
 use crate::rules::maxmemory::headroom::BorneRate;
 
@@ -30,10 +31,7 @@ pub(super) fn build_rows<'a>(report: &'a SavedReport, standings: &'a [Standing<'
         let start = report.sections.snapshots.partition_point(|snapshot| snapshot.workload < index);
         let end = report.sections.snapshots.partition_point(|snapshot| snapshot.workload <= index);
         let server = workload.servers.iter().min_by_key(|server| (server.headroom(), Reverse(load(server))));
-        let mut counts = BySeverity::default();
-        for finding in standing.list_known() {
-            counts.add(finding.severity);
-        }
+        let counts = Counts::of(&standing.counted).known;
         rows.push(Row {
             standing,
             team: report.find_label(workload, team_label),
@@ -155,7 +153,7 @@ impl Row<'_> {
     fn render_counts(&self) -> Markup {
         let BySeverity { high, medium, low, info } = self.counts;
         let suppressed = self.standing.findings.iter().filter(|finding| !finding.counts()).count();
-        let unknown = self.standing.findings.iter().filter(|finding| finding.counts() && finding.is_unknown()).count();
+        let unknown = Counts::of(&self.standing.counted).unknown;
         let counts = [
             (high, "high"),
             (medium, "medium"),

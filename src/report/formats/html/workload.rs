@@ -10,6 +10,7 @@ use crate::report::forecast::{Forecast, Outlook};
 use crate::report::page::counted;
 use crate::report::rollout::LOWERED;
 use crate::report::saved::{Headroom, SavedFinding, SavedRollout, SavedServer};
+use crate::report::tally::Counted;
 use crate::rules::{self, Harm};
 
 pub(super) fn render_details(row: &Row, forecast: &Forecast) -> Markup {
@@ -27,7 +28,7 @@ pub(super) fn render_details(row: &Row, forecast: &Forecast) -> Markup {
                 (render_rollout(rollout))
                 @if forecast.is_lowered(&workload.object) { p.rollout { "Next rollout: " (LOWERED) "." } }
             }
-            (render_findings(&row.standing.findings, forecast))
+            (render_findings(&row.standing.findings, &row.standing.counted, forecast))
         }
     }
 }
@@ -98,13 +99,14 @@ fn render_rollout(rollout: &SavedRollout) -> Markup {
     }
 }
 
-fn render_findings(findings: &[&SavedFinding], forecast: &Forecast) -> Markup {
+fn render_findings(findings: &[&SavedFinding], folded: &[Counted], forecast: &Forecast) -> Markup {
     html! {
-        @if !findings.is_empty() { ul.findings { @for finding in findings { (render_finding(finding, forecast)) } } }
+        @if !findings.is_empty() { ul.findings { @for finding in findings { (render_finding(finding, folded, forecast)) } } }
     }
 }
 
-fn render_finding(finding: &SavedFinding, forecast: &Forecast) -> Markup {
+fn render_finding(finding: &SavedFinding, folded: &[Counted], forecast: &Forecast) -> Markup {
+    let cause = folded.iter().find(|counted| counted.others.iter().any(|other| std::ptr::eq(*other, finding)));
     let fate = match forecast.outlook(finding) {
         Some(Outlook::Stays) if finding.action == Action::Deny => Some("denied when the workload is created"),
         None | Some(Outlook::Stays) => None,
@@ -115,6 +117,7 @@ fn render_finding(finding: &SavedFinding, forecast: &Forecast) -> Markup {
             p {
                 span.severity.(finding.severity.name()) { (finding.severity) } " " strong { (finding.rule) }
                 @if let Some(fate) = fate { " " small { (fate) } }
+                @if let Some(cause) = cause { " " small { "(counted with " (cause.lead.rule) ")" } }
             }
             p { bdi { (render_text(&finding.message)) } }
             @if let Some(advice) = finding.advice() { p.advice { bdi { (render_text(&advice)) } } }
@@ -138,7 +141,7 @@ fn render_text(text: &str) -> Markup {
 pub(super) fn render_others(findings: &[&SavedFinding], forecast: &Forecast) -> Markup {
     html! {
         @if !findings.is_empty() {
-            section { h2 { (counted(findings.len(), "finding")) " on exceptions" } (render_findings(findings, forecast)) }
+            section { h2 { (counted(findings.len(), "finding")) " on exceptions" } (render_findings(findings, &[], forecast)) }
         }
     }
 }
