@@ -10,12 +10,13 @@ use super::failure::Failure;
 use super::output::{print_bytes, print_document};
 use crate::fix::{OwnedValues, find_owned_values};
 use crate::kubernetes::Kind;
-use crate::patch::Mark;
 use crate::patch::ownership::{extract_owned_lines, still_owned};
 use crate::patch::resource_lines::{
     OmittedValue, extract_owned_resource_fields, find_last_option_offset, list_values_omitted_for_passwords,
 };
+use crate::patch::{MARK_ANNOTATION, Mark};
 use crate::redis::holds_no_secret;
+use crate::report::MarkedWorkload;
 
 /// The exit code where there is nothing to take over.
 const NOTHING: u8 = 3;
@@ -43,8 +44,15 @@ impl Values {
     pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
         let mut is_empty = true;
         let mut missing = Vec::new();
-        for given in self.workload.read()? {
+        let mut unreadable = Vec::new();
+        let workloads = self.workload.read()?;
+        for given in &workloads.found {
             let name = &given.workload.object;
+            if self.workload.all_namespaces && MarkedWorkload::read(&given.workload, &given.object).is_unreadable {
+                print_comment(&format!("{name}: its annotation {MARK_ANNOTATION} can't be read"))?;
+                unreadable.push(name.to_string());
+                continue;
+            }
             let Some(lines) =
                 extract_owned_resource_fields(&given.object).or_else(|| extract_owned_lines(&given.object))
             else {
@@ -53,9 +61,23 @@ impl Values {
             };
             is_empty = false;
             match self.output {
-                Format::Patch => missing.extend(print_patch(&given, lines)?),
-                Format::Chart => missing.extend(print_values(&given)?),
+                Format::Patch => missing.extend(print_patch(given, lines)?),
+                // One workload without a chart must not hide the later ones.
+                Format::Chart
+                    if self.workload.all_namespaces && find_owned_values(&given.workload, &given.object).is_none() =>
+                {
+                    print_comment(&format!("{name}: no chart that Plimsoll knows made it; leave out `-o chart`"))?;
+                    missing.push(format!("those of {name}"));
+                }
+                Format::Chart => missing.extend(print_values(given)?),
             }
+        }
+        workloads.check_complete()?;
+        if !unreadable.is_empty() {
+            let names = unreadable.join(", ");
+            return Err(Failure::Run(format!(
+                "the mark of {names} can't be read: compare it with its manifest by hand"
+            )));
         }
         if !missing.is_empty() {
             let advice = match self.output {

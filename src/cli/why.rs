@@ -26,13 +26,15 @@ impl Why {
     /// Prints what the marks of the workloads say.
     pub(crate) fn run(self) -> Result<ExitCode, Failure> {
         let mut marks = Marks { workloads: Vec::new() };
-        for given in self.workload.read()? {
+        let workloads = self.workload.read()?;
+        for given in &workloads.found {
             marks.workloads.push(MarkedWorkload::read(&given.workload, &given.object));
         }
         if marks.workloads.is_empty() {
             return Ok(ExitCode::from(NOTHING));
         }
         print_report(self.output, &marks)?;
+        workloads.check_complete()?;
         let has_unreadable = marks.workloads.iter().any(|workload| workload.is_unreadable);
         Ok(if has_unreadable { ExitCode::FAILURE } else { ExitCode::SUCCESS })
     }

@@ -1,4 +1,4 @@
-//! The arguments that name one workload, in a cluster or in files, alike for every command that speaks of one.
+//! The arguments that name one workload, or all that hold Plimsoll's values, in a cluster or in files.
 
 use std::io::{self, Write as _};
 use std::path::PathBuf;
@@ -10,19 +10,26 @@ use serde_json::Value;
 
 use super::cluster::{Cluster, ClusterArgs, block_on};
 use crate::cli::failure::Failure;
-use crate::cluster::ReadError;
-use crate::kubernetes::{Inventory, Kind, Lookup, LookupRounds, ObjectRef, Seen, Snapshot};
+use crate::cluster::{ListScope, ReadError, item_of_list};
+use crate::kubernetes::{Inventory, Kind, Lookup, LookupRounds, ObjectRef, Seen, Snapshot, controller};
 use crate::manifests::{Document, Manifests};
 use crate::operators;
 use crate::patch::plan;
+use crate::report::MarkedWorkload;
 use crate::workload::{Reading, Workload};
+
+/// The workloads whose surroundings are read side by side.
+const AT_ONCE: usize = 8;
 
 /// Which workload is meant.
 #[derive(Debug, Args)]
 pub(crate) struct WorkloadArgs {
     /// The workload, such as `sts/redis-node`, or `-` for all on standard input.
-    #[arg(value_name = "KIND/NAME")]
-    target: String,
+    #[arg(value_name = "KIND/NAME", required_unless_present = "all_namespaces")]
+    target: Option<String>,
+    /// Take every workload that holds values which Plimsoll wrote, in all namespaces.
+    #[arg(short = 'A', long, conflicts_with_all = ["target", "namespace"])]
+    pub(crate) all_namespaces: bool,
     /// Read files instead of the cluster: the workload as it is stored, and the objects around it; `-` for standard input.
     #[arg(short, long, value_name = "PATH")]
     file: Vec<PathBuf>,
@@ -39,6 +46,24 @@ pub(crate) struct GivenWorkload {
     pub(crate) workload: Workload,
 }
 
+/// The workloads that the arguments select.
+#[derive(Default)]
+pub(crate) struct GivenWorkloads {
+    pub(crate) found: Vec<GivenWorkload>,
+    /// Under `-A`, the kinds or files that could not be read, each with the reason.
+    unread: Vec<String>,
+}
+
+impl GivenWorkloads {
+    /// Fails if a workload may be missing. An uninstall relies on the list.
+    pub(crate) fn check_complete(&self) -> Result<(), Failure> {
+        if self.unread.is_empty() {
+            return Ok(());
+        }
+        Err(Failure::Run(format!("workloads may be missing from this list: {}", self.unread.join("; "))))
+    }
+}
+
 /// A workload as it is named on the command line: `sts/redis-node`.
 pub(crate) struct WorkloadName {
     kind: &'static Kind,
@@ -47,9 +72,25 @@ pub(crate) struct WorkloadName {
 
 impl WorkloadArgs {
     /// The Redis workloads that are meant; says on standard error where there are none.
-    pub(crate) fn read(&self) -> Result<Vec<GivenWorkload>, Failure> {
+    pub(crate) fn read(&self) -> Result<GivenWorkloads, Failure> {
+        if let Some(target) = &self.target {
+            return Ok(GivenWorkloads { found: self.read_named(target)?, unread: Vec::new() });
+        }
+        let mut given =
+            if self.file.is_empty() { block_on(list_marked(&self.cluster))? } else { read_marked(&self.file) };
+        given.found.sort_by_cached_key(|GivenWorkload { workload, .. }| {
+            (workload.object.namespace.clone(), workload.object.clone())
+        });
+        if given.found.is_empty() {
+            given.check_complete()?;
+            let _ = writeln!(io::stderr().lock(), "plimsoll: no workload holds values that Plimsoll wrote");
+        }
+        Ok(given)
+    }
+
+    fn read_named(&self, target: &str) -> Result<Vec<GivenWorkload>, Failure> {
         let mut paths = self.file.clone();
-        let name = if self.target == "-" { None } else { Some(WorkloadName::parse(&self.target)?) };
+        let name = if target == "-" { None } else { Some(WorkloadName::parse(target)?) };
         if name.is_none() {
             paths.push(PathBuf::from("-"));
         }
@@ -67,7 +108,7 @@ impl WorkloadArgs {
     fn read_files(&self, paths: &[PathBuf], name: Option<&WorkloadName>) -> Vec<GivenWorkload> {
         let objects = GivenObjects::read(paths);
         let mut found = Vec::new();
-        for object in &objects.0 {
+        for object in &objects.all {
             if !self.is_meant(name, &ObjectRef::of(object)) {
                 continue;
             }
@@ -96,6 +137,70 @@ impl WorkloadArgs {
         };
         let workload = read_with_surroundings(&cluster, &object).await;
         Ok(workload.map(|workload| GivenWorkload { object, workload }))
+    }
+}
+
+/// Lists the workloads of a cluster that hold Plimsoll's values.
+async fn list_marked(cluster: &ClusterArgs) -> Result<GivenWorkloads, Failure> {
+    let cluster = cluster.connect().await?;
+    let (mut given, mut objects) = (GivenWorkloads::default(), Vec::new());
+    for kind in Kind::judged() {
+        let keep = |item: &str| {
+            let object = item.contains("plimsoll.dev/").then(|| item_of_list(kind, item))??;
+            Some(plan::expand_plan_if_present(&Arc::new(object))).filter(|object| holds_values(object))
+        };
+        match cluster.reader.list(kind, &ListScope::default(), keep).await {
+            Ok(listed) => objects.extend(listed),
+            Err(ReadError::NotFound) if kind.is_optional() => {}
+            Err(ReadError::Forbidden) if cluster.reader.lacks(kind).await => {}
+            Err(error @ (ReadError::Forbidden | ReadError::Refused { .. })) => {
+                given.unread.push(format!("{}: {error}", kind.plural));
+            }
+            Err(error) => return Err(Failure::Run(format!("can't list {}: {error}", kind.plural))),
+        }
+    }
+    for some in objects.chunks(AT_ONCE) {
+        let workloads = join_all(some.iter().map(|object| read_with_surroundings(&cluster, object))).await;
+        given
+            .found
+            .extend(some.iter().zip(workloads).map(|(object, workload)| GivenWorkload::marked(object, workload)));
+    }
+    Ok(given)
+}
+
+/// Lists the workloads in files that hold Plimsoll's values.
+fn read_marked(paths: &[PathBuf]) -> GivenWorkloads {
+    let objects = GivenObjects::read(paths);
+    let mut given = GivenWorkloads::default();
+    for object in objects.all.iter().filter(|object| holds_values(object)) {
+        let workload = read_resource(object, &objects).or_else(|| Workload::read(object, &objects));
+        given.found.push(GivenWorkload::marked(object, workload));
+    }
+    if !objects.are_complete {
+        given.unread.push("not all files could be read".to_owned());
+    }
+    given
+}
+
+/// Returns true for a workload whose mark has a value or can't be read. Controllers copy the mark to the objects that they make.
+fn holds_values(object: &Value) -> bool {
+    let is_workload = |name: &ObjectRef| Kind::of(name).is_some_and(Kind::is_judged);
+    if !is_workload(&ObjectRef::of(object)) || controller(object).is_some_and(|owner| is_workload(&owner)) {
+        return false;
+    }
+    let marked = MarkedWorkload::read(&name_only(object), object);
+    marked.is_unreadable || !marked.values.is_empty()
+}
+
+/// Returns a model without containers.
+fn name_only(object: &Value) -> Workload {
+    Workload { object: ObjectRef::of(object), ..Workload::of_address("") }
+}
+
+impl GivenWorkload {
+    /// `workload` is `None` if only a policy's `images` make it a Redis.
+    fn marked(object: &Arc<Value>, workload: Option<Workload>) -> Self {
+        Self { object: Arc::clone(object), workload: workload.unwrap_or_else(|| name_only(object)) }
     }
 }
 
@@ -144,7 +249,10 @@ impl WorkloadName {
 }
 
 /// The objects that were given; whatever else there is can't be seen.
-struct GivenObjects(Vec<Arc<Value>>);
+struct GivenObjects {
+    all: Vec<Arc<Value>>,
+    are_complete: bool,
+}
 
 impl GivenObjects {
     /// Reads them, and says on standard error what could not be read.
@@ -153,21 +261,16 @@ impl GivenObjects {
         for diagnostic in manifests.take_notes().iter().chain(&manifests.diagnostics) {
             let _ = writeln!(io::stderr().lock(), "plimsoll: {diagnostic}");
         }
-        Self(
-            manifests
-                .documents
-                .into_iter()
-                .map(Document::into_value)
-                .map(|object| plan::expand_plan_if_present(&object))
-                .collect(),
-        )
+        let are_complete = manifests.diagnostics.is_empty();
+        let objects = manifests.documents.into_iter().map(Document::into_value);
+        Self { all: objects.map(|object| plan::expand_plan_if_present(&object)).collect(), are_complete }
     }
 }
 
 impl Inventory for GivenObjects {
     fn look(&self, lookup: &Lookup) -> Seen<&[Arc<Value>]> {
         let found = match lookup {
-            Lookup::Object(name) => self.0.iter().find(|object| ObjectRef::of(object) == *name),
+            Lookup::Object(name) => self.all.iter().find(|object| ObjectRef::of(object) == *name),
             _ => None,
         };
         match found {

@@ -12,6 +12,7 @@ const DOWNLOAD: Line = ("allow-download", "Download remote charts and bases");
 const NAMESPACE: Line = ("namespace", "The namespace to read");
 const TARGET_NAMESPACE: Line = ("namespace", "The namespace to install into");
 const ALL_NAMESPACES: Line = ("all-namespaces", "Read all namespaces");
+const ALL_MARKED: Line = ("all-namespaces", "All workloads that hold Plimsoll's values");
 const CONTEXT: Line = ("context", "The context of the kubeconfig");
 const FORMATS: Line = ("output", "text, json, sarif, markdown, html and others");
 const TEXT_OR_JSON: Line = ("output", "text or json");
@@ -141,8 +142,8 @@ const COMMON_OPTIONS: &[(&str, &[Line])] = &[
             ("in", "The namespace of the exception"),
         ],
     ),
-    ("why", &[NAMESPACE, CONTEXT, FILE, TEXT_OR_JSON]),
-    ("generate values", &[NAMESPACE, CONTEXT, FILE]),
+    ("why", &[NAMESPACE, ALL_MARKED, CONTEXT, FILE, TEXT_OR_JSON]),
+    ("generate values", &[NAMESPACE, ALL_MARKED, CONTEXT, FILE]),
     ("generate manifests", &[MODE, IMAGE, TARGET_NAMESPACE, PROFILE, RULESET]),
     (
         "generate alerts",

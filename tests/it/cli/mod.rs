@@ -25,6 +25,7 @@ mod init;
 mod inspect;
 mod installed;
 mod kinds;
+mod marked_workloads;
 mod missed_plans;
 mod neighbours;
 mod no_path;

@@ -7,8 +7,9 @@ use serde_json::{Value, json};
 use super::manifests::{Release, list, without_namespace};
 use super::webhook::{Webhook, with_controllers};
 use super::{generation, plimsoll, rollouts};
-use crate::support::control_plane::ControlPlane;
+use crate::support::control_plane::{ControlPlane, PATIENCE, wait_until};
 use crate::support::left_out::first_or_all;
+use crate::support::statefulset::statefulset;
 
 const OVERLAID: &str = include_str!("../../fixtures/releases/bitnami-standalone.yaml");
 
@@ -93,4 +94,31 @@ fn a_workload_is_asked_for_as_kubectl_asks() {
     let absent = plimsoll(cluster, &["why", "sts/cart", "--context", "elsewhere"]);
     assert_eq!(absent.code, 2);
     assert!(absent.err.contains("context elsewhere"), "{}", absent.err);
+}
+
+#[test]
+fn all_namespaces_lists_each_workload_with_our_values_once() {
+    let Some(cluster) = with_controllers("all_namespaces_lists_each_workload_with_our_values_once") else { return };
+    for (name, place) in [("listed-marks", "workload"), ("listed-plans", "pods")] {
+        let webhook = Webhook::start(cluster, name, &["--profile", "baseline", "--write-to", place]);
+        let namespace = webhook.namespace(name);
+        let web = statefulset("web").build_as("Deployment");
+        cluster.apply(&namespace, &list(&[Release::new("cart").service(), Release::new("cart").set(), web]));
+        // A ReplicaSet and its Pods get copies of the annotations.
+        wait_until("a Pod", PATIENCE, || {
+            let pods = cluster.kubectl(&["get", "pods", "-n", &namespace, "-l", "app=web", "-o", "name"], "").done();
+            if pods.is_empty() { Err(pods) } else { Ok(()) }
+        });
+    }
+    cluster.apply(&cluster.namespace("listed-none"), &Release::new("cart").manifest());
+    let expected = ["marks/web", "marks/cart", "plans/web", "plans/cart"];
+    for command in [&["why", "-A"][..], &["generate", "values", "-A"]] {
+        let out = plimsoll(cluster, command).out;
+        let named: Vec<&str> =
+            out.lines().filter_map(|line| line.split_once(" listed-")?.1.split(':').next()).collect();
+        assert_eq!(named, expected, "{out}");
+        assert!(out.matches("maxmemory").count() >= expected.len(), "{out}");
+        let forbidden = plimsoll(cluster, &[command, &["--as", "nobody"]].concat());
+        assert!(forbidden.code == 1 && forbidden.err.contains("statefulsets: forbidden"), "{}", forbidden.err);
+    }
 }
