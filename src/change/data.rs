@@ -3,6 +3,7 @@
 use crate::engine::DetailedFinding;
 use crate::kubernetes::json;
 use crate::report::{Change, ChangeKind, DataOutcome};
+use crate::rules::maxmemory::size;
 use crate::rules::{
     self, BusProtection, ChangeHarm, DataFate, LastingVolume, Readability, Scene, Severity, Succession,
 };
@@ -53,6 +54,23 @@ pub(super) fn add_data(change: &mut Change, scene: &Scene) {
         change
             .notes
             .push(format!("it is unknown what the Sentinels of {sentinels} watch, and so whether a master is left"));
+    }
+}
+
+/// Takes back the promise that the data comes back, if a server whose data had no bound gets a memory limit.
+pub(super) fn add_first_limit(change: &mut Change, scene: &Scene) {
+    if !matches!(change.data, Some(DataOutcome::FromMaster | DataOutcome::Loaded)) {
+        return;
+    }
+    let successions = scene.successions();
+    let limits = successions.iter().filter_map(|succession| Scene::find_first_limit(succession.old, succession.new?));
+    if let Some(limit) = limits.min() {
+        let limit = size::quantity(limit);
+        change.data = Some(DataOutcome::Unknown);
+        change.data_reason = Some(format!(
+            "it is unknown whether its data fits the first memory limit {limit}, so check its used_memory"
+        ));
+        change.needs_measuring = true;
     }
 }
 

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::causes::{describe_neighbour, describe_place};
-use super::data::{add_data, add_harm};
+use super::data::{add_data, add_first_limit, add_harm};
 use super::differences::{ChangedObject, reading_context, scene_of};
 use super::pairing::is_replaced;
 use super::secrets::{ChangedSecret, SecretEffect};
@@ -39,6 +39,7 @@ pub(super) fn start_line(workload: &ManifestWorkload, file: String, kind: Change
         not_in_effect: Vec::new(),
         refused: false,
         data_reason: None,
+        needs_measuring: false,
         notes: Vec::new(),
     }
 }
@@ -119,6 +120,7 @@ impl Update<'_> {
         if scene.find_full_stop().is_some() {
             change.notes.push("all its Pods stop at once, so none takes over".to_owned());
         }
+        add_first_limit(&mut change, &scene);
         for harm in harms {
             add_harm(&mut change, harm);
         }

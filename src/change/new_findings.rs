@@ -1,6 +1,7 @@
 //! Keeps the findings that a change brings or makes worse.
 
-use crate::engine::DetailedFinding;
+use crate::engine::{DetailedFinding, Judged};
+use crate::policy::Action;
 use crate::rules::{self, Finding, Harm, IGNORE_UNUSED, Ruleset, Severity, Urgency};
 use crate::workload::{Container, Fact, Obstacle, Storage, Workload};
 
@@ -9,7 +10,7 @@ const IMAGE_USER: i64 = 999;
 /// Gaps that differ by less are the same.
 const TOLERANCE: f64 = 1e-7;
 
-/// Drops the findings that the old workload had too, and counts those of them that `check` would show.
+/// Drops the findings that the old workload had too or in a worse form, and counts those that `check` would show.
 pub(super) fn drop_old(
     decisions: &mut Vec<DetailedFinding>,
     old_decisions: &[DetailedFinding],
@@ -35,11 +36,29 @@ pub(super) fn drop_old(
             });
             let Some(same) = same else { return true };
             earlier.remove(same);
-            count += usize::from(judged.suppressed_by.is_none() && finding.severity > Severity::Info);
+            count += usize::from(is_shown(judged));
             false
         });
     }
-    count
+    let has_one_server = new.redis_containers().count() <= 1;
+    let repairs = decisions.extract_if(.., |DetailedFinding { judged, .. }| {
+        // The webhook would refuse to deploy a denied one.
+        judged.action != Action::Deny
+            && earlier.iter().any(|gone| {
+                replaces(&judged.finding, gone) && (has_one_server || gone.subject == judged.finding.subject)
+            })
+    });
+    count + repairs.filter(|repair| is_shown(&repair.judged)).count()
+}
+
+fn is_shown(judged: &Judged) -> bool {
+    judged.suppressed_by.is_none() && judged.finding.severity > Severity::Info
+}
+
+/// Returns true if a finding is milder than one that is gone, and is about the same setting.
+fn replaces(finding: &Finding, gone: &Finding) -> bool {
+    finding.severity < gone.severity
+        && rules::entry(&finding.rule).is_some_and(|entry| entry.traits.replaces.contains(&gone.rule.as_str()))
 }
 
 /// Returns true for a flaw of the release that a moving tag is pinned to. That tag may have meant the same release.

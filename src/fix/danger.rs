@@ -266,7 +266,8 @@ impl EditedWorkload<'_> {
         }
         let purpose = self.new.purpose(self.policies);
         let empties = change.data > Some(DataOutcome::Unknown);
-        let is_in_doubt = change.data == Some(DataOutcome::Unknown) && change.data_reason.is_some();
+        let is_in_doubt =
+            change.data == Some(DataOutcome::Unknown) && change.data_reason.is_some() && !change.needs_measuring;
         let keeping = purpose.as_ref().filter(|purpose| purpose.keeps_keys()).map(|purpose| purpose.value);
         let may_be_emptied = selection.holds_as_in_0_6 || purpose.as_ref().is_some_and(KnownPurpose::may_lose_keys);
         if (keeping.is_some() && (empties || is_in_doubt)) || (empties && !may_be_emptied) {

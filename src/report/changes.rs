@@ -44,6 +44,9 @@ pub(crate) struct Change {
     /// The reason why that claim is deleted, or why the outcome is unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) data_reason: Option<String>,
+    /// True if the outcome is unknown only because the data may not fit a first memory limit.
+    #[serde(skip)]
+    pub(crate) needs_measuring: bool,
     /// Further effects, each a clause of the line.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) notes: Vec<String>,
@@ -199,6 +202,7 @@ impl Change {
             return Some(match self.data? {
                 DataOutcome::Lost => format!("its data is deleted with {home}: {reason}"),
                 DataOutcome::AtRisk => format!("its data may be deleted with {home}: {reason}"),
+                _ if self.data_in.is_none() => reason.clone(),
                 _ => format!("it keeps {home}, but {reason}"),
             });
         }

@@ -251,6 +251,21 @@ pub(crate) fn spares_streams_restarts(named: Option<Ruleset>) -> bool {
     named >= Some(Ruleset::V0_7)
 }
 
+/// Returns true if `check --before` fails for a first memory limit that is small, or below the old request.
+pub(crate) fn doubts_first_limits(named: Option<Ruleset>) -> bool {
+    named >= Some(Ruleset::V0_7)
+}
+
+/// Returns true if a maxmemory that a profile allows, but does not advise, is a low finding.
+pub(crate) fn lowers_allowed_maxmemory(named: Option<Ruleset>) -> bool {
+    named >= Some(Ruleset::V0_7)
+}
+
+/// Returns true if a helmfile release without templates is rendered.
+pub(crate) fn reads_helmfiles(named: Option<Ruleset>) -> bool {
+    named >= Some(Ruleset::V0_7)
+}
+
 /// A text that is no number of a ruleset.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum BadRuleset {

@@ -43,6 +43,8 @@ pub(crate) struct RuleTraits {
     pub(crate) input: Option<Input>,
     /// The findings with which its own are shown as one.
     pub(crate) same_cause: Option<SameCause>,
+    /// The rules that find a worse state of the same setting. A change from there to a milder finding is a repair.
+    pub(crate) replaces: &'static [&'static str],
     /// The function that puts its fix into the values of a chart, where its steps don't say all.
     pub(crate) in_values: Option<InValues>,
     /// The values that its findings point to, where a chart has none for their steps.
@@ -76,6 +78,7 @@ impl RuleTraits {
         change_harm: None,
         input: None,
         same_cause: None,
+        replaces: &[],
         in_values: None,
         chart_topic: None,
         feature: None,

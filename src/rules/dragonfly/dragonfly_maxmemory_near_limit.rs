@@ -1,5 +1,6 @@
 //! A Dragonfly whose `--maxmemory` leaves no room below its memory limit.
 
+use super::dragonfly_limit_missing::DragonflyLimitMissing;
 use crate::rules::finding::Severity;
 use crate::rules::gap::share;
 use crate::rules::harm::Harm;
@@ -8,7 +9,7 @@ use crate::rules::maxmemory::size;
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::remedy::{Remedy, Suggestion};
-use crate::rules::rule::SceneRule;
+use crate::rules::rule::{Described, SceneRule};
 use crate::rules::scene::{Dragonfly, DragonflyMaxmemory as Maxmemory, DragonflyThreads as Threads, Scene};
 use crate::rules::step::Step;
 use crate::rules::violation::{Message, Violation};
@@ -61,6 +62,7 @@ rule! {
     RuleTraits {
         harm: Some(Harm::OomKill),
         is_essential: true,
+        replaces: &[DragonflyLimitMissing::INFO.id],
     }
 }
 

@@ -1,12 +1,13 @@
 //! A Dragonfly whose memory request is lower than its limit.
 
+use super::dragonfly_limit_missing::DragonflyLimitMissing;
 use crate::rules::finding::Severity;
 use crate::rules::gap::share;
 use crate::rules::info::FixSafety;
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
+use crate::rules::rule::{Described, SceneRule};
 use crate::rules::scene::Scene;
 use crate::rules::step::Step;
 use crate::rules::violation::{Message, Violation};
@@ -52,6 +53,9 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN),
         since: (0, 3),
+    }
+    RuleTraits {
+        replaces: &[DragonflyLimitMissing::INFO.id],
     }
 }
 

@@ -1,12 +1,13 @@
 //! A server that one slow reader, or a snapshot under its writes, takes over its memory limit.
 
+use super::maxmemory_missing::MaxmemoryMissing;
 use crate::rules::chart_fix::ChartTopic;
 use crate::rules::finding::Severity;
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
+use crate::rules::rule::{Described, SceneRule};
 use crate::rules::scene::Scene;
 use crate::rules::violation::Violation;
 use crate::rules::weak_points::FullServer;
@@ -69,6 +70,7 @@ rule! {
         harm: Some(Harm::OomKill),
         chart_topic: Some(ChartTopic::Resources),
         follows_resources: true,
+        replaces: &[MaxmemoryMissing::INFO.id],
     }
 }
 

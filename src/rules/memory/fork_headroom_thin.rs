@@ -3,6 +3,7 @@
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use super::maxmemory_missing::MaxmemoryMissing;
 use crate::rules::chart_fix::ChartTopic;
 use crate::rules::directive::DirectiveValue;
 use crate::rules::finding::{Applicability, Severity};
@@ -15,7 +16,7 @@ use crate::rules::profile::{AUDIT, ProfileAction, Profiles, WARN};
 use crate::rules::proposal::Proposal;
 use crate::rules::registry::rule;
 use crate::rules::remedy::Remedy;
-use crate::rules::rule::SceneRule;
+use crate::rules::rule::{Described, SceneRule};
 use crate::rules::scene::Scene;
 use crate::rules::step::Step;
 use crate::rules::traits::SettingGroup;
@@ -87,6 +88,7 @@ rule! {
         harm: Some(Harm::OomKill),
         chart_topic: Some(ChartTopic::Resources),
         follows_resources: true,
+        replaces: &[MaxmemoryMissing::INFO.id],
     }
 }
 

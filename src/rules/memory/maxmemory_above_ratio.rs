@@ -1,5 +1,6 @@
 //! A maxmemory that leaves too little of the memory limit.
 
+use super::maxmemory_missing::MaxmemoryMissing;
 use crate::rules::context::Context;
 use crate::rules::directive::DirectiveValue;
 use crate::rules::finding::Severity;
@@ -13,8 +14,8 @@ use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::proposal::Proposal;
 use crate::rules::registry::rule;
 use crate::rules::remedy::Remedy;
-use crate::rules::rule::ModelRule;
-use crate::rules::ruleset::{admits_up_to_ratio, judges_by_resilient_line};
+use crate::rules::rule::{Described, ModelRule};
+use crate::rules::ruleset::{admits_up_to_ratio, judges_by_resilient_line, lowers_allowed_maxmemory};
 use crate::rules::scene::Scene;
 use crate::rules::step::Step;
 use crate::rules::traits::SettingGroup;
@@ -28,7 +29,7 @@ rule! {
     /// The effective maxmemory of each server is at most the policy's share of its memory limit: that of its container or of
     /// the whole Pod (`spec.resources`), whichever is smaller.
     /// From ruleset 0.4, the profile `resilient` reports more than about 45% of the limit. From ruleset 0.6 it only warns of a
-    /// value up to 75%, which `production` allows too.
+    /// value up to 75%, which `production` allows too. From ruleset 0.7, such a value is a low finding.
     ///
     /// ## Why it matters
     /// maxmemory counts the data only. Client and replica buffers, fragmentation and the pages that a snapshot copies come
@@ -71,6 +72,7 @@ rule! {
         input: Some(Input::Fact(FactName::MaxmemoryBytes)),
         follows_resources: true,
         is_essential: true,
+        replaces: &[MaxmemoryMissing::INFO.id],
     }
 }
 
@@ -84,19 +86,23 @@ impl ModelRule for MaxmemoryAboveRatio {
         let line = match (is_resilient, admits_up_to_ratio(scene.ruleset())) {
             (false, _) => Line::Ratio,
             (true, false) => Line::Resilient,
-            (true, true) => Line::ResilientAdvised,
+            (true, true) if lowers_allowed_maxmemory(scene.ruleset()) => Line::ResilientAdvised(Severity::Low),
+            (true, true) => Line::ResilientAdvised(Severity::Medium),
         };
         Self::find(scene.context(), findings, scene.workload(), line);
     }
 }
+
+const KILLED: &str = "a full server can be OOMKilled";
+const KILLED_UNDER_LOAD: &str = "a full server can be OOMKilled under heavy writes or slow clients";
 
 /// The highest maxmemory that passes.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Line {
     Ratio,
     Resilient,
-    /// The resilient line, of which only the ratio is enforced.
-    ResilientAdvised,
+    /// The resilient line, of which only the ratio is enforced. A value between the two has this severity.
+    ResilientAdvised(Severity),
 }
 
 impl MaxmemoryAboveRatio {
@@ -122,9 +128,12 @@ impl MaxmemoryAboveRatio {
             let written = server.memory.limit_written();
             let pod = server.memory.pod_limit.as_ref().map(|pod| &pod.amount);
             let whose = if written.is_some() && written == pod { " of the Pod" } else { "" };
+            let is_advised = matches!(line, Line::ResilientAdvised(_));
+            let is_allowed = is_advised && maxmemory <= by_ratio;
             let fault = match resilient {
-                Some(bytes) if line == Line::ResilientAdvised => format!(
-                    "too high for the limit {text}{whose}: the profile advises {}, and allows {}",
+                Some(bytes) if is_advised => format!(
+                    "{} for the limit {text}{whose}: the profile advises {}, and allows {}",
+                    if is_allowed { "more than advised" } else { "too high" },
                     size::directive(bytes),
                     size::directive(by_ratio)
                 ),
@@ -136,15 +145,19 @@ impl MaxmemoryAboveRatio {
             };
             let own = size::as_written(server, maxmemory);
             let message = Message::in_container(&server.name, format!("maxmemory {own} is {fault}"));
-            let severity = if floor_of_use(maxmemory) > limit { Severity::High } else { Severity::Medium };
+            let (severity, effect) = match line {
+                _ if floor_of_use(maxmemory) > limit => (Severity::High, KILLED),
+                Line::ResilientAdvised(severity) if is_allowed => (severity, KILLED_UNDER_LOAD),
+                _ => (Severity::Medium, KILLED),
+            };
             let mut finding = Self::finding(workload, &server.name, setting.origin.clone(), message)
-                .effect("a full server can be OOMKilled")
+                .effect(effect)
                 .severity(severity)
                 .gap(share(maxmemory - allowed, allowed))
                 .fix(lower_maxmemory(context, workload, server, maxmemory));
             finding.when_loaded = (maxmemory >= limit).then_some(WhenLoaded::OutgrowsLimit);
             finding.rests_on_replicas = maxmemory <= by_ratio;
-            finding.is_never_denied = line == Line::ResilientAdvised && maxmemory <= by_ratio;
+            finding.is_never_denied = is_allowed;
             if let Some(limit) = written {
                 finding = finding.related(workload.place(limit.at.clone()), "the limit");
             }

@@ -1,19 +1,23 @@
-//! A memory limit that is lowered below the data that a server loads at its start.
+//! A memory limit that is set or lowered below the data that a server loads at its start.
 
-use crate::kubernetes::Quantity;
 use crate::kubernetes::capacity::{allows_memory, limit_ranges_of};
+use crate::kubernetes::{Place, Quantity};
 use crate::rules::before::ChangeHarm;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::share;
-use crate::rules::info::{Doors, FixSafety};
+use crate::rules::info::{Door, Doors, FixSafety};
 use crate::rules::maxmemory::headroom::{floor_of_use, most_data_under};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
+use crate::rules::ruleset::doubts_first_limits;
 use crate::rules::scene::{Scene, StartsAs};
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Memory};
+
+/// A first limit below this holds less than about 220 MiB of data. The presets of charts begin there.
+const SMALL_LIMIT: u64 = 256 << 20;
 
 rule! {
     /// An update lowers the memory limit below the data that the server may have to load
@@ -25,6 +29,9 @@ rule! {
     /// The finding is medium, and no profile denies it, if the server had no maxmemory, while a rollout is unfinished, and if the
     /// update may be a rollback. That includes every change after the first of an operator's resource, which has no revisions.
     /// The same holds for a workload that is created again while a Pod or revision shows what it ran with.
+    ///
+    /// From ruleset 0.7, `check --before` also finds the first limit of a server that had no maxmemory, if that limit is below
+    /// 256Mi or below the old request. This is medium, because files don't show the size of the data.
     ///
     /// OpsTree makes the first change itself, when it adds its finalizer. So its resources are denied only if the webhook created
     /// them under ruleset 0.7 or later, and its mark proves that their limits never changed.
@@ -83,6 +90,9 @@ rule! {
     /// `used_memory` is below it, and run `BGSAVE`, or `BGREWRITEAOF` for an append-only file. Then lower the limit. If a server
     /// no longer starts, raise the limit again and delete its Pod.
     ///
+    /// Before a first limit, read `used_memory` with `INFO memory` on each server. If it fits, deploy a maxmemory that the limit
+    /// holds, and the limit after it. The finding is then gone.
+    ///
     /// If the limit is a LimitRange's default that has fallen, write the old limit into the manifest, or raise the default again.
     ///
     /// ## Sources
@@ -115,22 +125,17 @@ impl SceneRule for MemoryLimitBelowData {
 fn check_server(scene: &Scene, server: &Container) -> Option<Violation> {
     let deleted = scene.deleted_predecessor(server);
     let (workload, before) = (scene.workload(), deleted.or_else(|| scene.predecessor(server))?);
+    if let Some(limit) = Scene::find_first_limit(before, server) {
+        return check_first_limit(scene, before, server, limit);
+    }
     let (limit, old_limit) = (server.memory.most_bytes()?, before.memory.most_bytes());
     let maxmemory = before.config.as_ref()?.maxmemory.value().map(|setting| setting.value).filter(|bytes| *bytes > 0);
     let data = maxmemory.into_iter().chain(old_limit).min()?;
-    let fitting = scene.context().derivation.maxmemory_for(workload, server, limit).unwrap_or(most_data_under(limit));
+    let fitting = fitting_maxmemory(scene, server, limit);
     if old_limit.is_some_and(|old| old <= limit) || data <= fitting || floor_of_use(data) <= limit {
         return None;
     }
-    let has_master = match scene.starts_as() {
-        Some(StartsAs::Replica(_)) => true,
-        Some(StartsAs::Both) => scene.feeds_replicas(),
-        Some(StartsAs::Master) | None => false,
-    };
-    let has_files = deleted.is_some()
-        || scene.predecessor_with_data(server).is_some()
-        || Scene::keeps_inline_volume(before, server);
-    if !has_master && !has_files {
+    if deleted.is_none() && !loads_data(scene, before, server) {
         return None;
     }
     let message = Message::in_container(
@@ -143,10 +148,67 @@ fn check_server(scene: &Scene, server: &Container) -> Option<Violation> {
     );
     let fix = Fix::display(&old_limit.and_then(|old| advise_on_default(scene, server, old)).unwrap_or(shrink));
     let is_certain = maxmemory.is_some() && deleted.is_none() && !scene.may_go_back() && !scene.is_rolling_out();
-    let place = workload.place(server.memory.limit_written().map_or(&server.at, |limit| &limit.at).clone());
-    let finding = MemoryLimitBelowData::finding(workload, &server.name, place, message).fix(fix);
+    let finding = MemoryLimitBelowData::finding(workload, &server.name, locate_limit(scene, server), message).fix(fix);
     let severity = if is_certain { Severity::High } else { Severity::Medium };
     Some(finding.severity(severity).gap(share(floor_of_use(data) - limit, limit)))
+}
+
+fn check_first_limit(scene: &Scene, before: &Container, server: &Container, limit: u64) -> Option<Violation> {
+    if scene.context().door != Door::Files || !doubts_first_limits(scene.ruleset()) {
+        return None;
+    }
+    let doubt = match &before.memory.request {
+        Some(request) if limit < request.bytes => format!("is below the old request {}", request.text),
+        _ if limit < SMALL_LIMIT => "is small".to_owned(),
+        _ => return None,
+    };
+    if !loads_data(scene, before, server) {
+        return None;
+    }
+    let message = Message::in_container(
+        &server.name,
+        format!(
+            "its first memory limit {} {doubt}; if its data is larger, it is killed at every start",
+            size::quantity(limit)
+        ),
+    );
+    let advice = format!(
+        "check that its used_memory is below {fitting}, and deploy `maxmemory {fitting}` before this limit; or choose a \
+         higher limit",
+        fitting = size::directive(fitting_maxmemory(scene, server, limit))
+    );
+    let finding = MemoryLimitBelowData::finding(scene.workload(), &server.name, locate_limit(scene, server), message);
+    Some(finding.fix(Fix::display(&advice)).severity(Severity::Medium).only_in_files())
+}
+
+/// Returns true if `check --before` would doubt this first limit for a server that has none yet.
+pub(super) fn is_doubtful_first_limit(scene: &Scene, server: &Container, limit: u64) -> bool {
+    let maxmemory = server.config.as_ref().and_then(|config| config.maxmemory.value());
+    doubts_first_limits(scene.ruleset())
+        && limit < SMALL_LIMIT
+        && maxmemory.is_none_or(|setting| setting.value == 0)
+        && (has_master(scene) || scene.may_have_lasting_volume())
+}
+
+fn fitting_maxmemory(scene: &Scene, server: &Container, limit: u64) -> u64 {
+    scene.context().derivation.maxmemory_for(scene.workload(), server, limit).unwrap_or(most_data_under(limit))
+}
+
+/// Returns true if the server loads its old files or its master's data when it starts.
+fn loads_data(scene: &Scene, before: &Container, server: &Container) -> bool {
+    has_master(scene) || scene.predecessor_with_data(server).is_some() || Scene::keeps_inline_volume(before, server)
+}
+
+fn has_master(scene: &Scene) -> bool {
+    match scene.starts_as() {
+        Some(StartsAs::Replica(_)) => true,
+        Some(StartsAs::Both) => scene.feeds_replicas(),
+        Some(StartsAs::Master) | None => false,
+    }
+}
+
+fn locate_limit(scene: &Scene, server: &Container) -> Place {
+    scene.workload().place(server.memory.limit_written().map_or(&server.at, |limit| &limit.at).clone())
 }
 
 /// Names the ways back to the old limit, if a LimitRange's default gives the new one. No rollout under that could shrink the data.

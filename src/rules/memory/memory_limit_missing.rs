@@ -5,6 +5,7 @@ use std::sync::Arc;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use super::memory_limit_below_data::is_doubtful_first_limit;
 use crate::kubernetes::Quantity;
 use crate::rules::chart_fix::ChartTopic;
 use crate::rules::context::{Context, Lifecycle};
@@ -122,12 +123,16 @@ impl MemoryLimitMissing {
             let place = workload.place(server.at.join("resources"));
             let default = scene.and_then(|scene| choose_default(scene, server));
             let fix = self.first_limit(context, workload, server, default);
-            findings.push(
-                Self::finding(workload, &server.name, place, message)
-                    .effect("it can use up the memory of its node")
-                    .fix(fix)
-                    .gap(1.0),
-            );
+            let mut finding = Self::finding(workload, &server.name, place, message)
+                .effect("it can use up the memory of its node")
+                .fix(fix)
+                .gap(1.0);
+            if let (Some(scene), Some((limit, _))) = (scene, self.number(server, default))
+                && is_doubtful_first_limit(scene, server, limit)
+            {
+                finding = finding.risk("a server whose used_memory is above its first limit is killed at every start");
+            }
+            findings.push(finding);
         }
     }
 }

@@ -1,5 +1,7 @@
 //! A Redis container whose memory request is lower than its limit.
 
+use super::memory_limit_missing::MemoryLimitMissing;
+use super::memory_request_missing::MemoryRequestMissing;
 use crate::kubernetes::Quantity;
 use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
@@ -10,7 +12,7 @@ use crate::rules::proposal::Proposal;
 use crate::rules::registry::rule;
 use crate::rules::remark::Remark;
 use crate::rules::remedy::Remedy;
-use crate::rules::rule::ModelRule;
+use crate::rules::rule::{Described, ModelRule};
 use crate::rules::ruleset::lowers_minor_resources;
 use crate::rules::scene::Scene;
 use crate::rules::step::Step;
@@ -72,6 +74,7 @@ rule! {
         settings: Some(SettingGroup::Request),
         follows_resources: true,
         is_essential: true,
+        replaces: &[MemoryLimitMissing::INFO.id, MemoryRequestMissing::INFO.id],
     }
 }
 

@@ -45,6 +45,15 @@ impl<'a> Scene<'a> {
         old.servers().find(|before| before.name == server.name || is_renamed)
     }
 
+    /// Returns the server's memory limit in bytes, if neither a limit nor a maxmemory bounded its data before.
+    pub(crate) fn find_first_limit(before: &Container, server: &Container) -> Option<u64> {
+        let maxmemory = before.config.as_ref().and_then(|config| config.maxmemory.value());
+        let was_bounded = maxmemory.is_some_and(|setting| setting.value > 0)
+            || before.memory.most_bytes().is_some()
+            || before.memory.malformed_limit().is_some();
+        if was_bounded { None } else { server.memory.most_bytes() }
+    }
+
     /// Returns true while an earlier rollout is unfinished. An update carries the stored status.
     pub(crate) fn is_rolling_out(&self) -> bool {
         let count = |field: &str| json::at(self.object(), field).and_then(Value::as_u64).unwrap_or(0);

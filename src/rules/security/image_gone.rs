@@ -91,7 +91,7 @@ impl SceneRule for ImageGone {
     }
 }
 
-fn find_gone_folder(image: &str) -> Option<&'static GoneFolder> {
+pub(super) fn find_gone_folder(image: &str) -> Option<&'static GoneFolder> {
     if has_placeholder(image.as_bytes()) {
         return None;
     }

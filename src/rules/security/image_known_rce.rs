@@ -1,7 +1,8 @@
 //! A release with a published flaw that lets a client run code on the server.
 
+use super::image_gone::find_gone_folder;
 use crate::kubernetes::list;
-use crate::redis::{DATED_FACTS, Product, official_release};
+use crate::redis::{DATED_FACTS, Numbers, Product, official_release, release_of};
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
@@ -35,6 +36,9 @@ rule! {
     ///
     /// Until you name ruleset 0.3, its flaws, the tags of a whole line, release candidates and `bitnamilegacy` warn at most
     /// and fail no run. The same holds for the flaws of ruleset 0.4.
+    ///
+    /// From ruleset 0.7, an image of `bitnami` is judged by the version in its tag. So the move to the same build in
+    /// `bitnamilegacy` brings no new finding.
     ///
     /// Digests, tags that still move and images of other vendors pass, since their contents are unknown. The flaws take a
     /// client that can connect, so the finding is info where there is a password and NetworkPolicies name who may.
@@ -88,11 +92,7 @@ impl SceneRule for ImageKnownRce {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers() {
-            let Some(exposure) =
-                judge_archived(&server.image).or_else(|| judge_official(&server.image, workload.topology))
-            else {
-                continue;
-            };
+            let Some(exposure) = judge_image(&server.image, workload.topology) else { continue };
             let flaws = match exposure.flaws.as_slice() {
                 [] => continue,
                 [only] => (*only).to_owned(),
@@ -113,8 +113,31 @@ impl SceneRule for ImageKnownRce {
     }
 }
 
-fn judge_official(image: &str, topology: Topology) -> Option<Exposure> {
-    let (product, numbers) = official_release(image)?;
+const MOVE: &str = "move to a maintained image (it starts empty if it keeps its data in another folder)";
+
+fn judge_image(image: &str, topology: Topology) -> Option<Exposure> {
+    match official_release(image) {
+        Some((product, numbers)) => judge_release(image, product, numbers, topology),
+        None => judge_archived(image).or_else(|| judge_bitnami(image, topology)),
+    }
+}
+
+fn judge_bitnami(image: &str, topology: Topology) -> Option<Exposure> {
+    if image.contains('@') || !split_image(image).0.split('/').any(|folder| folder == "bitnami") {
+        return None;
+    }
+    let (product, numbers) = release_of(image)?;
+    let exposure = if numbers.patch.is_none() && find_gone_folder(image).is_some_and(|folder| folder.keeps_latest) {
+        // The tag of a whole line stopped moving when it went into the archive.
+        let archived = judge_archived(&image.replacen("bitnami/", "bitnamilegacy/", 1))?;
+        Exposure { what: format!("Bitnami's last {} {numbers}", product.name()), ..archived }
+    } else {
+        judge_release(image, product, numbers, topology)?
+    };
+    Some(Exposure { since: Some(Ruleset::V0_7), fix: MOVE.to_owned(), ..exposure })
+}
+
+fn judge_release(image: &str, product: Product, numbers: Numbers, topology: Topology) -> Option<Exposure> {
     let mut open = Vec::new();
     let mut first_safe = None;
     for flaw in DATED_FACTS.flaws.iter().filter(|flaw| !flaw.cluster_only || topology == Topology::Cluster) {
@@ -165,7 +188,7 @@ fn judge_archived(image: &str) -> Option<Exposure> {
         flaws: flaws.map(|flaw| flaw.name.as_str()).collect(),
         since: Some(Ruleset::V0_3),
         remark: format!("; it has had no updates since {}", archive.when),
-        fix: "move to a maintained image (it starts empty if it keeps its data in another folder)".to_owned(),
+        fix: MOVE.to_owned(),
     })
 }
 
@@ -219,10 +242,19 @@ mod tests {
     }
 
     #[test]
+    fn a_bitnami_tag_is_judged_by_its_version() {
+        finds::<ImageKnownRce>("image: bitnami/redis:7.2.4-debian-12-r9", "Redis 7.2.4 lets a client");
+        finds::<ImageKnownRce>("image: example.com/bitnami/valkey-cluster:8.1.3", "Valkey 8.1.3 lets a client");
+        finds::<ImageKnownRce>("image: docker.io/bitnami/redis:7.4", "Bitnami's last Redis 7.4 lets a client");
+        advises::<ImageKnownRce>("image: bitnami/redis:7.4.2", "move to a maintained image");
+        for image in ["bitnami/redis:latest", "example.com/bitnami/redis:7.4", "example.com/bitnami/redis:7.4.11"] {
+            passes::<ImageKnownRce>(&format!("image: '{image}'"));
+        }
+    }
+
+    #[test]
     fn unknown_contents_pass() {
-        for image in
-            ["redis:7.2", "redis:7.2.4@sha256:0", "bitnami/redis:7.2.4-debian-12-r9", "example.com/redis:7.2.4"]
-        {
+        for image in ["redis:7.2", "redis:7.2.4@sha256:0", "bitnami/redis:7.2.4@sha256:0", "example.com/redis:7.2.4"] {
             passes::<ImageKnownRce>(&format!("image: '{image}'"));
         }
     }

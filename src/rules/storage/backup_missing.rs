@@ -2,12 +2,13 @@
 
 use serde_json::Value;
 
+use super::storage_ephemeral::StorageEphemeral;
 use crate::kubernetes::{ClientRole, Kind, NamedClient, find_client_role, list, text};
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{OFF, Profiles, WARN};
 use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
+use crate::rules::rule::{Described, SceneRule};
 use crate::rules::scene::Scene;
 use crate::rules::violation::Violation;
 use crate::workload::{Container, Persistence, Topology, VolumeSource};
@@ -91,6 +92,7 @@ rule! {
     }
     RuleTraits {
         is_about_durability: true,
+        replaces: &[StorageEphemeral::INFO.id],
     }
 }
 

@@ -6,12 +6,13 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
+use super::storage_ephemeral::StorageEphemeral;
 use crate::kubernetes::{Kind, field, json, text};
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, OFF, Profiles, WARN};
 use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
+use crate::rules::rule::{Described, SceneRule};
 use crate::rules::scene::Scene;
 use crate::rules::violation::Violation;
 use crate::workload::Persistence;
@@ -90,6 +91,7 @@ rule! {
     }
     RuleTraits {
         is_about_durability: true,
+        replaces: &[StorageEphemeral::INFO.id],
     }
 }
 

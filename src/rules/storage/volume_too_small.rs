@@ -1,5 +1,6 @@
 //! A claim that can't hold the files of a full server while they are written anew.
 
+use super::storage_ephemeral::StorageEphemeral;
 use crate::kubernetes::{Place, Quantity};
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
@@ -12,7 +13,7 @@ use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, OFF, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::remedy::Remedy;
-use crate::rules::rule::ModelRule;
+use crate::rules::rule::{Described, ModelRule};
 use crate::rules::ruleset::Ruleset;
 use crate::rules::step::Step;
 use crate::rules::violation::{Message, Violation};
@@ -92,6 +93,7 @@ rule! {
     RuleTraits {
         explains: &[Fault::VolumeFull],
         in_values: Some(in_values),
+        replaces: &[StorageEphemeral::INFO.id],
     }
 }
 
