@@ -134,12 +134,7 @@ fn find_new_target(old: &InstalledRelease, new: &InstalledRelease) -> Option<&'s
 pub(super) fn cascades(deployer: &Value) -> bool {
     let spec = &deployer["spec"];
     match text(deployer, "/kind") {
-        "Application" => has_finalizer(deployer) && !has_sync_option(&spec["syncPolicy"], "Delete=false"),
-        "ApplicationSet" => {
-            let template = &spec["template"];
-            (spec["syncPolicy"]["preserveResourcesOnDeletion"] != true || has_finalizer(template))
-                && !has_sync_option(&template["spec"]["syncPolicy"], "Delete=false")
-        }
+        "Application" | "ApplicationSet" => asks_argo_to_cascade(deployer) && !has_delete_option(deployer),
         _ if spec["suspend"] == true => false,
         "Kustomization" => match text(spec, "/deletionPolicy") {
             "" | "MirrorPrune" => spec["prune"] == true,
@@ -147,6 +142,24 @@ pub(super) fn cascades(deployer: &Value) -> bool {
         },
         _ => true,
     }
+}
+
+/// Returns true if only the `Delete=false` of a whole Application keeps its objects when it is deleted.
+pub(super) fn relies_on_delete_option(deployer: &Value) -> bool {
+    has_delete_option(deployer) && asks_argo_to_cascade(deployer)
+}
+
+fn asks_argo_to_cascade(deployer: &Value) -> bool {
+    let spec = &deployer["spec"];
+    if deployer["kind"] == "ApplicationSet" {
+        return spec["syncPolicy"]["preserveResourcesOnDeletion"] != true || has_finalizer(&spec["template"]);
+    }
+    has_finalizer(deployer)
+}
+
+fn has_delete_option(deployer: &Value) -> bool {
+    let application = if deployer["kind"] == "ApplicationSet" { &deployer["spec"]["template"] } else { deployer };
+    has_sync_option(&application["spec"]["syncPolicy"], "Delete=false")
 }
 
 fn has_finalizer(application: &Value) -> bool {

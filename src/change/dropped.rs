@@ -33,10 +33,12 @@ pub(super) fn list_dropped(
         let holds = |set: &ManifestSet| find_in(set, &name).is_some_and(|it| !new.owners.is_left_out(set, &it.file));
         // Helm deletes an object even if somebody else applies it too.
         let is_moved = !(is_own && applier.tool == Tool::Helm) && new.project.sets().any(holds);
-        if is_moved || applier.tool == Tool::Unknown || applier.prunes == Some(false) {
+        let is_spared = applier.prunes == Some(false);
+        // An older Argo CD prunes in spite of its option, which the line has to say.
+        if is_moved || applier.tool == Tool::Unknown || (is_spared && applier.tool != Tool::Argo) {
             continue;
         }
-        if !is_own {
+        if !is_own && !is_spared {
             applier.prunes = None; // It may be another cluster's.
         }
         dropped.push(DroppedObject { name, object: Arc::clone(document.value()), applier });

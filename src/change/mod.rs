@@ -1,5 +1,6 @@
 //! `check --before`: pairs the workloads of two states of the files, and says what the change does to each.
 
+mod argo_version;
 mod causes;
 mod data;
 mod deployed;
@@ -51,7 +52,8 @@ struct Outcome {
 }
 
 /// Compares two states. `name` is the user's name for the old one.
-pub(crate) fn compare<'a>(name: &str, old: Side<'a>, new: Side<'a>) -> Compared<'a> {
+pub(crate) fn compare<'a>(name: &str, mut old: Side<'a>, new: Side<'a>) -> Compared<'a> {
+    old.add_failed_releases(&new);
     let pairs = pair_workloads(&old, &new);
     let random = RandomPlaces::new(new.project);
     // Several clusters may deploy the same files, which get one line.
@@ -154,7 +156,9 @@ fn judge_update(from: &Deployed, to: &Deployed, old: &Side, new: &Side, random: 
     let teardown = find_teardown(&from.deployers, &to.deployers, old, new);
     let lost_purpose = purposes::find_lost_purpose(was, workload, old, new);
     let dropped = dropped::list_dropped(was, workload, old, new);
-    if update.is_empty() && dropped.is_empty() && teardown.is_none() && lost_purpose.is_none() {
+    let argo_note = argo_version::note_deletion(&from.deployers, old, new)
+        .or_else(|| argo_version::note_pruning(&update, to.deployers.applier(), &dropped));
+    if update.is_empty() && dropped.is_empty() && teardown.is_none() && lost_purpose.is_none() && argo_note.is_none() {
         return Outcome::default();
     }
     let secrets = update.secrets.iter().map(|secret| secret.name.clone()).collect();
@@ -175,6 +179,7 @@ fn judge_update(from: &Deployed, to: &Deployed, old: &Side, new: &Side, random: 
     for dropped in &transition.dropped {
         change.causes.push(format!("removed {} {}", dropped.name.kind, dropped.name.name));
     }
+    change.notes.extend(argo_note);
     change.notes.extend(lost_purpose.map(|lost| lost.note));
     Outcome { change: Some(change), harms, under_old_purpose }
 }
@@ -186,10 +191,15 @@ fn judge_removal(was: &Deployed, old: &Side, new: &Side) -> Outcome {
     if teardown.is_none() && deployers.find_former_generator(new).is_some() {
         let mut change = effect::start_line(was.workload, was.file.clone(), ChangeKind::Removed);
         change.notes.push("Argo CD preserves its objects, so it keeps running until you delete them".to_owned());
+        change.notes.extend(argo_version::note_lost_application(deployers));
         return Outcome { change: Some(change), ..Outcome::default() };
     }
     let transition = Transition { applier: deployers.applier_for_removal(new), teardown, ..Transition::default() };
-    judge_absence(was, set, &transition, &elsewhere::gather(was.workload, set, old, new), old)
+    let mut outcome = judge_absence(was, set, &transition, &elsewhere::gather(was.workload, set, old, new), old);
+    if let Some(change) = &mut outcome.change {
+        change.notes.extend(argo_version::note_removal(deployers, old, new));
+    }
+    outcome
 }
 
 fn judge_withdrawal(was: &Deployed, withdrawal: &Withdrawal, old: &Side, new: &Side) -> Outcome {

@@ -39,11 +39,31 @@ impl<'a> Side<'a> {
         };
         for gap in project.list_gaps() {
             // The settings can't name a file of another checkout.
-            let mut input = if checkout.is_some() { gap.diagnostic } else { gap.advise() };
-            input.file = input.file.map(|file| side.name_file(&file).into());
-            side.unjudged.push(input);
+            side.add_unjudged(if checkout.is_some() { gap.diagnostic } else { gap.advise() });
         }
         side
+    }
+
+    /// Adds the releases that only this side fails to render, and that mention Redis. One of them may have run a server.
+    pub(super) fn add_failed_releases(&mut self, other: &Side) {
+        let (own, others) = (&self.project.unjudged, &other.project.unjudged);
+        for (title, input) in own.list_doubtful_releases() {
+            if own.count_releases(title) > others.count_releases(title) {
+                self.add_unjudged(input.clone());
+            }
+        }
+    }
+
+    fn add_unjudged(&mut self, mut input: Diagnostic) {
+        input.file = input.file.map(|file| self.name_file(&file).into());
+        if let Some(checkout) = self.checkout.filter(|checkout| checkout.is_temporary) {
+            input.message = checkout.rename_paths_in(&input.message);
+            input.help = input.help.map(|help| match checkout.rename_paths_in(&help) {
+                renamed if renamed == help => help,
+                renamed => format!("check that revision out, and {renamed}"),
+            });
+        }
+        self.unjudged.push(input);
     }
 
     pub(crate) fn with_own_policies(self, own_policies: &'a Policies) -> Self {

@@ -16,6 +16,8 @@ pub(crate) struct BaseCheckout {
     pub(super) folder: PathBuf,
     /// The files that have another name here, by their names in the checked repository. Both start at the top.
     pub(crate) former_names: BTreeMap<PathBuf, PathBuf>,
+    /// True if its folder is deleted when the run ends.
+    pub(crate) is_temporary: bool,
 }
 
 impl BaseCheckout {
@@ -25,7 +27,7 @@ impl BaseCheckout {
         let working = fs::canonicalize(".")?;
         let real = fs::canonicalize(checked).unwrap_or_else(|_| working.clone());
         let checked = find_repository(&real).map_or(working, Path::to_owned);
-        Ok(Self { checked, folder: fs::canonicalize(folder)?, former_names: BTreeMap::new() })
+        Ok(Self { checked, folder: fs::canonicalize(folder)?, former_names: BTreeMap::new(), is_temporary: false })
     }
 
     /// Takes `folder` for a checkout of the repository if it holds one of `paths`, and else for a copy of the only path.
@@ -83,6 +85,15 @@ impl BaseCheckout {
     /// Returns the name that a file of this checkout has in the checked one; `None` for any other file.
     pub(crate) fn name_in_working_tree(&self, file: &Path) -> Option<PathBuf> {
         Some(name_from_here(&self.checked.join(file.strip_prefix(&self.folder).ok()?)))
+    }
+
+    /// Does the same for each path in a text.
+    pub(crate) fn rename_paths_in(&self, text: &str) -> String {
+        let folder = self.folder.display().to_string();
+        match name_from_here(&self.checked).display().to_string().as_str() {
+            "" => text.replace(&format!("{folder}/"), "").replace(&folder, "."),
+            top => text.replace(&folder, top),
+        }
     }
 
     /// Returns this checkout's version of a file of the repository, whether it exists or not. Other files stay.

@@ -8,6 +8,8 @@ use serde_json::Value;
 #[derive(Debug, Clone, Default)]
 pub(crate) struct ChartEntry {
     pub(crate) path: String,
+    /// The name of a chart of `--charts` that lies outside the repository. It is written in place of the path.
+    pub(crate) name: Option<String>,
     pub(crate) values: Vec<String>,
     pub(crate) set: Vec<String>,
 }
@@ -15,11 +17,15 @@ pub(crate) struct ChartEntry {
 impl ChartEntry {
     pub(super) fn new(chart: &str, files: impl IntoIterator<Item = Arc<str>>) -> Self {
         let name = |label: &str| label.trim_start_matches("./").to_owned();
-        Self { path: name(chart), values: files.into_iter().map(|file| name(&file)).collect(), set: Vec::new() }
+        Self { path: name(chart), values: files.into_iter().map(|file| name(&file)).collect(), ..Self::default() }
     }
 
     pub(crate) fn list_lines(&self) -> Vec<String> {
-        let mut lines = vec!["[[chart]]".to_owned(), format!("path = {}", quote_toml(&self.path))];
+        let chart = match &self.name {
+            Some(name) => format!("name = {}", quote_toml(name)),
+            None => format!("path = {}", quote_toml(&self.path)),
+        };
+        let mut lines = vec!["[[chart]]".to_owned(), chart];
         for (key, texts) in [("values", &self.values), ("set", &self.set)] {
             if !texts.is_empty() {
                 let quoted: Vec<String> = texts.iter().map(|text| quote_toml(text)).collect();

@@ -19,6 +19,10 @@ pub(crate) struct UnjudgedInput {
     pub(crate) is_reported: bool,
     /// The entry of plimsoll.toml with which it would be judged.
     pub(crate) entry: Option<ChartEntry>,
+    /// The title of an overlay, chart or release, which tells it from the others in its file.
+    pub(crate) title: Option<String>,
+    /// True for a release whose chart is at hand, so that more than its values mention Redis.
+    pub(crate) has_chart: bool,
 }
 
 /// The evidence that an input holds Redis.
@@ -71,6 +75,8 @@ impl UnjudgedInput {
             level: MessageLevel::Warning,
             is_reported: true,
             entry: None,
+            title: None,
+            has_chart: false,
         }
     }
 
@@ -101,6 +107,24 @@ impl UnjudgedInputs {
         let inputs = self.all.iter().filter(|input| input.is_unchanged() && input.is_server());
         let files: BTreeSet<&str> = inputs.filter_map(|input| input.diagnostic.file.as_deref()).collect();
         files.into_iter().map(|file| file.trim_start_matches("./").to_owned()).collect()
+    }
+
+    /// Lists the reached releases that fail no run, although their charts mention Redis, each with its title.
+    pub(crate) fn list_doubtful_releases(&self) -> Vec<(&str, &Diagnostic)> {
+        let mut releases = Vec::new();
+        for input in &self.all {
+            if input.has_chart && input.evidence == RedisEvidence::Mention && input.level == MessageLevel::Note {
+                releases.extend(input.title.as_deref().map(|title| (title, &input.diagnostic)));
+            }
+        }
+        releases
+    }
+
+    /// Counts those with a title that show any sign of Redis.
+    pub(crate) fn count_releases(&self, title: &str) -> usize {
+        let is_counted =
+            |input: &&UnjudgedInput| input.title.as_deref() == Some(title) && input.evidence > RedisEvidence::Absent;
+        self.all.iter().filter(is_counted).count()
     }
 
     /// Keeps the mere clients out of reports and exit codes.

@@ -179,6 +179,9 @@ impl ProjectArgs {
         let (named, mut vendored) = (canonicalize_all(&paths), Vec::from_iter(canonicalize_all(folders)));
         vendored.retain(|folder| !named.iter().any(|path| path.starts_with(folder)));
         let mut charts = settings.file.charts.clone();
+        if !is_off {
+            charts.extend(find_stored_charts(settings, &store));
+        }
         for (_, values) in charts.iter_mut().filter(|_| self.kube_version.is_some()) {
             values.capabilities.kube_version = None;
         }
@@ -215,6 +218,21 @@ impl ProjectArgs {
         let own_files = canonicalize_all(settings.file.policy.iter().chain(&self.values));
         Ok(Input { paths, options, own_files, shows_all: false })
     }
+}
+
+/// Finds the folders of the charts that the settings name. A run without `--charts` still judges all else.
+fn find_stored_charts(settings: &Settings, store: &ChartStore) -> Vec<(PathBuf, ChartValues)> {
+    let mut charts = Vec::new();
+    for (name, values) in &settings.file.stored_charts {
+        if let Some(folder) = store.find_folder(name) {
+            charts.push((folder, values.clone()));
+        } else {
+            let message = format!("the [[chart]] entry for {name} is not used");
+            let help = "pass --charts with a folder that holds that chart unpacked, from one publisher";
+            print_diagnostics(&[Diagnostic { message, ..Diagnostic::default() }.with_help(help)]);
+        }
+    }
+    charts
 }
 
 impl Input {

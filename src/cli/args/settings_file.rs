@@ -41,6 +41,8 @@ pub(crate) struct SettingsFile {
     pub(crate) capabilities: Capabilities,
     /// By the canonical folder of the chart.
     pub(crate) charts: Vec<(PathBuf, ChartValues)>,
+    /// By the name of a chart of `--charts`.
+    pub(crate) stored_charts: Vec<(String, ChartValues)>,
     pub(crate) ignored: Vec<Ignored>,
     pub(crate) purposes: Vec<Declaration>,
     pub(crate) images: Vec<ImageAlias>,
@@ -86,7 +88,7 @@ struct Written {
     charts: Option<Spanned<Folders>>,
     kube_version: Option<Spanned<String>>,
     api_versions: Vec<String>,
-    chart: Vec<WrittenChart>,
+    chart: Vec<Spanned<WrittenChart>>,
     ignore: Vec<WrittenIgnore>,
     purpose: Vec<WrittenPurpose>,
     image: Vec<Spanned<ImageAlias>>,
@@ -129,7 +131,8 @@ enum Folders {
 #[derive(Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 struct WrittenChart {
-    path: Spanned<String>,
+    path: Option<Spanned<String>>,
+    name: Option<String>,
     #[serde(default)]
     values: Vec<Spanned<String>>,
     #[serde(default)]
@@ -203,16 +206,18 @@ impl SettingsFile {
             patterns.push(pattern.get_ref().clone());
             excludes.set_written(&reach.folder, &patterns).map_err(|error| (pattern.span(), error))?;
         }
-        let mut charts = Vec::new();
-        for chart in written.chart {
-            let real = fs::canonicalize(reach.resolve(&chart.path)?).ok();
-            let Some(real) = real.filter(|real| real.join("Chart.yaml").is_file()) else {
-                return Err((chart.path.span(), format!("{} is not a folder with a Chart.yaml", chart.path.get_ref())));
-            };
+        let (mut charts, mut stored_charts) = (Vec::new(), Vec::new());
+        for entry in written.chart {
+            let (span, chart) = (entry.span(), entry.into_inner());
+            let folder = chart.path.as_ref().map(|path| check_chart_folder(path, reach)).transpose()?;
             let (files, release) = (reach.resolve_all(&chart.values, None)?, chart.release_name);
             let capabilities = check_capabilities(chart.kube_version.as_ref(), chart.api_versions)?;
-            charts
-                .push((real, ChartValues { files, set: chart.set, release, namespace: chart.namespace, capabilities }));
+            let values = ChartValues { files, set: chart.set, release, namespace: chart.namespace, capabilities };
+            match (folder, chart.name) {
+                (Some(folder), None) => charts.push((folder, values)),
+                (None, Some(name)) => stored_charts.push((name, values)),
+                _ => return Err((span, "set either `path`, or the `name` of a chart of --charts".to_owned())),
+            }
         }
         Ok(Self {
             paths: reach.resolve_all(&written.paths, None)?,
@@ -230,11 +235,19 @@ impl SettingsFile {
             chart_folders: reach.resolve_all(&written.charts.map(list_folders).unwrap_or_default(), None)?,
             capabilities: check_capabilities(written.kube_version.as_ref(), written.api_versions)?,
             charts,
+            stored_charts,
             images: check_images(written.image)?,
             purposes: written.purpose.iter().map(|purpose| check_purpose(purpose, reach)).collect::<Result<_, _>>()?,
             ignored: written.ignore.iter().map(|ignore| check_ignore(ignore, reach)).collect::<Result<_, _>>()?,
         })
     }
+}
+
+/// Returns the canonical folder of a chart.
+fn check_chart_folder(path: &Spanned<String>, reach: &Reach) -> Result<PathBuf, Mistake> {
+    let real = fs::canonicalize(reach.resolve(path)?).ok();
+    real.filter(|real| real.join("Chart.yaml").is_file())
+        .ok_or_else(|| (path.span(), format!("{} is not a folder with a Chart.yaml", path.get_ref())))
 }
 
 fn locate(name: &str, text: &str, (span, message): Mistake) -> Failure {

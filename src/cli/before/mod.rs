@@ -84,7 +84,9 @@ impl EarlierState {
                 ))
             })?;
             let revision = Revision::find(repository, name)?;
-            state.checkout = Some(BaseCheckout::new(&revision.folder(), &first).map_err(unreadable)?);
+            let mut checkout = BaseCheckout::new(&revision.folder(), &first).map_err(unreadable)?;
+            checkout.is_temporary = true;
+            state.checkout = Some(checkout);
             state.revision = Some(revision);
         }
         Ok(state)

@@ -22,7 +22,7 @@ impl Pairing {
     /// Asks for the chart of a file. Without an answer, it takes the public chart that the keys show.
     pub(super) fn add(&mut self, values: &UnpairedValues, questions: &mut Questions) -> Result<(), Failure> {
         let UnpairedValues { file, charts } = values;
-        let entry = |path| ChartEntry { path, values: vec![file.clone()], set: Vec::new() };
+        let entry = |path| ChartEntry { path, values: vec![file.clone()], ..ChartEntry::default() };
         let guess = charts.first().filter(|_| charts.len() == 1).map(|chart| chart.public_name());
         let Some(answer) = ask_for_chart(file, guess.as_deref(), questions)? else {
             if !charts.is_empty() {
@@ -49,7 +49,7 @@ impl Pairing {
     /// Returns the entries as the settings hold them.
     pub(super) fn to_settings(&self) -> Vec<(PathBuf, ChartValues)> {
         let mut charts = Vec::new();
-        for ChartEntry { path, values, set } in &self.entries {
+        for ChartEntry { path, values, set, .. } in &self.entries {
             let files = values.iter().map(PathBuf::from).collect();
             let values = ChartValues { files, set: set.clone(), ..ChartValues::default() };
             charts.extend(fs::canonicalize(path).map(|folder| (folder, values)));

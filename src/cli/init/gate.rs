@@ -12,7 +12,8 @@ use crate::yaml::Diagnostic;
 pub(super) struct Exclusions(Vec<Exclusion>);
 
 struct Exclusion {
-    pattern: String,
+    /// That of an input, then those of its values files.
+    patterns: Vec<String>,
     reason: String,
     /// False if it is only a comment.
     is_chosen: bool,
@@ -31,33 +32,35 @@ impl Exclusions {
             let file = diagnostic.file.as_deref().unwrap_or_default().trim_start_matches("./");
             let is_asked_for = survey.unpaired.iter().any(|values| values.file == file);
             let reason = printable(&Diagnostic { help: None, ..diagnostic }.to_string());
-            let (pattern, is_sample) = match settlement {
+            let (patterns, is_sample) = match settlement {
                 Some(Settlement::Chart(entry)) => {
                     entries.push(entry);
                     continue;
                 }
-                Some(Settlement::Sample(pattern)) => (pattern, true),
-                Some(Settlement::Exclude(pattern)) if !is_asked_for => (pattern, false),
+                Some(Settlement::Sample(pattern)) => (vec![pattern], true),
+                Some(Settlement::Exclude(patterns)) if !is_asked_for => (patterns, false),
                 Some(Settlement::Exclude(_)) | None => continue,
             };
-            if all.iter().all(|known| known.pattern != pattern) {
-                let question = format!("A change that reaches {pattern} fails as not compared. Exclude it? [yes, no]");
+            if all.iter().all(|known| known.patterns != patterns) {
+                let input = patterns.join(" or ");
+                let question = format!("A change that reaches {input} fails as not compared. Exclude it? [yes, no]");
                 let is_chosen = is_sample || questions.ask(&question, &["yes", "no"])? == Some("yes");
-                all.push(Exclusion { pattern, reason, is_chosen });
+                all.push(Exclusion { patterns, reason, is_chosen });
             }
         }
         Ok(Self(all))
     }
 
     pub(super) fn list_chosen(&self) -> Vec<String> {
-        self.0.iter().filter(|one| one.is_chosen).map(|one| one.pattern.clone()).collect()
+        self.0.iter().filter(|one| one.is_chosen).flat_map(|one| one.patterns.clone()).collect()
     }
 
     /// Formats the section of plimsoll.toml.
     pub(super) fn format(&self) -> Option<String> {
         let mut lines = Vec::new();
-        for Exclusion { pattern, reason, is_chosen } in &self.0 {
-            lines.push(format!("  # {reason}\n  {}{},\n", if *is_chosen { "" } else { "# " }, quote_toml(pattern)));
+        for Exclusion { patterns, reason, is_chosen } in &self.0 {
+            let quoted: Vec<String> = patterns.iter().map(|pattern| quote_toml(pattern)).collect();
+            lines.push(format!("  # {reason}\n  {}{},\n", if *is_chosen { "" } else { "# " }, quoted.join(", ")));
         }
         let comment = "# Plimsoll can't compare these. A change that reaches one fails, unless it is excluded here.\n\
                        # Then it passes unseen, even if it loses data.";
@@ -76,7 +79,8 @@ pub(super) struct Coverage {
 impl Coverage {
     pub(super) fn new(project: &Project, excluded: &Exclusions) -> Self {
         let mut lines: Vec<String> = project.list_gaps().into_iter().map(|gap| gap.advise().to_string()).collect();
-        for Exclusion { pattern, reason, .. } in excluded.0.iter().filter(|one| one.is_chosen) {
+        for Exclusion { patterns, reason, .. } in excluded.0.iter().filter(|one| one.is_chosen) {
+            let pattern = patterns.join(" and ");
             lines.push(format!("{reason}; plimsoll.toml excludes {pattern}, so changes to it pass unseen"));
         }
         Self { lines, has_servers: project.sets().any(|set| !set.workloads().is_empty()) }

@@ -53,11 +53,35 @@ pub(super) fn write(
         } else {
             "It has no `rules`, so it runs in your branch pipelines, or in those that `workflow` allows."
         })?;
+        if !has_rules && has_some_merge_request_pipelines(pipeline) {
+            say_below(
+                "It can't block a merge request for which your own `rules` start a pipeline, since GitLab then checks only \
+                 that one. To run it there too, give every merge request a pipeline with `workflow: rules`.",
+            )?;
+        }
         if !downloads {
             say_below("If a Redis comes from a remote chart, also give `plimsoll check` the option --allow-download.")?;
         }
     }
     Ok(())
+}
+
+/// Returns true if a job's own rules may give a merge request a pipeline, in which no job without rules runs.
+fn has_some_merge_request_pipelines(pipeline: &Value) -> bool {
+    let may_start = |rule: &Value| {
+        let condition = text(rule, "/if");
+        // A rule without `if` holds in every kind of pipeline.
+        (condition.is_empty() || condition.contains("merge_request_event") || condition.contains("$CI_MERGE_REQUEST_"))
+            && rule["when"] != "never"
+    };
+    let is_refused =
+        |rule: &Value| text(rule, "/if").ends_with(r#"== "merge_request_event""#) && rule["when"] == "never";
+    let mut jobs = pipeline.as_object().into_iter().flatten().map(|(_, job)| job);
+    pipeline["workflow"]["rules"].is_null()
+        && jobs.any(|job| {
+            list(job, "/rules").iter().take_while(|rule| !is_refused(rule)).any(may_start)
+                || list(job, "/only/refs").iter().any(|kind| kind == "merge_requests")
+        })
 }
 
 /// Returns true if a job's own rules give every merge request a pipeline. Otherwise ours could be alone in one, and GitLab

@@ -214,7 +214,7 @@ impl Init {
         let rules = settings_text::Rules { ruleset, profile, default_memory };
         let text = settings_text::format(&rules, charts, &exclusions, &pairing, &images, &survey.servers);
         file.write(&text, &format!("ruleset {ruleset}, profile {profile}"))?;
-        if guessed > 0 {
+        if !pairing.entries.is_empty() {
             say_below("Its [[chart]] entries pair charts with values files; correct them if you deploy others.")?;
         }
         if survey.servers.iter().any(servers::Server::needs_declaration) {

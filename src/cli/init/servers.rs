@@ -160,7 +160,8 @@ impl Survey {
             count @ 1.. if count == self.unpaired.len() => {
                 return writeln!(page.out, "Found Helm values for Redis, but not their chart.");
             }
-            0 => writeln!(page.out, "Found no Redis.")?,
+            0 if self.project.list_gaps().is_empty() => writeln!(page.out, "Found no Redis.")?,
+            0 => writeln!(page.out, "Judged no Redis. The last lines name the inputs that may hold one.")?,
             count => writeln!(page.out, "Found {}:", counted(count, "Redis workload"))?,
         }
         for server in &self.servers {

@@ -1,5 +1,6 @@
 //! Makes a project of a run, with one list of all inputs that it has not judged.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use super::gitops::patches::Patches;
@@ -19,7 +20,7 @@ impl Run<'_> {
         let options = self.options;
         let patches = Patches::read(self.sets(), &self.overlays.applied, &options.boundary);
         let unjudged = self.take_unjudged(other);
-        let Self { renderer, plain, overlays, has_sources, inputs, .. } = self;
+        let Self { renderer, plain, overlays, has_sources, inputs, helmfile_releases, .. } = self;
         Project {
             plain,
             renderings: renderer.renderings.into_iter().map(|(set, _)| set).collect(),
@@ -36,6 +37,8 @@ impl Run<'_> {
             is_narrowed: options.changed.as_ref().is_some_and(|changed| changed.are_named()),
             has_sources,
             inputs,
+            helmfile_releases,
+            tool_values: BTreeMap::new(),
         }
     }
 

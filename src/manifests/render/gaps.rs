@@ -28,8 +28,8 @@ pub(crate) enum Settlement {
     Chart(ChartEntry),
     /// The pattern of a folder of tests or examples, for `exclude`.
     Sample(String),
-    /// The pattern of an input that may be deployed, for `exclude`.
-    Exclude(String),
+    /// The patterns of an input that may be deployed and of its values files, for `exclude`.
+    Exclude(Vec<String>),
 }
 
 impl Gap {
@@ -38,16 +38,20 @@ impl Gap {
         let advice = match &self.settlement {
             None => return self.diagnostic,
             Some(Settlement::Chart(entry)) => format!("to compare it, {}", entry.advise()),
-            Some(Settlement::Sample(pattern) | Settlement::Exclude(pattern)) => {
-                format!(
-                    "to leave it out, write `exclude = [{}]` at the top of plimsoll.toml, or extend that list",
-                    quote_toml(pattern)
-                )
-            }
+            Some(Settlement::Sample(pattern)) => advise_exclusion(std::slice::from_ref(pattern)),
+            Some(Settlement::Exclude(patterns)) => advise_exclusion(patterns),
         };
         let parts: Vec<String> = self.diagnostic.help.iter().cloned().chain([advice]).collect();
         self.diagnostic.with_help(format!("{}; in CI, that counts once it is merged", parts.join("; ")))
     }
+}
+
+fn advise_exclusion(patterns: &[String]) -> String {
+    let quoted: Vec<String> = patterns.iter().map(|pattern| quote_toml(pattern)).collect();
+    format!(
+        "to leave it out, write `exclude = [{}]` at the top of plimsoll.toml, or extend that list",
+        quoted.join(", ")
+    )
 }
 
 impl Project {
@@ -60,7 +64,8 @@ impl Project {
             let input = self.unjudged.all.iter().find(|input| input.diagnostic == diagnostic);
             let needs_program_or_chart =
                 input.is_some_and(|it| matches!(it.cause, UnjudgedCause::NeedsDownload | UnjudgedCause::NeedsTool));
-            let settlement = match (input.and_then(|input| input.entry.clone()), find_exclusion(&diagnostic, &judged)) {
+            let exclusion = self.find_exclusion_with_values(&diagnostic, &judged);
+            let settlement = match (input.and_then(|input| input.entry.clone()), exclusion) {
                 (Some(entry), _) => Some(Settlement::Chart(entry)),
                 (None, Some(Settlement::Exclude(_))) if needs_program_or_chart => None,
                 (None, exclusion) => exclusion,
@@ -69,11 +74,24 @@ impl Project {
         }
         gaps
     }
+
+    /// Without its release, a values file would be the next input that is not judged.
+    fn find_exclusion_with_values(&self, diagnostic: &Diagnostic, judged: &[PathBuf]) -> Option<Settlement> {
+        let file = fs::canonicalize(diagnostic.file.as_deref()?).ok()?;
+        let mut settlement = find_exclusion(&file, judged)?;
+        if let Settlement::Exclude(patterns) = &mut settlement {
+            for values in self.tool_values.get(&file).into_iter().flatten() {
+                if let Some(Settlement::Exclude(of_values)) = find_exclusion(values, judged) {
+                    patterns.extend(of_values);
+                }
+            }
+        }
+        Some(settlement)
+    }
 }
 
-/// Returns `None` if no pattern takes the input out without one of the `judged` files.
-fn find_exclusion(diagnostic: &Diagnostic, judged: &[PathBuf]) -> Option<Settlement> {
-    let file = fs::canonicalize(diagnostic.file.as_deref()?).ok()?;
+/// Returns `None` if no pattern takes a canonical file out without one of the `judged` files.
+fn find_exclusion(file: &Path, judged: &[PathBuf]) -> Option<Settlement> {
     let of_settings = file.ancestors().find(|folder| folder.join("plimsoll.toml").is_file());
     let top = of_settings.map(Path::to_owned).or_else(|| fs::canonicalize(".").ok())?;
     let folders: Vec<&Path> = file.ancestors().skip(1).take_while(|it| it.starts_with(&top) && *it != top).collect();
@@ -87,10 +105,11 @@ fn find_exclusion(diagnostic: &Diagnostic, judged: &[PathBuf]) -> Option<Settlem
     }
     // The search leaves out no part of an overlay or a chart.
     let is_whole = file.ends_with(CHART) || KUSTOMIZATIONS.iter().any(|name| file.ends_with(name));
-    if is_in_kustomization(&file) || (!is_whole && folders.iter().any(|folder| folder.join(CHART).is_file())) {
+    if is_in_kustomization(file) || (!is_whole && folders.iter().any(|folder| folder.join(CHART).is_file())) {
         return None;
     }
-    to_pattern(&if is_whole { folder_of(&file) } else { file.clone() }).map(Settlement::Exclude)
+    let pattern = to_pattern(&if is_whole { folder_of(file) } else { file.to_owned() })?;
+    Some(Settlement::Exclude(vec![pattern]))
 }
 
 /// A folder `test` beside `prod` is an environment.

@@ -1,10 +1,11 @@
 //! The plain manifests of a run, and its renderings. Each rendering is a set of its own, since two overlays may give one
 //! name to different objects.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use super::gitops::patches::Patches;
+use super::helm::helmfile::PlainReleases;
 use super::helm::loose_values::UnpairedValues;
 use super::helm::rendered_again::{HelmReleases, explain};
 use super::kustomize::built::Overlays;
@@ -31,6 +32,9 @@ pub(crate) struct Project {
     pub(crate) has_sources: bool,
     /// The canonical paths of the charts and values files of all releases, rendered or not.
     pub(super) inputs: BTreeSet<PathBuf>,
+    pub(super) helmfile_releases: PlainReleases,
+    /// The values files of the unjudged releases in each file of helmfile or Terraform. All paths are canonical.
+    pub(super) tool_values: BTreeMap<PathBuf, BTreeSet<PathBuf>>,
 }
 
 impl Project {

@@ -9,6 +9,7 @@ use super::gitops::owners::Owners;
 use super::helm::chart::{Chart, ChartSource};
 use super::helm::chart_jobs::ChartJobs;
 use super::helm::helm_invocation::HelmInvocation;
+use super::helm::helmfile::PlainReleases;
 use super::helm::job::{INSTALLERS, Job, drop_repeats, folder_of_job, mark_replaced, read_releases};
 use super::helm::loose_values::pair_with_charts;
 use super::helm::published::use_own_chart;
@@ -25,8 +26,10 @@ use super::sources::find::Sources;
 use super::sources::paths::Named;
 use super::tools::command::Tools;
 use crate::kubernetes::ObjectRef;
+use crate::manifests::base_checkout::name_from_here;
 use crate::manifests::document::Document;
 use crate::manifests::set::ManifestSet;
+use crate::rules::ruleset::reads_helmfiles;
 use crate::yaml::Diagnostic;
 
 /// The levels of releases that other releases install, as in Argo CD's app of apps.
@@ -47,6 +50,7 @@ pub(super) struct Run<'a> {
     /// The kustomizations that are not built, and may still generate the values of a release.
     unbuilt: Vec<Named>,
     pub(super) inputs: BTreeSet<PathBuf>,
+    pub(super) helmfile_releases: PlainReleases,
     /// The jobs that are rendered only if a change reaches them or their neighbours.
     pub(super) waiting: Vec<Job>,
     pub(super) identities: Identities,
@@ -83,13 +87,16 @@ impl<'a> Run<'a> {
             installed: BTreeSet::new(),
             installers: HashSet::new(),
             inputs: BTreeSet::new(),
+            helmfile_releases: PlainReleases::default(),
             waiting: Vec::new(),
             identities: Identities::new(),
             installing: BTreeMap::new(),
         };
+        let of_helmfiles = run.read_helmfiles(&tool_files);
         run.mark_plain();
         run.add_overlays(built);
         // Releases come first: a chart that one installs is not rendered with its defaults too.
+        run.render(of_helmfiles);
         let next = run.render_nested(0);
         let (installing, others): (Vec<Chart>, Vec<Chart>) = charts.into_iter().partition(Chart::may_install);
         let written = run.installers.clone();
@@ -97,6 +104,7 @@ impl<'a> Run<'a> {
         let next = run.render_nested(next);
         let next = run.render_unreached(&installing, written, next);
         run.render_others(&others, &copies, &tool_files);
+        run.render_stored();
         run.render_nested(next);
         run.renderer.finish_spared(&run.plain);
         run
@@ -114,6 +122,26 @@ impl<'a> Run<'a> {
         self.renderer.render(jobs);
         self.render_nested(next);
         has_jobs
+    }
+
+    fn read_helmfiles(&mut self, tool_files: &[PathBuf]) -> Vec<Job> {
+        let options = self.options;
+        if options.is_off || !reads_helmfiles(options.ruleset) {
+            return Vec::new();
+        }
+        let mut jobs = self.helmfile_releases.read(self.plain.other_files.iter().chain(tool_files), &options.boundary);
+        for job in &mut jobs {
+            use_own_chart(&mut job.release, &self.charts, options);
+            self.installed.extend(folder_of_job(job).cloned());
+            if let Some(changed) = &options.changed {
+                job.trail = changed.trace_job(job);
+                // With two states, the identity shows whether the release's own entry has changed.
+                job.trail.is_changed |= changed.are_named() && changed.has(Path::new(&*job.location.file));
+                job.trail.identity += &changed.shorten(Path::new(&*job.location.file));
+            }
+        }
+        self.has_sources |= !jobs.is_empty();
+        jobs
     }
 
     fn mark_plain(&mut self) {
@@ -258,6 +286,25 @@ impl<'a> Run<'a> {
             }
         }
         self.render(jobs);
+    }
+
+    /// Renders the charts of `--charts` outside the repository, for which the settings name values among the files.
+    fn render_stored(&mut self) {
+        let options = self.options;
+        let mut folders = options.store.list_newest_folders();
+        folders.retain(|folder| {
+            let mut entries = options.charts.iter().filter(|(chart, _)| *chart == folder.real);
+            !options.boundary.holds(&folder.real)
+                && entries
+                    .any(|(_, values)| values.files.is_empty() || values.files.iter().any(|file| self.has_read(file)))
+        });
+        let charts: Vec<Chart> = folders.into_iter().map(Chart::read).collect();
+        self.render(self.list_jobs(&charts));
+    }
+
+    fn has_read(&self, values_file: &Path) -> bool {
+        let name = name_from_here(values_file);
+        self.plain.other_files.iter().any(|file| name_from_here(file) == name)
     }
 
     fn list_jobs(&self, charts: &[Chart]) -> Vec<Job> {

@@ -22,6 +22,8 @@ pub(super) struct Unrendered {
     pub(super) advice: Option<String>,
     /// True for a release whose chart is not in the repository.
     pub(super) is_external: bool,
+    /// True for a release whose chart is in the repository, or was found elsewhere.
+    pub(super) has_chart: bool,
     /// True if it only mentions Redis as a client does.
     pub(super) is_client: bool,
     /// The ruleset that has to be named before it fails a run.
@@ -91,6 +93,7 @@ impl Unrendered {
             obstacle,
             advice: None,
             is_external: false,
+            has_chart: false,
             is_client,
             since: None,
             trail,
@@ -123,7 +126,17 @@ impl Unrendered {
             None => Ruleset::FIRST,
         };
         let is_reported = self.sign.is_likely() || self.is_reported_singly();
-        UnjudgedInput { diagnostic: self.describe(others), evidence, cause, since, level, is_reported, entry: None }
+        UnjudgedInput {
+            diagnostic: self.describe(others),
+            evidence,
+            cause,
+            since,
+            level,
+            is_reported,
+            entry: None,
+            title: Some(self.title.clone()),
+            has_chart: self.has_chart,
+        }
     }
 
     fn is_related(&self) -> bool {
@@ -189,6 +202,7 @@ mod tests {
             obstacle: Obstacle::MissingTool("helm"),
             advice: None,
             is_external: false,
+            has_chart: false,
             is_client: false,
             since,
         }

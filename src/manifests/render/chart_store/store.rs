@@ -100,6 +100,14 @@ impl ChartStore {
         charts.into_iter().map(|chart| chart.place.clone()).collect()
     }
 
+    /// Finds the canonical folder of the newest unpacked chart of a name; `None` if several publishers have one.
+    pub(crate) fn find_folder(&self, name: &str) -> Option<PathBuf> {
+        let named: Vec<&StoredChart> = self.charts.iter().filter(|chart| chart.name == name).collect();
+        let mut folders = self.list_newest_folders();
+        folders.retain(|folder| named.iter().any(|chart| chart.place.real == folder.real));
+        if folders.len() == 1 { folders.pop().map(|folder| folder.real) } else { None }
+    }
+
     /// Chooses the newest chart in the wanted range, or else the nearest.
     pub(in crate::manifests::render) fn choose(&self, wanted: &RemoteChart) -> Option<Choice> {
         let range = Range::parse(&wanted.version);

@@ -237,7 +237,8 @@ impl HelmInvocation {
         }
         arguments.extend(["--".into(), self.release.as_str().into(), copy.clone().into()]);
         let mut missing = MissingValues::default();
-        let rendered = if self.may_lack_values && copier.left_out.is_empty() {
+        missing.lacks_dependency = !copier.left_out.is_empty();
+        let rendered = if self.may_lack_values {
             missing.render(tools, &copy, &arguments)
         } else {
             tools.helm_template(&arguments)

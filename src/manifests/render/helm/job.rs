@@ -40,7 +40,7 @@ pub(crate) struct Job {
 }
 
 impl Job {
-    fn new(title: String, location: Location, release: Release, environment: Option<Environment>) -> Self {
+    pub(super) fn new(title: String, location: Location, release: Release, environment: Option<Environment>) -> Self {
         Self { title, location, release, environment, is_replaced: false, trail: Trail::default() }
     }
 

@@ -1,5 +1,5 @@
-//! Renders a chart without the values that its pipeline passes. A template that fails and has nothing to do with Redis is
-//! left out. In a server's template, passwords and the values of other objects get a placeholder.
+//! Renders a chart without the values that its pipeline passes, or without a dependency. A template that fails and has
+//! nothing to do with Redis is left out. In a server's template, passwords and the values of other objects get a placeholder.
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::template::list_value_keys;
 use crate::manifests::render::caveats::Caveats;
-use crate::manifests::render::obstacle::Obstacle;
+use crate::manifests::render::obstacle::{CHART_REFUSES, Obstacle};
 use crate::manifests::render::sources::signs::{Sign, is_server};
 use crate::manifests::render::tools::command::Tools;
 
@@ -32,6 +32,8 @@ pub(crate) struct MissingValues {
     pub(crate) files: Vec<String>,
     /// The keys that got a placeholder.
     pub(super) keys: Vec<String>,
+    /// True if a dependency is not at hand. A template may then fail for its helpers or its defaults.
+    pub(crate) lacks_dependency: bool,
 }
 
 /// A template that an error names.
@@ -57,6 +59,10 @@ impl MissingValues {
                 self.files.push(path);
                 continue;
             }
+            // A placeholder would hide that the real dependency gives the value.
+            if self.lacks_dependency && !self.error.contains(CHART_REFUSES) {
+                break;
+            }
             let mut keys = list_keys(&self.error, copy);
             keys.retain(|key| !self.keys.contains(key) && (is_password(key) || is_beside_server(&self.error, copy)));
             if keys.is_empty() {
@@ -78,9 +84,11 @@ impl MissingValues {
     }
 
     pub(crate) fn add_to(&self, caveats: &mut Caveats) {
-        if !self.files.is_empty() {
+        let files = self.files.join(", ");
+        if !files.is_empty() && self.lacks_dependency {
+            caveats.notes.push(format!("it is judged without {files}, for which Helm lacks a dependency or values"));
+        } else if !files.is_empty() {
             let advice = "`fix` needs them in the `set` or `values` of a [[chart]] in plimsoll.toml";
-            let files = self.files.join(", ");
             caveats.notes.push(format!("it is judged without {files}, for which Helm lacks values; {advice}"));
         }
         if !self.keys.is_empty() {

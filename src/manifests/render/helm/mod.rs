@@ -7,6 +7,7 @@ pub(super) mod chart_jobs;
 pub(super) mod environment;
 pub(super) mod guessed;
 pub(super) mod helm_invocation;
+pub(super) mod helmfile;
 pub(super) mod job;
 pub(super) mod left_out;
 pub(super) mod loose_values;

@@ -180,7 +180,13 @@ impl<'a> Renderer<'a> {
         }
         let entry = job.draft_entry(&obstacle).map(|entry| format!("give it the missing value: {}", entry.advise()));
         let obstacle = if entry.is_some() { obstacle } else { advise(obstacle, job) };
+        let has_chart = match &job.release.invocation {
+            _ if self.options.is_off => false,
+            Ok(invocation) => invocation.chart.folder(&self.tools).is_ok(),
+            Err(_) => folder_of_job(job).is_some(),
+        };
         self.unrendered.push(Unrendered {
+            has_chart,
             since: job.release.since,
             advice: entry.or_else(|| job.environment.as_ref().map(Environment::advise)),
             is_external: self.options.is_off || is_external(job),

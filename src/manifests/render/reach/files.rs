@@ -95,7 +95,7 @@ impl ChangedFiles {
         self.tops.as_ref().map_or(Path::new(""), |tops| &tops.here)
     }
 
-    pub(super) fn shorten(&self, path: &Path) -> String {
+    pub(in crate::manifests::render) fn shorten(&self, path: &Path) -> String {
         let real = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
         real.strip_prefix(self.top()).unwrap_or(&real).display().to_string()
     }

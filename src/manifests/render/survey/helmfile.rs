@@ -1,4 +1,4 @@
-//! Finds the releases of helmfile that may run Redis. Its files are Go templates, and are read with their actions masked.
+//! Finds the releases of helmfile that may run Redis and are not rendered. Go templates are read with their actions masked.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -11,6 +11,7 @@ use super::inventory::{Inventory, ToolRelease, parse_values, read_values};
 use crate::kubernetes::json::mentions;
 use crate::manifests::files::has_ending;
 use crate::manifests::render::helm::actions::{MASK, may_print};
+use crate::manifests::render::helm::helmfile::{ENDINGS, find_text, has_releases, list_parts, prints_lines};
 use crate::manifests::render::helm::rendered_again::HelmRelease;
 use crate::manifests::render::sources::paths::{Named, normalize};
 use crate::manifests::render::sources::signs::Sign;
@@ -25,14 +26,14 @@ const ENTRIES: [&str; 2] = ["helmfile.yaml", "helmfile.yaml.gotmpl"];
 const OTHER_INPUTS: [&str; 6] =
     ["secrets", "setString", "setTemplate", "jsonPatches", "strategicMergePatches", "transformers"];
 
-/// Adds to `unrelated` the canonical values files that only releases without Redis read.
+/// Adds to `unrelated` the canonical values files that only rendered releases, or those without Redis, read.
 pub(super) fn name_releases(inventory: &mut Inventory, unrelated: &mut BTreeSet<PathBuf>) -> Vec<Diagnostic> {
     let (mut found, mut used) = (Vec::new(), Vec::new());
     let mut readers = Vec::new();
     let mut may_read_any = false;
-    for file in inventory.files.iter().filter(|file| has_ending(&file.name, &["yaml", "yml", "gotmpl"])) {
+    for file in inventory.files.iter().filter(|file| has_ending(&file.name, &ENDINGS)) {
         let text = file.read().unwrap_or_default();
-        if !text.lines().any(|line| line.starts_with("releases:")) || !(text.contains("chart:") || is_named_so(file)) {
+        if !has_releases(&text) || !(text.contains("chart:") || is_named_so(file)) {
             continue;
         }
         used.push(file.real.clone());
@@ -48,12 +49,13 @@ pub(super) fn name_releases(inventory: &mut Inventory, unrelated: &mut BTreeSet<
             let mut release = read_release(inventory, file, &parts);
             release.is_literal &= !prints_lines(&text);
             let is_installed = find_text(&parts, "installed") != "false";
-            if is_installed {
+            let is_rendered = inventory.project.helmfile_releases.has(file, &written);
+            if is_installed && !is_rendered {
                 let title = format!("the helmfile release {}", find_text(&parts, "name"));
                 readers.extend(inventory.find_reader(&release, title, file.start()));
             }
             // Its values may still show a Redis chart, under a name that does not.
-            if is_installed && !inventory.is_suspect(&release) {
+            if is_rendered || (is_installed && !inventory.is_suspect(&release)) {
                 let own = release.files.iter().filter(|values| !is_of_environment(values, &documents));
                 unrelated.extend(own.map(|values| values.real.clone()));
                 continue;
@@ -61,6 +63,7 @@ pub(super) fn name_releases(inventory: &mut Inventory, unrelated: &mut BTreeSet<
             may_read_any |=
                 release.files.iter().chain([file]).filter_map(Named::read).any(|text| text.contains("readFile"));
             used.extend(release.files.iter().map(|values| values.real.clone()));
+            inventory.tool_values.add(&release);
             if is_installed {
                 let location = written.locate(&[], None).unwrap_or_else(|| file.start());
                 found.push(describe_release(inventory, file, &location, &find_text(&parts, "name")));
@@ -94,20 +97,6 @@ fn unescape(text: &str) -> String {
     text
 }
 
-/// Lists a release, then the templates that it inherits from.
-fn list_parts(release: &Layer, documents: &[Layer]) -> Vec<Layer> {
-    let mut parts = vec![release.clone()];
-    for inherited in release.items("inherit") {
-        let keys = ["templates".to_owned(), inherited.text("template")];
-        parts.extend(documents.iter().filter_map(|document| document.below_keys(&keys)));
-    }
-    parts
-}
-
-fn find_text(parts: &[Layer], key: &str) -> String {
-    parts.iter().map(|part| part.text(key)).find(|text| !text.is_empty()).unwrap_or_default()
-}
-
 fn read_release<'a>(inventory: &Inventory, file: &'a Named, parts: &[Layer]) -> ToolRelease<'a> {
     let name = find_text(parts, "name");
     let chart = find_text(parts, "chart").replace(RELEASE_NAME, &name);
@@ -138,11 +127,6 @@ fn read_release<'a>(inventory: &Inventory, file: &'a Named, parts: &[Layer]) -> 
     release.is_literal &= parts.iter().filter(|part| !part.items("values").is_empty()).count() <= 1;
     release.is_literal &= parts.iter().all(|part| OTHER_INPUTS.iter().all(|key| part.value.get(key).is_none()));
     release
-}
-
-/// Returns true if an action may add or hide whole lines, which the masked text does not show.
-fn prints_lines(text: &str) -> bool {
-    text.lines().any(|line| line.trim_start_matches([' ', '-']).starts_with("{{") || line.contains("toYaml"))
 }
 
 /// Finds the repository's charts in a file whose releases don't parse.

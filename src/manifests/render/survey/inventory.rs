@@ -1,6 +1,6 @@
 //! The files that are no manifests, and the facts about charts and values that all parts of the survey need.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -31,6 +31,18 @@ pub(super) struct Inventory<'a> {
     pub(super) used: BTreeSet<PathBuf>,
     /// The releases of helmfile and Terraform that install a chart of the repository.
     pub(super) readers: Vec<HelmRelease>,
+    pub(super) tool_values: ToolValues,
+}
+
+/// The values files of the releases that may run Redis, by the file of their tool. All paths are canonical.
+#[derive(Default)]
+pub(super) struct ToolValues(pub(super) BTreeMap<PathBuf, BTreeSet<PathBuf>>);
+
+impl ToolValues {
+    pub(super) fn add(&mut self, release: &ToolRelease) {
+        let files = release.files.iter().map(|values| values.real.clone());
+        self.0.entry(release.file.real.clone()).or_default().extend(files);
+    }
 }
 
 /// A release of a tool that Plimsoll does not run.
@@ -59,7 +71,15 @@ impl<'a> Inventory<'a> {
             }
         }
         files.sort_by(|one, other| one.name.cmp(&other.name));
-        Self { project, options, charts, files, used: project.inputs.clone(), readers: Vec::new() }
+        Self {
+            project,
+            options,
+            charts,
+            files,
+            used: project.inputs.clone(),
+            readers: Vec::new(),
+            tool_values: ToolValues::default(),
+        }
     }
 
     pub(super) fn folder_of(&self, file: &Named) -> Option<Named> {

@@ -1,13 +1,18 @@
 //! Finds the values files of a Redis that no release among the files uses, as when a script runs `helm install`.
 
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
 use serde_json::Value;
 
 use super::command::{describe, quote};
 use super::inventory::{Inventory, parse_values};
+use crate::manifests::base_checkout::name_from_here;
+use crate::manifests::chart_entry::ChartEntry;
 use crate::manifests::files::CHART;
 use crate::manifests::render::helm::chart::Chart;
 use crate::manifests::render::helm::loose_values::{UnpairedValues, is_foreign, is_of_server_chart, list_names};
-use crate::manifests::render::sources::bundled::{bundles_server, read_defaults};
+use crate::manifests::render::sources::bundled::{bundles_server, depends_on_bundle, is_public_name, read_defaults};
 use crate::manifests::render::sources::paths::Named;
 use crate::manifests::render::sources::signs::Sign;
 use crate::manifests::render::trace::layer::Layer;
@@ -20,8 +25,12 @@ const DEPLOYMENT_KEYS: [&str; 6] =
 /// Top keys of the values of Argo CD's chart, whose name is often written without its hyphen.
 const ARGO_KEYS: [&str; 3] = ["configs", "repoServer", "server"];
 
-/// Names the files, and adds them to `unpaired`.
-pub(super) fn name_files(inventory: &Inventory, unpaired: &mut Vec<UnpairedValues>) -> Vec<Diagnostic> {
+/// Names the files. Those whose chart is at hand get one of the `entries`, and the others go into `unpaired`.
+pub(super) fn name_files(
+    inventory: &Inventory,
+    unpaired: &mut Vec<UnpairedValues>,
+    entries: &mut BTreeMap<Arc<str>, ChartEntry>,
+) -> Vec<Diagnostic> {
     let mut found = Vec::new();
     for file in inventory.list_unused() {
         let text = file.read().unwrap_or_default();
@@ -40,8 +49,13 @@ pub(super) fn name_files(inventory: &Inventory, unpaired: &mut Vec<UnpairedValue
         let is_of_server = is_of_server_chart(&values.value, &names, &text);
         if is_of_server || (is_named_values && turns_on_server(&values, &names)) {
             let charts = if is_of_server { PublicChart::guess(&values.value, &names.join("/")) } else { Vec::new() };
-            found.push(ask_for_chart(inventory, file, &values.value, &charts));
-            unpaired.push(UnpairedValues { file: file.label().trim_start_matches("./").to_owned(), charts });
+            let chart = find_chart(inventory, &values.value);
+            found.push(ask_for_chart(chart.as_ref(), file, &charts));
+            if let Some(chart) = chart.filter(|chart| may_run_server(chart, &values)) {
+                entries.insert(file.label(), write_entry(inventory, &chart, file));
+            } else {
+                unpaired.push(UnpairedValues { file: file.label().trim_start_matches("./").to_owned(), charts });
+            }
         }
     }
     found
@@ -57,9 +71,25 @@ fn turns_on_server(values: &Layer, names: &[String]) -> bool {
     bundles_server(if is_argo && chart == "argocd" { "argo-cd" } else { &chart }, std::slice::from_ref(values))
 }
 
-fn ask_for_chart(inventory: &Inventory, file: &Named, values: &Value, guesses: &[&PublicChart]) -> Diagnostic {
-    let (chart, missing) = match (find_chart(inventory, values), guesses) {
-        (Some(folder), _) => (quote(&folder.label()), "their chart".to_owned()),
+/// Returns false for a chart that only has the same keys. An entry with it would hide the server.
+fn may_run_server(chart: &Chart, values: &Layer) -> bool {
+    chart.sign().is_likely()
+        || is_public_name(&chart.name)
+        || depends_on_bundle(chart, std::slice::from_ref(values))
+        || (Sign::of_values(&values.value) == Sign::Server && chart.sign() >= Sign::Mention)
+}
+
+fn write_entry(inventory: &Inventory, chart: &Chart, file: &Named) -> ChartEntry {
+    let entry = ChartEntry::new(&name_from_here(&chart.folder.name).to_string_lossy(), [file.label()]);
+    if inventory.options.boundary.holds(&chart.folder.real) {
+        return entry;
+    }
+    ChartEntry { name: Some(chart.name.clone()), ..entry }
+}
+
+fn ask_for_chart(chart: Option<&Chart>, file: &Named, guesses: &[&PublicChart]) -> Diagnostic {
+    let (chart, missing) = match (chart, guesses) {
+        (Some(chart), _) => (quote(&chart.folder.label()), "their chart".to_owned()),
         (None, [chart]) => (chart.folder(), format!("their chart's folder ({} makes one)", chart.pull_command())),
         (None, _) => ("CHART".to_owned(), "their chart's folder (helm pull --untar makes one)".to_owned()),
     };
@@ -68,23 +98,23 @@ fn ask_for_chart(inventory: &Inventory, file: &Named, values: &Value, guesses: &
 }
 
 /// Finds the only chart that has all top keys of the values: in the repository, or else in the folders of `--charts`.
-fn find_chart(inventory: &Inventory, values: &Value) -> Option<Named> {
-    let mut folders = list_fitting(inventory.charts, values);
-    if folders.is_empty() {
+fn find_chart(inventory: &Inventory, values: &Value) -> Option<Chart> {
+    let mut fitting = list_fitting(inventory.charts, values);
+    if fitting.is_empty() {
         let stored: Vec<Chart> = inventory.options.store.list_newest_folders().into_iter().map(Chart::read).collect();
-        folders = list_fitting(&stored, values);
+        fitting = list_fitting(&stored, values);
     }
-    if folders.len() == 1 { folders.pop() } else { None }
+    if fitting.len() == 1 { fitting.pop() } else { None }
 }
 
-fn list_fitting(charts: &[Chart], values: &Value) -> Vec<Named> {
-    let mut folders = Vec::new();
+fn list_fitting(charts: &[Chart], values: &Value) -> Vec<Chart> {
+    let mut fitting = Vec::new();
     for chart in charts {
         let defaults = read_defaults(chart);
         let mut keys = values.as_object().into_iter().flat_map(|map| map.keys());
         if keys.all(|key| defaults.iter().any(|layer| layer.value.get(key).is_some())) {
-            folders.push(chart.folder.clone());
+            fitting.push(chart.clone());
         }
     }
-    folders
+    fitting
 }

@@ -11,7 +11,7 @@ mod server_lines;
 mod terraform;
 mod turned_off;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use self::inventory::Inventory;
@@ -50,13 +50,14 @@ impl Survey {
         let of_helmfile = found.len();
         found.extend(terraform::name_releases(&mut inventory));
         let of_tools = found.len();
-        let (mut unpaired, mut turned_off) = (Vec::new(), Vec::new());
+        let (mut unpaired, mut turned_off, mut entries) = (Vec::new(), Vec::new(), BTreeMap::new());
         if !options.is_off {
             turned_off = turned_off::name_charts(&inventory);
-            found.extend(lone_values::name_files(&inventory, &mut unpaired));
+            found.extend(lone_values::name_files(&inventory, &mut unpaired, &mut entries));
         }
         let others = other_files::name_files(&inventory, &self.unread_files, &found);
-        let readers = inventory.readers;
+        let Inventory { readers, tool_values, .. } = inventory;
+        project.tool_values = tool_values.0;
         project.unpaired = unpaired;
         project.releases.all.extend(readers);
         for (index, note) in found.into_iter().enumerate() {
@@ -69,7 +70,10 @@ impl Survey {
             } else {
                 file.is_none_or(|file| is_changed(options, Path::new(file)))
             };
-            project.unjudged.add(UnjudgedInput::unsupported(note, Ruleset::V0_3), is_reached);
+            let entry = file.and_then(|file| entries.remove(file));
+            project
+                .unjudged
+                .add(UnjudgedInput { entry, ..UnjudgedInput::unsupported(note, Ruleset::V0_3) }, is_reached);
         }
         for input in turned_off {
             let is_reached = input.diagnostic.file.as_deref().is_none_or(|file| is_changed(options, Path::new(file)));

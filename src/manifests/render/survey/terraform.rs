@@ -54,6 +54,9 @@ pub(super) fn name_releases(inventory: &mut Inventory) -> Vec<Diagnostic> {
             };
             if is_suspect {
                 used.extend(release.iter().flat_map(|release| &release.files).map(|values| values.real.clone()));
+                if let Some(release) = &release {
+                    inventory.tool_values.add(release);
+                }
                 let message = format!("{address} may run Redis and is not judged: Plimsoll does not run Terraform");
                 found.push(describe(&location, message, &format!("{command} {PIPE}")));
             }

@@ -1,0 +1,50 @@
+//! Notes that a change is harmless only from Argo CD 3.4, which first obeys `Prune` and `Delete` of a whole Application.
+
+use super::deployers::{Deployers, relies_on_delete_option};
+use super::effect::Update;
+use super::pairing::is_replaced;
+use super::side::Side;
+use crate::rules::{Applier, DroppedObject, Tool};
+
+const PRUNE: &str =
+    "Argo CD before 3.4 ignores the Application's `Prune` option, and may delete what leaves the manifests";
+const DELETE: &str = "Argo CD before 3.4 ignores the Application's `Delete=false`, and deletes its objects with it";
+
+/// Returns the note for a deployer that is deleted.
+pub(super) fn note_deletion(deployers: &Deployers, old: &Side, new: &Side) -> Option<String> {
+    let is_spared = deployers.chain.iter().any(|owner| {
+        relies_on_delete_option(owner.object())
+            && new.owners.list_namesakes(*owner).len() < old.owners.list_namesakes(*owner).len()
+    });
+    is_spared.then(|| DELETE.to_owned())
+}
+
+/// Returns the note for an Application that its ApplicationSet no longer generates.
+pub(super) fn note_lost_application(deployers: &Deployers) -> Option<String> {
+    relies_on_delete_option(deployers.chain.first()?.object()).then(|| DELETE.to_owned())
+}
+
+/// Returns the note for an update that takes a claim, a Namespace or the old workload out of the manifests.
+pub(super) fn note_pruning(update: &Update, applier: Applier, dropped: &[DroppedObject]) -> Option<String> {
+    let loses_claim = update.objects.iter().any(|object| {
+        object.name.kind == "PersistentVolumeClaim"
+            && object.new.is_null()
+            && !Tool::Argo.spares_at_pruning(&object.old)
+    });
+    let is_spared = (has_prune_option(applier) && (loses_claim || is_replaced(update.old, update.new)))
+        || dropped.iter().any(|dropped| has_prune_option(dropped.applier));
+    is_spared.then(|| PRUNE.to_owned())
+}
+
+/// Returns the note for a workload that is removed.
+pub(super) fn note_removal(deployers: &Deployers, old: &Side, new: &Side) -> Option<String> {
+    let stays = deployers.chain.first().is_some_and(|owner| !new.owners.list_namesakes(*owner).is_empty());
+    if stays && has_prune_option(deployers.applier()) {
+        return Some(PRUNE.to_owned());
+    }
+    note_deletion(deployers, old, new)
+}
+
+fn has_prune_option(applier: Applier) -> bool {
+    applier.tool == Tool::Argo && applier.prunes == Some(false)
+}
