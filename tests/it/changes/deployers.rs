@@ -132,7 +132,9 @@ fn the_options_of_a_whole_deployer_keep_a_claim() {
     let server = deployment();
     let with = |annotation: &str| server.clone() + &annotated(CLAIM_MANIFEST, annotation);
     for option in ["[Prune=false]", "[Prune=confirm]"] {
-        compare_under(&ARGO.replace("[]", option), &with(""), &server).passes_as(&["changed"]);
+        let compared = compare_under(&ARGO.replace("[]", option), &with(""), &server);
+        compared.passes_as(&["changed"]);
+        assert!(compared.notes("Argo CD before 3.4"), "{compared:#?}");
     }
     compare_under(&ARGO.replace("[]", "[Prune=false]"), &with("argocd.argoproj.io/sync-options: Prune=true"), &server)
         .fails_for("medium data-left-behind", "may be deleted");
@@ -140,9 +142,11 @@ fn the_options_of_a_whole_deployer_keep_a_claim() {
 
     let keeping = ARGO.replace("[]", "[Delete=false]");
     let renamed = keeping.replace("name: apps", "name: shop");
-    assert_eq!(
-        compare_files(&[("sync.yaml", &keeping), ("apps/redis.yaml", &with(""))], &[("sync.yaml", &renamed)]).code,
-        0
+    let compared =
+        compare_files(&[("sync.yaml", &keeping), ("apps/redis.yaml", &with(""))], &[("sync.yaml", &renamed)]);
+    assert!(
+        compared.code == 0 && compared.notes("before 3.4 ignores the Application's `Delete=false`"),
+        "{compared:#?}"
     );
 
     let manifests = with("");

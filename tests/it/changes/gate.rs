@@ -9,7 +9,7 @@ use crate::support::releases::documents;
 use crate::support::repository::Repository;
 
 /// Copies a folder of `tests/data/gate` into a repository.
-fn open(name: &str) -> Option<Repository> {
+pub(super) fn open(name: &str) -> Option<Repository> {
     let repository = Repository::with_tools(name, &[])?;
     copy(&root().join("tests/data/gate").join(name), &repository.root());
     Some(repository)
@@ -26,23 +26,23 @@ fn copy(from: &Path, to: &Path) {
     }
 }
 
-fn read(repository: &Repository, name: &str) -> String {
+pub(super) fn read(repository: &Repository, name: &str) -> String {
     fs::read_to_string(repository.root().join(name)).unwrap()
 }
 
 #[track_caller]
-fn edit(repository: &Repository, name: &str, old: &str, new: &str) {
+pub(super) fn edit(repository: &Repository, name: &str, old: &str, new: &str) {
     repository.write(name, &super::edited(&read(repository, name), &[(old, new)]));
 }
 
 /// Keeps the present state as `../old`.
-fn keep_state(repository: &Repository) {
+pub(super) fn keep_state(repository: &Repository) {
     copy(&repository.root(), &repository.root().with_file_name("old"));
 }
 
 /// Returns the last paragraph that `init` prints.
 #[track_caller]
-fn init(repository: &Repository) -> String {
+pub(super) fn init(repository: &Repository) -> String {
     let answer = repository.plimsoll("init -y");
     assert_eq!(answer.code, 0, "{}", answer.err);
     answer.out.rsplit_once("\n\n").unwrap().1.to_owned()
@@ -62,6 +62,93 @@ fn a_stand_in_chart_hides_no_server() {
     repository.write("before/photos/values.yaml", &values);
     repository.write("after/photos/values.yaml", "{}");
     assert_eq!(compare().code, 1);
+}
+
+#[test]
+fn an_old_side_that_fails_to_render_is_not_compared() {
+    let Some(repository) = open("old-side-fails") else { return };
+    for side in ["before", "after"] {
+        repository.write(&format!("{side}/.git/HEAD"), "");
+    }
+    let answer = repository.check("after --before before --charts charts --ruleset 0.7");
+    assert!(answer.code == 1 && answer.out.contains("The Redis subchart is gone"), "{}", answer.out);
+    assert!(answer.out.contains("not compared: in before, "), "{}", answer.out);
+    let answer = repository.check("after --before before --ruleset 0.7");
+    assert!(answer.code == 1 && answer.out.contains("photos 1.0.0 must be downloaded"), "{}", answer.out);
+    // The change does not reach the release.
+    for file in ["photos/Chart.yaml", "photos/values.yaml"] {
+        repository.write(&format!("after/{file}"), &read(&repository, &format!("before/{file}")));
+    }
+    assert_eq!(repository.check("after --before before --charts charts --ruleset 0.7").code, 0);
+}
+
+#[test]
+fn init_pairs_values_with_the_chart_that_fits_them() {
+    const VALUES: &str = "dev/shop/shop-local-values.yml";
+    for is_stored in [false, true] {
+        let Some(repository) = open("chart-is-known") else { return };
+        fs::remove_file(repository.root().join("dev/shop/main.tf")).unwrap();
+        let (option, line) =
+            if is_stored { (" --charts ../charts", r#"name = "shop""#) } else { ("", r#"path = "charts/shop""#) };
+        if is_stored {
+            fs::rename(repository.root().join("charts"), repository.root().with_file_name("charts")).unwrap();
+        }
+        keep_state(&repository);
+        edit(&repository, VALUES, "replicas: 1", "replicas: 3");
+        let compare = || repository.check(&format!(". --before ../old --ruleset 0.7{option}"));
+        assert!(compare().code == 1 && compare().out.contains(line), "{}", compare().out);
+
+        let answer = repository.plimsoll(&format!("init -y{option}"));
+        assert!(answer.out.ends_with("`check --before` compares every server.\n"), "{}", answer.out);
+        let settings = read(&repository, "plimsoll.toml");
+        assert!(settings.contains(&format!("{line}\nvalues = [\"{VALUES}\"]")), "{settings}");
+        assert_eq!(compare().code, 0, "{}", compare().out);
+        edit(&repository, VALUES, "{limits:", "{requests: {memory: 64Mi}, limits:");
+        assert!(compare().out.contains("memory-request-below-limit"), "{}", compare().out);
+        if is_stored {
+            let answer = repository.check(".");
+            assert!(answer.code == 1 && answer.err.contains("entry for shop is not used"), "{}", answer.err);
+        }
+    }
+}
+
+#[test]
+fn init_pairs_no_values_with_a_chart_that_would_hide_their_server() {
+    let Some(repository) = open("chart-is-known") else { return };
+    fs::remove_dir_all(repository.root().join("dev")).unwrap();
+    fs::remove_file(repository.root().join("charts/shop/templates/redis.yaml")).unwrap();
+    repository.write("charts/shop/values.yaml", "{architecture: web, master: {}}");
+    repository.write("dev/jobs.yml", "architecture: standalone\nmaster: {persistence: {enabled: true}}\n");
+    assert!(init(&repository).contains("dev/jobs.yml"));
+    assert!(!read(&repository, "plimsoll.toml").contains("charts/shop"));
+}
+
+#[test]
+fn a_template_that_needs_a_missing_dependency_is_left_out_unless_it_holds_the_server() {
+    let Some(repository) = open("helper-of-dependency") else { return };
+    let answer = repository.check(". --ruleset 0.7");
+    assert!(answer.code == 14 && answer.err.contains("judged without templates/api.yaml"), "{}", answer.err);
+    edit(&repository, "templates/redis.yaml", ".Release.Name", r#"include "postgresql.v1.primary.fullname" ."#);
+    let answer = repository.check(". --ruleset 0.7");
+    assert!(answer.code == 1 && answer.err.contains("postgresql 15.5.38 must be downloaded"), "{}", answer.err);
+    assert!(repository.plimsoll("init -y").out.starts_with("Judged no Redis."));
+}
+
+#[test]
+fn init_says_when_the_gitlab_job_cannot_block_a_merge() {
+    const ON_REQUESTS: &str = "if: '$CI_PIPELINE_SOURCE == \"merge_request_event\"'";
+    for (pipeline, is_said) in [
+        (format!("lint: {{rules: [{{{ON_REQUESTS}, changes: [deploy]}}]}}"), true),
+        ("lint: {only: {refs: [merge_requests], changes: [deploy]}}".to_owned(), true),
+        ("lint: {rules: [{changes: [deploy]}]}".to_owned(), true),
+        (format!("lint: {{rules: [{{{ON_REQUESTS}}}]}}"), false),
+        (format!("lint: {{rules: [{{{ON_REQUESTS}, when: never}}, {{when: always}}]}}"), false),
+        (format!("workflow: {{rules: [{{{ON_REQUESTS}}}]}}\nlint: {{rules: [{{changes: [deploy]}}]}}"), false),
+        ("lint: {script: [make]}".to_owned(), false),
+    ] {
+        let said = Repository::new(&[(".gitlab-ci.yml", &pipeline)]).plimsoll("init --workflow").out;
+        assert_eq!(said.contains("can't block"), is_said, "{pipeline}: {said}");
+    }
 }
 
 #[test]

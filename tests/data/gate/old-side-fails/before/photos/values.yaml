@@ -1,0 +1,3 @@
+photos:
+  redis:
+    enabled: true

@@ -1,0 +1,1 @@
+{{- if .Values.redis }}{{ fail "The Redis subchart is gone; use valkey." }}{{ end }}

@@ -1,0 +1,64 @@
+//! Changes that mend a finding and leave a milder one.
+
+use super::{Compared, edited};
+use crate::support::repository::Repository;
+
+/// A cache with the limit 256Mi and no maxmemory.
+const PAGES: &str = include_str!("../../data/gate/first-maxmemory/redis.yaml");
+
+fn compare_with(options: &str, before: &str, after: &str) -> Compared {
+    let repository = Repository::new(&[("old.yaml", before), ("new.yaml", after)]);
+    Compared::of(&repository.check(&format!("new.yaml --before old.yaml {options} -o json")))
+}
+
+fn with_maxmemory(size: &str) -> String {
+    edited(PAGES, &[("allkeys-lru", &format!("allkeys-lru, --maxmemory, {size}"))])
+}
+
+#[test]
+fn a_first_maxmemory_passes_unless_it_is_as_bad_as_none_or_is_denied() {
+    for (options, size, passes) in [
+        ("--ruleset 0.7 --profile resilient", "180mb", true),
+        ("--ruleset 0.6 --profile resilient", "180mb", true),
+        ("--ruleset 0.7 --profile baseline", "200mb", true),
+        ("--ruleset 0.7 --profile baseline", "256mb", false),
+        ("--ruleset 0.7 --profile production", "200mb", false),
+    ] {
+        let compared = compare_with(options, PAGES, &with_maxmemory(size));
+        assert_eq!(compared.code == 0, passes, "{options} {size}: {compared:#?}");
+    }
+    compare_with("--ruleset 0.7", &with_maxmemory("180mb"), &with_maxmemory("200mb"))
+        .fails_for("medium maxmemory-above-ratio", "200mb");
+}
+
+#[test]
+fn a_maxmemory_that_the_profile_allows_is_low() {
+    let raise = |ruleset: &str| {
+        let options = format!("--ruleset {ruleset} --profile resilient");
+        compare_with(&options, &with_maxmemory("150mb"), &with_maxmemory("180mb"))
+    };
+    let compared = raise("0.7");
+    compared.passes_as(&["restarted"]);
+    assert!(compared.findings.iter().any(|found| found.starts_with("low maxmemory-above-ratio")), "{compared:#?}");
+    raise("0.6").fails_for("medium maxmemory-above-ratio", "more than advised");
+}
+
+#[test]
+fn the_move_to_the_same_build_in_bitnamis_archive_passes() {
+    let with_image = |image: &str| {
+        let arguments = r#"args: [--save, "", --maxmemory-policy, allkeys-lru]"#;
+        edited(PAGES, &[("redis:8.2.9", image), (arguments, "env: [{name: ALLOW_EMPTY_PASSWORD, value: 'yes'}]")])
+    };
+    for (folder, image) in [
+        ("docker.io/bitnami", "redis:7.4.2-debian-12-r4"),
+        ("bitnami", "redis:7.4"),
+        ("public.ecr.aws/bitnami", "valkey:8.1.3"),
+    ] {
+        for ruleset in ["--ruleset 0.4", "--ruleset 0.7"] {
+            let [before, after] = [folder, "bitnamilegacy"].map(|folder| with_image(&format!("{folder}/{image}")));
+            compare_with(ruleset, &before, &after).passes_as(&["restarted"]);
+        }
+    }
+    compare_with("--ruleset 0.7", &with_image("bitnami/redis:latest"), &with_image("bitnamilegacy/redis:latest"))
+        .fails_for("medium image-known-rce", "bitnamilegacy");
+}
