@@ -27,7 +27,11 @@ pub(super) struct Setting {
 
 impl Setting {
     pub(super) fn new(profile: &str, purpose: Option<Purpose>) -> Self {
-        let policies = Policies::pinned_profile(profile, Some(Ruleset::V0_4)).unwrap();
+        Self::under(Ruleset::V0_4, profile, purpose)
+    }
+
+    pub(super) fn under(ruleset: Ruleset, profile: &str, purpose: Option<Purpose>) -> Self {
+        let policies = Policies::pinned_profile(profile, Some(ruleset)).unwrap();
         Self { name: format!("{profile}/{}", purpose.map_or("none", Purpose::name)), policies, purpose }
     }
 

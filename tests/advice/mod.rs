@@ -6,6 +6,7 @@ mod cluster;
 #[expect(dead_code, reason = "the integration tests use all of it")]
 #[path = "../it/support/control_plane/mod.rs"]
 mod control_plane;
+mod gate;
 mod helm;
 mod inputs;
 mod invented_chart;

@@ -82,16 +82,7 @@ impl Outcome<'_> {
     }
 
     fn averts(&self, rule: &str) -> bool {
-        self.alternative.precautions.iter().any(|precaution| match precaution {
-            Precaution::Delete(..) | Precaution::DropRollingUpdate(_) | Precaution::AllowExpansion => {
-                rule == "immutable-field-changed"
-            }
-            Precaution::MeasureData => false,
-            Precaution::TurnOnAof => rule == "aof-enabled-over-rdb",
-            Precaution::Drain | Precaution::CopyData | Precaution::GiveUpKeys | Precaution::GiveUpCluster => {
-                matches!(rule, "data-left-behind" | "aof-enabled-over-rdb")
-            }
-        })
+        averts(self.alternative, rule)
     }
 
     /// Returns a loss that no announcement excuses.
@@ -135,6 +126,20 @@ impl Outcome<'_> {
         });
         dropped.map(|amount| format!("it drops a resource: {amount}"))
     }
+}
+
+/// Returns true if an alternative begins with the step that averts the harm of a rule.
+pub(super) fn averts(alternative: &Alternative, rule: &str) -> bool {
+    alternative.precautions.iter().any(|precaution| match precaution {
+        Precaution::Delete(..) | Precaution::DropRollingUpdate(_) | Precaution::AllowExpansion => {
+            rule == "immutable-field-changed"
+        }
+        Precaution::MeasureData => false,
+        Precaution::TurnOnAof => rule == "aof-enabled-over-rdb",
+        Precaution::Drain | Precaution::CopyData | Precaution::GiveUpKeys | Precaution::GiveUpCluster => {
+            matches!(rule, "data-left-behind" | "aof-enabled-over-rdb")
+        }
+    })
 }
 
 fn saves(server: &Container) -> Option<bool> {

@@ -117,7 +117,7 @@ impl Walk {
 }
 
 /// Returns all objects with an alternative's edits.
-fn apply(
+pub(super) fn apply(
     workloads: &[ManifestWorkload],
     workload: &ManifestWorkload,
     advised: &FixableFinding,
