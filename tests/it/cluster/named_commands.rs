@@ -38,6 +38,7 @@ fn each_quoted_command_runs() {
             ("KIND/NAME", "sts/cart"),
             ("NAME", "resilient"),
             ("RULE", "maxmemory-missing"),
+            ("{0}", "maxmemory-missing"),
             ("PATH", "."),
             ("FILE", "out.json"),
             ("{newest}", "0.7"),
