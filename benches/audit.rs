@@ -8,6 +8,7 @@ mod api_server;
 mod builds;
 #[path = "audit/objects.rs"]
 mod objects;
+mod outputs;
 mod process;
 #[expect(dead_code, reason = "the tests use all of it")]
 #[path = "../tests/it/support/mod.rs"]
@@ -41,14 +42,14 @@ fn main() -> io::Result<()> {
     writeln!(io::stdout(), "| cluster | build | {} | API server CPU s | calls | MB read |", Run::COLUMNS)?;
     writeln!(io::stdout(), "|{}", "---|".repeat(8))?;
     cluster.add_redis(0..20);
-    cluster.audit("2,000 StatefulSets and ConfigMaps", RUNS)?;
-    if std::env::args().any(|word| word == "small") {
-        return Ok(());
+    let mut comparisons = cluster.audit("2,000 StatefulSets and ConfigMaps", RUNS)?;
+    if !std::env::args().any(|word| word == "small") {
+        cluster.add_redis(20..100);
+        cluster.add_surroundings(0..100);
+        // This row is for the memory, which hardly varies.
+        comparisons += &cluster.audit("10,000 with Services and claims, 100,000 others", 1)?;
     }
-    cluster.add_redis(20..100);
-    cluster.add_surroundings(0..100);
-    // This row is for the memory, which hardly varies.
-    cluster.audit("10,000 with Services and claims, 100,000 others", 1)
+    write!(io::stdout(), "\n{comparisons}")
 }
 
 impl Cluster {
@@ -66,12 +67,13 @@ impl Cluster {
     }
 
     /// Measures, and writes a row for each build. The figures of the API server are the mean of all.
-    fn audit(&self, name: &str, rounds: u32) -> io::Result<()> {
+    /// Returns the comparison of the builds' outputs.
+    fn audit(&self, name: &str, rounds: u32) -> io::Result<String> {
         let builds = Build::all();
         let mut commands = Vec::new();
         for build in &builds {
             let mut command = Command::new(&build.program);
-            command.args(["audit", "--all-namespaces", "--no-exit-codes", "--ruleset", build.ruleset]);
+            command.args(["audit", "--all-namespaces", "--no-exit-codes"]).args(build.options());
             command.env("KUBECONFIG", self.control_plane.kubeconfig());
             commands.push(command);
         }
@@ -88,6 +90,6 @@ impl Cluster {
             let cells = run.cells(&runs[0]);
             writeln!(io::stdout(), "| {name} | {} | {cells} | {server:.2} | {calls:.0} | {read:.0} |", build.name)?;
         }
-        Ok(())
+        outputs::compare(name, &mut commands)
     }
 }

@@ -3,20 +3,27 @@
 
 use std::path::PathBuf;
 
-const NEWEST: &str = "0.7";
-/// The newest ruleset of the last release. Both builds run under it, so that they do the same work.
-const RELEASED: &str = "0.4";
+/// The settings that `plimsoll init` writes. `policy.yaml` has them for the benchmarks that run in process.
+const NEWEST: Settings = Settings { profile: "bounded", ruleset: "0.7" };
+/// The default profile and the newest ruleset of the last release. Both builds run under them, so that they do the same work.
+const RELEASED: Settings = Settings { profile: "baseline", ruleset: "0.6" };
 
-/// A binary under one ruleset.
+#[derive(Clone, Copy)]
+struct Settings {
+    profile: &'static str,
+    ruleset: &'static str,
+}
+
+/// A binary under one profile and ruleset.
 pub(crate) struct Build {
     /// Its name in tables, which is also valid for a namespace.
     pub(crate) name: String,
     pub(crate) program: PathBuf,
-    pub(crate) ruleset: &'static str,
+    settings: Settings,
 }
 
 impl Build {
-    /// Returns this build under the newest ruleset.
+    /// Returns this build under the newest settings.
     pub(crate) fn current() -> Self {
         let program = std::env::var_os("MEASURED").unwrap_or_else(|| env!("CARGO_BIN_EXE_plimsoll").into());
         Self::new("plimsoll", program.into(), NEWEST)
@@ -28,7 +35,12 @@ impl Build {
         vec![Self::new("baseline", baseline.into(), RELEASED), Self::new("plimsoll", Self::current().program, RELEASED)]
     }
 
-    fn new(name: &str, program: PathBuf, ruleset: &'static str) -> Self {
-        Self { name: format!("{name}-{}", ruleset.replace('.', "-")), program, ruleset }
+    /// Returns the options that choose its ruleset and profile.
+    pub(crate) fn options(&self) -> [&'static str; 4] {
+        ["--ruleset", self.settings.ruleset, "--profile", self.settings.profile]
+    }
+
+    fn new(name: &str, program: PathBuf, settings: Settings) -> Self {
+        Self { name: format!("{name}-{}", settings.ruleset.replace('.', "-")), program, settings }
     }
 }

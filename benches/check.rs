@@ -1,7 +1,9 @@
-//! `plimsoll check` over a large repository of manifests: 50,000 objects in 35,000 files, of which one in 25 is a Redis
-//! workload. The tree is written anew into a temporary folder, so the file system's cache is warm.
+//! `plimsoll check` over a large repository of manifests: 53,500 objects in 35,000 files, with 2,000 Redis workloads.
+//! Half of those have a redis.conf and a chart's start scripts. The tree is written anew into a temporary folder, so the file
+//! system's cache is warm.
 
 mod builds;
+mod outputs;
 #[expect(dead_code, reason = "benches/cluster.rs uses the rest")]
 mod process;
 
@@ -19,6 +21,20 @@ const PLAIN: &str = include_str!("check/plain.yaml");
 /// Servers as repositories have them, with their usual findings. Few have a redis.conf or an eviction policy.
 const SERVERS: [&str; 4] =
     [PLAIN, include_str!("check/bare.yaml"), include_str!("check/bare.yaml"), include_str!("check/redis.yaml")];
+/// The release `orders` in the namespace `shop`, with a redis.conf and start scripts that name both.
+const SCRIPTED: &str = include_str!("../tests/fixtures/releases/wrapped-sentinel.yaml");
+/// Replacements for its YAML anchors and aliases. A rendered chart has none.
+const WITHOUT_ANCHORS: [(&str, &str); 6] = [
+    (" &labels", ""),
+    (" &selected", ""),
+    (" &restricted", ""),
+    ("*labels", "*selected"),
+    (
+        "*selected",
+        "{app.kubernetes.io/component: node, app.kubernetes.io/instance: orders, app.kubernetes.io/name: redis}",
+    ),
+    ("*restricted", "{readOnlyRootFilesystem: true, runAsNonRoot: true, runAsUser: 1001}"),
+];
 /// Releases of Redis, a file each.
 const RELEASES: usize = 2_000;
 /// The servers of the tree that has nothing else.
@@ -45,6 +61,7 @@ fn main() -> io::Result<()> {
     let mut output = io::stdout().lock();
     writeln!(output, "{} objects in {} files, {} MB", tree.objects, tree.files, tree.bytes / 1_000_000)?;
     writeln!(output, "| work | build | {} | wall, to `cat` |\n|{}", Run::COLUMNS, "---|".repeat(6))?;
+    let mut comparisons = String::new();
     for (work, command, input) in [
         ("`check`", "check", folder.path()),
         ("`check -o json`", "check -o json", folder.path()),
@@ -52,14 +69,15 @@ fn main() -> io::Result<()> {
         ("`audit --from-dump`", "audit -A --from-dump", folder.path()),
         ("the same, one List", "audit -A --from-dump", list.path()),
     ] {
-        measure(work, command, input, &mut output)?;
+        comparisons += &measure(work, command, input, &mut output)?;
     }
+    write!(output, "\n{comparisons}")?;
     measure_comparison(folder.path(), &mut output)?;
     measure_charts(&mut output)
 }
 
-/// Writes a row for each build. The ratios in brackets are to the first build.
-fn measure(work: &str, words: &str, input: &Path, output: &mut impl Write) -> io::Result<()> {
+/// Writes a row for each build. The ratios in brackets are to the first build. Returns the comparison of the builds' outputs.
+fn measure(work: &str, words: &str, input: &Path, output: &mut impl Write) -> io::Result<String> {
     let builds = Build::all();
     let mut commands: Vec<Command> = builds.iter().map(|build| judge(build, words, input)).collect();
     let mut cat = Command::new("find");
@@ -70,12 +88,12 @@ fn measure(work: &str, words: &str, input: &Path, output: &mut impl Write) -> io
         let to_cat = run.wall.div_duration_f64(runs[builds.len()].wall);
         writeln!(output, "| {work} | {} | {} | {to_cat:.1} |", build.name, run.cells(&runs[0]))?;
     }
-    Ok(())
+    outputs::compare(work, &mut commands[..builds.len()])
 }
 
 fn judge(build: &Build, words: &str, input: &Path) -> Command {
     let mut command = Command::new(&build.program);
-    command.args(words.split(' ')).arg(input).args(["--no-exit-codes", "--ruleset", build.ruleset]);
+    command.args(words.split(' ')).arg(input).arg("--no-exit-codes").args(build.options());
     command
 }
 
@@ -94,7 +112,8 @@ fn measure_comparison(folder: &Path, output: &mut impl Write) -> io::Result<()> 
         for number in (0..RELEASES).step_by(100) {
             let file = team.join(format!("app-{number}.yaml"));
             if file.exists() {
-                fs::write(&file, fs::read_to_string(&file)?.replace("redis:7.4", "redis:8.2"))?;
+                let text = fs::read_to_string(&file)?;
+                fs::write(&file, text.replace("redis:8.2.1", "redis:8.2.2").replace("redis:7.4", "redis:8.2"))?;
             }
         }
     }
@@ -167,7 +186,8 @@ impl Tree {
             fs::create_dir_all(&folder)?;
         }
         let objects = match number {
-            0..RELEASES => release(&namespace, number),
+            0..RELEASES if (number / SERVERS.len()).is_multiple_of(2) => release(&namespace, number),
+            0..RELEASES => scripted_release(&namespace, number),
             number if number < RELEASES + PAIRS => {
                 vec![deployment(&namespace, number), service(&namespace, number)]
             }
@@ -189,6 +209,15 @@ impl Tree {
 
 fn release(namespace: &str, number: usize) -> Vec<String> {
     let text = fill_in(SERVERS[number % SERVERS.len()], namespace, number);
+    text.split("---\n").map(str::to_owned).collect()
+}
+
+fn scripted_release(namespace: &str, number: usize) -> Vec<String> {
+    let mut text = SCRIPTED.to_owned();
+    for (old, new) in WITHOUT_ANCHORS {
+        text = text.replace(old, new);
+    }
+    let text = text.replace("shop", namespace).replace("orders", &format!("cache-{number}"));
     text.split("---\n").map(str::to_owned).collect()
 }
 

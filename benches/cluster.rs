@@ -46,8 +46,8 @@ struct Hook {
 }
 
 /// Returns the options of `serve`. The tests would switch most rules off if these began with `--profile`.
-fn options(build: &Build) -> [&str; 4] {
-    ["--ruleset", build.ruleset, "--profile=baseline", "--mode=enforce"]
+fn options(build: &Build) -> Vec<&'static str> {
+    [["--mode=enforce"].as_slice(), build.options().as_slice()].concat()
 }
 
 fn find_process(build: &Build) -> Process {
@@ -81,6 +81,7 @@ fn main() -> io::Result<()> {
     hooks.insert(1, Hook { namespace: hook::NAME.to_owned(), process: Process::child(hook::NAME) });
     for hook in &hooks {
         store(cluster, &hook.namespace, &objects.surroundings);
+        store_reader(cluster, &hook.namespace, &objects);
     }
     let (load, mut output) = (Load::new(cluster), io::stdout().lock());
     if !arguments.iter().any(|word| word == "crowds") {
@@ -104,7 +105,7 @@ struct Objects {
     /// Its Sentinels are too few, so those of other workloads count.
     two_sentinels: Value,
     plain: Value,
-    /// A ConfigMap that is never stored, and the stored StatefulSet that mounts it.
+    /// A ConfigMap that is missing, and the stored StatefulSet that mounts it.
     redis_conf: Value,
     reader: Value,
     surroundings: Vec<Value>,
@@ -118,7 +119,7 @@ impl Objects {
         let (plain, around_plain) = release(&named(include_str!("check/redis.yaml"), "plain"));
         let (reader, mut around_reader) = release(&named(include_str!("check/redis.yaml"), "reader"));
         let redis_conf = around_reader.remove(0);
-        let surroundings = [around_scripted, around_two, around_plain, vec![reader.clone()]].concat();
+        let surroundings = [around_scripted, around_two, around_plain].concat();
         Ok(Self { scripted, with_new_scripts, two_sentinels, plain, redis_conf, reader, surroundings })
     }
 }
@@ -162,7 +163,7 @@ fn measure_crowd(output: &mut impl Write, plimsoll: &Webhook, load: &Load, objec
     load.store(&namespaces[1], &stranger(&objects.scripted), 1000);
     plimsoll.cover(&namespaces[1]);
     for namespace in &namespaces {
-        store(plimsoll.cluster, namespace, std::slice::from_ref(&objects.reader));
+        store_reader(plimsoll.cluster, namespace, objects);
     }
     writeln!(
         output,
@@ -256,6 +257,13 @@ fn stranger(object: &Value) -> Value {
         text = text.replace(word, other).replace(&word.to_uppercase(), other);
     }
     serde_json::from_str(&text).unwrap()
+}
+
+/// Leaves the reader without its ConfigMap. The profile `bounded` would refuse to create it that way.
+fn store_reader(cluster: &ControlPlane, namespace: &str, objects: &Objects) {
+    store(cluster, namespace, &[objects.redis_conf.clone(), objects.reader.clone()]);
+    let name = objects.redis_conf["metadata"]["name"].as_str().unwrap();
+    cluster.kubectl(&["delete", "configmap", name, "-n", namespace], "").done();
 }
 
 fn store(cluster: &ControlPlane, namespace: &str, objects: &[Value]) {

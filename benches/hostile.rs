@@ -85,7 +85,8 @@ fn measure(name: &str, attack: &Attack) -> Cost {
 fn answer(hook: Hook, attack: &Attack, body: &[u8]) -> (Duration, usize) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
     let lookups = MemoryLookups::new(attack.surroundings.iter().cloned().map(Arc::new).collect());
-    let reviewer = Reviewer::new(Policies::profile("baseline").unwrap(), Arc::new(lookups));
+    let policies = Policies::parse(&[("policy.yaml".to_owned(), include_str!("policy.yaml").to_owned())]).unwrap();
+    let reviewer = Reviewer::new(policies, Arc::new(lookups));
     let before = ALLOCATOR.current_usage();
     ALLOCATOR.reset_peak_usage();
     let began = Instant::now();

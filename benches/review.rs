@@ -193,7 +193,8 @@ fn read_release(text: &str) -> (Value, Vec<Arc<Value>>) {
 }
 
 fn reviewer(objects: Vec<Arc<Value>>) -> Reviewer {
-    Reviewer::new(Policies::profile("baseline").unwrap(), Arc::new(MemoryLookups::new(objects)))
+    let policies = Policies::parse(&[("policy.yaml".to_owned(), include_str!("policy.yaml").to_owned())]).unwrap();
+    Reviewer::new(policies, Arc::new(MemoryLookups::new(objects)))
 }
 
 /// The object as it is stored once it was mutated.

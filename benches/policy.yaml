@@ -1,0 +1,7 @@
+# The settings that `plimsoll init` writes, for the benchmarks that run in process.
+apiVersion: plimsoll.dev/v1alpha1
+kind: RedisPolicy
+metadata: {name: benchmarks}
+spec:
+  extends: bounded
+  ruleset: "0.7"
