@@ -6,7 +6,7 @@
 # `make image` and `make dist` write the container image and the release tarball into target/dist.
 
 .PHONY: try image dist
-.PHONY: test test-slow test-all bless bless-cluster bench bench-hostile bench-cluster bench-audit bench-check bench-survival fuzz
+.PHONY: test test-slow test-all bless bless-cluster bench bench-hostile bench-cluster bench-audit bench-check bench-soak bench-survival fuzz
 .PHONY: programs control-plane debian-packages servers newest-servers kustomize krew coredns prometheus sarif-schema nothing-left-out
 
 # A test or script that this machine can't run adds a line to this file instead of failing; `make test` prints them last.
@@ -74,6 +74,10 @@ bench-audit: control-plane
 
 bench-check:
 	cargo bench --profile $(PROFILE) --bench check
+
+# Two replicas under steady writes, policy changes, a renewal, a restart and kills. It takes an hour, or `MINUTES=3`.
+bench-soak: control-plane
+	cargo bench --profile $(PROFILE) --bench soak
 
 # Real servers in memory cgroups, with the arguments that `fix` writes: docs/size.md. Needs the right to make a cgroup.
 bench-survival: servers debian-packages

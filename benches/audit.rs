@@ -9,6 +9,7 @@ mod builds;
 #[path = "audit/objects.rs"]
 mod objects;
 mod outputs;
+#[expect(dead_code, reason = "benches/soak.rs uses the rest")]
 mod process;
 #[expect(dead_code, reason = "the tests use all of it")]
 #[path = "../tests/it/support/mod.rs"]

@@ -49,8 +49,17 @@ impl Process {
 
     /// The most bytes that it has held in memory at once; nothing once it has ended.
     pub(crate) fn peak_memory(&self) -> u64 {
+        self.read_bytes("VmHWM:")
+    }
+
+    /// The bytes that it holds in memory now.
+    pub(crate) fn resident_memory(&self) -> u64 {
+        self.read_bytes("VmRSS:")
+    }
+
+    fn read_bytes(&self, field: &str) -> u64 {
         let status = fs::read_to_string(format!("/proc/{}/status", self.id)).unwrap_or_default();
-        let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
+        let line = status.lines().find_map(|line| line.strip_prefix(field));
         let kilobytes = line.and_then(|line| line.trim().strip_suffix(" kB")?.parse::<u64>().ok());
         kilobytes.unwrap_or(0) * 1024
     }
