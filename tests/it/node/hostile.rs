@@ -24,7 +24,8 @@ use super::{BUSY, Node, shared};
 use crate::support::attacks::{Attack, attacks};
 use crate::support::client::{Client, post, read};
 use crate::support::control_plane::run;
-use crate::support::floods::{floods, honest, review};
+use crate::support::floods::{floods, floods_in, honest, review};
+use crate::support::growths::grown_pairs;
 use crate::support::stalls::stalls;
 
 /// How many honest reviews are sent a second. Built as tests are one takes ten times as long as in a release.
@@ -39,6 +40,12 @@ const LIMIT: &str = if cfg!(debug_assertions) { "256Mi" } else { "128Mi" };
 const BUDGET: &str = "--memory-budget=64Mi";
 /// How often each object of a tenant is sent at once.
 const AT_ONCE: usize = 8;
+/// The namespaces that flood together.
+const TENANTS: usize = 4;
+/// The most requests that one of those has in flight. Together they reach the webhook's limit for one address.
+const MAX_PER_TENANT: usize = 50;
+/// The pair of growths whose review takes the most memory in `make bench-hostile`.
+const LARGEST_PAIR: &str = "a long container name and a long probe";
 
 type Http1 = SendRequest<Full<Bytes>>;
 
@@ -58,8 +65,8 @@ fn start_pod(node: &Node, name: &str, limit: &str, options: &[&str]) -> Value {
 }
 
 /// Creates what an object names in a namespace of its own; its review there.
-fn prepare(node: &Node, at: usize, mut attack: Attack) -> Bytes {
-    let namespace = node.cluster.namespace(&format!("hostile-{at}"));
+fn prepare(node: &Node, namespace: &str, mut attack: Attack) -> Bytes {
+    let namespace = node.cluster.namespace(namespace);
     for object in &mut attack.surroundings {
         object["metadata"]["namespace"] = json!(namespace);
     }
@@ -118,14 +125,7 @@ async fn attack(client: Arc<Client>, bodies: Vec<(&'static str, usize, Bytes)>, 
     let mut phases = Vec::new();
     for (name, count, body) in bodies {
         let began = Instant::now();
-        let mut sent = JoinSet::new();
-        for _ in 0..count {
-            let (client, body) = (Arc::clone(&client), body.clone());
-            sent.spawn(async move { client.validate(body).await });
-        }
-        for answer in sent.join_all().await {
-            assert!(answer["response"]["uid"] == "u", "{name}: {answer}");
-        }
+        send_at_once(&client, name, vec![body; count]).await;
         phases.push(Phase { name, peak: peak(pod), time: began..Instant::now() });
     }
     for stall in stalls() {
@@ -135,6 +135,67 @@ async fn attack(client: Arc<Client>, bodies: Vec<(&'static str, usize, Bytes)>, 
         phases.push(Phase { name: stall.name, peak: peak(pod), time: began..Instant::now() });
     }
     phases
+}
+
+/// Sends the reviews at once, and waits until each has its answer.
+async fn send_at_once(client: &Arc<Client>, name: &str, reviews: Vec<Bytes>) {
+    let mut sent = JoinSet::new();
+    for review in reviews {
+        let client = Arc::clone(client);
+        sent.spawn(async move { client.validate(review).await });
+    }
+    for answer in sent.join_all().await {
+        assert!(answer["response"]["uid"] == "u", "{name}: {answer}");
+    }
+}
+
+/// The reviews that several namespaces send at once.
+struct Flood {
+    name: &'static str,
+    reviews: Vec<Bytes>,
+}
+
+/// Returns each flood and each attack, with the reviews of all tenants.
+fn prepare_joint_floods(node: &Node) -> Vec<Flood> {
+    let mut joint: Vec<Flood> = Vec::new();
+    for tenant in 0..TENANTS {
+        for (at, (name, count, body)) in floods_in(&format!("tenant-{tenant}")).into_iter().enumerate() {
+            if tenant == 0 {
+                joint.push(Flood { name, reviews: Vec::new() });
+            }
+            joint[at].reviews.extend(vec![body; count.min(MAX_PER_TENANT)]);
+        }
+    }
+    let (_, largest) = grown_pairs().find(|(name, _)| name == LARGEST_PAIR).unwrap();
+    let mut attacks = attacks();
+    attacks.push(Attack { name: LARGEST_PAIR, ..largest });
+    for (at, attack) in attacks.into_iter().enumerate() {
+        let mut reviews = Vec::new();
+        for tenant in 0..TENANTS {
+            reviews.extend(vec![prepare(node, &format!("tenant-{tenant}-{at}"), attack.clone()); AT_ONCE / 2]);
+        }
+        joint.push(Flood { name: attack.name, reviews });
+    }
+    joint
+}
+
+/// Sends the floods one after the other, and an honest review after each. Returns a line for each flood.
+async fn send_floods(client: Arc<Client>, floods: Vec<Flood>, pod: &Value) -> Vec<String> {
+    let mut lines = Vec::new();
+    for Flood { name, reviews } in floods {
+        let began = Instant::now();
+        send_at_once(&client, name, reviews).await;
+        let answer = client.validate(honest()).await;
+        assert!(answer.to_string().contains("refuses port"), "after {name}: {answer}");
+        lines.push(format!("{name}, from {TENANTS} namespaces: {:.1?}; {} MiB", began.elapsed(), peak(pod)));
+    }
+    lines
+}
+
+fn client_of(pod: &Value, certificate: &Path) -> Client {
+    let address = pod["status"]["podIP"].as_str().unwrap().parse().unwrap();
+    let authority = std::fs::read_to_string(certificate.join("ca.crt")).unwrap();
+    Client { address: SocketAddr::new(address, 9443), name: "plimsoll.plimsoll-system.svc", authority }
 }
 
 /// One attack as it ran.
@@ -188,12 +249,13 @@ fn a_pod_survives_what_is_sent_to_it() {
     let pod = start_pod(node, "attacked", LIMIT, &[BUDGET]);
     let mut bodies = floods();
     bodies.extend(
-        attacks().into_iter().enumerate().map(|(at, attack)| (attack.name, AT_ONCE, prepare(node, at, attack))),
+        attacks()
+            .into_iter()
+            .enumerate()
+            .map(|(at, attack)| (attack.name, AT_ONCE, prepare(node, &format!("hostile-{at}"), attack))),
     );
 
-    let address = pod["status"]["podIP"].as_str().unwrap().parse().unwrap();
-    let authority = std::fs::read_to_string(certificate.join("ca.crt")).unwrap();
-    let client = Client { address: SocketAddr::new(address, 9443), name: "plimsoll.plimsoll-system.svc", authority };
+    let client = client_of(&pod, certificate);
     let (client, over, began) = (Arc::new(client), Arc::new(Notify::new()), Instant::now());
     // On threads of their own, or honest reviews would wait for the sender of the attacks.
     let (phases, honest) = std::thread::scope(|scope| {
@@ -210,6 +272,24 @@ fn a_pod_survives_what_is_sent_to_it() {
     for phase in phases.unwrap().iter().chain([&all]) {
         println!("{}", phase.describe(&honest));
     }
+}
+
+#[test]
+#[ignore = "long: `make test-all` runs it"]
+fn a_pod_survives_floods_from_several_namespaces_at_once() {
+    let Some(node) = shared("a_pod_survives_floods_from_several_namespaces_at_once") else { return };
+    let _alone = BUSY.write().unwrap_or_else(PoisonError::into_inner);
+    let certificate: &Path = install(&node.cluster);
+    let pod = start_pod(node, "flooded", LIMIT, &[BUDGET]);
+    let client = Arc::new(client_of(&pod, certificate));
+    let lines = in_network(node, send_floods(client, prepare_joint_floods(node), &pod));
+    println!("floods from {TENANTS} namespaces: the Pod peaks at {} MiB of {LIMIT}", peak(&pod));
+
+    let pod = node.cluster.try_get("pod", SYSTEM, "flooded").unwrap();
+    node.cluster.kubectl(&["delete", "pod", "flooded", "-n", SYSTEM, "--wait=false"], "").done();
+    let status = &pod["status"]["containerStatuses"][0];
+    assert!(status["restartCount"] == 0 && status["state"]["running"].is_object(), "{status}");
+    println!("{}", lines.unwrap().join("\n"));
 }
 
 #[test]

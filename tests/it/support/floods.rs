@@ -21,10 +21,6 @@ fn wrap_request(request: &str) -> Bytes {
 /// The namespace of whoever floods.
 pub(crate) const TENANT: &str = "tenant";
 
-fn set(container: &Value) -> Bytes {
-    set_in(TENANT, container)
-}
-
 /// The review of a Redis whose container has these fields too.
 pub(crate) fn set_in(namespace: &str, container: &Value) -> Bytes {
     let mut set = statefulset("a").build();
@@ -35,18 +31,23 @@ pub(crate) fn set_in(namespace: &str, container: &Value) -> Bytes {
 }
 
 /// The review of an update of a policy whose new and stored spec are lists of so many numbers.
-fn update_policy(new: usize, stored: usize) -> Bytes {
+fn update_policy(namespace: &str, new: usize, stored: usize) -> Bytes {
     let [new, stored] = [new, stored].map(|count| format!(r#"{{"spec":[{}0]}}"#, "0,".repeat(count)));
     let kind = r#"{"group":"plimsoll.dev","version":"v1alpha1","kind":"RedisPolicy"}"#;
-    let head = format!(r#""uid":"u","kind":{kind},"namespace":"{TENANT}","operation":"UPDATE""#);
+    let head = format!(r#""uid":"u","kind":{kind},"namespace":"{namespace}","operation":"UPDATE""#);
     wrap_request(&format!(r#"{head},"object":{new},"oldObject":{stored}"#))
 }
 
 /// What is sent, and how often at once.
 pub(crate) fn floods() -> Vec<(&'static str, usize, Bytes)> {
+    floods_in(TENANT)
+}
+
+/// Returns the same floods from another namespace.
+pub(crate) fn floods_in(namespace: &str) -> Vec<(&'static str, usize, Bytes)> {
     let small_values = |count: usize, value: &str| {
         let values = vec![value; count].join(",");
-        review(TENANT, &format!(r#"{{"kind":"StatefulSet","spec":{{"a":"redis","b":[{values}]}}}}"#))
+        review(namespace, &format!(r#"{{"kind":"StatefulSet","spec":{{"a":"redis","b":[{values}]}}}}"#))
     };
     let mut variables = vec![json!({"name": "A0", "value": "x".repeat(100)})];
     for number in 1..40 {
@@ -54,29 +55,34 @@ pub(crate) fn floods() -> Vec<(&'static str, usize, Bytes)> {
         variables.push(json!({"name": format!("A{number}"), "value": format!("$(A{before})$(A{before})")}));
     }
     vec![
-        ("a million arguments", 4, set(&json!({"args": vec!["a"; 1_000_000]}))),
-        ("arguments that fit", 50, set(&json!({"args": vec!["a"; 5_000]}))),
+        ("a million arguments", 4, set_in(namespace, &json!({"args": vec!["a"; 1_000_000]}))),
+        ("arguments that fit", 50, set_in(namespace, &json!({"args": vec!["a"; 5_000]}))),
         ("16 MB of small numbers", 2, small_values(8_000_000, "0")),
         ("many small objects", 200, small_values(30_000, r#"{"a":0}"#)),
-        ("policies of small numbers", 50, update_policy(120_000, 0)),
-        ("a stored policy of 8 MB", 2, update_policy(0, 4_000_000)),
+        ("policies of small numbers", 50, update_policy(namespace, 120_000, 0)),
+        ("a stored policy of 8 MB", 2, update_policy(namespace, 0, 4_000_000)),
         ("updates of 1.5 MB", 20, {
-            let set = statefulset("a").namespace(TENANT).args(&[&"a".repeat(1_500_000)]).build();
-            let review = review(TENANT, &format!(r#"{set},"oldObject":{set}"#));
+            let set = statefulset("a").namespace(namespace).args(&[&"a".repeat(1_500_000)]).build();
+            let review = review(namespace, &format!(r#"{set},"oldObject":{set}"#));
             String::from_utf8_lossy(&review).replace("CREATE", "UPDATE").into()
         }),
         ("a mark of 2 MB of small lists", 4, {
-            let mut set = statefulset("a").namespace(TENANT).build();
+            let mut set = statefulset("a").namespace(namespace).build();
             let mark = format!(r#"{{"v":1,"a":[{}0]}}"#, "[0],".repeat(500_000));
             set["metadata"]["annotations"] = json!({"plimsoll.dev/applied": mark});
-            review(TENANT, &set.to_string())
+            review(namespace, &set.to_string())
         }),
-        ("variables that double", 4, set(&json!({"env": variables, "args": ["--requirepass", "$(A39)"]}))),
+        (
+            "variables that double",
+            4,
+            set_in(namespace, &json!({"env": variables, "args": ["--requirepass", "$(A39)"]})),
+        ),
         ("arguments that repeat a variable", 4, {
-            set(&json!({"env": variables[..11], "args": vec!["$(A10)"; 2_000]}))
+            set_in(namespace, &json!({"env": variables[..11], "args": vec!["$(A10)"; 2_000]}))
         }),
         ("ten thousand unknown options", 4, {
-            set(
+            set_in(
+                namespace,
                 &json!({"args": (0..10_000).flat_map(|name| [format!("--no{name}"), "1".to_owned()]).collect::<Vec<_>>()}),
             )
         }),
