@@ -82,7 +82,7 @@ rule! {
     }
 }
 
-/// The most clients that a message names.
+/// The maximum number of clients that a message lists by name.
 const MAX_NAMED: usize = 3;
 
 impl SceneRule for ClientsCutOff {
@@ -98,22 +98,22 @@ impl SceneRule for ClientsCutOff {
     }
 }
 
-fn check_address(scene: &Scene, lost: &LostAddress) -> Option<Violation> {
-    let name = &lost.service.name;
-    let fault = match lost.loss {
+fn check_address(scene: &Scene, lost_address: &LostAddress) -> Option<Violation> {
+    let name = &lost_address.service.name;
+    let fault = match lost_address.loss {
         AddressLoss::Service => format!("Service {name} is removed"),
         AddressLoss::Port(port) => format!("Service {name} no longer has port {port}"),
         AddressLoss::Pods => format!("Service {name} no longer leads to a Pod"),
     };
-    let (severity, message) = if !lost.remaining_clients.is_empty() {
-        (Severity::High, format!("{fault}, but is still used by {}", name_clients(&lost.remaining_clients)))
-    } else if lost.had_clients || lost.is_for_peers || scene.is_switched_off() {
+    let (severity, message) = if !lost_address.remaining_clients.is_empty() {
+        (Severity::High, format!("{fault}, but is still used by {}", name_clients(&lost_address.remaining_clients)))
+    } else if lost_address.had_clients || lost_address.is_for_peers || scene.is_switched_off() {
         return None;
     } else {
-        let severity = if lost.has_alternative { Severity::Low } else { Severity::Medium };
+        let severity = if lost_address.has_alternative { Severity::Low } else { Severity::Medium };
         (severity, format!("{fault}, and the files don't show that its clients have moved"))
     };
-    let advice = match lost.loss {
+    let advice = match lost_address.loss {
         _ if scene.is_switched_off() => "move the clients to another server first".to_owned(),
         AddressLoss::Service => match scene.client_services().first().map(|service| ObjectRef::of(service)) {
             Some(successor) => {
@@ -124,7 +124,7 @@ fn check_address(scene: &Scene, lost: &LostAddress) -> Option<Violation> {
         AddressLoss::Port(_) => "keep the old port beside the new one until all clients have moved".to_owned(),
         AddressLoss::Pods => "keep the labels that the Service selects, or change its selector with them".to_owned(),
     };
-    let place = match scene.find_counterpart(&lost.service) {
+    let place = match scene.find_counterpart(&lost_address.service) {
         Some(service) if !scene.is_switched_off() => Place::new(ObjectRef::of(service), Pointer::new("/spec")),
         _ if scene.is_switched_off() && !scene.is_removed() => scene.workload().place(Pointer::new("/spec/replicas")),
         _ => scene.workload().place(Pointer::new("/metadata/name")),
@@ -159,14 +159,15 @@ fn check_policies<'a>(scene: &Scene<'a>, old_scene: &Scene<'a>) -> Option<Violat
 fn check_login<'a>(scene: &Scene<'a>, old_scene: &Scene<'a>) -> Option<Violation> {
     let server = scene.workload().servers().next()?;
     let predecessor = scene.predecessor(server)?;
-    let old = old_scene.auth(predecessor);
-    let passwords = [predecessor, server].map(|side| StartVariant::all(side).next()?.lines("requirepass")?.last());
-    let new = scene.auth(server);
-    let demand = if old.password == Answer::No && new.password == Answer::Yes {
+    let old_auth = old_scene.auth(predecessor);
+    let passwords =
+        [predecessor, server].map(|container| StartVariant::all(container).next()?.lines("requirepass")?.last());
+    let new_auth = scene.auth(server);
+    let requirement = if old_auth.password == Answer::No && new_auth.password == Answer::Yes {
         "a password"
     } else if matches!(passwords, [Some(old), Some(new)] if old.has_other_password_than(new)) {
         "another password"
-    } else if old.tls == Answer::No && new.tls == Answer::Yes && new.port == Port::Closed {
+    } else if old_auth.tls == Answer::No && new_auth.tls == Answer::Yes && new_auth.port == Port::Closed {
         "TLS"
     } else {
         return None;
@@ -177,7 +178,8 @@ fn check_login<'a>(scene: &Scene<'a>, old_scene: &Scene<'a>) -> Option<Violation
     if unchanged.is_empty() {
         return None;
     }
-    let message = format!("the server begins to demand {demand}, but nothing changes for {}", name_clients(&unchanged));
+    let message =
+        format!("the server begins to demand {requirement}, but nothing changes for {}", name_clients(&unchanged));
     let fix = Fix::display("change the clients' settings in the same change");
     let violation =
         ClientsCutOff::finding(scene.workload(), &server.name, scene.workload().place(server.at.clone()), message);

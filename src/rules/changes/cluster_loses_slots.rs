@@ -1,4 +1,4 @@
-//! A Cluster that is scaled in, or whose nodes forget each other.
+//! A change that scales a Redis Cluster in, or after which the Cluster's nodes no longer recognise each other.
 
 use crate::kubernetes::Pointer;
 use crate::rules::before::ChangeHarm;
@@ -91,13 +91,14 @@ impl SceneRule for ClusterLosesSlots {
         }
         let name = &workload.object.name;
         let is_numbered = workload.object.kind == "StatefulSet" && scene.object().pointer("/spec/ordinals").is_none();
-        let leaving = match old_pods - new_pods {
+        let removed_pods = match old_pods - new_pods {
             _ if !is_numbered => "those that go".to_owned(),
             1 => format!("{name}-{new_pods}"),
             _ => format!("{name}-{new_pods} to {name}-{}", old_pods - 1),
         };
-        let message =
-            format!("the Cluster shrinks from {old_pods} to {new_pods} Pods, and nothing moves the slots of {leaving}");
+        let message = format!(
+            "the Cluster shrinks from {old_pods} to {new_pods} Pods, and nothing moves the slots of {removed_pods}"
+        );
         let fix =
             Fix::display("first empty those nodes with `redis-cli --cluster reshard`, and remove them with `del-node`");
         let place = workload.place(Pointer::new("/spec/replicas"));

@@ -158,7 +158,8 @@ fn rate_deletion(deletion: &ClaimDeletion) -> Severity {
     }
 }
 
-/// A deployer goes by the objects that it has applied, so most safeguards have to be deployed first.
+/// Returns advice on how to keep a claim that the change deletes. A deployment tool reads the objects that it applied
+/// earlier, so most safeguards must be deployed before the change.
 fn advise_on_deletion(deletion: &ClaimDeletion) -> String {
     let safeguard = match &deletion.cause {
         DeletionCause::Scaling => return "set `whenScaled: Retain` in persistentVolumeClaimRetentionPolicy".to_owned(),
@@ -184,14 +185,14 @@ fn advise_on_deletion(deletion: &ClaimDeletion) -> String {
     format!("{safeguard}, and deploy that before this change")
 }
 
-fn protect(object: &str, tool: Tool) -> String {
+fn protect(object_noun: &str, tool: Tool) -> String {
     match tool.keeping_annotation() {
-        Some(annotation) => format!("annotate the {object} with `{annotation}`"),
-        None => format!("exempt the {object} from pruning"),
+        Some(annotation) => format!("annotate the {object_noun} with `{annotation}`"),
+        None => format!("exempt the {object_noun} from pruning"),
     }
 }
 
-/// Names the place that is left, and says if the change takes it out of the manifests.
+/// Describes the volume on which the old data remains, and notes if the change removes its claim from the manifests.
 fn name_old_home(scene: &Scene, home: &DataHome) -> String {
     if let Some(place) = scene.relocation() {
         return format!("{home} of the old {place}");
@@ -217,8 +218,8 @@ fn locate(scene: &Scene, succession: &Succession, directive: Option<&str>) -> Pl
     let (Some(server), true) = (succession.new, scene.is_updated()) else {
         return workload.place(Pointer::new("/metadata/name"));
     };
-    if let (Some(directive), Some(way)) = (directive, StartVariant::all(server).next()) {
-        return way.place_of(directive);
+    if let (Some(directive), Some(variant)) = (directive, StartVariant::all(server).next()) {
+        return variant.place_of(directive);
     }
     let volume = server.storage.as_ref().and_then(|storage| storage.volume.value());
     workload.place(volume.map_or(&server.at, |volume| &volume.mount).clone())

@@ -122,7 +122,7 @@ fn report(scene: &Scene, old: &Value, new: &Value, change: &RefusedChange) -> Vi
         RefusalCause::StoredDefaultOnServerSide if scene.applier_of(new).tool == Tool::Helm => Severity::Medium,
         _ => Severity::Low,
     };
-    // A report quotes the lines around a place, so none lies in a Secret.
+    // A report quotes the lines around a finding's place, so the place must never be inside a Secret.
     let place = match object.kind.as_str() {
         "Secret" => scene.workload().place(Pointer::new("/metadata/name")),
         _ => Place::new(object.clone(), change.at.clone()),
@@ -166,17 +166,17 @@ fn advise(object: &ObjectRef, old: &Value, new: &Value, change: &RefusedChange) 
 fn advise_on_statefulset(object: &ObjectRef, old: &Value, new: &Value, change: &RefusedChange) -> String {
     let namespace =
         if object.namespace.is_empty() { String::new() } else { format!(" -n {}", shell_word(&object.namespace)) };
-    let orphan = format!(
+    let orphan_advice = format!(
         "run `kubectl delete statefulset {}{namespace} --cascade=orphan`, which keeps its Pods and claims",
         shell_word(&object.name)
     );
-    // The controller can't give a claim to a Pod that it adopts, and then replaces no Pod any more.
+    // The StatefulSet controller can't add a claim to a Pod that it adopts, and then stops replacing Pods.
     let old_templates = list(old, "/spec/volumeClaimTemplates");
     let is_new =
         |template: &Value| old_templates.iter().all(|old| old["metadata"]["name"] != template["metadata"]["name"]);
     if list(new, "/spec/volumeClaimTemplates").iter().any(is_new) {
         return format!(
-            "keep the field; or {orphan}, apply, and then delete each Pod, lowest ordinal first: \
+            "keep the field; or {orphan_advice}, apply, and then delete each Pod, lowest ordinal first: \
              only a new Pod mounts the new claim, which is empty"
         );
     }
@@ -186,16 +186,16 @@ fn advise_on_statefulset(object: &ObjectRef, old: &Value, new: &Value, change: &
         let patch =
             shell_word(&json!({"spec": {"resources": {"requests": {"storage": change.at.find(new)}}}}).to_string());
         return format!(
-            "a claim can only grow: enlarge each, as in `kubectl patch pvc {claim}{namespace} -p {patch}`; {orphan}, and then apply"
+            "a claim can only grow: enlarge each, as in `kubectl patch pvc {claim}{namespace} -p {patch}`; {orphan_advice}, and then apply"
         );
     }
     if change.field == "/spec/selector" {
-        return format!("keep the selector; or {orphan}, give those Pods the new labels, and then apply");
+        return format!("keep the selector; or {orphan_advice}, give those Pods the new labels, and then apply");
     }
     if change.field == "/spec/serviceName" {
         return format!(
-            "keep the field; or {orphan}, and then apply: each Pod trades its DNS name for a new one when it is replaced"
+            "keep the field; or {orphan_advice}, and then apply: each Pod trades its DNS name for a new one when it is replaced"
         );
     }
-    format!("keep the field; or {orphan}, and then apply")
+    format!("keep the field; or {orphan_advice}, and then apply")
 }

@@ -1,4 +1,4 @@
-//! Rules on changes: both sides are valid, and the step from one to the other does harm.
+//! Rules on changes in which the old and the new manifests are both valid, but the transition does harm.
 
 mod clients_cut_off;
 mod cluster_loses_slots;
