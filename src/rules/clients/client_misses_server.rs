@@ -1,4 +1,4 @@
-//! A client whose host, port or password does not fit its server.
+//! A client whose host, port or password does not match its Redis server.
 
 use serde_json::Value;
 
@@ -104,11 +104,11 @@ rule! {
 
 impl SceneRule for ClientMissesServer {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        // An operator may make more Services and ports than are known here.
+        // An operator may create more Services and ports than Plimsoll's model of that operator has.
         let knows_services = scene.operator_kind().is_none();
         for connection in scene.connections(ClientRole::Application) {
             let addresses = scene.addresses_of(&connection);
-            // A client with one address that works may not use the others.
+            // Report a wrong port only if all addresses have one: the client may use only the address that works.
             let faults: Option<Vec<_>> =
                 addresses.iter().map(|address| find_wrong_port(scene, &connection, address)).collect();
             if knows_services {
@@ -126,22 +126,22 @@ impl SceneRule for ClientMissesServer {
     }
 }
 
-fn report(scene: &Scene, connection: &Connection, part: &str, at: Place, fault: &str) -> Violation {
+fn report(scene: &Scene, connection: &Connection, topic: &str, at: Place, problem: &str) -> Violation {
     let client = &connection.from.name;
-    ClientMissesServer::finding(scene.workload(), &format!("{client}/{part}"), at, format!("{client} {fault}"))
+    ClientMissesServer::finding(scene.workload(), &format!("{client}/{topic}"), at, format!("{client} {problem}"))
 }
 
 fn find_wrong_port(scene: &Scene, connection: &Connection, address: &Address) -> Option<Violation> {
     let port = address.port?;
     let mut right_port = None;
-    // Files may define a Service once for each stage.
+    // The files may define the same Service several times, once for each environment.
     for service in
         scene.list(&Kind::SERVICE)?.iter().filter(|service| text(service, "/metadata/name") == address.service)
     {
-        // A headless Service leads to every port of the Pods.
-        let has_others =
+        // A client of a headless Service connects to the Pods directly, so it can reach any of their ports.
+        let has_unknown_ports =
             scene.workload().containers.iter().any(|container| scene.auth(container).ports().next().is_none());
-        if is_headless(service) && (has_others || scene.redis_ports().contains(&port)) {
+        if is_headless(service) && (has_unknown_ports || scene.redis_ports().contains(&port)) {
             return None;
         }
         for entry in list(service, "/spec/ports") {
@@ -175,7 +175,7 @@ fn find_missing_key(scene: &Scene, connection: &Connection, address: &Address) -
         if !is_password || !(names_server || secret == scene.workload().object.name) {
             continue;
         }
-        // The client may make do with any other of these variables.
+        // One password variable whose Secret key exists may be enough for the client, so report nothing then.
         if !Keys::find(scene.inventory(), "Secret", &client.namespace, secret)?.lack(key) {
             return None;
         }
@@ -212,7 +212,7 @@ fn add_missing_passwords(scene: &Scene, findings: &mut Vec<Violation>) {
                 let address = scene.addresses_of(&connection).into_iter().next();
                 address.map(|address| address.at).or_else(|| find_sentinel_address(&connection))
             }
-            // The client is in other files than the server, and only its summary is at hand.
+            // The client is defined in other files than the server, so only a summary of the client is available.
             None => may_be_address(scene, &connection).then(|| scene.workload().place(server.at.clone())),
         };
         let Some(at) = at else { continue };
@@ -225,7 +225,8 @@ fn add_missing_passwords(scene: &Scene, findings: &mut Vec<Violation>) {
     }
 }
 
-/// Returns false for a bare word such as `redis`, which may be no host.
+/// Returns true if the client uses a Redis port, or, without a port, a host with a hyphen. A bare word such as `redis`
+/// may not be a host name.
 fn may_be_address(scene: &Scene, connection: &Connection) -> bool {
     connection.mentions.iter().any(|mention| match mention.host.port {
         Some(port) => scene.redis_ports().contains(&port),
@@ -244,10 +245,10 @@ fn add_old_names(scene: &Scene, findings: &mut Vec<Violation>) {
     let Some(service) = services.min_by_key(|service| is_headless(service)) else { return };
     let name = text(service, "/metadata/name");
     let mut reported = Vec::new();
-    for old in list_other_names(name) {
-        for connection in scene.connections_to(&old) {
-            if scene.inventory().service(&scene.workload().object.namespace, &old) != Seen::Absent
-                || scene.may_be_made_elsewhere(&old)
+    for old_name in list_other_names(name) {
+        for connection in scene.connections_to(&old_name) {
+            if scene.inventory().service(&scene.workload().object.namespace, &old_name) != Seen::Absent
+                || scene.may_be_made_elsewhere(&old_name)
             {
                 break;
             }
@@ -257,7 +258,8 @@ fn add_old_names(scene: &Scene, findings: &mut Vec<Violation>) {
             if reported.contains(&connection.from.name) || !belongs_to_server(scene, &connection, &address, name) {
                 continue;
             }
-            let fault = format!("connects to {old}, but no Service here has that name: this Redis is behind {name}");
+            let fault =
+                format!("connects to {old_name}, but no Service here has that name: this Redis is behind {name}");
             let fix = Fix::display(&format!("give the client the host {name}"));
             findings.push(report(scene, &connection, "host", address.at, &fault).severity(Severity::Medium).fix(fix));
             reported.push(connection.from.name);
@@ -265,10 +267,10 @@ fn add_old_names(scene: &Scene, findings: &mut Vec<Violation>) {
     }
 }
 
-/// Returns true if more than the likeness of two names says that a client means this server.
-fn belongs_to_server(scene: &Scene, connection: &Connection, address: &Address, service: &str) -> bool {
+/// Returns true if there is evidence, beyond a similar host name, that the client is meant to use this server.
+fn belongs_to_server(scene: &Scene, connection: &Connection, address: &Address, service_name: &str) -> bool {
     let Some(client) = scene.inventory().object(&connection.from.name).found() else { return false };
-    let uses_both = connection.from.client.mentions.iter().any(|mention| mention.host.service == service);
+    let uses_both = connection.from.client.mentions.iter().any(|mention| mention.host.service == service_name);
     if uses_both || json::holds(&client["spec"]["template"]["spec"]["hostAliases"], &address.service) {
         return false;
     }
@@ -288,8 +290,8 @@ fn belongs_to_server(scene: &Scene, connection: &Connection, address: &Address, 
         return true;
     }
     let differs_in_role =
-        ["redis", "valkey"].iter().all(|word| service.contains(word) == address.service.contains(word));
-    differs_in_role && !base_of_name(service).is_empty() && secrets.is_empty() && own_secrets.is_empty()
+        ["redis", "valkey"].iter().all(|word| service_name.contains(word) == address.service.contains(word));
+    differs_in_role && !base_of_name(service_name).is_empty() && secrets.is_empty() && own_secrets.is_empty()
 }
 
 fn list_secrets(container: &Value) -> Vec<&str> {

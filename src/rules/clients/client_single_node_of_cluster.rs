@@ -1,4 +1,4 @@
-//! A client that knows one Pod of a Redis Cluster.
+//! A client that is configured with only one Pod of a Redis Cluster.
 
 use std::collections::BTreeSet;
 
@@ -97,7 +97,7 @@ impl SceneRule for ClientSingleNodeOfCluster {
         for connection in scene.connections(ClientRole::Application) {
             let client = &connection.from;
             let Some(mention) = connection.mentions.first() else { continue };
-            // Seeds may also be in other shards, which are other workloads.
+            // Count all of the client's seed nodes: some may be in other shards, which are separate workloads.
             let seeds = client.client.mentions.iter().filter(|other| other.host.pod.is_some());
             let pods: BTreeSet<_> = seeds.map(|other| &other.host.pod).collect();
             if pods.len() == 1 && connection.mentions.iter().all(|other| other.host.pod.is_some()) {
@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn a_second_pod_or_the_service_will_do() {
+    fn passes_with_a_second_pod_or_the_service() {
         finds::<ClientSingleNodeOfCluster>(&with_seeds("cache-0.cache"), "only one Pod");
         passes::<ClientSingleNodeOfCluster>(&with_seeds("cache-0.cache:6379,cache-1.cache:6379"));
         passes::<ClientSingleNodeOfCluster>(&with_seeds("cache-0.cache:6379,cache:6379"));
