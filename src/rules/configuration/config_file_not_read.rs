@@ -61,7 +61,7 @@ const PRODUCTS: [&str; 3] = ["redis", "valkey", "keydb"];
 
 const TAKES_EFFECT: &str = "a password, port or bind in the file can cut clients off";
 
-/// The directives that name the data's files, with their defaults.
+/// The directives that set the names of the server's data files, each with its default value.
 const FILE_NAMES: [(&str, &str); 3] =
     [("dbfilename", "dump.rdb"), ("appendfilename", "appendonly.aof"), ("appenddirname", "appendonlydir")];
 
@@ -76,7 +76,7 @@ impl SceneRule for ConfigFileNotRead {
             );
             let fix = advise(scene, server, &path);
             let place = workload.place(server.at.join("volumeMounts").key(mount));
-            // The file's name may be a key of a ConfigMap.
+            // The file's name may be a key of a ConfigMap, which not every recipient of the finding may read.
             let quoted = Some(path).filter(|path| path.starts_with('/'));
             let finding = Self::finding(workload, &server.name, place, message).quoting(quoted);
             findings.push(finding.fix(fix).risk(TAKES_EFFECT));
@@ -88,13 +88,14 @@ fn reads_no_file(scene: &Scene, server: &Container) -> bool {
     let is_read_whole = server.config.as_ref().is_some_and(|config| config.unseen.is_none());
     is_read_whole
         && scene.operator_kind().is_none()
-        && StartVariant::all(server).all(|way| {
-            way.files().is_some_and(<[String]>::is_empty)
-                && (!way.is_scripted_by_image(scene.container(server)) || is_known_image(&server.image))
+        && StartVariant::all(server).all(|variant| {
+            variant.files().is_some_and(<[String]>::is_empty)
+                && (!variant.is_scripted_by_image(scene.container(server)) || is_known_image(&server.image))
         })
 }
 
-/// Returns the index of the mount and the path of a file that nothing names; of a folder where its files are unknown.
+/// Returns the mount index and the path of a configuration file that no command, variable or script refers to. If the
+/// ConfigMap's files are unknown, returns a description of the folder instead of a path.
 fn find_unread<'a>(scene: &Scene<'a>, container: &'a Value) -> Option<(usize, String)> {
     let files = scene.mounted_files(container);
     for file in files.iter().filter(|file| is_configuration(file)) {
@@ -122,21 +123,21 @@ fn is_configuration(file: &MountedFile) -> bool {
     let Some(text) = file.text() else { return PRODUCTS.contains(&stem) };
     let mut names =
         text.lines().filter_map(|line| line.split_whitespace().next()).filter(|name| !name.starts_with('#'));
-    let is_called_so = PRODUCTS.iter().any(|product| stem.contains(product));
+    let has_product_name = PRODUCTS.iter().any(|product| stem.contains(product));
     match names.next() {
         None => false,
-        Some(first) => is_called_so || names.chain([first]).all(is_directive),
+        Some(first) => has_product_name || names.chain([first]).all(is_directive),
     }
 }
 
-fn is_named_by(container: &Value, name: &str) -> bool {
+fn is_named_by(container: &Value, file_name: &str) -> bool {
     let fields = ["/command", "/args", "/env", "/lifecycle", "/livenessProbe", "/readinessProbe", "/startupProbe"];
-    fields.iter().filter_map(|field| json::at(container, field)).any(|field| json::mentions(field, name))
+    fields.iter().filter_map(|field| json::at(container, field)).any(|field| json::mentions(field, file_name))
 }
 
 fn advise(scene: &Scene, server: &Container, path: &str) -> Remedy {
     let container = scene.container(server);
-    let is_scripted = StartVariant::all(server).any(|way| way.is_scripted_by_image(container));
+    let is_scripted = StartVariant::all(server).any(|variant| variant.is_scripted_by_image(container));
     let file = if path.starts_with('/') { path } else { "the file's path" };
     let edit = if is_scripted && server.image.contains("bitnami") {
         "mount it as overrides.conf in the image's folder mounted-etc, such as /opt/bitnami/redis/mounted-etc"
@@ -156,11 +157,11 @@ fn advise(scene: &Scene, server: &Container, path: &str) -> Remedy {
     Remedy::decision(scene.begin_with(choose_precaution(scene, server, lines), advice))
 }
 
-/// Returns the step without which the server does not find its keys once it reads these lines.
-fn choose_precaution(scene: &Scene, server: &Container, lines: &str) -> Option<Precaution> {
+/// Returns the precaution that the server needs to keep its data when it starts to read `config_text`, if any.
+fn choose_precaution(scene: &Scene, server: &Container, config_text: &str) -> Option<Precaution> {
     let config = server.config.as_ref()?;
-    // Options win over the file.
-    let new_value = |name: &str| find_value(lines, name).filter(|_| config.directive(name).is_unset());
+    // Command-line options override the file, so only a directive that is not set yet takes effect.
+    let new_value = |name: &str| find_value(config_text, name).filter(|_| config.directive(name).is_unset());
     let directory = server.storage.as_ref().and_then(|storage| storage.directory.value());
     let moves = new_value("dir")
         .map(|new| new.trim_end_matches('/'))
@@ -172,9 +173,9 @@ fn choose_precaution(scene: &Scene, server: &Container, lines: &str) -> Option<P
     new_value("appendonly").filter(|new| new.eq_ignore_ascii_case("yes")).map(|_| Precaution::TurnOnAof)
 }
 
-fn find_value<'a>(lines: &'a str, name: &str) -> Option<&'a str> {
-    let mut settings = lines.lines().filter_map(|line| line.trim().split_once(char::is_whitespace));
-    let (_, value) = settings.rfind(|(written, _)| written.eq_ignore_ascii_case(name))?;
+fn find_value<'a>(config_text: &'a str, directive: &str) -> Option<&'a str> {
+    let mut settings = config_text.lines().filter_map(|line| line.trim().split_once(char::is_whitespace));
+    let (_, value) = settings.rfind(|(written, _)| written.eq_ignore_ascii_case(directive))?;
     Some(value.trim().trim_matches(['"', '\'']))
 }
 
@@ -184,7 +185,7 @@ mod tests {
     use crate::rules::testing::{Fixture, advises, finds, passes, with_file};
 
     #[test]
-    fn a_file_that_nothing_names_is_found() {
+    fn finds_an_unreferenced_config_file() {
         advises::<ConfigFileNotRead>(
             &with_file("name: a", "redis.conf", "appendonly yes"),
             "`args: [/conf/redis.conf]`",
@@ -224,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_is_read_or_may_be_passes() {
+    fn passes_if_the_server_may_read_the_file() {
         for container in [
             "args: [--include, /conf/redis.conf]",
             "command: [sh, -c, 'cp /conf/* /tmp/; exec redis-server /tmp/redis.conf']",

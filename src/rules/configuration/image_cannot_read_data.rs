@@ -1,4 +1,4 @@
-//! An update to a server that refuses the files of its predecessor.
+//! An update to an image that can't load the data files that the previous image wrote.
 
 use crate::redis::Product;
 use crate::rules::before::ChangeHarm;
@@ -146,7 +146,8 @@ fn describe(readability: Readability) -> Option<String> {
     })
 }
 
-/// Returns false for the cases that rest on public reports alone. They are no ground for a denial.
+/// Returns true if the new image is proven to refuse the RDB format. A case that is only known from public reports does
+/// not justify denying a request.
 fn is_proved(readability: Readability) -> bool {
     let Readability::RefusedFormat { new: (product, numbers), written, .. } = readability else { return false };
     !matches!(
@@ -177,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn formats_decide_and_not_versions() {
+    fn compares_rdb_formats_instead_of_versions() {
         for (old, new, format) in [
             ("redis:7-alpine", "valkey/valkey:8-alpine", 12),
             ("redis:7.2.4", "redis:7.0.15", 11),
@@ -220,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn the_webhook_is_silent_on_the_cases_without_proof() {
+    fn admission_does_not_report_unproven_cases() {
         for (old, new) in [
             ("redis:8.10.2", "redis:8.8.3"),
             ("redis:8.12.0", "redis:8.8.3"),
@@ -239,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn the_way_back_from_an_unfinished_rollout_is_not_high() {
+    fn rollback_of_an_unfinished_rollout_has_medium_severity() {
         for (ready, severity) in [(0, Severity::Medium), (1, Severity::High)] {
             let mut fixture = Fixture::new(&update("redis:7.4.99", "redis:7.2.14", ""));
             Arc::make_mut(&mut fixture.objects[1])["status"] =

@@ -56,8 +56,9 @@ impl SceneRule for ModulesNotLoaded {
         let workload = scene.workload();
         for server in workload.servers() {
             let field = if list(scene.container(server), "/command").is_empty() { "args" } else { "command" };
-            let remedy = match (split_image(&server.image).0.rsplit('/').next(), field) {
-                // Redis Stack's script is its default command, which `args` replace too.
+            let advice = match (split_image(&server.image).0.rsplit('/').next(), field) {
+                // Redis Stack loads its modules in the image's default command, so `args` alone already replace that
+                // script.
                 (Some("redis-stack" | "redis-stack-server"), _) => "remove it, and put the options into REDIS_ARGS",
                 (Some("valkey-bundle"), "command") => "remove it, and put the options into args",
                 (Some("redismod"), _) => "add --loadmodule for each module",
@@ -71,7 +72,7 @@ impl SceneRule for ModulesNotLoaded {
                 format!("`{field}` skips the start that loads the image's modules"),
             );
             let at = workload.place(server.at.join(field));
-            findings.push(Self::finding(workload, &server.name, at, message).fix(Fix::display(remedy)));
+            findings.push(Self::finding(workload, &server.name, at, message).fix(Fix::display(advice)));
         }
     }
 }

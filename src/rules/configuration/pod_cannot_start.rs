@@ -80,8 +80,8 @@ impl SceneRule for PodCannotStart {
     }
 }
 
-fn report(scene: &Scene, subject: &str, at: Pointer, message: impl Into<Message>, fix: &str) -> Violation {
-    PodCannotStart::finding(scene.workload(), subject, scene.workload().place(at), message).fix(Fix::display(fix))
+fn report(scene: &Scene, subject: &str, at: Pointer, message: impl Into<Message>, advice: &str) -> Violation {
+    PodCannotStart::finding(scene.workload(), subject, scene.workload().place(at), message).fix(Fix::display(advice))
 }
 
 fn find_missing_variable(scene: &Scene, at: &Pointer, container: &Value) -> Option<Violation> {
@@ -101,12 +101,12 @@ fn find_missing_variable(scene: &Scene, at: &Pointer, container: &Value) -> Opti
 fn find_missing_item(scene: &Scene) -> Option<Violation> {
     let mounts: Vec<&Value> = scene.all_containers().flat_map(|container| list(container, "/volumeMounts")).collect();
     for (index, volume) in list(scene.pod_spec(), "/volumes").iter().enumerate() {
-        // The kubelet does not set up a volume that nobody mounts.
+        // The kubelet does not set up a volume that no container mounts.
         if !mounts.iter().any(|mount| mount["name"] == volume["name"]) {
             continue;
         }
-        for holder in list(volume, "/projected/sources").iter().chain([volume]) {
-            for (source, kind) in [(&holder["secret"], "Secret"), (&holder["configMap"], "ConfigMap")] {
+        for projection in list(volume, "/projected/sources").iter().chain([volume]) {
+            for (source, kind) in [(&projection["secret"], "Secret"), (&projection["configMap"], "ConfigMap")] {
                 let mut keys = list(source, "/items").iter().map(|item| text(item, "/key"));
                 let Some(fault) = keys.find_map(|key| describe_missing_key(scene, kind, source, key)) else { continue };
                 let message =
@@ -150,7 +150,8 @@ fn find_missing_volume(scene: &Scene) -> Option<Violation> {
     None
 }
 
-/// Guides to Redis recommend such an init container. Other builds of sysctl than that of `busybox` may ignore the error.
+/// Reports an unprivileged init container that runs `sysctl -w`, as guides to Redis recommend. Only `busybox` images
+/// are reported, because other builds of `sysctl` may ignore the error.
 fn find_failing_sysctl(scene: &Scene) -> Option<Violation> {
     for (index, container) in list(scene.pod_spec(), "/initContainers").iter().enumerate() {
         let line = command_line(container);

@@ -1,4 +1,4 @@
-//! A declaration of a purpose that does not reach the webhook.
+//! A server's purpose that is misspelled, or declared in a place that the webhook does not read.
 
 use crate::kubernetes::Pointer;
 use crate::purpose::{KnownPurpose, PURPOSE, Purpose};

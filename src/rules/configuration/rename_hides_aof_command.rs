@@ -1,4 +1,4 @@
-//! An update that takes away a command which the append-only file may hold.
+//! An update that renames or disables a command that the append-only file may contain.
 
 use crate::redis::{Applied, has_placeholder};
 use crate::rules::before::ChangeHarm;
@@ -83,8 +83,8 @@ rule! {
     }
 }
 
-/// The commands that reach an append-only file: `ACL CAT write` of Redis 7.0 without those that are logged as others, and
-/// those that frame them.
+/// The commands that can appear in an append-only file. These are `ACL CAT write` of Redis 7.0, without those that
+/// Redis logs as another command, plus `MULTI`, `EXEC` and `SELECT`.
 const LOGGED: &str = "append bitfield bitop copy decr decrby del exec flushall flushdb function geoadd georadius \
     georadiusbymember geosearchstore hdel hincrby hmset hset hsetnx incr incrby linsert lmove lpop lpush lpushx lrem lset \
     ltrim move mset msetnx multi persist pexpireat pfadd pfmerge rename renamenx restore rpop rpoplpush rpush rpushx sadd \
@@ -103,7 +103,7 @@ impl SceneRule for RenameHidesAofCommand {
             if !matches!(persistence, Some(Persistence::Aof | Persistence::Both)) {
                 continue;
             }
-            let (Some((_, old)), Some((way, new))) = (read_renames(before), read_renames(server)) else { continue };
+            let (Some((_, old)), Some((variant, new))) = (read_renames(before), read_renames(server)) else { continue };
             let hidden = LOGGED.split_whitespace().filter(|command| is_hidden(command, &old, &new));
             let hidden: Vec<String> = hidden.map(str::to_uppercase).collect();
             if hidden.is_empty() {
@@ -118,19 +118,19 @@ impl SceneRule for RenameHidesAofCommand {
             );
             let fix =
                 Fix::display("run BGREWRITEAOF on each server before the rollout, or forbid the command by an ACL");
-            findings.push(Self::finding(workload, &server.name, way.place_of("rename-command"), message).fix(fix));
+            findings.push(Self::finding(workload, &server.name, variant.place_of("rename-command"), message).fix(fix));
         }
     }
 }
 
 fn read_renames(server: &Container) -> Option<(StartVariant<'_>, Vec<&Applied>)> {
-    let way = StartVariant::all(server).next()?;
-    Some((way, way.lines("rename-command")?.collect()))
+    let variant = StartVariant::all(server).next()?;
+    Some((variant, variant.lines("rename-command")?.collect()))
 }
 
-/// Returns true if clients could use a command under a name that it no longer has.
-fn is_hidden(command: &str, old: &[&Applied], new: &[&Applied]) -> bool {
-    let (old, new) = (name_of(command, old), name_of(command, new));
+/// Returns true if clients could call `command` before the update under a name that no longer works after it.
+fn is_hidden(command: &str, old_renames: &[&Applied], new_renames: &[&Applied]) -> bool {
+    let (old, new) = (name_of(command, old_renames), name_of(command, new_renames));
     !old.is_empty() && !old.eq_ignore_ascii_case(new) && !has_placeholder(old.as_bytes())
 }
 
@@ -159,14 +159,14 @@ mod tests {
     }
 
     #[test]
-    fn any_name_that_clients_could_use_counts() {
+    fn finds_any_lost_name_that_clients_could_use() {
         let both = "--rename-command, flushdb, '', --rename-command, FLUSHALL, wipe";
         finds::<RenameHidesAofCommand>(&update("", both), "renames FLUSHALL, FLUSHDB;");
         finds::<RenameHidesAofCommand>(&update("--rename-command, FLUSHALL, wipe", ""), "renames FLUSHALL;");
     }
 
     #[test]
-    fn commands_that_the_file_cannot_hold_pass() {
+    fn passes_for_commands_that_cannot_be_in_the_aof() {
         let gone = "--rename-command, FLUSHALL, ''";
         passes::<RenameHidesAofCommand>(&update("", "--rename-command, KEYS, '', --rename-command, CONFIG, ''"));
         passes::<RenameHidesAofCommand>(&update(gone, gone));

@@ -1,4 +1,4 @@
-//! An image that starts as root, under a security context that ends it there.
+//! An image that starts as root, with a security context under which that start fails.
 
 use crate::kubernetes::{list, text};
 use crate::rules::finding::{Fix, Severity};
@@ -69,16 +69,20 @@ impl SceneRule for RootCannotStart {
         let workload = scene.workload();
         findings.extend(find_other_root(scene));
         for redis in workload.redis_containers() {
-            let Some(why) = find_fault(scene, redis) else { continue };
+            let Some(reason) = find_fault(scene, redis) else { continue };
             if scene.operator_kind().is_some() || scene.is_given_security_context() {
                 return;
             }
-            let message = Message::of_container(&redis.name, format!("starts as root, but {why}: it never runs"));
+            let message = Message::of_container(&redis.name, format!("starts as root, but {reason}: it never runs"));
             let user = Step::field(redis.at.join("securityContext/runAsUser"), 999);
             let group = Step::field(scene.pod_pointer("spec/securityContext/fsGroup"), 999);
             let fix = Suggestion::new(vec![user, group]).only_if("the platform assigns no user");
-            let own = redis.at.join("securityContext");
-            let at = if own.find(scene.object()).is_some() { own } else { scene.pod_pointer("spec/securityContext") };
+            let container_context = redis.at.join("securityContext");
+            let at = if container_context.find(scene.object()).is_some() {
+                container_context
+            } else {
+                scene.pod_pointer("spec/securityContext")
+            };
             findings.push(Self::finding(workload, &redis.name, workload.place(at), message).fix(fix));
         }
     }
@@ -97,14 +101,14 @@ fn find_fault(scene: &Scene, redis: &Container) -> Option<String> {
     if !changes_user_blindly(container) || container["securityContext"]["privileged"] == true {
         return None;
     }
-    // A new volume belongs to root, unless an init container hands it over.
+    // A new volume belongs to root, so the entrypoint must `chown` it, unless an init container does that.
     let must_chown = mount_at(container, "/data").is_some() && list(scene.pod_spec(), "/initContainers").is_empty();
     let needed: &[&str] = if must_chown { &["SETUID", "SETGID", "CHOWN"] } else { &["SETUID", "SETGID"] };
     let dropped = needed.iter().find(|capability| !keeps_capability(container, capability))?;
     Some(format!("the image's entrypoint fails without the capability {dropped}"))
 }
 
-/// Reports any other container of the Pod that the kubelet refuses to run as root.
+/// Reports a sidecar or init container that the kubelet refuses to start because it would run as root.
 fn find_other_root(scene: &Scene) -> Option<Violation> {
     let workload = scene.workload();
     for (at, container) in scene.placed_containers() {

@@ -65,11 +65,11 @@ impl SceneRule for SentinelConfigReadOnly {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         if scene.operator_kind().is_some() {
-            return; // An operator copies the file itself.
+            return; // An operator copies the Sentinel's configuration file itself.
         }
         for sentinel in workload.containers.iter().filter(|container| container.role == Role::Sentinel) {
-            let mounts =
-                StartVariant::all(sentinel).map(|way| find_read_only_mount(scene, scene.container(sentinel), way));
+            let mounts = StartVariant::all(sentinel)
+                .map(|variant| find_read_only_mount(scene, scene.container(sentinel), variant));
             let Some(mounts) = mounts.collect::<Option<Vec<_>>>() else { continue };
             let Some((index, source)) = mounts.first() else { continue };
             let message = Message::in_container(
@@ -84,18 +84,19 @@ impl SceneRule for SentinelConfigReadOnly {
     }
 }
 
-/// Returns the index of the mount that holds the main file, and why that is read-only.
-fn find_read_only_mount(scene: &Scene, container: &Value, way: StartVariant) -> Option<(usize, &'static str)> {
+/// Returns the index of the read-only mount with the Sentinel's configuration file, and the kind of that volume, such
+/// as "a ConfigMap".
+fn find_read_only_mount(scene: &Scene, container: &Value, variant: StartVariant) -> Option<(usize, &'static str)> {
     const SOURCES: [(&str, &str); 4] = [
         ("configMap", "a ConfigMap"),
         ("secret", "a Secret"),
         ("projected", "a projected volume"),
         ("downwardAPI", "a downwardAPI volume"),
     ];
-    if way.is_scripted_by_image(container) || !(way.is_main_process() || way.is_awaited()) {
+    if variant.is_scripted_by_image(container) || !(variant.is_main_process() || variant.is_awaited()) {
         return None;
     }
-    let path = way.files()?.first().filter(|path| !path.contains("${") && !path.contains(".."))?;
+    let path = variant.files()?.first().filter(|path| !path.contains("${") && !path.contains(".."))?;
     let (index, mount) = mount_at(container, path)?;
     let volume = scene.volume_of(mount).unwrap_or(&Value::Null);
     let source = SOURCES.into_iter().find(|(field, _)| member(volume, field).is_some_and(Value::is_object));
@@ -116,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn objects_and_read_only_mounts_cannot_be_written() {
+    fn finds_config_maps_secrets_and_read_only_mounts() {
         let finds = finds::<SentinelConfigReadOnly>;
         finds(
             &sentinel("mountPath: /conf/s.conf, subPath: s.conf", "configMap: {name: a, defaultMode: 511}"),

@@ -1,4 +1,4 @@
-//! A server that goes into the background and so ends its container.
+//! A server with `daemonize yes`, whose container exits when the server forks into the background.
 
 use serde_json::Value;
 
@@ -62,10 +62,10 @@ impl SceneRule for ServerLeavesContainer {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for redis in workload.redis_containers() {
-            let Some(first) = StartVariant::all(redis).next() else { continue };
-            if !StartVariant::all(redis)
-                .all(|way| way.value("daemonize").is("yes") && ends_container(scene, scene.container(redis), way))
-            {
+            let Some(first_variant) = StartVariant::all(redis).next() else { continue };
+            if !StartVariant::all(redis).all(|variant| {
+                variant.value("daemonize").is("yes") && ends_container(scene, scene.container(redis), variant)
+            }) {
                 continue;
             }
             let message = Message::in_container(
@@ -73,27 +73,28 @@ impl SceneRule for ServerLeavesContainer {
                 "with `daemonize yes` its process exits at once, and is restarted in a loop",
             );
             let fix = Step::directive("daemonize", "no");
-            let mut finding = Self::finding(workload, &redis.name, first.place_of("daemonize"), message).fix(fix);
+            let mut finding =
+                Self::finding(workload, &redis.name, first_variant.place_of("daemonize"), message).fix(fix);
             finding.when_loaded = Some(WhenLoaded::Exits);
             findings.push(finding);
         }
     }
 }
 
-fn ends_container<'a>(scene: &Scene<'a>, container: &'a Value, way: StartVariant) -> bool {
-    if way.is_scripted_by_image(container) {
+fn ends_container<'a>(scene: &Scene<'a>, container: &'a Value, variant: StartVariant) -> bool {
+    if variant.is_scripted_by_image(container) {
         return false;
     }
-    if way.is_main_process() {
+    if variant.is_main_process() {
         return true;
     }
     let Some(last_word) = said(container, "/command").chain(said(container, "/args")).last() else { return false };
     let files = scene.mounted_files(container);
     let mounted = files.iter().find(|file| file.path == last_word).and_then(MountedFile::text);
-    way.is_awaited() && ends_with_server(mounted.unwrap_or(&last_word))
+    variant.is_awaited() && ends_with_server(mounted.unwrap_or(&last_word))
 }
 
-/// Returns true if the last command of a script starts a server, and no earlier line prepares a wait at the exit.
+/// Returns true if the last command of a script starts a server, and the script has no `trap` that could wait for it.
 fn ends_with_server(script: &str) -> bool {
     let script = script.replace("\\\n", " ");
     let lines = script.lines().filter(|line| !line.trim_start().starts_with('#'));
@@ -113,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn the_container_ends_with_its_process_or_its_script() {
+    fn finds_a_daemon_that_is_the_main_process_or_the_last_command() {
         for container in [
             "args: [/conf/redis.conf]",
             "command: [tini, --, valkey-server, /conf/redis.conf]",

@@ -1,4 +1,4 @@
-//! A shell that stays process 1 and keeps SIGTERM from the server.
+//! A shell that remains PID 1 of the container and does not forward SIGTERM to the server.
 
 use serde_json::Value;
 
@@ -87,12 +87,12 @@ impl SceneRule for StopSignalLost {
     }
 }
 
-/// Returns true if a shell is process 1 while the server runs, in every way to start.
+/// Returns true if a shell remains PID 1 while the server runs, on every execution path of the start script.
 fn keeps_shell(scene: &Scene, server: &Container) -> bool {
     let container = scene.container(server);
     let line = [words(container, "/command"), words(container, "/args")].concat();
     let Some((program, arguments)) = line.split_first() else { return false };
-    let lacks_exec = StartVariant::all(server).all(|way| !way.is_main_process());
+    let lacks_exec = StartVariant::all(server).all(|variant| !variant.is_main_process());
     let shell = base_name(program);
     if !matches!(shell, "sh" | "dash" | "ash" | "bash") {
         return lacks_exec && runs_mounted_script(scene, container, program);
@@ -103,19 +103,19 @@ fn keeps_shell(scene: &Scene, server: &Container) -> bool {
     let is_inline = arguments.iter().take(operand).any(|option| !option.starts_with("--") && option.contains('c'));
     let (Some(script), true) = (arguments.get(operand), is_inline) else { return lacks_exec };
     let image = text(container, "/image");
-    // Busybox takes a command for the last one only if no line break follows, and a YAML block ends with one.
+    // Busybox's shell implicitly `exec`s the last command only if no newline follows; a YAML block ends with a newline.
     let is_busybox = shell == "ash" || (shell == "sh" && image.contains("alpine"));
     if shell == "dash" || (shell == "sh" && has_dash(image)) || (is_busybox && script.ends_with('\n')) {
         return lacks_exec || !may_exec(script);
     }
-    // The other shells run a last command in their own place. Bash does not if it is inside a compound command.
+    // The remaining shells implicitly `exec` the last command, but Bash does not inside an `if` or a `case`.
     let ends_in_compound = shell == "bash" && matches!(script.split_whitespace().last(), Some("fi" | "esac"));
     let is_in_file = !mentions_server(script) && runs_mounted_script(scene, container, script);
     lacks_exec
         && (ends_in_compound
             || is_in_file
             || pipes_server(script)
-            || StartVariant::all(server).all(|way| !way.is_awaited()))
+            || StartVariant::all(server).all(|variant| !variant.is_awaited()))
 }
 
 /// Returns true if a script ends by piping the server's output to another program, such as `tee`.
@@ -125,7 +125,7 @@ fn pipes_server(script: &str) -> bool {
     reader.link == Link::Pipe && server.words.iter().any(|word| mentions_server(word))
 }
 
-/// Returns true if an inline script has `exec`, or runs a text that may have it.
+/// Returns true if an inline script calls `exec`, or runs other code that may do so, for example through `eval`.
 fn may_exec(script: &str) -> bool {
     let Some(steps) = outline(script) else { return true };
     let mut programs = steps.iter().filter_map(|step| step.words.first());
@@ -138,7 +138,8 @@ fn runs_mounted_script<'a>(scene: &Scene<'a>, container: &'a Value, command: &st
     named.any(|file| file.text().is_some_and(mentions_server))
 }
 
-/// Returns true if the image is known to be built on Debian or Ubuntu. A digest alone does not say.
+/// Returns true if the image is known to be based on Debian or Ubuntu, whose `sh` is dash. Returns false for an image
+/// with only a digest.
 fn has_dash(image: &str) -> bool {
     match split_image(image).1 {
         Some(tag) => tag.contains("debian") || (is_official_image(image) && !tag.contains("alpine")),
@@ -146,9 +147,9 @@ fn has_dash(image: &str) -> bool {
     }
 }
 
-/// Returns true if a trap or a hook may save the data, or if the server would not save on SIGTERM either.
+/// Returns true if a `trap` or a preStop hook may save the data, or if the server would not save on SIGTERM anyway.
 fn is_stopped_otherwise(scene: &Scene, server: &Container) -> bool {
-    StartVariant::all(server).any(|way| way.value("shutdown-on-sigterm") != Written::Unset)
+    StartVariant::all(server).any(|variant| variant.value("shutdown-on-sigterm") != Written::Unset)
         || scene.scripts(Commands::Start).mentions("trap ")
         || !scene.scripts(Commands::Stop).lack(&["shutdown", "save", "kill"])
 }
