@@ -1,4 +1,4 @@
-//! A Redis server whose CPU limit is less than its one thread can use.
+//! A single-threaded Redis server whose CPU limit is below the one core that it can use.
 
 use std::fmt::Write as _;
 
@@ -16,9 +16,9 @@ use crate::rules::violation::{Message, Violation};
 use crate::workload::Container;
 
 const ONE_CORE: u64 = 1000;
-/// The most memory of a small server.
+/// The largest memory size, in bytes, at which a server counts as small.
 const SMALL_BYTES: u64 = 512 << 20;
-/// The limits of the presets nano, micro and small of Bitnami's charts: millicores, and memory in Mi.
+/// The CPU limit in millicores and the memory limit in Mi of Bitnami's resources presets nano, micro and small.
 const PRESETS: [(u64, u64); 3] = [(150, 192), (375, 384), (750, 768)];
 
 rule! {
@@ -79,18 +79,19 @@ impl SceneRule for CpuLimitBelowOneCore {
                 (ONE_CORE - limit.0) / 10
             );
             let memory = server.memory.limit_bytes().unwrap_or_default() >> 20;
-            // No preset requests its whole limit.
-            let is_own = server.memory.request.as_ref().is_some_and(|request| request.bytes >> 20 == memory);
-            if workload.flavour.name().starts_with("bitnami") && PRESETS.contains(&(limit.0, memory)) && !is_own {
+            // In Bitnami's presets the memory request is always below the limit, so equal values are the user's own.
+            let is_set_by_user = server.memory.request.as_ref().is_some_and(|request| request.bytes >> 20 == memory);
+            if workload.flavour.name().starts_with("bitnami") && PRESETS.contains(&(limit.0, memory)) && !is_set_by_user
+            {
                 let _ = write!(
                     message,
                     "; this and the memory limit {memory}Mi are the chart's resourcesPreset: your own resources are not set"
                 );
             }
             let message = Message::in_container(&server.name, message);
-            let own = server.at.join("resources/limits/cpu");
-            let (at, fix) = match own.find(scene.object()) {
-                Some(_) => (own, Remedy::from(Step::CpuLimit(1))),
+            let limit_pointer = server.at.join("resources/limits/cpu");
+            let (at, fix) = match limit_pointer.find(scene.object()) {
+                Some(_) => (limit_pointer, Remedy::from(Step::CpuLimit(1))),
                 None => (server.at.clone(), Step::CpuLimit(1).note("this one is a LimitRange's or the Pod's").into()),
             };
             let is_minor = limit.0 >= ONE_CORE / 2 || (lowers_minor_resources(scene.ruleset()) && is_small(server));
@@ -141,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn sentinels_and_servers_with_threads_are_left_alone() {
+    fn skips_sentinels_and_multithreaded_servers() {
         passes::<Rule>("{command: [redis-sentinel, /etc/sentinel.conf], resources: {limits: {cpu: 100m}}}");
         passes::<Rule>("{args: [--io-threads, '4'], resources: {limits: {cpu: 500m}}}");
     }

@@ -19,7 +19,7 @@ use crate::rules::violation::{Message, Violation};
 use crate::workload::FactName;
 
 const DEFAULT_MINIMUM: Millicores = Millicores(250);
-/// The least request that serves a small cache.
+/// The lowest CPU request that is enough for a small cache.
 const SMALL: Millicores = Millicores(50);
 
 /// The parameters, as a `RedisPolicy` writes them.
@@ -101,7 +101,7 @@ impl SceneRule for CpuRequestLow {
             let mut steps = vec![Step::CpuRequest(minimum.to_string())];
             steps.extend(low_limit.map(|_| Step::CpuLimit(minimum.0.div_ceil(1000))));
             let mut suggestion = Suggestion::new(steps);
-            // The owner's own request stands, and a memory limit comes first.
+            // Leave the edit to the user if they wrote a CPU request, or if the server must first get a memory limit.
             suggestion.is_left_to_user = at.find(scene.object()).is_some() || server.memory.most_bytes().is_none();
             let mut proposal = Proposal::from(suggestion);
             if low_limit.is_none() {
@@ -111,7 +111,7 @@ impl SceneRule for CpuRequestLow {
             if request >= SMALL && minimum <= DEFAULT_MINIMUM {
                 finding.severity = Severity::Info;
             }
-            // It then rests on the assumption that the namespace has no default, and is never denied.
+            // If a LimitRange may give a default, the finding assumes that none does, and so never causes a denial.
             finding.fact = cpu.may_get_default.then_some(FactName::Memory);
             findings.push(finding.gap(share(minimum.0 - request.0, minimum.0)).fix(proposal));
         }
@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lone_limit_is_the_request() {
+    fn request_defaults_to_the_limit() {
         passes::<CpuRequestLow>("resources: {limits: {cpu: 1}}");
         shows::<CpuRequestLow>("resources: {limits: {cpu: 150m}}");
     }

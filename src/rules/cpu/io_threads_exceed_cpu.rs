@@ -62,8 +62,8 @@ impl SceneRule for IoThreadsExceedCpu {
         for server in workload.servers() {
             let Some(Threads { directive, count, origin }) = scene.most_threads(server) else { continue };
             let Some(limit) = scene.cpu(server).and_then(|cpu| cpu.limit) else { continue };
-            let wanted = count.saturating_mul(1000);
-            if wanted <= limit.0 {
+            let needed_millicores = count.saturating_mul(1000);
+            if needed_millicores <= limit.0 {
                 continue;
             }
             let message = Message::in_container(
@@ -72,13 +72,15 @@ impl SceneRule for IoThreadsExceedCpu {
                     "{directive} {count} exceeds the CPU limit {limit}: the threads use up the quota, and all clients wait"
                 ),
             );
-            let fewer = match limit.0 / 1000 {
+            let fewer_threads = match limit.0 / 1000 {
                 0 => vec![Step::CpuLimit(1), Step::directive(directive, "1")],
                 cores => vec![Step::directive(directive, cores.to_string())],
             };
-            let fix = Proposal::by_hand(vec![Step::CpuLimit(count).into(), fewer.into()]);
+            let fix = Proposal::by_hand(vec![Step::CpuLimit(count).into(), fewer_threads.into()]);
             findings.push(
-                Self::finding(workload, &server.name, origin, message).gap(share(wanted - limit.0, wanted)).fix(fix),
+                Self::finding(workload, &server.name, origin, message)
+                    .gap(share(needed_millicores - limit.0, needed_millicores))
+                    .fix(fix),
             );
         }
     }
@@ -90,7 +92,7 @@ mod tests {
     use crate::rules::testing::{advises, finds, passes};
 
     #[test]
-    fn each_thread_takes_a_core() {
+    fn requires_one_core_for_each_thread() {
         finds::<Rule>(
             "{args: [--io-threads, '2'], resources: {limits: {cpu: 1500m}}}",
             "io-threads 2 exceeds the CPU limit 1500m",
