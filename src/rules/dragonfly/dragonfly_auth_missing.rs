@@ -1,4 +1,4 @@
-//! A Dragonfly that anybody may use without logging in.
+//! A Dragonfly server that accepts clients without a password.
 
 use crate::rules::finding::Severity;
 use crate::rules::info::FixSafety;

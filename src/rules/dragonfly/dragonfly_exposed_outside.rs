@@ -65,20 +65,21 @@ rule! {
 
 impl SceneRule for DragonflyExposedOutside {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        let mut found = Vec::new();
+        let mut exposures = Vec::new();
         for server in scene.dragonflies() {
-            add_exposures(&mut found, scene, &server, "");
-            add_exposures(&mut found, scene, &server, "admin_");
+            add_exposures(&mut exposures, scene, &server, "");
+            add_exposures(&mut exposures, scene, &server, "admin_");
             findings.extend(check_memcached(scene, &server));
         }
-        findings.extend(found.into_iter().rev().max_by_key(|finding| finding.severity));
+        findings.extend(exposures.into_iter().rev().max_by_key(|finding| finding.severity));
     }
 }
 
-/// Adds a finding for each way to one port. `prefix` is that of the port's flags.
-fn add_exposures(found: &mut Vec<Violation>, scene: &Scene, server: &Dragonfly, prefix: &str) {
-    let Some(port) = server.port(prefix) else { return };
-    let is_admin = !prefix.is_empty();
+/// Adds a finding for each route from outside the cluster to one Dragonfly port that lacks a password or TLS.
+/// `port_flag_prefix` is `admin_` for the admin port, and empty for the main port.
+fn add_exposures(exposures: &mut Vec<Violation>, scene: &Scene, server: &Dragonfly, port_flag_prefix: &str) {
+    let Some(port) = server.port(port_flag_prefix) else { return };
+    let is_admin = !port_flag_prefix.is_empty();
     let is_open = server.is_open() || (is_admin && server.is_on("admin_nopass") == Answer::Yes);
     let is_plain =
         server.is_on("tls") == Answer::No || (is_admin && server.is_on("no_tls_on_admin_port") == Answer::Yes);
@@ -87,19 +88,19 @@ fn add_exposures(found: &mut Vec<Violation>, scene: &Scene, server: &Dragonfly, 
     }
     for entrance in find_entrances(scene, &scene.external_services(), server.container, port) {
         let in_clear = "without TLS: the password and the data travel in the clear";
-        let (severity, lack) = match (is_open, entrance.is_private) {
+        let (severity, weakness) = match (is_open, entrance.is_private) {
             (true, _) => (Severity::High, "without a password: anybody who finds it has full access"),
             (false, false) => (Severity::Medium, in_clear),
             (false, true) => (Severity::Info, in_clear),
         };
-        let message = format!("{} opens Dragonfly's port {port} outside the cluster, {lack}", entrance.name);
+        let message = format!("{} opens Dragonfly's port {port} outside the cluster, {weakness}", entrance.name);
         let advice = if is_admin {
             "keep the admin port inside the cluster".to_owned()
         } else {
             format!("{}, or require a password and TLS", server.keys.inside)
         };
         let finding = DragonflyExposedOutside::finding(scene.workload(), "exposure", entrance.place, message);
-        // The gap lets the ratchet tell an update that drops the password from one that changes nothing.
+        // A missing password gets a larger gap, so that the ratchet sees an update that removes the password as worse.
         found.push(
             finding
                 .severity(severity)

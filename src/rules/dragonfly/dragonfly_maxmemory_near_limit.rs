@@ -1,4 +1,4 @@
-//! A Dragonfly whose `--maxmemory` leaves no room below its memory limit.
+//! A Dragonfly server whose `--maxmemory` is above or too close to its memory limit.
 
 use super::dragonfly_limit_missing::DragonflyLimitMissing;
 use crate::rules::finding::Severity;
@@ -72,11 +72,12 @@ impl SceneRule for DragonflyMaxmemoryNearLimit {
             let (name, memory) = (&server.container.name, &server.container.memory);
             let Some(Maxmemory { bytes, flag: Some(at) }) = server.maxmemory() else { continue };
             let (Some(limit), Some(limit_text)) = (memory.most_bytes(), memory.limit_text()) else { continue };
-            let most = limit - limit / 10;
-            if bytes <= most || limit == 0 {
+            let max_safe_bytes = limit - limit / 10;
+            if bytes <= max_safe_bytes || limit == 0 {
                 continue;
             }
-            // `resourceFieldRef` rounds the limit up to its divisor, which is mostly 1Mi.
+            // Tolerate an excess below 1Mi: `resourceFieldRef` rounds the limit up to its divisor, which is usually
+            // 1Mi.
             let (severity, relation, outcome) = if bytes.saturating_sub(limit) >= 1 << 20 {
                 (Severity::High, "is above", "is")
             } else {
@@ -91,31 +92,33 @@ impl SceneRule for DragonflyMaxmemoryNearLimit {
             );
             let finding = Self::finding(scene.workload(), name, at, message).severity(severity);
             findings.push(
-                finding.fix(server.suggest(advise(scene, &server, bytes, limit))).gap(share(bytes - most, bytes)),
+                finding
+                    .fix(server.suggest(advise(scene, &server, bytes, limit)))
+                    .gap(share(bytes - max_safe_bytes, bytes)),
             );
         }
     }
 }
 
-fn advise(scene: &Scene, server: &Dragonfly, maxmemory: u64, limit: u64) -> Vec<Remedy> {
-    let least = match scene.dragonfly_threads(server) {
+fn advise(scene: &Scene, server: &Dragonfly, maxmemory_bytes: u64, limit_bytes: u64) -> Vec<Remedy> {
+    let min_maxmemory = match scene.dragonfly_threads(server) {
         Threads::Flag(count, _)
         | Threads::FlagUnlessDefault(count, _)
         | Threads::CpuLimit(count)
         | Threads::CpuLimitOverFlag(count) => Some(count.saturating_mul(Dragonfly::THREAD_BYTES)),
         Threads::Node | Threads::Unknown => None,
     };
-    // The flag is set in both, since a variable may derive it from the limit.
-    let kept = maxmemory.max(least.unwrap_or(0));
+    // Both suggestions set `--maxmemory` explicitly, because a variable may derive the flag from the memory limit.
+    let new_maxmemory = maxmemory_bytes.max(min_maxmemory.unwrap_or(0));
     let steps = vec![
-        Step::Memory(size::rounded_up(kept.saturating_add(kept.div_ceil(9)))),
-        server.set_flag("maxmemory", &size::rounded_up(kept)),
+        Step::Memory(size::rounded_up(new_maxmemory.saturating_add(new_maxmemory.div_ceil(9)))),
+        server.set_flag("maxmemory", &size::rounded_up(new_maxmemory)),
     ];
-    let roomy = size::rounded_up(Dragonfly::limit_for(kept));
-    let raise = Suggestion::new(steps).note(format!("a limit of {roomy} leaves the room that Dragonfly expects"));
-    if least.is_none_or(|least| Dragonfly::limit_for(least) > limit) {
+    let ample_limit = size::rounded_up(Dragonfly::limit_for(new_maxmemory));
+    let raise = Suggestion::new(steps).note(format!("a limit of {ample_limit} leaves the room that Dragonfly expects"));
+    if min_maxmemory.is_none_or(|min_maxmemory| Dragonfly::limit_for(min_maxmemory) > limit_bytes) {
         return vec![raise.into()];
     }
-    let lower = server.set_flag("maxmemory", &format!("{}Mi", (limit / 5 * 4) >> 20)).note("80% of the limit");
+    let lower = server.set_flag("maxmemory", &format!("{}Mi", (limit_bytes / 5 * 4) >> 20)).note("80% of the limit");
     vec![lower.into(), raise.into()]
 }

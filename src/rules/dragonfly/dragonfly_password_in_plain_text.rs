@@ -1,4 +1,4 @@
-//! A password of Dragonfly's that is written into a manifest or a ConfigMap.
+//! A Dragonfly password that is written in plain text in a manifest or a ConfigMap.
 
 use crate::kubernetes::Place;
 use crate::redis::is_password_placeholder;

@@ -58,7 +58,7 @@ rule! {
     }
 }
 
-/// The timeout that Dragonfly's chart and operator give, in seconds.
+/// The probe timeout that Dragonfly's Helm chart and operator set, in seconds.
 const TIMEOUT_SECONDS: i64 = 5;
 
 impl SceneRule for DragonflyProbeUnfit {
@@ -68,16 +68,16 @@ impl SceneRule for DragonflyProbeUnfit {
             if let Some(port) = server.port("")
                 && probes.readiness.is_none()
             {
-                let why = Message::of_container(
+                let message = Message::of_container(
                     &server.container.name,
                     "has no readinessProbe: it gets clients before it can answer them",
                 );
                 let fix = server.advise(&format!("add {prefix}readinessProbe with a tcpSocket on port {port}"));
-                findings.push(new_finding(scene, &server, "readiness", &server.container.at, why).fix(fix));
+                findings.push(new_finding(scene, &server, "readiness", &server.container.at, message).fix(fix));
             }
             let Some(probe) = probes.liveness.as_ref().filter(|probe| !probe.is_open) else { continue };
             if probe.timeout_seconds < TIMEOUT_SECONDS && probe.declared.get("tcpSocket").is_none() {
-                let why = Message::in_container(
+                let message = Message::in_container(
                     &server.container.name,
                     format!(
                         "its livenessProbe times out after {} s, and can restart a busy server",
@@ -89,18 +89,19 @@ impl SceneRule for DragonflyProbeUnfit {
                 } else {
                     server.suggest(vec![Step::field(probe.at.key("timeoutSeconds"), TIMEOUT_SECONDS).into()])
                 };
-                findings.push(new_finding(scene, &server, "timeout", &probe.at, why).fix(fix));
+                findings.push(new_finding(scene, &server, "timeout", &probe.at, message).fix(fix));
             }
             let command = words(&probe.declared, "/exec/command").join(" ");
             if command.contains("PONG") && !command.contains("LOADING") && probes.startup.is_none() && has_claim(scene)
             {
-                let why = Message::in_container(
+                let message = Message::in_container(
                     &server.container.name,
                     "its livenessProbe demands PONG, and restarts a server that is still loading its snapshot",
                 );
                 let fix = server.advise(&format!("accept LOADING too, or add {prefix}startupProbe"));
-                findings
-                    .push(new_finding(scene, &server, "loading", &probe.at, why).severity(Severity::Medium).fix(fix));
+                findings.push(
+                    new_finding(scene, &server, "loading", &probe.at, message).severity(Severity::Medium).fix(fix),
+                );
             }
         }
     }

@@ -1,4 +1,4 @@
-//! Rules on Dragonfly. They are the only ones that judge its server, and none of them patches.
+//! Rules on Dragonfly. No other rule checks a Dragonfly server, and none of these rules has an automatic fix.
 
 mod dragonfly_auth_missing;
 mod dragonfly_cannot_start;

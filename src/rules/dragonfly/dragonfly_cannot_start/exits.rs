@@ -1,15 +1,16 @@
-//! The flags and variables at which Dragonfly exits, as its validators and `dfly_main.cc` check them.
+//! The flags and environment variables that make Dragonfly exit at startup. The checks follow Dragonfly's own flag
+//! validators and its `dfly_main.cc`.
 
 use crate::kubernetes::Place;
 use crate::rules::scene::{Answer, Dragonfly, Scene};
 
-/// The first release that reads `DFLY_` variables, and exits for an unknown one.
+/// The first Dragonfly release that reads `DFLY_` environment variables, and exits if one of them is unknown.
 const READS_VARIABLES: (u16, u16) = (1, 11);
-/// The oldest release whose validators were read.
+/// The oldest Dragonfly release whose flag validation was compared with the checks in this file.
 const FIRST_VALIDATED: (u16, u16) = (1, 20);
 const FLAGS: &str = include_str!("flags.txt");
 
-/// One reason to exit. Its texts quote no value, which may be a secret.
+/// One reason why Dragonfly exits at startup. The messages never quote a flag's value, which may be a secret.
 pub(super) struct Exit {
     pub(super) topic: &'static str,
     pub(super) at: Place,
@@ -17,7 +18,7 @@ pub(super) struct Exit {
     pub(super) advice: String,
 }
 
-/// A check of one flag's value, which is not empty.
+/// A check for values of one flag that make Dragonfly exit. The check is only called with a non-empty value.
 struct Validator {
     flag: &'static str,
     refuses: fn(&Dragonfly, &str) -> bool,
@@ -129,14 +130,14 @@ pub(super) fn find_exits(scene: &Scene, server: &Dragonfly) -> Vec<Exit> {
     exits
 }
 
-fn refuses_file_name(server: &Dragonfly, name: &str) -> bool {
-    if name.contains("://") {
+fn refuses_file_name(server: &Dragonfly, file_name: &str) -> bool {
+    if file_name.contains("://") {
         return false;
     }
-    if name.starts_with('"') || name.contains('/') {
+    if file_name.starts_with('"') || file_name.contains('/') {
         return true;
     }
-    let Some((_, extension)) = name.trim_start_matches('.').rsplit_once('.') else { return false };
+    let Some((_, extension)) = file_name.trim_start_matches('.').rsplit_once('.') else { return false };
     let has_own_format =
         server.flags.get("df_snapshot_format").is_unset() || server.is_on("df_snapshot_format") == Answer::Yes;
     has_own_format || !extension.eq_ignore_ascii_case("rdb")
@@ -151,11 +152,12 @@ fn lacks_login_at_master(server: &Dragonfly, _: &str) -> bool {
     server.is_on("tls_replication") == Answer::Yes && server.has(needed) == Answer::No
 }
 
-fn is_listed(name: &str) -> bool {
-    FLAGS.lines().filter(|line| !line.starts_with('#')).flat_map(str::split_whitespace).any(|flag| flag == name)
+fn is_listed(flag_name: &str) -> bool {
+    FLAGS.lines().filter(|line| !line.starts_with('#')).flat_map(str::split_whitespace).any(|flag| flag == flag_name)
 }
 
-/// Returns false for a name that no flag has. A release that was not read may have any further one in lower case.
+/// Returns true if Dragonfly may have a flag of this name. A release whose source was not checked for this rule may
+/// have any lowercase flag.
 fn may_be_flag(server: &Dragonfly, name: &str) -> bool {
     let is_lowercase = !name.contains(|letter: char| letter.is_ascii_uppercase());
     (is_lowercase && (!server.is_known_release() || name.contains("log") || name.contains("help"))) || is_listed(name)
@@ -165,7 +167,7 @@ fn find_unknown_flag(server: &Dragonfly) -> Option<Exit> {
     if !server.flags.get("undefok").is_unset() {
         return None;
     }
-    // A negative number is the value of the flag before it.
+    // Skip words such as `-1`: a negative number is not a flag, but the value of the preceding flag.
     let mut flags = server.flags.written().filter(|(name, ..)| name.starts_with(char::is_alphabetic));
     let (.., at) =
         flags.find(|(name, ..)| !may_be_flag(server, name) && !name.strip_prefix("no").is_some_and(is_listed))?;
@@ -178,7 +180,7 @@ fn find_unknown_flag(server: &Dragonfly) -> Option<Exit> {
 }
 
 fn find_unknown_variable(server: &Dragonfly) -> Option<Exit> {
-    // `DFLY_PASSWORD` has a finding of its own.
+    // `DFLY_PASSWORD` is skipped, because a separate check reports that variable.
     let name = server
         .flags
         .variable_names()
@@ -190,7 +192,7 @@ fn find_unknown_variable(server: &Dragonfly) -> Option<Exit> {
         why: "a variable begins with DFLY_, and names none of its flags".to_owned(),
         advice: "remove the variable, or give it another prefix".to_owned(),
     };
-    // Any other name may be the key of a ConfigMap, which is not quoted.
+    // Quote the variable only if it is a known flag in upper case: another name may be a key of a ConfigMap.
     if is_listed(&lowercase) {
         exit.why = format!("the variable DFLY_{name} names none of its flags, which are in lower case");
         exit.advice = format!("rename the variable to DFLY_{lowercase}");

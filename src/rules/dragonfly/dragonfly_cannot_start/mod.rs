@@ -1,4 +1,4 @@
-//! A Dragonfly that exits at its start.
+//! A Dragonfly server that exits at startup.
 
 mod exits;
 
@@ -86,11 +86,11 @@ rule! {
     }
 }
 
-/// The cores that a node may well have.
+/// The number of CPU cores that a Kubernetes node is assumed to be able to have.
 const USUAL_CORES: u64 = 16;
-/// The first release that exits for `DFLY_PASSWORD`.
+/// The first Dragonfly release that exits at startup if the variable `DFLY_PASSWORD` is set.
 const REFUSES_OLD_PASSWORD: (u16, u16) = (1, 14);
-/// Options of Redis that Dragonfly lacks, besides all with a hyphen in their name.
+/// Redis options that Dragonfly lacks. Options with a hyphen are not listed, because Dragonfly lacks all of them.
 const REDIS_OPTIONS: [&str; 6] = ["appendfsync", "appendonly", "databases", "loglevel", "maxmemory_policy", "save"];
 
 impl SceneRule for DragonflyCannotStart {
@@ -108,73 +108,83 @@ fn add_exits(findings: &mut Vec<Violation>, scene: &Scene, server: &Dragonfly) {
     let (severity, releases) =
         if server.is_known_release() { (Severity::High, "") } else { (Severity::Medium, " up to v1.40") };
     for exit in find_exits(scene, server) {
-        let why = format!("Dragonfly{releases} exits at its start: {}", exit.why);
-        let finding = new_finding(scene, server, exit.topic, exit.at, &why);
-        // Redis' options are unknown flags too.
+        let message = format!("Dragonfly{releases} exits at its start: {}", exit.why);
+        let finding = new_finding(scene, server, exit.topic, exit.at, &message);
+        // A Redis option is also an unknown flag, so skip a place that already has a finding.
         if !findings.iter().any(|other| other.rule == finding.rule && other.at == finding.at) {
             findings.push(finding.severity(severity).fix(server.advise(&exit.advice)).since(Ruleset::V0_4));
         }
     }
 }
 
-fn new_finding(scene: &Scene, server: &Dragonfly, topic: &str, at: Place, why: &str) -> Violation {
+fn new_finding(scene: &Scene, server: &Dragonfly, topic: &str, at: Place, message: &str) -> Violation {
     let name = &server.container.name;
-    DragonflyCannotStart::finding(scene.workload(), &format!("{name}/{topic}"), at, Message::in_container(name, why))
+    DragonflyCannotStart::finding(
+        scene.workload(),
+        &format!("{name}/{topic}"),
+        at,
+        Message::in_container(name, message),
+    )
 }
 
 fn check_threads(scene: &Scene, server: &Dragonfly) -> Option<Violation> {
     let maxmemory = server.maxmemory()?;
-    let fitting = maxmemory.bytes / Dragonfly::THREAD_BYTES;
+    let max_threads = maxmemory.bytes / Dragonfly::THREAD_BYTES;
     let resources = scene.workload().place(server.container.at.key("resources"));
-    let has = match (&maxmemory.flag, server.container.memory.limit_text()) {
+    let maxmemory_text = match (&maxmemory.flag, server.container.memory.limit_text()) {
         (None, Some(limit)) => format!("{}Mi (80% of the limit {limit})", maxmemory.bytes >> 20),
         _ => format!("{}Mi", maxmemory.bytes >> 20),
     };
-    let by_flag = server.set_flag("proactor_threads", &fitting);
-    let by_limit = Step::field(resources.at.join("limits/cpu"), fitting);
+    let by_flag = server.set_flag("proactor_threads", &max_threads);
+    let by_limit = Step::field(resources.at.join("limits/cpu"), max_threads);
     let threads = scene.dragonfly_threads(server);
-    let is_proven = fitting == 0 || !matches!(threads, Threads::FlagUnlessDefault(..));
-    let (count, at, source, fewer) = match threads {
+    let is_proven = max_threads == 0 || !matches!(threads, Threads::FlagUnlessDefault(..));
+    let (count, at, source, fewer_threads) = match threads {
         Threads::FlagUnlessDefault(count, at) => (count, at, " (unless a LimitRange gives a CPU limit)", by_flag),
         Threads::Flag(count, at) => (count, at, "", by_flag),
         Threads::CpuLimit(count) => (count, resources, " (by the CPU limit)", by_limit),
         Threads::CpuLimitOverFlag(count) => {
             (count, resources, " (by the CPU limit, which wins over the flag before v1.38)", by_limit)
         }
-        Threads::Node if fitting == 0 => (1, resources, " or more (one for each core of the node)", by_flag),
-        Threads::Unknown if fitting == 0 => (1, resources, " or more", by_flag),
-        Threads::Node if fitting < USUAL_CORES => {
-            let cores = if fitting == 1 { "1 core".to_owned() } else { format!("{fitting} cores") };
-            let why = format!(
+        Threads::Node if max_threads == 0 => (1, resources, " or more (one for each core of the node)", by_flag),
+        Threads::Unknown if max_threads == 0 => (1, resources, " or more", by_flag),
+        Threads::Node if max_threads < USUAL_CORES => {
+            let cores = if max_threads == 1 { "1 core".to_owned() } else { format!("{max_threads} cores") };
+            let message = format!(
                 "Dragonfly exits on a node with more than {cores}: it runs a thread for each, a thread needs 256Mi, and \
-                 maxmemory is {has}"
+                 maxmemory is {maxmemory_text}"
             );
-            let fix = server.suggest(vec![server.set_flag("proactor_threads", &fitting.min(2)).into()]);
-            return Some(new_finding(scene, server, "threads", resources, &why).severity(Severity::Medium).fix(fix));
+            let fix = server.suggest(vec![server.set_flag("proactor_threads", &max_threads.min(2)).into()]);
+            return Some(
+                new_finding(scene, server, "threads", resources, &message).severity(Severity::Medium).fix(fix),
+            );
         }
         Threads::Node | Threads::Unknown => return None,
     };
-    if count <= fitting {
+    if count <= max_threads {
         return None;
     }
-    let needed = count.saturating_mul(Dragonfly::THREAD_BYTES);
+    let needed_bytes = count.saturating_mul(Dragonfly::THREAD_BYTES);
     let threads = if count == 1 { format!("1 thread{source} needs") } else { format!("{count} threads{source} need") };
-    let why =
-        format!("Dragonfly exits at its start: {threads} a maxmemory of {}, and it is {has}", size::quantity(needed));
-    let mut more = advise_memory(server, &maxmemory, needed);
-    more.extend(source.starts_with(" or more").then(|| server.set_flag("proactor_threads", &1)));
-    let advice = if fitting == 0 { vec![more.into()] } else { vec![fewer.into(), more.into()] };
-    let finding = new_finding(scene, server, "threads", at, &why).fix(server.suggest(advice));
+    let message = format!(
+        "Dragonfly exits at its start: {threads} a maxmemory of {}, and it is {maxmemory_text}",
+        size::quantity(needed_bytes)
+    );
+    let mut more_memory = advise_memory(server, &maxmemory, needed_bytes);
+    more_memory.extend(source.starts_with(" or more").then(|| server.set_flag("proactor_threads", &1)));
+    let advice =
+        if max_threads == 0 { vec![more_memory.into()] } else { vec![fewer_threads.into(), more_memory.into()] };
+    let finding = new_finding(scene, server, "threads", at, &message).fix(server.suggest(advice));
     let severity = if is_proven { Severity::High } else { Severity::Medium };
-    Some(finding.severity(severity).gap(share(needed - maxmemory.bytes, needed)))
+    Some(finding.severity(severity).gap(share(needed_bytes - maxmemory.bytes, needed_bytes)))
 }
 
-/// Words the way to a maxmemory of `needed` bytes that the limit holds.
-fn advise_memory(server: &Dragonfly, maxmemory: &Maxmemory, needed: u64) -> Vec<Step> {
-    let limit = Dragonfly::limit_for(needed);
+/// Returns the steps that raise maxmemory to `needed_bytes`, and raise the memory limit too if that is necessary.
+fn advise_memory(server: &Dragonfly, maxmemory: &Maxmemory, needed_bytes: u64) -> Vec<Step> {
+    let limit = Dragonfly::limit_for(needed_bytes);
     let mut steps = Vec::new();
     if maxmemory.flag.is_some() {
-        steps.push(server.set_flag("maxmemory", &size::quantity(needed)));
+        steps.push(server.set_flag("maxmemory", &size::quantity(needed_bytes)));
     }
     if maxmemory.flag.is_none() || server.container.memory.most_bytes() < Some(limit) {
         steps.push(Step::Memory(size::rounded_up(limit)));
@@ -189,13 +199,13 @@ fn check_flags(scene: &Scene, server: &Dragonfly) -> Option<Violation> {
             new_finding(scene, server, "flags", at, "Dragonfly exits at its start: maxmemory is no size").fix(fix),
         );
     }
-    // `--undefok` excuses unknown flags.
+    // With `--undefok`, Dragonfly may ignore unknown flags instead of exiting.
     if server.flags.written().any(|(name, ..)| name == "undefok") {
         return None;
     }
     for (name, _, at) in server.flags.written() {
-        // Only a directive's name is quoted: any other word may be a secret.
-        let (why, advice) = if name.contains(' ') && name.starts_with(|letter: char| letter.is_ascii_lowercase()) {
+        // The message quotes a flag only if it is a known Redis directive: any other argument may be a secret.
+        let (message, advice) = if name.contains(' ') && name.starts_with(|letter: char| letter.is_ascii_lowercase()) {
             ("a flag and its value are one word with a blank".to_owned(), "write it as `--flag=value`")
         } else if REDIS_OPTIONS.contains(&name) || (name.contains('-') && crate::redis::is_directive(name)) {
             (
@@ -207,9 +217,9 @@ fn check_flags(scene: &Scene, server: &Dragonfly) -> Option<Violation> {
         };
         let is_newer = server.release().is_some() && !server.is_known_release();
         let (severity, releases) = if is_newer { (Severity::Medium, " up to v1.40") } else { (Severity::High, "") };
-        let why = format!("Dragonfly{releases} exits at its start: {why}");
+        let message = format!("Dragonfly{releases} exits at its start: {message}");
         return Some(
-            new_finding(scene, server, "flags", at.clone(), &why).severity(severity).fix(server.advise(advice)),
+            new_finding(scene, server, "flags", at.clone(), &message).severity(severity).fix(server.advise(advice)),
         );
     }
     None
@@ -219,16 +229,16 @@ fn check_password(scene: &Scene, server: &Dragonfly) -> Option<Violation> {
     let release = server.release();
     if server.flags.has_variable("PASSWORD") && release.is_none_or(|release| release >= REFUSES_OLD_PASSWORD) {
         let at = scene.workload().place(server.container.at.key("env"));
-        let why = "since v1.14 Dragonfly exits at its start if the variable DFLY_PASSWORD is set";
+        let message = "since v1.14 Dragonfly exits at its start if the variable DFLY_PASSWORD is set";
         let severity = if release.is_some() { Severity::High } else { Severity::Medium };
         let fix = server.advise("rename the variable to DFLY_requirepass");
-        return Some(new_finding(scene, server, "password", at, why).severity(severity).fix(fix));
+        return Some(new_finding(scene, server, "password", at, message).severity(severity).fix(fix));
     }
     let lacks_authority = ["tls_ca_cert_file", "tls_ca_cert_dir"].iter().all(|name| server.has(name) == Answer::No);
     if server.is_on("tls") != Answer::Yes || !server.lacks_requirepass() || !lacks_authority {
         return None;
     }
     let at = server.flags.get("tls").value()?.origin.clone();
-    let why = "Dragonfly exits at its start: TLS is on without a password or a CA for client certificates";
-    Some(new_finding(scene, server, "password", at, why).fix(server.advise(server.keys.password)))
+    let message = "Dragonfly exits at its start: TLS is on without a password or a CA for client certificates";
+    Some(new_finding(scene, server, "password", at, message).fix(server.advise(server.keys.password)))
 }
