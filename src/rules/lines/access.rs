@@ -1,4 +1,4 @@
-//! The lines for a password and a NetworkPolicy.
+//! The snippets that a user copies into a manifest to add a password or a NetworkPolicy.
 
 use serde_json::{Value, json};
 
@@ -29,7 +29,8 @@ fn is_started_by_script(scene: &Scene, redis: &Container) -> bool {
     false
 }
 
-/// Returns true for a create whose lines need no other workload: admission sees no master elsewhere.
+/// Returns true if the request creates a workload whose password snippets can be shown in a denial. A plain replica is
+/// excluded, because admission can't read its master's workload.
 fn is_new_and_alone(scene: &Scene) -> bool {
     let context = scene.context();
     context.door == Door::Admission
@@ -39,7 +40,8 @@ fn is_new_and_alone(scene: &Scene) -> bool {
         && !scene.workload().servers().any(|server| scene.workload().is_plain_replica(server))
 }
 
-/// Gives a password to a server that takes options, and to all that connect to it. No rollout under Sentinels is known to survive that.
+/// Returns the snippets that set a password on a server by command-line options, and pass it to the server's clients.
+/// The rollout of this change is not known to work under Sentinel.
 pub(crate) fn add_password(scene: &Scene, server: &Container) -> Vec<Lines> {
     let is_written_out = |name: &&str| matches!(scene.variable(scene.container(server), name), Variable::Text(_));
     if !(is_editable(scene) || is_new_and_alone(scene)) || [PASSWORD, CLI_PASSWORD].iter().any(is_written_out) {
@@ -50,12 +52,12 @@ pub(crate) fn add_password(scene: &Scene, server: &Container) -> Vec<Lines> {
         Some(StartsAs::Replica(host)) => scene.master_at(host),
         _ => None,
     };
-    let of_master = master.as_ref().map(|master| scene.of(master));
-    let source = match &of_master {
+    let master_scene = master.as_ref().map(|master| scene.of(master));
+    let source = match &master_scene {
         Some(master) => master.workload().servers().next().and_then(|server| find_password_source(master, server)),
         None => find_password_source(scene, server),
     };
-    let secret = name_secret(of_master.as_ref().map_or(scene.workload(), |master| master.workload()));
+    let secret = name_secret(master_scene.as_ref().map_or(scene.workload(), |master| master.workload()));
     if source.is_none() && master.is_none() {
         let namespace = match scene.workload().object.namespace.as_str() {
             "" | "default" => String::new(),
@@ -69,7 +71,7 @@ pub(crate) fn add_password(scene: &Scene, server: &Container) -> Vec<Lines> {
     let mut options = vec!["--requirepass", password];
     if scene.workload().topology != Topology::Standalone {
         options.extend(["--masterauth", password]);
-        // During the rollout, a master without a password takes any login that names its user, and refuses all others.
+        // During the rollout, a master that has no password yet accepts a replica's `AUTH` only if it names the user.
         if tag_numbers(&server.image).next().is_none_or(|major| major >= 6) {
             options.extend(["--masteruser", "default"]);
         }
@@ -80,21 +82,28 @@ pub(crate) fn add_password(scene: &Scene, server: &Container) -> Vec<Lines> {
     lines
 }
 
-pub(crate) fn give_client_password(client: &ObjectRef, source: &Value) -> Lines {
+pub(crate) fn give_client_password(client: &ObjectRef, password_source: &Value) -> Lines {
     let heading = format!(
         "Add to the container of {} {}, as its first variable, and change each URL to redis://default:$({PASSWORD})@HOST",
         client.kind, client.name
     );
-    Lines::elsewhere(&heading, json!({"env": [{"name": PASSWORD, "valueFrom": source}]}))
+    Lines::elsewhere(&heading, json!({"env": [{"name": PASSWORD, "valueFrom": password_source}]}))
 }
 
-/// Refers to the password as the kubelet or a shell fills it in.
+/// Returns a reference to `REDIS_PASSWORD` for the server's options: in shell syntax if a script starts the server, and
+/// otherwise in the kubelet's `$(NAME)` syntax.
 pub(crate) fn word_password(scene: &Scene, redis: &Container) -> &'static str {
     if is_started_by_script(scene, redis) { "\"$REDIS_PASSWORD\"" } else { "$(REDIS_PASSWORD)" }
 }
 
-fn add_options(scene: &Scene, redis: &Container, source: &Value, names: &[&str], options: &[&str]) -> Vec<Lines> {
-    let mut lines = Vec::from_iter(add_variables(scene, redis, source, names));
+fn add_options(
+    scene: &Scene,
+    redis: &Container,
+    password_source: &Value,
+    variable_names: &[&str],
+    options: &[&str],
+) -> Vec<Lines> {
+    let mut lines = Vec::from_iter(add_variables(scene, redis, password_source, variable_names));
     lines.push(if is_started_by_script(scene, redis) {
         let heading =
             format!("Append to the options of each start command in the script of {}", name_container(scene, redis));
@@ -105,19 +114,25 @@ fn add_options(scene: &Scene, redis: &Container, source: &Value, names: &[&str],
     lines
 }
 
-/// Adds those of these variables that the container lacks.
-pub(super) fn add_variables(scene: &Scene, container: &Container, source: &Value, names: &[&str]) -> Option<Lines> {
+/// Returns a snippet that adds the missing password variables to the container; `None` if it has all of them.
+pub(super) fn add_variables(
+    scene: &Scene,
+    container: &Container,
+    password_source: &Value,
+    variable_names: &[&str],
+) -> Option<Lines> {
     let written = scene.container(container)["env"].as_array();
     let mut variables = Vec::new();
-    for name in names {
+    for name in variable_names {
         if !written.into_iter().flatten().any(|entry| entry["name"] == *name) {
-            variables.push(json!({"name": name, "valueFrom": source}));
+            variables.push(json!({"name": name, "valueFrom": password_source}));
         }
     }
     (!variables.is_empty()).then(|| Lines::added_to(scene, container, json!({"env": variables})))
 }
 
-/// Admits the server's namespace, and those of the clients among the files.
+/// Returns a snippet with a NetworkPolicy that admits the server's namespace and those of the clients found in the
+/// files.
 pub(crate) fn add_network_policy(scene: &Scene) -> Vec<Lines> {
     let object = &scene.workload().object;
     let selector = match scene.object().pointer("/spec/selector") {

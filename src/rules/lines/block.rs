@@ -1,4 +1,4 @@
-//! A block of lines under a heading that says where it goes.
+//! A snippet for the user to copy, with a heading that explains where to put it.
 
 use serde_json::{Value, json};
 
@@ -6,21 +6,21 @@ use crate::rules::info::Door;
 use crate::rules::scene::{Scene, keeps_nothing};
 use crate::workload::{Container, ValueEdit};
 
-/// A piece of YAML or of a script, and where it goes.
+/// A piece of YAML or of a shell script for the user to copy, with a heading that explains where to put it.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Lines {
     pub(crate) heading: String,
-    /// A string is shown as it is, and any other value as YAML.
+    /// The snippet's content. A JSON string is printed verbatim, and any other value is printed as YAML.
     pub(crate) body: Value,
     target: Target,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Target {
-    /// An object that exists, and that a chart may have rendered.
+    /// The snippet edits an existing object, which a Helm chart may have rendered.
     Existing,
     NewObject,
-    /// A shell, a client or a chart's values.
+    /// The snippet is for a shell, a client or a Helm chart's values, and not for the workload's manifest.
     Elsewhere,
 }
 
@@ -37,19 +37,20 @@ impl Lines {
         Self { target: Target::Elsewhere, ..Self::new(heading.to_owned(), body) }
     }
 
-    /// Returns items for the lists of a container.
+    /// Returns a snippet with items to append to a container's lists, such as `env` or `args`.
     pub(super) fn added_to(scene: &Scene, container: &Container, fields: Value) -> Self {
         Self::new(format!("Add to the lists of {}", name_container(scene, container)), fields)
     }
 
-    /// Returns fields that replace those of a container.
+    /// Returns a snippet with fields to set in a container, replacing their current values.
     pub(super) fn set_in(scene: &Scene, container: &Container, fields: Value) -> Self {
         Self::new(format!("Set in {}", name_container(scene, container)), fields)
     }
 }
 
-/// Puts a chart's values in the place of the lines for manifests. Without any, only a new object can be added beside the release.
-pub(crate) fn replace_by_values(mut lines: Vec<Lines>, edits: Vec<ValueEdit>) -> Vec<Lines> {
+/// Replaces the snippets that edit manifests with one snippet of Helm values. If `edits` set no value, keeps only the
+/// snippets that create a new object, which can be added beside the release.
+pub(crate) fn replace_by_values(mut snippets: Vec<Lines>, edits: Vec<ValueEdit>) -> Vec<Lines> {
     let mut values = Value::Null;
     for edit in edits {
         if let ValueEdit::Set { key, value } = edit {
@@ -57,15 +58,16 @@ pub(crate) fn replace_by_values(mut lines: Vec<Lines>, edits: Vec<ValueEdit>) ->
         }
     }
     if values.is_null() {
-        lines.retain(|lines| lines.target == Target::NewObject);
+        snippets.retain(|snippet| snippet.target == Target::NewObject);
     } else {
-        lines.retain(|lines| lines.target == Target::Elsewhere);
-        lines.push(Lines::elsewhere("Merge into the release's values", values));
+        snippets.retain(|snippet| snippet.target == Target::Elsewhere);
+        snippets.push(Lines::elsewhere("Merge into the release's values", values));
     }
-    lines
+    snippets
 }
 
-/// Begins lines that restart a single server whose keys would not come back.
+/// Returns a warning to put first among the snippets, if applying them restarts a single server that would lose its
+/// keys.
 pub(super) fn warn_of_restart(scene: &Scene, server: &Container) -> Vec<Lines> {
     let is_single = scene.workload().replicas.value().is_none_or(|pods| *pods <= 1);
     let may_run = scene.context().door != Door::Admission;
@@ -82,7 +84,7 @@ pub(super) fn warn_of_restart(scene: &Scene, server: &Container) -> Vec<Lines> {
     Vec::new()
 }
 
-/// Returns true if the user edits the manifest of this workload.
+/// Returns true if the user can edit the workload's manifest: it comes from a file, and not from an operator.
 pub(super) fn is_editable(scene: &Scene) -> bool {
     scene.context().door == Door::Files && scene.operator_kind().is_none()
 }

@@ -1,4 +1,4 @@
-//! The lines for an exporter, which has to be admitted wherever its server is.
+//! The snippets that add a metrics exporter. The exporter must pass the same admission checks as its server.
 
 use serde_json::{Map, Value, json};
 
@@ -10,13 +10,14 @@ use crate::kubernetes::{Kind, Quantity, list, plain, text};
 use crate::rules::scene::{Answer, Scene};
 use crate::workload::Container;
 
-/// The amounts for the limits that the server has beside that of memory. Logs count as ephemeral storage.
+/// The exporter's limits besides memory, each set only if the server has that limit too. The exporter needs ephemeral
+/// storage for its logs.
 const FURTHER_LIMITS: [(&str, &str); 2] = [("cpu", "100m"), ("ephemeral-storage", "128Mi")];
 
 pub(crate) fn add_exporter(scene: &Scene, server: &Container) -> Vec<Lines> {
     let Some(port) = scene.auth(server).port.number().filter(|_| is_editable(scene)) else { return Vec::new() };
     let source = match scene.auth(server).password {
-        // It then logs in as soon as the server gets the password that `auth-missing` advises.
+        // An optional Secret lets the exporter log in once the server gets the password that `auth-missing` advises.
         Answer::No => {
             let mut source = refer_to_password(&name_secret(scene.workload()));
             json_patch::merge(&mut source, &json!({"secretKeyRef": {"optional": true}}));
@@ -34,8 +35,8 @@ pub(crate) fn add_exporter(scene: &Scene, server: &Container) -> Vec<Lines> {
     lines
 }
 
-pub(crate) fn give_exporter_password(scene: &Scene, exporter: &Container, source: &Value) -> Vec<Lines> {
-    Vec::from_iter(add_variables(scene, exporter, source, &[PASSWORD]).filter(|_| is_editable(scene)))
+pub(crate) fn give_exporter_password(scene: &Scene, exporter: &Container, password_source: &Value) -> Vec<Lines> {
+    Vec::from_iter(add_variables(scene, exporter, password_source, &[PASSWORD]).filter(|_| is_editable(scene)))
 }
 
 /// Returns the `resources` and the `securityContext` of an exporter beside this server.
@@ -43,7 +44,7 @@ pub(crate) fn fit_exporter(scene: &Scene, server: &Container) -> Value {
     let container = scene.container(server);
     let mut resources = make_exporter(&Value::Null)["resources"].clone();
     for (name, amount) in FURTHER_LIMITS {
-        // The same request keeps a Pod Guaranteed.
+        // A request that equals the limit keeps the Pod in the QoS class Guaranteed.
         if !container["resources"]["limits"][name].is_null() {
             json_patch::merge(&mut resources, &json!({"requests": {name: amount}, "limits": {name: amount}}));
         }
@@ -70,20 +71,20 @@ fn raise_to_minimum(resources: &mut Value, minimum: &Value) {
     }
 }
 
-fn read_thousandths(amount: &Value) -> Option<u64> {
-    Quantity::parse(&plain(amount)).ok()?.times(1000).bytes()
+fn read_thousandths(quantity: &Value) -> Option<u64> {
+    Quantity::parse(&plain(quantity)).ok()?.times(1000).bytes()
 }
 
-/// Copies the fields of a security context that restrict a container, and none that grants it something.
-fn copy_hardening(context: &Value) -> Map<String, Value> {
+/// Copies the fields of a `securityContext` that restrict a container, and omits those that grant privileges.
+fn copy_hardening(security_context: &Value) -> Map<String, Value> {
     let mut hardening = Map::new();
-    for (name, value) in context.as_object().into_iter().flatten() {
+    for (name, value) in security_context.as_object().into_iter().flatten() {
         let copied = match name.as_str() {
             "allowPrivilegeEscalation" | "privileged" if *value == false => value.clone(),
             "readOnlyRootFilesystem" | "runAsNonRoot" if *value == true => value.clone(),
             "runAsUser" | "runAsGroup" if value.as_u64() > Some(0) => value.clone(),
             "capabilities" if value["drop"].is_array() => json!({"drop": value["drop"]}),
-            // A profile that was written for Redis may stop another program.
+            // A custom profile that was written for Redis may block the exporter, so use the runtime's default.
             "seccompProfile" | "appArmorProfile" if value.is_object() && value["type"] != "Unconfined" => {
                 json!({"type": "RuntimeDefault"})
             }

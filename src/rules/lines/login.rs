@@ -7,26 +7,26 @@ use crate::kubernetes::{list, text};
 use crate::rules::scene::{Answer, Scene, Variable};
 use crate::workload::{Container, Workload};
 
-/// The variable from which redis-cli takes its password, and so the probes and hooks of a server.
+/// The environment variable from which `redis-cli` reads its password, for example in a server's probes and hooks.
 pub(super) const CLI_PASSWORD: &str = "REDISCLI_AUTH";
 pub(super) const DEFAULT_PORT: u16 = 6379;
 
-/// The endings by which the workloads of one master and its replicas differ.
+/// The suffixes by which the workload names of a master and its replicas differ.
 const ROLES: [&str; 7] = ["-master", "-primary", "-replicas", "-replica", "-slave", "-node", "-server"];
 
-/// Names a new Secret for the password of a master and its replicas.
+/// Returns the name for a new password Secret. A master and its replicas get the same name.
 pub(crate) fn name_secret(workload: &Workload) -> String {
     let name = &workload.object.name;
     format!("{}-password", ROLES.iter().find_map(|role| name.strip_suffix(role)).unwrap_or(name))
 }
 
-/// Returns the `valueFrom` of a server's password, with placeholders if that is not known.
+/// Returns the `valueFrom` that refers to a server's password, with placeholder names if the Secret is unknown.
 pub(crate) fn name_password_source(scene: &Scene, server: &Container) -> Value {
     let placeholders = || json!({"secretKeyRef": {"name": "SECRET_OF_THE_PASSWORD", "key": "ITS_KEY"}});
     find_password_source(scene, server).unwrap_or_else(placeholders)
 }
 
-/// Finds the key of a Secret that holds a server's password, if its variables name only one.
+/// Returns the `valueFrom` of the server's password variables; `None` unless they all refer to the same Secret key.
 pub(super) fn find_password_source(scene: &Scene, server: &Container) -> Option<Value> {
     let mut sources = Vec::new();
     for entry in list(scene.container(server), "/env") {
@@ -43,17 +43,17 @@ pub(super) fn find_password_source(scene: &Scene, server: &Container) -> Option<
     }
 }
 
-/// The client with which a probe or a hook asks its own server.
+/// The `redis-cli` or `valkey-cli` command with which a probe or a hook queries the server in its own container.
 pub(super) struct OwnClient {
     pub(super) program: &'static str,
-    /// The program with the server's port.
+    /// The CLI program, followed by `-p PORT` if the server does not use the default port.
     pub(super) command: String,
-    /// The lines that give it the password, if it lacks that.
+    /// The snippet that passes the password to the CLI; `None` if the CLI already has it or needs none.
     pub(super) login: Option<Lines>,
 }
 
 impl OwnClient {
-    /// Returns `None` unless it is known how to log in.
+    /// Returns the CLI command for a server; `None` if the server's port or the source of its password is unknown.
     pub(super) fn of(scene: &Scene, server: &Container) -> Option<Self> {
         let program = if server.image.contains("valkey") { "valkey-cli" } else { "redis-cli" };
         let command = match scene.auth(server).port.number()? {

@@ -1,6 +1,7 @@
-//! The lines to copy into a manifest, for the decisions that most users face. `tests/it/node/rehearsals` follows each as printed.
+//! The snippets that a user copies into a manifest, for the most common manual fixes. The tests in
+//! `tests/it/node/rehearsals` apply each snippet as it is printed.
 //!
-//! Lines are left out where they would rest on a guess, such as an unknown port or a login by TLS.
+//! A snippet is omitted if it would depend on a guess, such as an unknown port or a login with a TLS certificate.
 
 mod access;
 mod block;

@@ -1,4 +1,4 @@
-//! The parts of a manifest that advice shares with `size -o deploy`.
+//! The manifest fragments that both the advice of findings and `plimsoll size -o deploy` use.
 
 use serde_json::{Value, json};
 
@@ -7,30 +7,31 @@ pub(crate) const PASSWORD_KEY: &str = "password";
 
 const EXPORTER_IMAGE: &str = "oliver006/redis_exporter:v1.62.0";
 
-/// A shell's expression for a new password.
-const RANDOM: &str = "$(od -An -N24 -tx1 /dev/urandom | tr -d ' \\n')";
+/// A shell command substitution that generates a random password.
+const RANDOM_PASSWORD: &str = "$(od -An -N24 -tx1 /dev/urandom | tr -d ' \\n')";
 
-/// Returns the command that creates a Secret with a new password.
-pub(crate) fn make_secret_command(secret: &str) -> String {
-    format!("kubectl create secret generic {secret} --from-literal={PASSWORD_KEY}={RANDOM}")
+/// Returns the `kubectl` command that creates a Secret with a random password.
+pub(crate) fn make_secret_command(secret_name: &str) -> String {
+    format!("kubectl create secret generic {secret_name} --from-literal={PASSWORD_KEY}={RANDOM_PASSWORD}")
 }
 
-/// Returns the `valueFrom` of a variable that holds the password.
-pub(crate) fn refer_to_password(secret: &str) -> Value {
-    json!({"secretKeyRef": {"name": secret, "key": PASSWORD_KEY}})
+/// Returns the `valueFrom` for an environment variable that reads the password from the named Secret.
+pub(crate) fn refer_to_password(secret_name: &str) -> Value {
+    json!({"secretKeyRef": {"name": secret_name, "key": PASSWORD_KEY}})
 }
 
-pub(crate) fn make_exporter(password: &Value) -> Value {
+pub(crate) fn make_exporter(password_source: &Value) -> Value {
     json!({
         "name": "exporter",
         "image": EXPORTER_IMAGE,
-        "env": [{"name": "REDIS_PASSWORD", "valueFrom": password}],
+        "env": [{"name": "REDIS_PASSWORD", "valueFrom": password_source}],
         "ports": [{"name": "metrics", "containerPort": 9121}],
         "resources": {"requests": {"cpu": "10m", "memory": "64Mi"}, "limits": {"memory": "64Mi"}},
     })
 }
 
-/// Admits the namespace and these others to all ports, and everybody to the exporter's.
+/// Returns NetworkPolicy ingress rules that open all ports to the Pod's own namespace and to `other_namespaces`, and
+/// the exporter's port to everyone.
 pub(crate) fn list_ingress_rules(other_namespaces: &[&str]) -> Value {
     let mut peers = vec![json!({"podSelector": {}})];
     for namespace in other_namespaces {

@@ -1,4 +1,5 @@
-//! The lines for a handover, a replica's readiness and a Sentinel's identity.
+//! The snippets for a preStop hook that fails a master over, for a readiness probe that waits for a replica's sync, and
+//! for a stable Sentinel id.
 
 use serde_json::json;
 
@@ -9,10 +10,10 @@ use crate::rules::maxmemory::disk::DEFAULT_GRACE_SECONDS;
 use crate::rules::scene::{Answer, Scene, StartVariant};
 use crate::workload::{Container, Role, Workload, tag_numbers};
 
-/// The part of the grace period that a handover leaves to the server's own stop.
+/// The seconds of the termination grace period that the preStop failover leaves for the server's own shutdown.
 const STOP_SECONDS: u64 = 10;
 
-/// Returns the name of the one master that the Sentinels watch, if a script can hold it without quotes.
+/// Returns the name of the only master that the Sentinels monitor, if the name needs no quotes in a shell script.
 fn find_master_name(workload: &Workload) -> Option<&str> {
     let [master] = workload.sentinels.as_ref()?.masters.as_slice() else { return None };
     Some(master.name.as_str()).filter(|name| is_plain_word(name))
@@ -26,7 +27,7 @@ fn find_sentinel<'a>(scene: &Scene<'a>) -> Option<&'a Container> {
     scene.workload().containers.iter().find(|container| container.role == Role::Sentinel)
 }
 
-/// A way to ask the Sentinels without a login.
+/// The address of Sentinels that need no password, and the name of the master that they monitor.
 struct Sentinels {
     host: String,
     port: u16,
@@ -34,20 +35,21 @@ struct Sentinels {
 }
 
 impl Sentinels {
-    /// Reads the workload that runs them. Those beside the server need no Service.
-    fn of(scene: &Scene, is_beside: bool) -> Option<Self> {
+    /// Reads the address from the workload that runs the Sentinels. A Sentinel in the server's Pod needs no Service.
+    fn of(scene: &Scene, is_in_server_pod: bool) -> Option<Self> {
         let sentinel = find_sentinel(scene).filter(|sentinel| scene.auth(sentinel).password == Answer::No)?;
         let port = scene.auth(sentinel).port.number()?;
         let offers_port = |entry: &serde_json::Value| entry["port"] == port && scene.target_port(entry) == Some(port);
         let service = scene.services().iter().find(|service| list(service, "/spec/ports").iter().any(offers_port));
-        let host = if is_beside { "127.0.0.1" } else { text(service?, "/metadata/name") };
+        let host = if is_in_server_pod { "127.0.0.1" } else { text(service?, "/metadata/name") };
         let master = find_master_name(scene.workload())?.to_owned();
         is_plain_word(host).then(|| Self { host: host.to_owned(), port, master })
     }
 }
 
-/// Pauses the writes before the failover. A master that the Sentinels can't reach any more is never demoted, and would go on
-/// taking writes that the new one lacks.
+/// Returns the snippets for a preStop hook that has the Sentinels fail over a stopping master. The hook pauses writes
+/// first: a master that the Sentinels can no longer reach is never demoted, and would accept writes that the new master
+/// lacks.
 pub(crate) fn add_handover(scene: &Scene, server: &Container) -> Option<Vec<Lines>> {
     let mut version = tag_numbers(&server.image);
     let can_pause_writes = version.next().is_none_or(|major| (major, version.next().unwrap_or(2)) >= (6, 2));
@@ -55,8 +57,8 @@ pub(crate) fn add_handover(scene: &Scene, server: &Container) -> Option<Vec<Line
         return None;
     }
     let OwnClient { program, command, login } = OwnClient::of(scene, server)?;
-    let beside = find_sentinel(scene);
-    let Sentinels { host, port, master } = match beside {
+    let local_sentinel = find_sentinel(scene);
+    let Sentinels { host, port, master } = match local_sentinel {
         Some(_) => Sentinels::of(scene, true)?,
         None => Sentinels::of(&scene.of(scene.sentinel_partners().first()?), false)?,
     };
@@ -80,8 +82,8 @@ sleep 3
     let hook = |script: String| json!({"lifecycle": {"preStop": {"exec": {"command": ["sh", "-c", script]}}}});
     let mut lines = Vec::from_iter(login);
     lines.push(Lines::set_in(scene, server, hook(script)));
-    if let Some(sentinel) = beside {
-        // This Sentinel leads the failover, so it has to outlive the server.
+    if let Some(sentinel) = local_sentinel {
+        // The Sentinel in the same Pod leads the failover, so it must keep running until the server has stopped.
         lines.push(Lines::set_in(scene, sentinel, hook(format!("while {command} ping; do sleep 1; done"))));
     }
     if let Some(service) = scene.governing_service_without_stopping_pods() {
@@ -102,7 +104,7 @@ pub(crate) fn wait_for_sync(scene: &Scene, server: &Container) -> Option<Vec<Lin
     Some(lines)
 }
 
-/// Derives the id from the Pod's name, which only a StatefulSet keeps.
+/// Returns a snippet that derives the Sentinel's id from the Pod's name, which is stable only in a StatefulSet.
 pub(crate) fn keep_sentinel_identity(scene: &Scene, sentinel: &Container) -> Option<Vec<Lines>> {
     let file = StartVariant::all(sentinel).next()?.files()?.first()?;
     if !is_editable(scene) || scene.workload().object.kind != "StatefulSet" || !is_plain_word(file) {
