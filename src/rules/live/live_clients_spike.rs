@@ -66,14 +66,14 @@ impl ModelRule for LiveClientsSpike {
                 });
             }
             let info = &server.answers.info;
-            let (clients, most) = (info.number("connected_clients")?, info.number("maxclients")?);
-            if most == 0 || percent(clients, most) <= MAX_PERCENT {
+            let (clients, max_clients) = (info.number("connected_clients")?, info.number("maxclients")?);
+            if max_clients == 0 || percent(clients, max_clients) <= MAX_PERCENT {
                 return None;
             }
             Some(Wrong {
                 severity: Severity::Medium,
-                gap: share(clients, most),
-                message: format!("{clients} clients are connected, and maxclients is {most}"),
+                gap: share(clients, max_clients),
+                message: format!("{clients} clients are connected, and maxclients is {max_clients}"),
                 fix: format!("run `CLIENT LIST` on {} to find idle clients, and use a connection pool", server.name),
             })
         });

@@ -1,4 +1,4 @@
-//! A node of a Redis Cluster that answers no client.
+//! A running node of a Redis Cluster that refuses all clients with CLUSTERDOWN.
 
 use crate::rules::context::Context;
 use crate::rules::finding::Severity;

@@ -1,4 +1,4 @@
-//! A running server whose directives are not those of its configuration.
+//! A running server whose current directives differ from those in its configuration.
 
 use crate::redis::{has_one_plain_value, is_start_only};
 use crate::rules::context::Context;
@@ -56,12 +56,12 @@ rule! {
     }
 }
 
-/// What data hang on: to set it on a running server forks it, or evicts keys.
+/// The directives that affect the data: setting one on a running server can make it fork or evict keys.
 const HOLDS_DATA: [&str; 4] = ["appendfsync", "appendonly", "maxmemory-policy", "save"];
-/// Changing these on a running server cuts off its clients and peers.
+/// The port directives. Changing one on a running server cuts off its clients and peers.
 const PORTS: [&str; 2] = ["port", "tls-port"];
 
-/// A directive that differs.
+/// A directive whose value on the running server differs from its value in the configuration.
 struct Difference {
     name: String,
     written: String,
@@ -74,7 +74,7 @@ impl ModelRule for LiveConfigDiffers {
             let mut differences = find_differences(workload, server);
             // Directives that affect the data come first.
             differences.sort_by_key(|difference| !holds_data(&difference.name));
-            let all: Vec<String> = differences
+            let descriptions: Vec<String> = differences
                 .iter()
                 .map(|Difference { name, written, runs }| {
                     format!("{name} is {}, but the configuration sets {}", quote(shown(runs)), quote(shown(written)))
@@ -82,13 +82,13 @@ impl ModelRule for LiveConfigDiffers {
                 .collect();
             let first = differences.first()?;
             let severity = if holds_data(&first.name) { Severity::Medium } else { Severity::Low };
-            let message = all.join("; ");
+            let message = descriptions.join("; ");
             Some(Wrong { severity, gap: 0.0, message, fix: describe_fix(server, &differences) })
         });
     }
 }
 
-/// What its configuration sets otherwise than it runs.
+/// Returns the directives whose values on the running server differ from those in its configuration.
 fn find_differences(workload: &Workload, server: &LiveServer) -> Vec<Difference> {
     let config = workload.container_of(server).and_then(|container| container.config.as_ref());
     let Some(config) = config.filter(|_| server.answers.config.iter().next().is_some()) else { return Vec::new() };
@@ -102,18 +102,19 @@ fn find_differences(workload: &Workload, server: &LiveServer) -> Vec<Difference>
     differences
 }
 
-fn holds_data(name: &str) -> bool {
-    HOLDS_DATA.contains(&name)
+fn holds_data(directive: &str) -> bool {
+    HOLDS_DATA.contains(&directive)
 }
 
-fn requires_restart(name: &str) -> bool {
-    is_start_only(name) || PORTS.contains(&name)
+fn requires_restart(directive: &str) -> bool {
+    is_start_only(directive) || PORTS.contains(&directive)
 }
 
-/// The lines that set what is written; without one where any could do harm, or would be refused.
+/// Returns the advice for the differences. It is a ready `CONFIG SET` command only if a single directive differs, and
+/// setting that directive is harmless and possible at run time.
 fn describe_fix(server: &LiveServer, differences: &[Difference]) -> String {
     match differences {
-        [one] if is_settable(one) => config_set(server, &one.name, &one.written),
+        [difference] if is_settable(difference) => config_set(server, &difference.name, &difference.written),
         _ if differences.iter().any(|difference| requires_restart(&difference.name)) => {
             "restart the Pod when it suits you: the change takes effect only at start".to_owned()
         }
@@ -144,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn passwords_are_no_difference() {
+    fn ignores_a_different_password() {
         passes::<LiveConfigDiffers>("{args: [--requirepass, one]}\n---\n{live: cache-0, config: {requirepass: other}}");
     }
 

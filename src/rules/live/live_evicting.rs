@@ -53,7 +53,7 @@ rule! {
     }
 }
 
-/// A server that evicts stays just below its maxmemory.
+/// The percentage of maxmemory from which a server counts as full. A server that evicts stays just below 100%.
 const FULL: u64 = 90;
 
 impl ModelRule for LiveEvicting {
@@ -79,8 +79,8 @@ impl ModelRule for LiveEvicting {
     }
 }
 
-/// Whether any key may go, and none is kept on disk.
+/// Returns true if `INFO` shows that the server may evict any key and does not persist its data.
 fn is_cache(info: &Fields) -> bool {
-    let is_any = info.text("maxmemory_policy").is_some_and(|policy| policy.starts_with("allkeys-"));
-    is_any && info.number("aof_enabled") == Some(0) && info.number("rdb_saves").unwrap_or(0) == 0
+    let evicts_any_key = info.text("maxmemory_policy").is_some_and(|policy| policy.starts_with("allkeys-"));
+    evicts_any_key && info.number("aof_enabled") == Some(0) && info.number("rdb_saves").unwrap_or(0) == 0
 }

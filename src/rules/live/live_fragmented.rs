@@ -1,4 +1,4 @@
-//! A running server that holds much more memory than its data take.
+//! A running server whose resident memory (RSS) is much larger than its data.
 
 use crate::rules::context::Context;
 use crate::rules::finding::Severity;
@@ -58,28 +58,28 @@ rule! {
 
 const MAX_PERCENT: u64 = 150;
 const MIN_BYTES: u64 = 100 << 20;
-/// Of the memory limit.
+/// The percentage of the memory limit from which a server's RSS counts as near the limit.
 const NEAR: u64 = 90;
 
 impl ModelRule for LiveFragmented {
     fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         check_running::<Self>(findings, workload, |server| {
             let info = &server.answers.info;
-            let (used, held) = (info.number("used_memory")?, info.number("used_memory_rss")?);
-            if percent(held, used) <= MAX_PERCENT || held.saturating_sub(used) < MIN_BYTES {
+            let (used, rss) = (info.number("used_memory")?, info.number("used_memory_rss")?);
+            if percent(rss, used) <= MAX_PERCENT || rss.saturating_sub(used) < MIN_BYTES {
                 return None;
             }
-            let is_near = server.limit_bytes.is_some_and(|limit| percent(held, limit) >= NEAR);
+            let is_near_limit = server.limit_bytes.is_some_and(|limit| percent(rss, limit) >= NEAR);
             let limit = server
                 .limit_bytes
-                .filter(|_| is_near)
-                .map_or_else(String::new, |limit| format!(", {}% of the memory limit", percent(held, limit)));
-            let is_at_work = info.number("active_defrag_running").is_some_and(|running| running > 0);
+                .filter(|_| is_near_limit)
+                .map_or_else(String::new, |limit| format!(", {}% of the memory limit", percent(rss, limit)));
+            let is_defragmenting = info.number("active_defrag_running").is_some_and(|running| running > 0);
             Some(Wrong {
-                severity: if is_near { Severity::Medium } else { Severity::Low },
-                gap: share(held - used, used),
-                message: format!("RSS is {} for {} of data{limit}", size::about(held), size::about(used)),
-                fix: if is_at_work {
+                severity: if is_near_limit { Severity::Medium } else { Severity::Low },
+                gap: share(rss - used, used),
+                message: format!("RSS is {} for {} of data{limit}", size::about(rss), size::about(used)),
+                fix: if is_defragmenting {
                     "wait: active defragmentation is running".to_owned()
                 } else if info.text("mem_allocator").is_some_and(|allocator| !allocator.starts_with("jemalloc")) {
                     "restart the Pod when it suits you: this build has no active defragmentation".to_owned()
