@@ -1,4 +1,4 @@
-//! The state that a change starts from, for the rules that compare.
+//! The state of a workload before a change, for the rules that compare the old and the new state.
 
 use std::sync::Arc;
 
@@ -8,28 +8,28 @@ use super::transition::Transition;
 use crate::kubernetes::Inventory;
 use crate::workload::Workload;
 
-/// A workload before a change. In files it may have had another name or kind.
+/// A workload as it was before a change. In files, the old workload may have another name or kind than the new one.
 #[derive(Clone, Copy)]
 pub(crate) struct Before<'a> {
     pub(crate) workload: &'a Workload,
     pub(crate) object: &'a Value,
-    /// The objects that were around it. A request changes none of them.
+    /// The other objects before the change. An admission request changes none of them.
     pub(crate) inventory: &'a dyn Inventory,
-    /// True if the change removes it. The scene then holds the old workload among the new objects.
+    /// True if the change removes the workload. The scene then has the old workload, with the new inventory.
     pub(crate) is_removed: bool,
     pub(crate) elsewhere: Option<&'a Elsewhere>,
-    /// `None` at admission.
+    /// The way in which a deployment tool applies the change; `None` at admission.
     pub(crate) transition: Option<&'a Transition>,
 }
 
-/// The facts about its Services that only a repository's other overlays and releases show.
+/// The facts about a workload's Services that come from the repository's other Kustomize overlays and Helm releases.
 #[derive(Default)]
 pub(crate) struct Elsewhere {
-    /// The Services that one of those defines after the change.
+    /// The names of the workload's Services that another Kustomize overlay or Helm release defines after the change.
     pub(crate) moved_services: Vec<String>,
-    /// The summaries of their clients before the change.
+    /// The summaries of the clients that, before the change, use a Service that the change removes everywhere.
     pub(crate) old_clients: Vec<Arc<Value>>,
-    /// The same after the change.
+    /// The summaries of the clients that, after the change, still use a Service that the change removes everywhere.
     pub(crate) new_clients: Vec<Arc<Value>>,
 }
 
@@ -38,9 +38,9 @@ pub(crate) struct Elsewhere {
 pub(crate) enum ChangeHarm {
     /// The API server refuses the change.
     Refused,
-    /// The new server finds the files, and may fail to load them.
+    /// The new server finds the old server's data files, and may fail to load them.
     NotLoaded,
-    /// Pods go with their part of the data.
+    /// Some Pods are removed, and the part of the data that they store is lost.
     PartLost,
     Other,
 }

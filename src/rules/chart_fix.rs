@@ -1,5 +1,5 @@
-//! A fix in the words of the Helm chart that made the workload. Each rule says what to set; the keys come from the table
-//! of charts.
+//! Rewrites the advice of a fix in terms of the values of the Helm chart that rendered the workload. Each rule supplies
+//! the setting to change, and the table of known charts supplies the key in `values.yaml`.
 
 use serde_json::Value;
 
@@ -14,23 +14,23 @@ use crate::workload::{
     ChartRelease, Container, ParentChart, Role, Topology, ValueEdit, ValueSetting, Workload, find_preset,
 };
 
-/// Advice for the user of a chart.
+/// The advice of a finding for a user who installs the workload with a Helm chart.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Advice {
-    /// The values to set, in place of the fix's description.
+    /// The Helm values to set, as a message and as data. The message replaces the fix's description.
     Set { words: String, remedies: Vec<Remedy> },
-    /// A remark after the description.
+    /// A note that is appended to the fix's description.
     Note(String),
 }
 
-/// Puts a rule's fix into values; `None` if the chart's values can't do it.
+/// A function that translates a rule's fix into Helm values; it returns `None` if the chart has no value for the fix.
 pub(crate) type InValues = fn(&ChartFix) -> Option<Advice>;
 
 /// The part of a chart's values that a rule's findings are about.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum ChartTopic {
     Resources,
-    /// The field at the finding's place.
+    /// The Helm value that renders the field at the finding's place.
     Field,
     Directive(&'static str),
     Probes,
@@ -42,7 +42,7 @@ pub(crate) enum ChartTopic {
     SentinelLogin,
 }
 
-/// A finding on a release of a known chart.
+/// A finding with a fix on a release of a known Helm chart, with the context to translate the fix into Helm values.
 pub(crate) struct ChartFix<'a> {
     pub(super) context: &'a Context<'a>,
     pub(super) object: &'a Value,
@@ -50,15 +50,15 @@ pub(crate) struct ChartFix<'a> {
     pub(super) finding: &'a Violation,
     pub(super) fix: &'a Fix,
     pub(super) release: ChartRelease,
-    /// The container of the finding; the server if the finding names none.
+    /// The container that the finding names, or the first server if the finding names none.
     pub(super) container: &'a Container,
-    /// The keys of that container.
+    /// The keys in the chart's values that configure `container`.
     pub(super) keys: ChartKeys<'a>,
     parent: Option<&'a ParentChart>,
 }
 
 impl<'a> ChartFix<'a> {
-    /// Returns `None` for a finding without a fix, and for a container that the user has added to the chart's.
+    /// Returns `None` if the finding has no fix, or if its container is not from the chart but was added by the user.
     pub(crate) fn new(
         context: &'a Context<'a>,
         object: &'a Value,
@@ -76,23 +76,23 @@ impl<'a> ChartFix<'a> {
         Some(Self { context, object, workload, finding, fix: finding.fix.as_ref()?, release, container, keys, parent })
     }
 
-    /// Lists keys with their values, as the object of "set".
+    /// Formats Helm keys with their values, such as `a to 1 and b to 2`, to follow the verb "set" in a message.
     pub(super) fn list_settings(&self, settings: &[ValueSetting]) -> String {
-        let mut words = String::new();
+        let mut text = String::new();
         for (index, setting) in settings.iter().enumerate() {
-            let before = if index + 1 == settings.len() { " and " } else { ", " };
+            let separator = if index + 1 == settings.len() { " and " } else { ", " };
             let setting = match setting {
                 ValueSetting::To(key, value) | ValueSetting::Chosen(key, value) => {
-                    format!("{}{} to {value}", if index == 0 { "" } else { before }, self.keys.key(key))
+                    format!("{}{} to {value}", if index == 0 { "" } else { separator }, self.keys.key(key))
                 }
-                ValueSetting::With(before, key) => format!("{before}{}", self.keys.key(key)),
+                ValueSetting::With(separator, key) => format!("{separator}{}", self.keys.key(key)),
             };
-            words.push_str(&setting);
+            text.push_str(&setting);
         }
-        words
+        text
     }
 
-    /// Keeps the description, and adds the key that it is about.
+    /// Returns a note that refers the user to a Helm key. The fix keeps its own description.
     pub(super) fn point_to(&self, key: &str) -> Advice {
         Advice::Note(self.name_chart(&format!("see {}", self.keys.key(key))))
     }
@@ -105,7 +105,7 @@ impl<'a> ChartFix<'a> {
         self.keys.key(self.keys.section.resources)
     }
 
-    /// Names the preset of Bitnami's charts that the container's resources come from.
+    /// Returns the name of the Bitnami `resourcesPreset` that the container's resources come from, if any.
     pub(crate) fn preset(&self) -> Option<&'static str> {
         if !self.keys.chart.has_presets {
             return None;
@@ -114,11 +114,11 @@ impl<'a> ChartFix<'a> {
         find_preset(self.container.at.join("resources").find(self.object)?, owns_request)
     }
 
-    /// Words the steps of the fix as Helm values, or else its remedies.
+    /// Translates the fix's steps into advice on Helm values. For a fix without steps, translates its suggestions.
     pub(super) fn word_fix(&self) -> Option<Advice> {
         match self.finding.steps.as_slice() {
             [] => self.word_remedies(),
-            // A password in a Secret of configuration would reach neither the probes nor the exporter.
+            // A password inside a Secret with configuration lines would reach neither the probes nor the exporter.
             [Step::Password(None)]
                 if self.keys.chart.password_keys.secret_key.is_none() && self.add_password().is_some() =>
             {
@@ -139,7 +139,7 @@ impl<'a> ChartFix<'a> {
             [step @ Step::Directive { name, .. }] if !self.fix.edits.is_empty() => {
                 self.advise(step.clone()).or_else(|| self.lacks_directive(name))
             }
-            // The advice names both request and limit, since a difference between them is a finding.
+            // The advice sets both the request and the limit, because a difference between them is another finding.
             [Step::Field { at, value: Value::String(amount), .. }, ..] if at.as_str().ends_with("/memory") => {
                 self.advise(Step::Memory(amount.clone()))
             }
@@ -147,7 +147,8 @@ impl<'a> ChartFix<'a> {
         }
     }
 
-    /// Returns the finding's lines with the chart's values in the place of a manifest's fields. Its remedies must be values already.
+    /// Returns the finding's snippets, with Helm values instead of manifest fields. The finding's suggestions must
+    /// already be translated into Helm values.
     pub(crate) fn list_lines(&self) -> Vec<Lines> {
         let edits: Option<Vec<ValueEdit>> = match self.finding.steps.as_slice() {
             [Step::Password(None)] => self.add_password(),
@@ -160,7 +161,7 @@ impl<'a> ChartFix<'a> {
         replace_by_values(self.finding.lines.clone(), edits.unwrap_or_default())
     }
 
-    /// Returns a clause with the value that gives the password to the Sentinels, if they need one of their own.
+    /// Returns a clause that names the Helm key for the Sentinels' password; empty if they need no separate key.
     fn name_sentinel_secret(&self) -> String {
         match self.keys.chart.sentinel_secret {
             Some(key) if self.keys.topology == Topology::Sentinel => {
@@ -174,7 +175,7 @@ impl<'a> ChartFix<'a> {
         self.keys.to_edits(&Step::Password(Some(name_secret(self.workload))))
     }
 
-    /// Names the keys to look at, or says that the chart has none.
+    /// Returns a note that names the Helm key for `topic`, or that states that the chart has no such key.
     pub(super) fn point_to_topic(&self, topic: ChartTopic) -> Option<Advice> {
         let section = self.keys.section;
         let key = match (topic, section.probes) {
@@ -192,17 +193,17 @@ impl<'a> ChartFix<'a> {
         Some(self.point_to(&key))
     }
 
-    /// Says that the chart has no value for a directive, if that is so.
-    pub(super) fn lacks_directive(&self, name: &str) -> Option<Advice> {
-        self.keys.section.find_directives(name).is_none().then(|| self.no_value())
+    /// Returns a note that the chart has no value for the directive; `None` if the chart has such a value.
+    pub(super) fn lacks_directive(&self, directive: &str) -> Option<Advice> {
+        self.keys.section.find_directives(directive).is_none().then(|| self.no_value())
     }
 
-    /// Words the remedies of the fix as Helm values; `None` if the chart has a value for none of them.
+    /// Translates the fix's suggestions into advice on Helm values; `None` if the chart has a value for none of them.
     pub(super) fn word_remedies(&self) -> Option<Advice> {
         self.offer(&self.finding.remedies)
     }
 
-    /// Words one remedy; `None` if the chart lacks a value for it.
+    /// Translates one suggestion into advice on Helm values; `None` if the chart has no value for the suggestion.
     pub(super) fn advise(&self, remedy: impl Into<Remedy>) -> Option<Advice> {
         self.offer(&[remedy.into()])
     }
@@ -216,17 +217,18 @@ impl<'a> ChartFix<'a> {
             match remedy {
                 Remedy::Suggestion(suggestion) => {
                     let Some(steps) = self.to_values(&suggestion.steps) else {
-                        // It is set in a file of the user's own.
+                        // No Helm value can lower this maxmemory, because the user sets it in their own configuration
+                        // file.
                         if let [Step::LowerMaxmemory(_)] = suggestion.steps.as_slice() {
                             notes.push(format!("or {}", suggestion.word_instructions(None)));
                         }
                         continue;
                     };
-                    let mut in_values = suggestion.clone();
-                    in_values.steps = steps;
-                    choices.push(in_values.word_instructions(None));
-                    notes.extend(in_values.note.clone());
-                    offered.push(in_values.into());
+                    let mut translated = suggestion.clone();
+                    translated.steps = steps;
+                    choices.push(translated.word_instructions(None));
+                    notes.extend(translated.note.clone());
+                    offered.push(translated.into());
                 }
                 Remedy::Decision(Decision::Other(text)) => notes.push(format!("or {text}")),
                 Remedy::Decision(Decision::MendLimit { verb, explanation }) => {
@@ -242,12 +244,12 @@ impl<'a> ChartFix<'a> {
         Some(Advice::Set { words: notes.join("; "), remedies: offered })
     }
 
-    /// Names values that only the user can supply.
+    /// Returns advice without edits, for Helm values that only the user can supply, such as the name of a Secret.
     pub(super) fn ask_for(&self, text: &str) -> Advice {
         Advice::Set { words: self.name_chart(text), remedies: Vec::new() }
     }
 
-    /// Adds the name of the chart that the user installs.
+    /// Appends the name of the chart that the user installs to `text`. For a subchart, that is the parent chart.
     pub(super) fn name_chart(&self, text: &str) -> String {
         format!("{text} (Helm values of {})", self.parent.map_or(self.keys.chart.name, |parent| &parent.name))
     }

@@ -1,4 +1,5 @@
-//! The one translation from a step to the values of a known chart. Findings, `fix`, `size` and `generate values` use it.
+//! Translates a step of a fix into edits of a known Helm chart's values. Findings and the commands `fix`, `size` and
+//! `generate values` all use this translation.
 
 use serde_json::{Value, json};
 
@@ -9,14 +10,14 @@ use crate::kubernetes::Pointer;
 use crate::purpose::PURPOSE;
 use crate::workload::{Chart, ChartRelease, Container, Role, Section, Topology, ValueEdit, ValueSetting, Workload};
 
-/// The keys of one container in a release.
+/// The keys in a Helm chart's values that configure one container of a release.
 pub(crate) struct ChartKeys<'a> {
     pub(crate) chart: &'static Chart,
     pub(crate) section: &'static Section,
     pub(crate) topology: Topology,
-    /// The container's place in its workload.
+    /// The JSON pointer to the container in its workload.
     pub(crate) container: &'a Pointer,
-    /// The start of a subchart's keys, such as `redis.`.
+    /// The prefix of a subchart's keys in the parent chart's values, such as `redis.`.
     pub(crate) prefix: &'a str,
 }
 
@@ -32,7 +33,7 @@ impl<'a> ChartKeys<'a> {
         Some(Self { chart: release.chart, section, topology: workload.topology, container: &container.at, prefix })
     }
 
-    /// Returns the edits of the values that take a step; `None` if the chart has no value for it.
+    /// Returns the edits of Helm values that carry out a step of a fix; `None` if the chart has no value for the step.
     pub(crate) fn to_edits(&self, step: &Step) -> Option<Vec<ValueEdit>> {
         let Self { chart, section, .. } = *self;
         let resource = |field: &str, amount: Value| self.set(&format!("{}.{field}", section.resources), amount);
@@ -58,7 +59,7 @@ impl<'a> ChartKeys<'a> {
             Step::ClaimSize { size, .. } => vec![self.size_claim(size)?],
             Step::Recreate => vec![self.set(section.strategy?, "Recreate")],
             Step::DisruptionBudget => self.set_all(section.disruption_budget?, &Value::Null)?,
-            // The value is the timeout of the probe's command; the chart gives the kubelet a second more.
+            // The Helm value is the timeout of the probe's command; the chart sets `timeoutSeconds` one second higher.
             Step::ProbeTiming { at, seconds, command } => {
                 vec![probe(&self.name_field(at)?, json!(seconds - i64::from(command.is_some())))?]
             }
@@ -66,7 +67,7 @@ impl<'a> ChartKeys<'a> {
                 probe("readinessProbe.enabled", json!(true))?,
                 probe("readinessProbe.timeoutSeconds", json!(READINESS_SECONDS))?,
             ],
-            // A chart's own startupProbe need not wait for PONG, so the livenessProbe gets the time.
+            // A chart's startupProbe may pass while the server still loads data, so delay the livenessProbe instead.
             Step::StartupProbe { seconds, .. } => vec![probe("livenessProbe.initialDelaySeconds", json!(seconds))?],
             Step::Spread { selector, .. } => {
                 let preferred = json!({"preferredDuringSchedulingIgnoredDuringExecution": [spread_term(selector)]});
@@ -85,7 +86,7 @@ impl<'a> ChartKeys<'a> {
         })
     }
 
-    /// Returns the key that a field of the workload is made from.
+    /// Returns the Helm key from which the chart renders the workload's field at this JSON pointer.
     pub(super) fn find_key(&self, at: &Pointer) -> Option<String> {
         let key = match at.as_str() {
             "/spec/replicas" if self.topology == Topology::Sentinel => self.chart.sentinel_pods,
@@ -97,12 +98,12 @@ impl<'a> ChartKeys<'a> {
         key.map(str::to_owned)
     }
 
-    /// Returns the dotted path of a field of the container.
+    /// Converts a JSON pointer to a dotted path relative to the container; `None` if it points outside the container.
     fn name_field(&self, at: &Pointer) -> Option<String> {
         Some(at.as_str().strip_prefix(self.container.as_str())?.strip_prefix('/')?.replace('/', "."))
     }
 
-    /// Returns a key as the user writes it. Helm shares those below `global` with the chart's parent.
+    /// Returns a key with the subchart's prefix. Keys below `global` get no prefix: Helm shares them with the parent.
     pub(super) fn key(&self, key: &str) -> String {
         if key.starts_with("global.") { key.to_owned() } else { format!("{}{key}", self.prefix) }
     }
@@ -111,20 +112,25 @@ impl<'a> ChartKeys<'a> {
         ValueEdit::Set { key: self.key(key), value: value.into() }
     }
 
-    /// Returns `None` if the user has to supply one of the values.
-    fn set_all(&self, settings: &[ValueSetting], source: &Value) -> Option<Vec<ValueEdit>> {
-        settings.iter().map(|setting| setting.fill(source).map(|(key, value)| self.set(key, value))).collect()
+    /// Returns one edit for each setting; `None` if the user has to supply one of the values.
+    fn set_all(&self, settings: &[ValueSetting], password_source: &Value) -> Option<Vec<ValueEdit>> {
+        settings.iter().map(|setting| setting.fill(password_source).map(|(key, value)| self.set(key, value))).collect()
     }
 
     fn size_claim(&self, size: &str) -> Option<ValueEdit> {
         Some(ValueEdit::AtLeast { key: self.key(self.section.claim_size?), size: size.to_owned() })
     }
 
-    fn add_exporter(&self, is_image_gone: bool, has_monitors: bool, fields: &Value) -> Option<Vec<ValueEdit>> {
+    fn add_exporter(
+        &self,
+        is_image_gone: bool,
+        has_service_monitors: bool,
+        container_fields: &Value,
+    ) -> Option<Vec<ValueEdit>> {
         let mut edits = vec![self.set(self.chart.exporter?, true)];
-        edits.extend(self.chart.service_monitor.filter(|_| !has_monitors).map(|key| self.set(key, false)));
+        edits.extend(self.chart.service_monitor.filter(|_| !has_service_monitors).map(|key| self.set(key, false)));
         for (field, key) in self.chart.exporter_fields {
-            edits.extend(fields.get(field).map(|value| self.set(key, value.clone())));
+            edits.extend(container_fields.get(field).map(|value| self.set(key, value.clone())));
         }
         if is_image_gone && !self.chart.images.is_empty() {
             edits.push(self.set("metrics.image.repository", "bitnamilegacy/redis-exporter"));
@@ -139,7 +145,7 @@ impl<'a> ChartKeys<'a> {
         let mut edits = Vec::from_iter(keys.switch.map(|switch| self.set(switch, true)));
         match keys.secret_key {
             Some(secret_key) => edits.extend([self.set(secret_name, secret), self.set(secret_key, PASSWORD_KEY)]),
-            // A variable reaches only the server. Sentinels take the password in Secrets of other forms.
+            // An environment variable reaches only the server. Sentinels need the password in a Secret of another form.
             None if self.topology == Topology::Sentinel => return None,
             None => {}
         }
@@ -173,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn a_directive_goes_where_it_takes_effect_and_turns_nothing_else_on() {
+    fn sets_a_directive_in_an_effective_key_without_side_effects() {
         let set = |id, name| translate(id, Standalone, &Step::directive(name, "1"));
         assert_eq!(set("bitnami-redis", "maxmemory"), Some(json!({"db.master.configuration": "maxmemory 1"})));
         assert_eq!(set("cloudpirates-valkey", "maxmemory"), Some(json!({"db.config.extraConfig": "maxmemory 1"})));
@@ -182,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn a_timeout_is_that_of_the_probes_command() {
+    fn sets_the_timeout_of_the_probe_command() {
         let at = Pointer::new("/containers/1/livenessProbe/timeoutSeconds");
         let set = |id, command| translate(id, Standalone, &Step::of_change(at.clone(), &json!(6), command));
         let command = Some((Pointer::new("/containers/1/livenessProbe/exec/command/2"), json!("ping 5")));
@@ -203,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn the_key_of_the_pods_follows_the_topology() {
+    fn replica_count_key_depends_on_the_topology() {
         let set = |id, topology| translate(id, topology, &Step::replicas(3));
         assert_eq!(set("bitnami-redis", Sentinel), Some(json!({"db.replica.replicaCount": 3})));
         assert_eq!(set("bitnami-redis-cluster", Cluster), Some(json!({"db.cluster.nodes": 3})));
@@ -241,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn a_claim_never_shrinks_and_the_spread_is_the_pods() {
+    fn sets_a_minimum_claim_size_and_the_pod_affinity() {
         let expected = json!({"db.persistentVolume.enabled": true, "db.persistentVolume.size": "2Gi or more"});
         assert_eq!(translate("redis-ha", Sentinel, &Step::Claim("2Gi".to_owned())), Some(expected));
         let spread = Step::Spread { at: Pointer::root(), selector: json!({}) };

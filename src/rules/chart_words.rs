@@ -1,4 +1,5 @@
-//! Words the values that the steps of a suggestion have in a known chart, and adds those that the release needs beside them.
+//! Translates the steps of a suggestion into Helm values, each with its message. Also adds the values that the release
+//! needs along with them, such as the rest of a resources preset.
 
 use serde_json::{Value, json};
 
@@ -10,7 +11,7 @@ use crate::kubernetes::{Place, Pointer};
 use crate::workload::{Directives, Probe, ValueEdit};
 
 impl ChartFix<'_> {
-    /// Returns `None` if the chart has no value for one of the steps.
+    /// Translates steps on a manifest into steps on Helm values; `None` if the chart has no value for one of them.
     pub(super) fn to_values(&self, steps: &[Step]) -> Option<Vec<Step>> {
         let mut values = Vec::new();
         for step in steps {
@@ -34,15 +35,15 @@ impl ChartFix<'_> {
             let at = self.container.at.join("livenessProbe/timeoutSeconds");
             edits.extend(self.keys.to_edits(&Step::of_change(at, &json!(seconds), command.clone()))?);
         }
-        let (verb, rest) = match (step, edits.as_slice()) {
-            // A warning has no room for the whole preset.
+        let (verb, clause_text) = match (step, edits.as_slice()) {
+            // An admission warning is too short to list the whole resources preset.
             (Step::RaiseLimit(amount) | Step::Memory(amount), _)
                 if self.context.door == Door::Admission && self.preset().is_some() =>
             {
                 ("copy", format!("the preset to {}, with a memory request and limit of {amount}", self.resources_key()))
             }
             (Step::Purpose(_), [ValueEdit::Set { key, value }]) => ("set", format!("{} in {key}", word_value(value))),
-            // The whole term is too long for a sentence.
+            // The whole `podAntiAffinity` term is too long for a message, so the message only describes it.
             (Step::Spread { .. }, [ValueEdit::Set { key, .. }]) => {
                 ("set", format!("a preferred `podAntiAffinity` by `kubernetes.io/hostname` in {key}"))
             }
@@ -52,23 +53,26 @@ impl ChartFix<'_> {
             }
             _ => return Some(edits.into_iter().map(word_edit).collect()),
         };
-        Some(vec![values(verb, rest, edits)])
+        Some(vec![values(verb, clause_text, edits)])
     }
 
-    /// Returns true if the chart gives the command of the probe at this place the timeout of the livenessProbe.
-    fn shares_timeout(&self, at: &Pointer) -> bool {
+    /// Returns true if the chart passes the livenessProbe's timeout to the command of the probe at `probe_field`.
+    fn shares_timeout(&self, probe_field: &Pointer) -> bool {
         let probes = &self.container.probes;
-        let Some((kind, probe)) = probes.declared().find(|(_, probe)| at.is_within(&probe.at)) else { return false };
+        let Some((kind, probe)) = probes.declared().find(|(_, probe)| probe_field.is_within(&probe.at)) else {
+            return false;
+        };
         let is_like_liveness = probes.liveness.as_ref().is_some_and(|liveness| last_word(liveness) == last_word(probe));
         self.keys.chart.has_probe_scripts && (kind == "startupProbe" || (kind == "readinessProbe" && is_like_liveness))
     }
 
-    /// Sets a key of the chart.
+    /// Returns a step that sets a key in the chart's values.
     pub(super) fn set(&self, key: &str, value: impl Into<Value>) -> Step {
         word_edit(self.keys.set(key, value))
     }
 
-    /// Returns the rest of the preset, if these steps set a field of `resources`: the chart then drops it.
+    /// Returns a step that copies the rest of Bitnami's resources preset, if `steps` set a field of `resources`. The
+    /// chart ignores the whole preset as soon as one such field is set.
     fn keep_preset(&self, steps: &[Step]) -> Option<Step> {
         let key = self.resources_key();
         let edits = steps.iter().flat_map(Step::value_edits);
@@ -83,15 +87,16 @@ impl ChartFix<'_> {
                 }
             }
         }
-        let words = match self.context.door {
+        let text = match self.context.door {
             Door::Admission if fields.contains(&"limits.memory") => return None,
             Door::Admission => "the preset's memory".to_owned(),
             Door::Files | Door::Cluster => format!("the preset's {} in {key}", word_value(&kept)),
         };
-        Some(values("keep", words, vec![ValueEdit::Set { key, value: kept }]))
+        Some(values("keep", text, vec![ValueEdit::Set { key, value: kept }]))
     }
 
-    /// Sets a directive. One that is set already is changed in the key that it comes from.
+    /// Returns a step that sets a directive in Helm values. A directive that is already set is changed in the key that
+    /// it comes from.
     fn assignment(&self, name: &str, value: &str) -> Option<Step> {
         let section = self.keys.section;
         if section.fixed_directives.contains(&name) {
@@ -108,31 +113,33 @@ impl ChartFix<'_> {
         let default_lines = section.lines_replaced_by(&keys.key(name));
         let edit = keys.to_edit(self.keys.prefix, name, value, default_lines);
         let plain = keys.assignment(self.keys.prefix, name, value);
-        let words = match (keys.other_key(name), section.later_lines) {
+        let text = match (keys.other_key(name), section.later_lines) {
             _ if current.is_none() || is_default => plain + &self.keep_lines(default_lines, name),
             (Some(other), _) => format!("{} (or its line in {}) to {value}", edit.key, self.keys.key(other)),
             (_, Some(later)) => format!("{plain} (or its line in {})", self.keys.key(later)),
             _ => plain,
         };
-        Some(values("set", words, vec![ValueEdit::Directive(edit)]))
+        Some(values("set", text, vec![ValueEdit::Directive(edit)]))
     }
 
-    /// Returns a clause with the default lines that are in effect, and that setting this key would drop.
-    fn keep_lines(&self, default_lines: &[&str], name: &str) -> String {
+    /// Returns a clause that asks the user to keep the chart's default redis.conf lines that are in effect, because
+    /// setting their Helm key would drop them.
+    fn keep_lines(&self, default_lines: &[&str], changed_directive: &str) -> String {
         let Some(config) = &self.container.config else { return String::new() };
         let mut kept = Vec::new();
         for line in default_lines {
             let Some((directive, value)) = line.split_once(' ') else { continue };
             let current = config.directive(directive);
-            let holds = current.value().is_some_and(|it| it.value.trim_matches('"') == value.trim_matches('"'));
-            if holds && directive != name {
+            let is_in_effect =
+                current.value().is_some_and(|setting| setting.value.trim_matches('"') == value.trim_matches('"'));
+            if is_in_effect && directive != changed_directive {
                 kept.push(format!("`{line}`"));
             }
         }
         if kept.is_empty() { String::new() } else { format!(" (keep {} there)", kept.join(", ")) }
     }
 
-    /// Returns the key that a line or an option at this place comes from.
+    /// Returns the Helm key that renders the redis.conf line or the command-line option at `origin`.
     pub(super) fn source_of(&self, origin: &Place) -> Option<Directives> {
         let file = origin.at.segments().last().unwrap_or_default();
         let is_in_config_map = origin.object.kind == "ConfigMap";
@@ -140,7 +147,7 @@ impl ChartFix<'_> {
         if is_in_container && origin.at.is_within(&self.container.at.join("env")) {
             return None;
         }
-        // A file that an init script has edited has no place of its own.
+        // A directive from a file that an init script has edited has the whole container as its origin.
         if origin.at == self.container.at && !is_in_config_map {
             return self.keys.section.directives.filter(|_| self.reads_charts_files());
         }
@@ -157,20 +164,21 @@ impl ChartFix<'_> {
     }
 }
 
-fn values(verb: &'static str, rest: String, edits: Vec<ValueEdit>) -> Step {
-    Step::Values { clause: Clause { verb, rest }, edits }
+fn values(verb: &'static str, clause_text: String, edits: Vec<ValueEdit>) -> Step {
+    Step::Values { clause: Clause { verb, rest: clause_text }, edits }
 }
 
 fn word_edit(edit: ValueEdit) -> Step {
-    let words = match &edit {
+    let text = match &edit {
         ValueEdit::Set { key, value } => format!("{key} to {}", word_value(value)),
         ValueEdit::AtLeast { key, size } => format!("{key} to {size} or more"),
         ValueEdit::Directive(edit) => format!("`{} {}` in {}", edit.name, edit.value, edit.key),
     };
-    values("set", words, vec![edit])
+    values("set", text, vec![edit])
 }
 
-/// Names only the key of a map, which is too long for a sentence. The finding's lines show it.
+/// Converts an edit of the exporter's values to a step. A map is too long for a message, so only its key is named; the
+/// finding's snippet shows the map.
 fn word_exporter_edit(edit: ValueEdit) -> Step {
     match &edit {
         ValueEdit::Set { key, value: Value::Object(_) } => values("fill in", key.clone(), vec![edit]),

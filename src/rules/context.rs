@@ -1,5 +1,5 @@
-//! What a rule may know besides the workload: at which door it is checked, whether data may be running, what we wrote
-//! ourselves, how maxmemory is derived.
+//! The inputs of a rule besides the workload: the door, whether the servers may already have data, the values that
+//! Plimsoll owns, and the policy's formula for maxmemory.
 
 use super::finding::Applicability;
 use super::info::Door;
@@ -7,27 +7,27 @@ use super::maxmemory::derivation::Derivation;
 use super::maxmemory::size;
 use crate::workload::{Container, Workload};
 
-/// What a rule may know besides the workload.
+/// The inputs of a rule besides the workload, such as the door and the values that Plimsoll owns.
 #[derive(Debug, Clone)]
 pub struct Context<'a> {
-    /// Where the workload is checked.
+    /// The door at which the workload is checked: admission, files or the cluster audit.
     pub door: Door,
-    /// Whether a data set may be running.
+    /// The workload's state: it is either being created, or may already have data.
     pub lifecycle: Lifecycle,
-    /// How the policy derives maxmemory.
+    /// The policy's settings for deriving maxmemory from the memory limit.
     pub derivation: Derivation,
     /// The values that Plimsoll owns according to the mark.
     pub owned: OwnedValues,
     /// The workload before an update.
     pub old: Option<&'a Workload>,
-    /// What may hold its data, in the words of messages: `claim data-redis-0 may hold data`.
+    /// The reason why the workload may already have data, as a message: `claim data-redis-0 may hold data`.
     pub data_holder: Option<String>,
-    /// Whether the governing Service is the object under review, being created: then it can still be made headless.
+    /// True if the request creates the StatefulSet's governing Service. Only then can that Service be made headless.
     pub service_is_new: bool,
 }
 
 impl<'a> Context<'a> {
-    /// A workload with no owned values and no previous state.
+    /// Creates a context for a workload with no owned values and no previous state.
     #[must_use]
     pub fn new(door: Door, lifecycle: Lifecycle, derivation: Derivation) -> Self {
         Self {
@@ -41,43 +41,44 @@ impl<'a> Context<'a> {
         }
     }
 
-    /// The same with the owned values.
+    /// Sets the values that Plimsoll owns.
     #[must_use]
     pub fn owned(mut self, owned: OwnedValues) -> Self {
         self.owned = owned;
         self
     }
 
-    /// The same with the workload before an update.
+    /// Sets the workload as it was before the update.
     #[must_use]
     pub fn old(mut self, old: Option<&'a Workload>) -> Self {
         self.old = old;
         self
     }
 
-    /// The same with the words for what may hold data.
+    /// Sets the reason that messages give for why the workload may already have data.
     #[must_use]
     pub fn data_holder(mut self, data_holder: Option<String>) -> Self {
         self.data_holder = data_holder;
         self
     }
 
-    /// The same with a governing Service that may still be made headless.
+    /// Sets whether the request creates the governing Service, which can then still be made headless.
     #[must_use]
     pub fn service_is_new(mut self, service_is_new: bool) -> Self {
         self.service_is_new = service_is_new;
         self
     }
 
-    /// The applicability of a fix that is Safe on CREATE or for an owned value, and Unsafe on a running data set.
+    /// Returns `Safe` if the workload is being created or Plimsoll owns the value at `path`. Otherwise returns
+    /// `Unsafe`, because the fix could harm existing data.
     #[must_use]
     pub fn safe_on_create(&self, container: &str, path: &str) -> Applicability {
         let is_safe = self.lifecycle == Lifecycle::Creating || self.owned.contains(container, path);
         if is_safe { Applicability::Safe } else { Applicability::Unsafe }
     }
 
-    /// The maxmemory of a server, derived from a limit. While the limit is unchanged, an owned value never
-    /// gets lower, and one that the same headroom gave stays as it is.
+    /// Derives a server's maxmemory from its memory limit. While the limit is unchanged, an owned maxmemory is never
+    /// lowered, and it stays exactly as it is if it was derived with the same `headroom` setting.
     #[must_use]
     pub fn maxmemory_for(&self, workload: &Workload, server: &Container, limit_bytes: u64) -> Option<u64> {
         let derived = self.derivation.maxmemory_for(workload, server, limit_bytes)?;
@@ -85,35 +86,38 @@ impl<'a> Context<'a> {
             && self.derivation.headroom.is_some()
             && self.owned.derivations.contains(&(server.name.clone(), self.derivation.name()))
         {
-            return Some(owned.bytes); // An earlier release may have derived it by another model.
+            return Some(owned.bytes); // An earlier Plimsoll release may have used another formula for this value.
         }
         Some(self.not_below_owned(&server.name, limit_bytes, derived))
     }
 
-    /// Returns true for an update of a Pod, such as a resize. Its arguments can't be changed.
+    /// Returns true if the request updates an existing Pod, as a resize does. A Pod's arguments can't be changed.
     pub(crate) fn is_running_pod(&self, workload: &Workload) -> bool {
         self.door == Door::Admission && workload.object.kind == "Pod" && self.old.is_some()
     }
 
-    pub(super) fn not_below_owned(&self, container: &str, limit_bytes: u64, derived: u64) -> u64 {
+    pub(super) fn not_below_owned(&self, container: &str, limit_bytes: u64, derived_bytes: u64) -> u64 {
         match self.owned.maxmemory(container) {
-            // A higher limit may still give less than an earlier derivation did.
+            // Even with a higher limit, the current formula may give less than the maxmemory that Plimsoll owns.
             Some(owned) if owned.limit_bytes <= limit_bytes && self.derivation.is_resilient() => {
-                let most = if self.derivation.override_ { self.derivation.ratio.of(limit_bytes) } else { u64::MAX };
-                if owned.bytes <= most { derived.max(owned.bytes) } else { derived }
+                let max_bytes =
+                    if self.derivation.override_ { self.derivation.ratio.of(limit_bytes) } else { u64::MAX };
+                if owned.bytes <= max_bytes { derived_bytes.max(owned.bytes) } else { derived_bytes }
             }
-            Some(owned) if owned.limit_bytes == limit_bytes && !self.derivation.override_ => derived.max(owned.bytes),
-            _ => derived,
+            Some(owned) if owned.limit_bytes == limit_bytes && !self.derivation.override_ => {
+                derived_bytes.max(owned.bytes)
+            }
+            _ => derived_bytes,
         }
     }
 }
 
-/// Whether a data set may be running behind the workload.
+/// The state of a workload's servers: new and empty, or possibly with data that a fix could harm.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Lifecycle {
-    /// It is being created, and nothing of it exists.
+    /// The workload is being created, and no earlier Pods or claims of it exist.
     Creating,
-    /// It exists, or may.
+    /// The workload exists or may exist, so its servers may have data.
     MayHoldData,
 }
 
@@ -121,16 +125,16 @@ pub enum Lifecycle {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct OwnedValues {
     values: Vec<OwnedValue>,
-    /// The containers with an owned maxmemory, each with the name of its derivation.
+    /// Pairs of a container with an owned maxmemory and the name of the formula that derived it, such as `ratio:0.75`.
     derivations: Vec<(String, String)>,
-    /// The containers with an owned limit that a LimitRange's default gave.
+    /// The names of the containers whose owned memory limit came from a LimitRange's default.
     default_limits: Vec<String>,
 }
 
 impl OwnedValues {
-    /// Records the derivation that gave a container its maxmemory, as the mark names it.
-    pub(crate) fn derived_by(&mut self, container: &str, name: &str) {
-        self.derivations.push((container.to_owned(), name.to_owned()));
+    /// Records the formula that derived a container's maxmemory, under its name in the mark, such as `ratio:0.75`.
+    pub(crate) fn derived_by(&mut self, container: &str, derivation_name: &str) {
+        self.derivations.push((container.to_owned(), derivation_name.to_owned()));
     }
 
     pub(crate) fn add_default_limit(&mut self, container: &str) {
@@ -142,13 +146,14 @@ impl OwnedValues {
         self.default_limits.iter().any(|name| name == container)
     }
 
-    /// Whether Plimsoll owns the value at this path of a container.
+    /// Returns true if Plimsoll owns the value at this path of a container.
     #[must_use]
     pub fn contains(&self, container: &str, path: &str) -> bool {
         self.find(container, path).is_some_and(|value| !value.is_waiting)
     }
 
-    /// Whether Plimsoll may set a server's directive once nobody else sets it.
+    /// Returns true if the mark lists the directive as awaited: Plimsoll may set it once the user's configuration does
+    /// not.
     #[must_use]
     pub fn is_waiting(&self, container: &str, path: &str) -> bool {
         self.find(container, path).is_some_and(|value| value.is_waiting)
@@ -174,22 +179,23 @@ impl FromIterator<OwnedValue> for OwnedValues {
 /// A value that the mark names as owned.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OwnedValue {
-    /// The container.
+    /// The name of the container that has the value.
     pub container: String,
-    /// The path in it, such as `resources.requests.memory`, or a directive, such as `maxmemory`.
+    /// The path in the container, such as `resources.requests.memory`, or a directive, such as `maxmemory`.
     pub path: String,
-    /// Its numbers, where it is a maxmemory.
+    /// The size and the memory limit that it was derived from, if the value is a maxmemory.
     pub maxmemory: Option<OwnedMaxmemory>,
-    /// Whether the object lacks it: a directive that waits until nobody else says anything.
+    /// True if the value is an awaited directive: the object lacks it, and Plimsoll writes it once no other source sets
+    /// it.
     pub is_waiting: bool,
 }
 
 /// A maxmemory that Plimsoll has set.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct OwnedMaxmemory {
-    /// Its value.
+    /// The maxmemory in bytes.
     pub bytes: u64,
-    /// The memory limit that it was derived from.
+    /// The memory limit, in bytes, from which the maxmemory was derived.
     pub limit_bytes: u64,
 }
 

@@ -1,4 +1,4 @@
-//! The price of each value that Plimsoll writes, for the application that uses the server.
+//! The side effects that the values written by Plimsoll have on the application that uses the server.
 
 use std::fmt;
 
@@ -7,27 +7,28 @@ use super::maxmemory::resilient::Buffer;
 use super::maxmemory::size::{self, MAXMEMORY};
 use crate::workload::{Container, Fact};
 
-/// The directive that decides what a full server does.
+/// The directive that decides whether a server at maxmemory evicts keys or refuses writes.
 pub(crate) const MAXMEMORY_POLICY: &str = "maxmemory-policy";
 
-/// The harm that a written value can do.
+/// A harmful side effect that a value written by Plimsoll can have on the server's clients.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Cost {
-    /// A full server refuses writes. Taking a job from a queue is a write too.
+    /// A server at maxmemory refuses writes. That also stops a queue's workers, because taking a job is a write.
     RefusesWrites,
-    /// The eviction policy is unknown.
+    /// A server at maxmemory either refuses writes or evicts keys; its eviction policy is unknown.
     RefusesOrEvicts,
-    /// A full server evicts these keys.
+    /// A server at maxmemory evicts keys: either any key, or only keys with a TTL.
     Evicts(Keys),
-    /// A server that evicts gets a lower maxmemory.
+    /// A server with an eviction policy gets a lower maxmemory, and so evicts keys sooner.
     EvictsSooner,
-    /// The user's eviction policy did nothing without a maxmemory.
+    /// The new maxmemory activates the user's eviction policy, which had no effect without a maxmemory.
     WakesEviction(Keys),
-    /// The same, with the harm that eviction does to a known application.
+    /// The new maxmemory activates eviction for a known application. The string describes the harm to that application.
     WakesRiskyEviction(&'static str),
     /// A server that could grow beyond its request gets a memory limit.
     Ceiling,
-    /// A server that names no memory gets a default limit, which holds so much data. Both are in bytes.
+    /// A server without a memory request or limit gets the default memory limit. The fields are that limit and the
+    /// amount of data that fits, both in bytes.
     DefaultLimit {
         limit: u64,
         holds: u64,
@@ -36,9 +37,10 @@ pub(crate) enum Cost {
     NoClusterIp,
     NoSnapshots,
     DropsSubscribers,
-    /// An operator sends the value late. The text is that operator's.
+    /// An operator sends the value only after the server has started. The string is that operator's message about it.
     GapAtStart(&'static str),
-    /// A replica's buffer holds the writes of a sync only up to this rate.
+    /// A replica's full sync starts over if clients write more than `bytes_per_second`, because its output buffer
+    /// fills.
     RestartsSync {
         bytes_per_second: u64,
         speed: Speed,
@@ -53,7 +55,7 @@ pub(crate) enum Keys {
 }
 
 impl Cost {
-    /// Returns the cost of giving a server a directive, where the server alone decides it.
+    /// Returns the side effect of setting a directive on a server; `None` if these arguments alone don't imply one.
     pub(crate) fn of_directive(server: &Container, name: &str, value: &str) -> Option<Self> {
         match name {
             MAXMEMORY => Self::of_maxmemory(server),
@@ -78,12 +80,13 @@ impl Cost {
         })
     }
 
-    /// Returns true if data is lost without an error. Advice says so too; the other costs are said where the value is written.
+    /// Returns true if the side effect loses data without an error. Such a side effect is shown with advice too; the
+    /// others are shown only when Plimsoll writes the value.
     pub(crate) fn is_silent_loss(&self) -> bool {
         matches!(self, Self::Evicts(_) | Self::WakesEviction(_) | Self::WakesRiskyEviction(_) | Self::DropsSubscribers)
     }
 
-    /// Words it for a list of all costs of a request.
+    /// Formats the side effect as an item in the list of all side effects of an admission request.
     pub(crate) fn word_for_list(&self) -> String {
         match self {
             Self::RefusesWrites => "a full server refuses writes, which stops a queue's workers".to_owned(),
@@ -100,7 +103,8 @@ impl Cost {
         }
     }
 
-    /// Words it for a value in the user's own file, which Plimsoll never takes out again.
+    /// Formats the side effect of a value that `plimsoll fix` writes into the user's file. Plimsoll never removes such
+    /// a value again.
     pub(crate) fn word_for_file(&self) -> String {
         match self {
             Self::NoSnapshots => format!("{self}; remove this when you add a volume"),
@@ -149,7 +153,7 @@ impl fmt::Display for Cost {
 }
 
 impl Keys {
-    /// Returns `None` for `noeviction`.
+    /// Returns the keys that a `maxmemory-policy` evicts; `None` for `noeviction`.
     fn of_policy(policy: &str) -> Option<Self> {
         match policy.split_once('-')? {
             ("allkeys", _) => Some(Self::All),

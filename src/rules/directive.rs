@@ -1,4 +1,4 @@
-//! Fixes that give a server a directive: where it is written, how far that may be trusted, and how it is said.
+//! Builds the fixes that set a directive on a server, each with its delivery, its applicability and its description.
 
 use super::context::Context;
 use super::cost::Cost;
@@ -8,10 +8,10 @@ use super::remark::{ReasonStyle, Remark, word_advice};
 use super::step::Step;
 use crate::workload::{Container, Delivery, Fact, describe_assumptions};
 
-/// The directive of save points.
+/// The redis.conf directive that schedules RDB snapshots.
 pub(crate) const SAVE: &str = "save";
 
-/// A value for a directive.
+/// A value for a directive, optionally with an explanation of how it was derived.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DirectiveValue {
     text: String,
@@ -20,14 +20,14 @@ pub struct DirectiveValue {
 }
 
 impl DirectiveValue {
-    /// Says where it comes from, in the words of messages: `0.75 of the limit 1Gi`.
+    /// Sets the explanation of the value that messages show, such as `0.75 of the limit 1Gi`.
     #[must_use]
     pub fn because(mut self, reason: String) -> Self {
         self.reason = Some(reason);
         self
     }
 
-    /// Says from which limit it was derived, and how, in the words of the mark.
+    /// Records, for the mark, the memory limit that the value was derived from and the formula, such as `ratio:0.75`.
     #[must_use]
     pub fn derived(mut self, limit: String, by: String) -> Self {
         self.derived = Some(Derived { limit, by });
@@ -48,9 +48,12 @@ impl From<&str> for DirectiveValue {
 }
 
 impl Fix {
-    /// Gives a server a directive, where that takes effect. Safe on CREATE, where Plimsoll already owns it and where the
-    /// policy gives it to existing servers; else Unsafe on a running data set, and manual where there is no place that
-    /// Plimsoll may write. It replaces what somebody else has set.
+    /// Returns a fix that sets a directive on a server through its delivery, and replaces any value that is already
+    /// set.
+    ///
+    /// The fix is `Safe` on a create, if Plimsoll already owns the directive, or if the policy allows it for existing
+    /// servers. Otherwise it is `Unsafe`, because the server may have data. It is `Display` if there is no delivery
+    /// that Plimsoll may write to.
     #[must_use]
     pub fn directive(context: &Context, server: &Container, name: &str, value: impl Into<DirectiveValue>) -> Self {
         let Proposal { fix, mut remarks, .. } = Proposal::directive(context, server, name, value.into(), Vec::new());
@@ -60,7 +63,8 @@ impl Fix {
 }
 
 impl Proposal {
-    /// Returns [`Fix::directive`] with its reasons, its cost and its assumptions as remarks. `remarks` explain the value.
+    /// Builds the fix that sets a directive, like [`Fix::directive`], but keeps its reasons, side effect and
+    /// assumptions as separate remarks. The given `remarks` explain the value.
     pub(crate) fn directive(
         context: &Context,
         server: &Container,
@@ -70,7 +74,7 @@ impl Proposal {
     ) -> Self {
         let DirectiveValue { text, reason, derived } = value;
         remarks.extend(reason.map(Remark::Reason));
-        // The user heard the cost when the server first got the directive.
+        // For an owned directive, the user was already warned of the side effect when Plimsoll first set it.
         if !context.owned.contains(&server.name, name) {
             remarks.extend(Cost::of_directive(server, name, &text).map(Remark::Cost));
         }
@@ -84,8 +88,8 @@ impl Proposal {
             },
             Delivery::Env(variable) => format!("add `--{line}` to env {variable}"),
             Delivery::Overlay(overlay) => format!("append `{line}` to {}", overlay.key),
-            Delivery::Display(why) => {
-                remarks.push(Remark::Caveat(why.clone()));
+            Delivery::Display(reason) => {
+                remarks.push(Remark::Caveat(reason.clone()));
                 return Self { remarks, ..Fix::display(&format!("set `{line}`")).into() };
             }
             Delivery::Unknown(needs) => {
@@ -98,8 +102,8 @@ impl Proposal {
             remarks.push(Remark::FixAssumption(describe_assumptions(server.delivery_assumptions())));
         }
         let withheld = context.check_data(server, name, &text).err();
-        let trust = if withheld.is_none() { Applicability::Safe } else { Applicability::Unsafe };
-        let mut fix = Fix::new(trust, &description);
+        let applicability = if withheld.is_none() { Applicability::Safe } else { Applicability::Unsafe };
+        let mut fix = Fix::new(applicability, &description);
         fix.withheld = withheld;
         fix.by_hand = Some(by_hand);
         fix.replaces = is_set(server, name);
@@ -114,23 +118,23 @@ pub(crate) fn is_on_no_volume(server: &Container) -> bool {
     server.storage.as_ref().is_some_and(|storage| storage.volume.is_unset() && storage.missed.is_empty())
 }
 
-/// Where a human writes the line.
-fn by_hand(server: &Container, line: &str, mut remarks: Vec<Remark>) -> String {
+/// Returns the advice for a user who adds the redis.conf line by hand, with the file to edit if it is known.
+fn by_hand(server: &Container, config_line: &str, mut remarks: Vec<Remark>) -> String {
     remarks.retain(Remark::is_shown_with_advice);
     let file = server.config.as_ref().and_then(|config| config.files.last());
     let advice = if let Some(file) = file
         && let Some(key) = file.at.segments().last()
     {
-        format!("write `{line}` into {key} of {}", file.object)
+        format!("write `{config_line}` into {key} of {}", file.object)
     } else {
         remarks.push(Remark::Caveat("the policy's `delivery` leaves that to you".to_owned()));
-        format!("set `{line}`")
+        format!("set `{config_line}`")
     };
     word_advice(advice, &remarks, ReasonStyle::Parenthesis)
 }
 
-fn is_set(server: &Container, name: &str) -> bool {
-    let setting = server.config.as_ref().map(|config| config.directive(name));
+fn is_set(server: &Container, directive: &str) -> bool {
+    let setting = server.config.as_ref().map(|config| config.directive(directive));
     matches!(setting, Some(Fact::Set(_)))
 }
 
@@ -159,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn is_trusted_on_create_and_where_it_is_owned() {
+    fn is_safe_on_create_and_for_an_owned_directive() {
         let owned_value =
             OwnedValue { container: "redis".into(), path: POLICY.into(), maxmemory: None, is_waiting: false };
         let trust = |lifecycle, owned| fix(&context(lifecycle, owned), &["redis-server"]).applicability;
@@ -169,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn says_what_it_does_and_whether_it_replaces() {
+    fn describes_the_edit_and_marks_a_replacement() {
         let new = context(Lifecycle::Creating, OwnedValues::default());
         let fix = |args: &[&str]| fix(&new, args);
         let added = fix(&["redis-server"]);
@@ -191,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn is_for_a_human_where_nothing_may_be_written() {
+    fn is_manual_without_a_writable_delivery() {
         let fix = fix(&context(Lifecycle::Creating, OwnedValues::default()), &["redis-server", "-"]);
         assert_eq!(fix.applicability, Applicability::Display);
         let at = "set `maxmemory-policy allkeys-lru` (evicts any key: queues can lose jobs); it reads its configuration from standard input: write the line there";

@@ -1,12 +1,13 @@
-//! The short form in which rules write their examples: a fragment of a container stands for a StatefulSet.
+//! The short form of the examples in the rules' documentation: a few container fields stand for a whole StatefulSet.
 
 use serde_json::{Value, json};
 
 use crate::purpose::PURPOSE;
 
-/// Returns the StatefulSet that a fragment stands for, and an object with a `kind` as it is.
+/// Expands an example that has only container fields into a StatefulSet. An object with a `kind` is returned unchanged.
 ///
-/// `pod` and `set` in a fragment are merged into the specs of the Pod and of the StatefulSet. `purpose` is its annotation.
+/// The example's keys `pod` and `set` are merged into the specs of the Pod and of the StatefulSet. The key `purpose`
+/// becomes the purpose annotation.
 pub(crate) fn expand_fragment(document: Value) -> Value {
     if document.get("kind").is_some() {
         return document;

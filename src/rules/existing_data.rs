@@ -1,7 +1,8 @@
-//! Whether a server may be given a directive while its data set may be running.
+//! Decides whether Plimsoll may set a directive on a server that may already have data.
 //!
-//! A lower maxmemory on live data evicts keys or refuses writes. So it is set where Plimsoll owned it and nobody has said
-//! otherwise, or as far as the policy lets existing servers be brought under the line; else the finding says why not.
+//! A lower maxmemory makes a server with data evict keys or refuse writes. So Plimsoll sets a directive only if it
+//! owned the directive and the user has not overridden it, or if the policy's `existing` setting allows it. Otherwise
+//! the fix is withheld, with a reason.
 
 use super::context::{Context, Lifecycle};
 use super::maxmemory::existing::Existing;
@@ -9,51 +10,53 @@ use super::maxmemory::size::{self, MAXMEMORY};
 use super::withheld::Withheld;
 use crate::workload::{Container, Fact};
 
-/// What a server had of a directive before a request.
+/// The value that a server had for a directive before the request.
 enum Before {
-    /// Nothing, or a maxmemory of 0.
+    /// The directive was not set, or maxmemory was 0.
     Nothing,
     Value(String),
     Unseen,
 }
 
 impl Context<'_> {
-    /// Whether a directive may be given to a server.
+    /// Checks that Plimsoll may set a directive on a server.
     ///
     /// # Errors
-    /// Where data may be running that it could harm.
-    pub(crate) fn check_data(&self, server: &Container, name: &str, value: &str) -> Result<(), Withheld> {
-        if self.lifecycle == Lifecycle::Creating || self.owned.contains(&server.name, name) {
+    /// Returns the reason to withhold the fix if the server may have data that the directive could harm.
+    pub(crate) fn check_data(&self, server: &Container, directive: &str, value: &str) -> Result<(), Withheld> {
+        if self.lifecycle == Lifecycle::Creating || self.owned.contains(&server.name, directive) {
             return Ok(());
         }
-        let before = self.before(server, name);
-        let is_kept = before.is_kept_by(name, value);
-        // A lower maxmemory is better than none.
-        let is_only_bound = name == MAXMEMORY && is_unbounded(server);
+        let before = self.before(server, directive);
+        let is_harmless = before.is_kept_by(directive, value);
+        // If the server now has no maxmemory at all, even a lower value than before is an improvement.
+        let is_only_bound = directive == MAXMEMORY && is_unbounded(server);
         let is_owned_again =
-            self.owned.is_waiting(&server.name, name) && (is_kept || before.is_nothing() || is_only_bound);
-        // What goes with a maxmemory is given together with it: to evict keys is news to who had one before.
-        let is_adoptable = name == MAXMEMORY || self.old.is_none() || self.before(server, MAXMEMORY).is_nothing();
-        let is_given = match self.derivation.existing {
+            self.owned.is_waiting(&server.name, directive) && (is_harmless || before.is_nothing() || is_only_bound);
+        // Set other directives only along with the first maxmemory: eviction would surprise users who already had one.
+        let is_adoptable = directive == MAXMEMORY || self.old.is_none() || self.before(server, MAXMEMORY).is_nothing();
+        let is_allowed_by_policy = match self.derivation.existing {
             Existing::Keep => false,
-            Existing::Raise => name == MAXMEMORY && is_kept,
+            Existing::Raise => directive == MAXMEMORY && is_harmless,
             Existing::AtRollout => is_adoptable,
         };
-        if is_owned_again || is_given {
+        if is_owned_again || is_allowed_by_policy {
             return Ok(());
         }
         let why = match before {
-            Before::Value(before) if !is_kept => format!("it had {}", show_value(name, &before)),
+            Before::Value(before) if !is_harmless => format!("it had {}", show_value(directive, &before)),
             _ => self.data_holder.clone().unwrap_or_else(|| "it may already hold data".to_owned()),
         };
         Err(Withheld { why, is_adoptable })
     }
 
-    fn before(&self, server: &Container, name: &str) -> Before {
+    fn before(&self, server: &Container, directive: &str) -> Before {
         let before = self.old.and_then(|old| old.servers().find(|before| before.name == server.name));
         let Some(config) = before.and_then(|before| before.config.as_ref()) else { return Before::Unseen };
-        match config.directive(name) {
-            Fact::Set(setting) if name == MAXMEMORY && size::of_directive(&setting.value) == Some(0) => Before::Nothing,
+        match config.directive(directive) {
+            Fact::Set(setting) if directive == MAXMEMORY && size::of_directive(&setting.value) == Some(0) => {
+                Before::Nothing
+            }
             Fact::Set(setting) => Before::Value(setting.value),
             Fact::Unset => Before::Nothing,
             Fact::Unknown(_) => Before::Unseen,
@@ -66,29 +69,30 @@ impl Before {
         matches!(self, Self::Nothing)
     }
 
-    /// Whether a value takes nothing away from what there was.
-    fn is_kept_by(&self, name: &str, value: &str) -> bool {
-        matches!(self, Self::Value(before) if is_kept(name, before, value))
+    /// Returns true if `new_value` equals the directive's previous value, or is a higher maxmemory.
+    fn is_kept_by(&self, directive: &str, new_value: &str) -> bool {
+        matches!(self, Self::Value(old_value) if is_kept(directive, old_value, new_value))
     }
 }
 
-/// Whether a server is known to have no maxmemory, or one of 0.
+/// Returns true if a server is known to have no maxmemory, or a maxmemory of 0.
 pub(crate) fn is_unbounded(server: &Container) -> bool {
     let maxmemory = server.config.as_ref().map(|config| &config.maxmemory);
     maxmemory.is_some_and(|fact| fact.is_unset() || fact.value().is_some_and(|setting| setting.value == 0))
 }
 
-/// Whether a value takes nothing away from the one before: a maxmemory that is no lower, else the same.
-fn is_kept(name: &str, before: &str, value: &str) -> bool {
-    if name != MAXMEMORY {
-        return before.eq_ignore_ascii_case(value);
+/// Returns true if the new value of a directive equals the old value, or is a higher maxmemory.
+fn is_kept(directive: &str, old_value: &str, new_value: &str) -> bool {
+    if directive != MAXMEMORY {
+        return old_value.eq_ignore_ascii_case(new_value);
     }
-    let sizes = size::of_directive(before).zip(size::of_directive(value));
-    sizes.is_some_and(|(before, value)| before <= value)
+    let sizes = size::of_directive(old_value).zip(size::of_directive(new_value));
+    sizes.is_some_and(|(old_value, new_value)| old_value <= new_value)
 }
 
-/// A value as messages may show it: a number at most, since it may come from an object that was looked up.
-fn show_value(name: &str, value: &str) -> String {
-    let size = size::of_directive(value).filter(|_| name == MAXMEMORY);
+/// Formats a directive's value for a message. Only a maxmemory is shown, as a size; any other value is replaced by
+/// "another", because it may come from a looked-up object.
+fn show_value(directive: &str, value: &str) -> String {
+    let size = size::of_directive(value).filter(|_| directive == MAXMEMORY);
     size.map_or_else(|| "another".to_owned(), size::directive)
 }

@@ -2,7 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-/// A cause that was seen on a running server, in a log or in a status. A rule lists those that it explains in its `RuleTraits`.
+/// A cause of an outage that the audit observed on a running server, in a log or in a status. Each rule lists in
+/// `RuleTraits::explains` the causes that its findings can lead to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Fault {
@@ -61,7 +62,7 @@ pub(crate) enum Fault {
 }
 
 impl Fault {
-    /// Returns its name in JSON, in metrics and in the manual.
+    /// Returns the kebab-case name of the cause, as used in JSON output, in metrics and in the manual.
     pub(crate) fn name(self) -> String {
         serde_json::json!(self).as_str().unwrap_or_default().to_owned()
     }

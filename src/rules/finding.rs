@@ -1,4 +1,5 @@
-//! What a rule says: findings and their fixes. A fix lives only inside a finding and says how far it may be trusted.
+//! The results of rules: findings and their fixes. Each fix belongs to a finding and has an `Applicability`, which
+//! decides whether it may be applied automatically.
 
 use std::fmt;
 
@@ -12,7 +13,7 @@ use super::withheld::Withheld;
 use crate::kubernetes::{ObjectRef, Place, Pointer};
 use crate::workload::{FactName, Needs};
 
-/// The label of a further place with the same problem.
+/// The label of a related place that has the same problem as the finding's main place.
 pub(crate) const ALSO_HERE: &str = "also here";
 
 /// How bad a finding is.
@@ -30,10 +31,10 @@ pub enum Severity {
 }
 
 impl Severity {
-    /// All, least severe first.
+    /// All severities, least severe first.
     pub const ALL: [Self; 4] = [Self::Info, Self::Low, Self::Medium, Self::High];
 
-    /// The name in every output.
+    /// Returns the severity's lowercase name, as used in every output format.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -51,48 +52,50 @@ impl fmt::Display for Severity {
     }
 }
 
-/// Something wrong with a workload, or something that a rule could not see.
+/// A problem that a rule found in a workload, or a notice that a rule lacked the input to check it.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Finding {
     /// The rule's id, or that of a [`Notice`](super::Notice).
     pub rule: RuleId,
-    /// At most the severity of the rule's metadata.
+    /// The severity of this finding, which is at most the severity in the rule's metadata.
     pub severity: Severity,
-    /// What is wrong, on one line.
+    /// A one-line description of the problem.
     pub message: String,
-    /// The name or path in `message` that comes from a configuration. Not every recipient may read it.
+    /// The name or path in `message` that is quoted from a configuration. Some recipients are not allowed to read it.
     pub quoted: Option<String>,
-    /// The workload it is about.
+    /// The workload that the finding is about.
     pub workload: ObjectRef,
-    /// The container, volume or directive: part of the finding's identity, never an index or a value.
+    /// The name of the container, volume or directive that the finding is about. The name is part of the finding's
+    /// identity, so it is never an index or a value.
     pub subject: String,
-    /// Where.
+    /// The object and field that the finding points to.
     pub at: Place,
-    /// Other places that belong to it.
+    /// Other places that are relevant to the finding.
     pub related: Vec<Related>,
-    /// What would fix it.
+    /// The fix for the problem, if there is one.
     pub fix: Option<Fix>,
-    /// How far from what is allowed, relative to it: 0.5 = half again too much or too little; 0 where nothing is measured.
+    /// The relative distance of the checked value from the allowed value: 0.5 means 50% too much or too little. It is 0
+    /// if the rule measures no value.
     pub gap: f64,
-    /// For [`UNKNOWN_FACT`](super::UNKNOWN_FACT): what it would take to see it.
+    /// For an [`UNKNOWN_FACT`](super::UNKNOWN_FACT) notice, the missing input that would make the fact known.
     pub needs: Option<Needs>,
-    /// The fact of the model that could not be seen, where it is one. Without `needs`, a fact that was assumed.
+    /// The fact of the model that is unknown, if any. If `needs` is `None`, the finding assumed a value for this fact.
     pub fact: Option<FactName>,
 }
 
-/// What makes two findings the same one over time, before and after a change.
+/// The fields that identify a finding across runs and across changes to the workload.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Identity {
     /// The rule's id, or that of a [`Notice`](super::Notice).
     pub rule: RuleId,
-    /// The workload that it is about.
+    /// The workload that the finding is about.
     pub workload: ObjectRef,
-    /// The container, volume or directive; never an index or a value.
+    /// The name of the container, volume or directive that the finding is about; never an index or a value.
     pub subject: String,
 }
 
 impl Finding {
-    /// A finding without a fix and without other places.
+    /// Creates a finding without a fix and without related places.
     #[must_use]
     pub fn new(identity: Identity, severity: Severity, at: Place, message: String) -> Self {
         let Identity { rule, workload, subject } = identity;
@@ -112,8 +115,8 @@ impl Finding {
         }
     }
 
-    /// What makes two findings the same one over time: first 32 hex digits of SHA-256 over rule, group/kind,
-    /// namespace, name and subject, joined by NUL.
+    /// Returns a hash that identifies the finding across runs: the first 32 hex digits of the SHA-256 of rule,
+    /// group/kind, namespace, name and subject, joined by NUL.
     #[must_use]
     pub fn fingerprint(&self) -> String {
         let kind = format!("{}/{}", self.workload.group(), self.workload.kind);
@@ -122,18 +125,18 @@ impl Finding {
         format!("{digest:.32x}")
     }
 
-    /// Whether two findings are the same one, before and after a change.
+    /// Returns true if both findings have the same rule, workload and subject, for example before and after a change.
     #[must_use]
     pub fn is_same(&self, other: &Self) -> bool {
         self.rule == other.rule && self.workload == other.workload && self.subject == other.subject
     }
 
-    /// Returns true if it rests on an assumption. Then it is never denied.
+    /// Returns true if the finding depends on an assumed fact. Such a finding never causes a denial.
     pub(crate) fn is_assumed(&self) -> bool {
         self.fact.is_some() && self.needs.is_none()
     }
 
-    /// Adds another place.
+    /// Adds a related place with its label.
     #[must_use]
     pub fn related(mut self, place: Place, label: &str) -> Self {
         self.related.reserve_exact(1);
@@ -148,28 +151,29 @@ impl Finding {
         self
     }
 
-    /// Sets the severity, where it is lower than the rule's.
+    /// Sets the severity, for a finding that is less severe than the rule's default.
     #[must_use]
     pub fn severity(mut self, severity: Severity) -> Self {
         self.severity = severity;
         self
     }
 
-    /// Says what its message quotes of a configuration.
+    /// Records the part of the message that is quoted from a configuration, so that it can be hidden from some
+    /// recipients.
     #[must_use]
     pub fn quoting(mut self, quoted: Option<String>) -> Self {
         self.quoted = quoted;
         self
     }
 
-    /// Sets what it would take to see it.
+    /// Sets the missing input without which the finding's fact stays unknown.
     #[must_use]
     pub fn needs(mut self, needs: Needs) -> Self {
         self.needs = Some(needs);
         self
     }
 
-    /// Sets how far from allowed.
+    /// Sets the relative distance of the checked value from the allowed value.
     #[must_use]
     pub fn gap(mut self, gap: f64) -> Self {
         self.gap = gap;
@@ -177,30 +181,30 @@ impl Finding {
     }
 }
 
-/// Another place that belongs to a finding.
+/// A second place that is relevant to a finding, with a label.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Related {
-    /// The place.
+    /// The object and field that the label refers to.
     pub place: Place,
-    /// What is there, such as `the limit`.
+    /// A short description of the field at `place`, such as `the limit`.
     pub label: String,
 }
 
-/// How far a fix may be trusted.
+/// The safety level of a fix, which decides whether the fix may be applied automatically.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Applicability {
-    /// The webhook may apply it: it never changes what the user chose beyond the rule's purpose, never endangers a
-    /// running data set.
+    /// The webhook may apply the fix. Such a fix changes only what its rule is about, and never endangers existing
+    /// data.
     Safe,
-    /// It may evict data, restart, or cost money: only on the user's word.
+    /// The fix may evict data, restart Pods or cost money, so it is applied only if the user asks for it.
     Unsafe,
-    /// Manual fix.
+    /// The fix is only shown; the user has to make the change by hand.
     Display,
 }
 
 impl Applicability {
-    /// The name in every output.
+    /// Returns the applicability's lowercase name, as used in every output format.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -211,25 +215,24 @@ impl Applicability {
     }
 }
 
-/// What would fix a finding.
+/// A change that resolves a finding: a description, and the edits if it can be applied automatically.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Fix {
-    /// How far it may be trusted.
+    /// The safety level, which decides whether the fix may be applied automatically.
     pub applicability: Applicability,
-    /// What it does, in the imperative: `raise the request to the limit`.
+    /// A description of the change, in the imperative: `raise the request to the limit`.
     pub description: String,
-    /// What a human does instead, where the policy leaves the delivery of directives to them and that is put in other
-    /// words.
+    /// The advice to show instead of `description` if the policy leaves it to the user to set directives.
     pub by_hand: Option<String>,
-    /// Why it is not Safe here, though it can be.
+    /// The reason why the fix is not `Safe` for this workload, although it can be for others.
     pub withheld: Option<Withheld>,
-    /// Whether it replaces a value that the user wrote. Else it only adds.
+    /// True if the fix replaces a value that the user wrote; false if it only adds values.
     pub replaces: bool,
-    /// Why the namespace does not hold what it asks for: then it is not applied, however safe.
+    /// The reason why the namespace lacks the capacity for the fix. If this is set, even a safe fix is not applied.
     pub no_room: Option<String>,
-    /// What its description says could not be seen.
+    /// The missing input that the fix depends on, and that its description mentions.
     pub needs: Option<Needs>,
-    /// The changes, in order.
+    /// The edits that the fix makes, in order.
     pub edits: Vec<Edit>,
 }
 
@@ -240,25 +243,26 @@ impl Fix {
         Self::new(Applicability::Safe, description)
     }
 
-    /// A fix that needs the user's word.
+    /// A fix that is applied only if the user asks for it.
     #[must_use]
     pub fn unsafe_(description: &str) -> Self {
         Self::new(Applicability::Unsafe, description)
     }
 
-    /// A fix among which a human must choose.
+    /// A fix that is only shown as advice, because the user has to decide on the change.
     #[must_use]
     pub fn display(description: &str) -> Self {
         Self::new(Applicability::Display, description)
     }
 
-    /// The same where something could not be seen that it depends on: the description says so, up to what that needs.
+    /// A manual fix that depends on a missing input. The text `is unknown:` and the reason are appended to
+    /// `description`.
     #[must_use]
     pub fn waiting_for(description: &str, needs: &Needs) -> Self {
         Self { needs: Some(needs.clone()), ..Self::display(&format!("{description} is unknown: {}", needs.reason())) }
     }
 
-    /// A fix of the given trust.
+    /// Creates a fix with the given applicability and no edits.
     #[must_use]
     pub fn new(applicability: Applicability, description: &str) -> Self {
         Self {
@@ -273,7 +277,7 @@ impl Fix {
         }
     }
 
-    /// Describes it in the rule's own words.
+    /// Replaces the fix's description, and clears the alternative advice in `by_hand`.
     #[must_use]
     pub fn described(mut self, description: &str) -> Self {
         description.clone_into(&mut self.description);
@@ -281,7 +285,7 @@ impl Fix {
         self
     }
 
-    /// Trusts it no further than Unsafe.
+    /// Downgrades a `Safe` fix to `Unsafe`, and clears the reason in `withheld`.
     #[must_use]
     pub fn at_most_unsafe(mut self) -> Self {
         if self.applicability == Applicability::Safe {
@@ -291,58 +295,58 @@ impl Fix {
         self
     }
 
-    /// Puts a value at a place of the finding's workload; the previous value is the user's.
+    /// Adds an edit that overwrites a field that the user has set in the finding's workload.
     #[must_use]
     pub fn replace(mut self, at: Pointer, value: impl Into<Value>) -> Self {
         self.replaces = true;
         self.add(at, value)
     }
 
-    /// Adds a value at an empty place of the finding's workload; parents are created as needed.
+    /// Adds an edit that sets a missing field in the finding's workload. Missing parent objects are created.
     #[must_use]
     pub fn add(self, at: Pointer, value: impl Into<Value>) -> Self {
         self.edit(Edit::Set { object: None, at, value: value.into() })
     }
 
-    /// Any other change.
+    /// Appends an edit of any kind to the fix.
     #[must_use]
     pub fn edit(mut self, edit: Edit) -> Self {
-        self.edits.reserve_exact(1); // Most fixes have one, and a report holds thousands.
+        self.edits.reserve_exact(1); // Most fixes have a single edit, and a report can contain thousands of fixes.
         self.edits.push(edit);
         self
     }
 }
 
-/// One change that a fix makes; `patch` turns it into RFC 6902.
+/// One change that a fix makes. The `patch` module turns edits into a JSON Patch (RFC 6902).
 #[derive(Debug, Clone, PartialEq)]
 pub enum Edit {
-    /// A value at a place.
+    /// Sets a field of an object to a value.
     Set {
-        /// The object, where it is not the finding's workload.
+        /// The object to change; `None` for the finding's workload.
         object: Option<ObjectRef>,
-        /// The place.
+        /// The JSON pointer to the field to set.
         at: Pointer,
-        /// The value.
+        /// The new value of the field.
         value: Value,
     },
-    /// A directive for a server container, by the container's [`crate::workload::Delivery`].
+    /// Sets a directive on a server container, through the container's [`crate::workload::Delivery`].
     Directive {
         /// The container's name.
         container: String,
         /// The directive's name.
         name: String,
-        /// Its value, as redis.conf has it.
+        /// The directive's value, in the syntax of redis.conf.
         value: String,
-        /// For the mark, how the value was derived.
+        /// The memory limit and the formula that the value was derived from, to be recorded in the mark.
         derived: Option<Derived>,
     },
 }
 
-/// How the value of a directive was derived from a memory limit.
+/// The memory limit and the formula from which the value of a directive was derived.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Derived {
-    /// The limit, as written.
+    /// The memory limit as the manifest writes it, such as `1Gi`.
     pub limit: String,
-    /// By which derivation, as the mark names it: `ratio:0.75`.
+    /// The name of the formula, as the mark records it: `ratio:0.75`.
     pub by: String,
 }

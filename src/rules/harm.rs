@@ -1,6 +1,7 @@
-//! The harm that a rule's findings lead to. The audit ranks workloads by it, and joins what has happened to its likely cause.
+//! The harm that a rule's findings lead to. The audit uses it to rank workloads, and to link an observed incident to
+//! the finding that probably caused it.
 
-/// The visible outcome of a finding. A rule names it in its `RuleTraits`.
+/// The kind of failure that a finding can lead to. Each rule declares its harm in its `RuleTraits`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Harm {
     /// The kernel kills the container for lack of memory.
@@ -11,18 +12,18 @@ pub(crate) enum Harm {
     FailedStart,
     /// The kubelet can't pull the image.
     FailedPull,
-    /// The server runs, but clients do not get through to it.
+    /// The server runs, but clients can't reach it.
     Unreachable,
-    /// All Pods are lost with one node.
+    /// The failure of a single node takes down all Pods.
     NodeLoss,
-    /// Anybody outside the cluster has access, if the finding is high.
+    /// Anyone outside the cluster can access the server, if the finding's severity is high.
     Intrusion,
-    /// A running server refuses commands now, if the finding is high.
+    /// A running server currently refuses commands, if the finding's severity is high.
     Outage,
 }
 
 impl Harm {
-    /// Returns true if a high finding with this harm keeps a server from serving at all.
+    /// Returns true if a high-severity finding with this harm keeps a server from serving at all.
     pub(super) fn is_fatal(self) -> bool {
         match self {
             Self::ProbeKill | Self::FailedStart | Self::FailedPull | Self::Unreachable | Self::Outage => true,

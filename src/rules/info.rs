@@ -1,58 +1,60 @@
-//! What is known of a rule besides its check. Other modules ask this and never name a rule: what holds for one rule alone
-//! is written in its own file.
+//! The metadata of a rule. Other modules read this metadata and never refer to a specific rule, so everything that is
+//! specific to one rule stays in that rule's file.
 
 use std::fmt;
 
 use super::finding::Severity;
 use super::profile::{AUDIT, Profiles};
 
-/// What is known of a rule. `rule!` fills in the summary and the page, and what a rule does not write from
+/// The metadata of a rule. The `rule!` macro fills in `summary` and `page`, and takes omitted fields from
 /// [`RuleInfo::DEFAULT`].
 #[derive(Debug, Clone, Copy)]
 pub struct RuleInfo {
-    /// The id, in kebab-case; it names what is wrong.
+    /// The rule's id in kebab-case, which names the problem, such as `cpu-request-low`.
     pub id: &'static str,
     /// The rule's folder, such as `memory` or `network`.
     pub group: &'static str,
-    /// The usual severity of its findings; a rule may grade single findings higher or lower.
+    /// The usual severity of the rule's findings; a rule may grade single findings higher or lower.
     pub severity: Severity,
-    /// One line: what is wrong.
+    /// A one-line description of the problem that the rule finds.
     pub summary: &'static str,
-    /// The whole page in Markdown.
+    /// The rule's whole documentation page, in Markdown.
     pub page: &'static str,
-    /// How far its fix may be trusted.
+    /// The safety level of the rule's fix, which decides whether the webhook may apply it.
     pub fix: FixSafety,
-    /// What the shipped profiles do about its findings.
+    /// The action that each built-in profile takes on the rule's findings.
     pub profiles: Profiles,
-    /// When its fix is applied; nothing where there is none to apply.
+    /// The stage in which the rule's fix is applied; `None` if the rule has no automatic fix.
     pub stage: Option<Stage>,
-    /// The directive that its fix adds where the configuration has none. The policy's `delivery` says where it goes.
+    /// The directive that the rule's fix adds if the configuration lacks it. The policy's `delivery` decides where the
+    /// directive is written.
     pub adds_directive: Option<&'static str>,
-    /// The directive with which a finding matters at once: a workload that is given it by a fix is warned of the finding too,
-    /// where the policy would only audit that.
+    /// The directive that makes this rule's findings urgent. If another fix gives a workload this directive, the user
+    /// gets a warning for these findings, even if the policy would only audit them.
     pub reported_with: Option<&'static str>,
-    /// The directive that it keeps in step with the memory limit. A limit may change on the way to a Pod: an owned value follows
-    /// it there in the name of this rule.
+    /// The directive that the rule keeps in step with the memory limit. If a Pod gets another limit than its template,
+    /// the owned directive is derived again for the Pod, and the change is attributed to this rule.
     pub follows_limit: Option<&'static str>,
-    /// The kind of the object that its fix changes, where that is not the workload: then it is fixed when that object is
-    /// created, not when the workload is.
+    /// The kind of the object that the rule's fix changes, if that is not the workload. The fix is then applied when
+    /// that object is created, not when the workload is.
     pub fixes_kind: Option<&'static str>,
-    /// Where it is checked.
+    /// The doors at which the rule is checked.
     pub doors: Doors,
-    /// The strongest action when only the number of replicas changes.
+    /// The strongest action that a policy may take on the rule's findings when only the number of replicas changes.
     pub at_scale: Strongest,
-    /// The strongest action when the resources of a Pod change in place.
+    /// The strongest action that a policy may take on the rule's findings when a Pod is resized in place.
     pub at_resize: AtResize,
-    /// The strongest action when a ConfigMap changes and the finding points into it.
+    /// The strongest action that a policy may take when a ConfigMap changes and the finding points into that ConfigMap.
     pub at_config_map: Strongest,
-    /// The kinds that have to be looked up for it, beyond the workload, its ConfigMaps and its LimitRanges.
+    /// The kinds of objects to look up for the rule, besides the workload, its ConfigMaps and its LimitRanges.
     pub needs: &'static [&'static str],
-    /// The version of Plimsoll that brought it, major and minor: a policy for an older `ruleset` only audits it.
+    /// The major and minor version of Plimsoll that introduced the rule. A policy with an older `ruleset` only audits
+    /// the rule.
     pub since: (u16, u16),
 }
 
 impl RuleInfo {
-    /// A rule of the first version that a human must fix: checked at every door, where a workload is created or changed.
+    /// The default metadata: a rule from version 0.1 with a manual fix, checked at every door.
     pub const DEFAULT: Self = Self {
         id: "",
         group: "",
@@ -75,44 +77,45 @@ impl RuleInfo {
     };
 }
 
-/// The order in which fixes are applied; after each stage everything is evaluated again.
+/// A group of fixes that are applied together. The stages run in this order, and the rules run again after each.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Stage {
-    /// Memory limits.
+    /// Fixes of memory limits.
     Limit,
-    /// Memory requests.
+    /// Fixes of resource requests.
     Request,
-    /// maxmemory and its policy.
+    /// Fixes of `maxmemory` and `maxmemory-policy`.
     Maxmemory,
-    /// Probes.
+    /// Fixes of probes.
     Probes,
-    /// Services.
+    /// Fixes of Services.
     Network,
-    /// Numbers of replicas.
+    /// Fixes of the number of replicas.
     Topology,
 }
 
 impl Stage {
-    /// All, in order.
+    /// All stages, in the order in which they run.
     pub const ALL: [Self; 6] =
         [Self::Limit, Self::Request, Self::Maxmemory, Self::Probes, Self::Network, Self::Topology];
 }
 
-/// How far the fix of a rule may be trusted. Each finding says it again of its own fix, which may be trusted less.
+/// The highest safety level of a rule's fix. The fix of a single finding has its own `Applicability`, which may be
+/// lower.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FixSafety {
-    /// The webhook may apply it.
+    /// The webhook may apply the fix.
     Safe,
-    /// The webhook may apply it when the workload is created, or where Plimsoll owns the value.
+    /// The webhook may apply the fix when the workload is created, or if Plimsoll owns the value.
     SafeOnCreate,
-    /// Only on the user's word.
+    /// The fix is applied only if the user asks for it.
     Unsafe,
-    /// Manual fix.
+    /// The fix is only shown; the user has to make the change by hand.
     Display,
 }
 
 impl FixSafety {
-    /// The letter in tables.
+    /// Returns the letter that stands for this safety level in the tables of rules.
     #[must_use]
     pub fn symbol(self) -> &'static str {
         match self {
@@ -123,66 +126,67 @@ impl FixSafety {
         }
     }
 
-    /// Whether the webhook may ever apply it, so that a policy can write `mutate`.
+    /// Returns true if the webhook can ever apply the fix. Only then may a policy give the rule the action `mutate`.
     #[must_use]
     pub fn is_ever_safe(self) -> bool {
         matches!(self, Self::Safe | Self::SafeOnCreate)
     }
 }
 
-/// Where something is checked.
+/// The entry point through which a workload is checked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Door {
-    /// A request that the API server asks about.
+    /// An admission request that the API server sends to the webhook.
     Admission,
-    /// Manifests that nobody is applying.
+    /// Manifests in files, which are checked without being applied.
     Files,
-    /// Objects as a cluster has stored them.
+    /// The objects that are stored in a cluster, as the audit reads them.
     Cluster,
 }
 
-/// How far a policy may go. The order is that of strength.
+/// The strongest action that a policy may take on a finding. The variants go from weakest to strongest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Strongest {
-    /// Not checked at all.
+    /// The rule is not checked at all.
     Never,
-    /// Reported only.
+    /// The finding is only recorded in reports.
     Audit,
-    /// A warning.
+    /// The request is allowed, with a warning.
     Warn,
-    /// A denial.
+    /// The request may be denied.
     Deny,
 }
 
-/// The doors at which a rule is checked. It displays as `AFC`; in lower case where a door never denies.
+/// The doors at which a rule is checked. `Display` writes `A` for admission, `F` for files and `C` for the cluster
+/// audit; a lowercase `a` means that the rule never denies a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Doors {
     /// The strongest action at admission.
     pub admission: Strongest,
-    /// Whether it is checked on files.
+    /// True if the rule is checked on files.
     pub files: bool,
-    /// Whether it is checked on what a cluster has.
+    /// True if the rule is checked in the cluster audit.
     pub cluster: bool,
 }
 
 impl Doors {
-    /// Everywhere.
+    /// The rule is checked at every door, and may deny a request.
     pub const ALL: Self = Self { admission: Strongest::Deny, files: true, cluster: true };
-    /// Everywhere, at admission without a denial.
+    /// The rule is checked at every door, but never denies a request.
     pub const WARN_AT_ADMISSION: Self = Self { admission: Strongest::Warn, ..Self::ALL };
-    /// On requests alone, since it compares with what was there before.
+    /// The rule is checked only at admission, because it compares the new object with the stored one.
     pub const ADMISSION: Self = Self { admission: Strongest::Deny, files: false, cluster: false };
-    /// Never on requests: nothing is looked up for it there.
+    /// The rule is never checked at admission, so the webhook makes no look-ups for it.
     pub const FILES_AND_CLUSTER: Self = Self { admission: Strongest::Never, ..Self::ALL };
-    /// Only on files: it takes the sources of a rendering.
+    /// The rule is checked only on files, because it needs the sources from which the manifests were rendered.
     pub(crate) const FILES: Self = Self { cluster: false, ..Self::FILES_AND_CLUSTER };
-    /// Only on what a cluster has: it takes something that runs.
+    /// The rule is checked only in the cluster audit, because it needs a running workload.
     pub const CLUSTER: Self = Self { files: false, ..Self::FILES_AND_CLUSTER };
 
-    /// Only by `check --before`: no single request shows it.
+    /// The rule is checked only by `check --before`, because a single admission request does not show the problem.
     pub(crate) const CHANGED_FILES: Self = Self { admission: Strongest::Never, ..Self::ADMISSION };
 
-    /// Whether it is checked at this door.
+    /// Returns true if the rule is checked at `door`.
     #[must_use]
     pub fn include(self, door: Door) -> bool {
         match door {
@@ -206,12 +210,12 @@ impl fmt::Display for Doors {
     }
 }
 
-/// The strongest actions when the resources of a Pod change in place.
+/// The strongest actions that a policy may take when a Pod is resized in place, by the severity of the finding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct AtResize {
-    /// For findings of severity high.
+    /// The strongest action for findings of high severity.
     pub high: Strongest,
-    /// For all others.
+    /// The strongest action for findings below high severity.
     pub lower: Strongest,
 }
 
@@ -228,7 +232,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn doors_are_letters_and_a_rule_for_files_is_none_for_requests() {
+    fn doors_display_as_letters_and_include_only_their_own() {
         let all = [Doors::ALL, Doors::WARN_AT_ADMISSION, Doors::ADMISSION, Doors::FILES_AND_CLUSTER];
         assert_eq!(all.map(|doors| doors.to_string()), ["AFC", "aFC", "A", "FC"]);
         assert_eq!(all.map(|doors| doors.include(Door::Admission)), [true, true, true, false]);

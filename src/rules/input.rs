@@ -1,27 +1,28 @@
-//! The input without which a rule is silent. The finding about an unknown fact names such rules.
+//! The input that a rule needs in order to report anything. The notice about an unknown fact lists the rules that could
+//! not run without it.
 
 use super::scene::{Answer, Scene};
 use crate::workload::FactName;
 
-/// The input of a rule, named in its `RuleTraits`.
+/// The input without which a rule reports nothing. Each rule declares it in its `RuleTraits`.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Input {
     Fact(FactName),
-    /// Whether each server demands a password.
+    /// The knowledge of whether each server requires a password.
     Password,
     /// All the lines of each server's configuration.
     Configuration,
 }
 
 impl Input {
-    /// Returns true if the cause that hides `facts` hides this input too.
-    pub(crate) fn is_hidden_with(self, facts: &[FactName], scene: &Scene) -> bool {
+    /// Returns true if this input is unknown for the same reason as `unknown_facts`, such as an unreadable ConfigMap.
+    pub(crate) fn is_hidden_with(self, unknown_facts: &[FactName], scene: &Scene) -> bool {
         use FactName::{MaxmemoryBytes, MaxmemoryPolicy, Persistence};
         let is_of_configuration =
-            facts.iter().any(|fact| matches!(fact, MaxmemoryBytes | MaxmemoryPolicy | Persistence));
+            unknown_facts.iter().any(|fact| matches!(fact, MaxmemoryBytes | MaxmemoryPolicy | Persistence));
         let mut servers = scene.workload().servers();
         match self {
-            Self::Fact(fact) => facts.contains(&fact),
+            Self::Fact(fact) => unknown_facts.contains(&fact),
             Self::Password => {
                 is_of_configuration && servers.any(|server| scene.auth(server).password == Answer::Unknown)
             }
