@@ -128,7 +128,9 @@ impl<'a> ChartKeys<'a> {
         container_fields: &Value,
     ) -> Option<Vec<ValueEdit>> {
         let mut edits = vec![self.set(self.chart.exporter?, true)];
-        edits.extend(self.chart.service_monitor.filter(|_| !has_service_monitors).map(|key| self.set(key, false)));
+        if !has_service_monitors && let Some(key) = self.chart.service_monitor {
+            edits.push(self.set(key, false));
+        }
         for (field, key) in self.chart.exporter_fields {
             edits.extend(container_fields.get(field).map(|value| self.set(key, value.clone())));
         }

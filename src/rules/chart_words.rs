@@ -77,7 +77,9 @@ impl ChartFix<'_> {
         let key = self.resources_key();
         let edits = steps.iter().flat_map(Step::value_edits);
         let fields: Vec<&str> = edits.filter_map(|edit| edit.key().strip_prefix(&key)?.strip_prefix('.')).collect();
-        self.preset().filter(|_| !fields.is_empty())?;
+        if fields.is_empty() || self.preset().is_none() {
+            return None;
+        }
         let resources = self.container.at.join("resources").find(self.object)?;
         let mut kept = json!({});
         for kind in ["requests", "limits"] {

@@ -104,7 +104,10 @@ impl SceneRule for ClientBypassesSentinel {
         }
         for connection in scene.connections(ClientRole::Application) {
             let client = &connection.from;
-            let Some(mention) = connection.mentions.first().filter(|_| !client.client.knows_sentinel) else { continue };
+            if client.client.knows_sentinel {
+                continue;
+            }
+            let Some(mention) = connection.mentions.first() else { continue };
             let target = if mention.host.pod.is_some() { "one of its Pods" } else { "its servers' Service" };
             let message = format!(
                 "{} connects to {target} without asking Sentinel: its writes fail once that is a replica",

@@ -195,8 +195,11 @@ fn find_missing_key(scene: &Scene, connection: &Connection, address: &Address) -
 }
 
 fn add_missing_passwords(scene: &Scene, findings: &mut Vec<Violation>) {
+    if scene.context().door != Door::Files {
+        return;
+    }
     let mut servers = scene.workload().servers().peekable();
-    let Some(&server) = servers.peek().filter(|_| scene.context().door == Door::Files) else { return };
+    let Some(&server) = servers.peek() else { return };
     // A proxy in the Pod may log in for its clients.
     if !servers.all(|server| scene.auth(server).password == Answer::Yes) || scene.has_sidecar() {
         return;

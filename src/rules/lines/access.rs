@@ -139,7 +139,10 @@ pub(crate) fn add_network_policy(scene: &Scene) -> Vec<Lines> {
         Some(_) => scene.find_selector(scene.object()),
         None => scene.pod_labels().filter(|labels| !labels.is_empty()).map(|labels| json!({"matchLabels": labels})),
     };
-    let Some(selector) = selector.filter(|_| is_editable(scene)) else { return Vec::new() };
+    let Some(selector) = selector else { return Vec::new() };
+    if !is_editable(scene) {
+        return Vec::new();
+    }
     let clients = scene.list_all_clients();
     let mut namespaces: Vec<&str> = clients.iter().map(|client| client.name.namespace.as_str()).collect();
     namespaces.retain(|namespace| *namespace != object.namespace && !namespace.is_empty());

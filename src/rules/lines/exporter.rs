@@ -15,7 +15,10 @@ use crate::workload::Container;
 const FURTHER_LIMITS: [(&str, &str); 2] = [("cpu", "100m"), ("ephemeral-storage", "128Mi")];
 
 pub(crate) fn add_exporter(scene: &Scene, server: &Container) -> Vec<Lines> {
-    let Some(port) = scene.auth(server).port.number().filter(|_| is_editable(scene)) else { return Vec::new() };
+    let Some(port) = scene.auth(server).port.number() else { return Vec::new() };
+    if !is_editable(scene) {
+        return Vec::new();
+    }
     let source = match scene.auth(server).password {
         // An optional Secret lets the exporter log in once the server gets the password that `auth-missing` advises.
         Answer::No => {
@@ -27,7 +30,9 @@ pub(crate) fn add_exporter(scene: &Scene, server: &Container) -> Vec<Lines> {
     };
     let mut exporter = make_exporter(&source);
     json_patch::merge(&mut exporter, &fit_exporter(scene, server));
-    if let Some(variables) = exporter.get_mut("env").and_then(Value::as_array_mut).filter(|_| port != DEFAULT_PORT) {
+    if port != DEFAULT_PORT
+        && let Some(variables) = exporter.get_mut("env").and_then(Value::as_array_mut)
+    {
         variables.push(json!({"name": "REDIS_ADDR", "value": format!("redis://localhost:{port}")}));
     }
     let mut lines = warn_of_restart(scene, server);

@@ -70,10 +70,10 @@ impl ModelRule for LiveFragmented {
                 return None;
             }
             let is_near_limit = server.limit_bytes.is_some_and(|limit| percent(rss, limit) >= NEAR);
-            let limit = server
-                .limit_bytes
-                .filter(|_| is_near_limit)
-                .map_or_else(String::new, |limit| format!(", {}% of the memory limit", percent(rss, limit)));
+            let limit = match server.limit_bytes {
+                Some(limit) if is_near_limit => format!(", {}% of the memory limit", percent(rss, limit)),
+                _ => String::new(),
+            };
             let is_defragmenting = info.number("active_defrag_running").is_some_and(|running| running > 0);
             Some(Wrong {
                 severity: if is_near_limit { Severity::Medium } else { Severity::Low },
