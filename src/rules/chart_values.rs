@@ -27,10 +27,16 @@ impl<'a> ChartKeys<'a> {
         release: ChartRelease,
         workload: &Workload,
         container: &'a Container,
-        prefix: &'a str,
+        subchart_prefix: &'a str,
     ) -> Option<Self> {
         let section = release.section(container.role == Role::Sentinel)?;
-        Some(Self { chart: release.chart, section, topology: workload.topology, container: &container.at, prefix })
+        Some(Self {
+            chart: release.chart,
+            section,
+            topology: workload.topology,
+            container: &container.at,
+            prefix: subchart_prefix,
+        })
     }
 
     /// Returns the edits of Helm values that carry out a step of a fix; `None` if the chart has no value for the step.
@@ -87,20 +93,24 @@ impl<'a> ChartKeys<'a> {
     }
 
     /// Returns the Helm key from which the chart renders the workload's field at this JSON pointer.
-    pub(super) fn find_key(&self, at: &Pointer) -> Option<String> {
-        let key = match at.as_str() {
+    pub(super) fn find_key(&self, field_pointer: &Pointer) -> Option<String> {
+        let key = match field_pointer.as_str() {
             "/spec/replicas" if self.topology == Topology::Sentinel => self.chart.sentinel_pods,
             "/spec/replicas" => self.chart.cluster_pods,
             "/spec/podManagementPolicy" => self.section.pod_management,
             "/spec/template/spec/terminationGracePeriodSeconds" => self.section.grace_period,
-            _ => return Some([self.section.resources, self.name_field(at)?.strip_prefix("resources")?].concat()),
+            _ => {
+                return Some(
+                    [self.section.resources, self.name_field(field_pointer)?.strip_prefix("resources")?].concat(),
+                );
+            }
         };
         key.map(str::to_owned)
     }
 
     /// Converts a JSON pointer to a dotted path relative to the container; `None` if it points outside the container.
-    fn name_field(&self, at: &Pointer) -> Option<String> {
-        Some(at.as_str().strip_prefix(self.container.as_str())?.strip_prefix('/')?.replace('/', "."))
+    fn name_field(&self, field_pointer: &Pointer) -> Option<String> {
+        Some(field_pointer.as_str().strip_prefix(self.container.as_str())?.strip_prefix('/')?.replace('/', "."))
     }
 
     /// Returns a key with the subchart's prefix. Keys below `global` get no prefix: Helm shares them with the parent.

@@ -99,24 +99,24 @@ impl ChartFix<'_> {
 
     /// Returns a step that sets a directive in Helm values. A directive that is already set is changed in the key that
     /// it comes from.
-    fn assignment(&self, name: &str, value: &str) -> Option<Step> {
+    fn assignment(&self, directive: &str, value: &str) -> Option<Step> {
         let section = self.keys.section;
-        if section.fixed_directives.contains(&name) {
+        if section.fixed_directives.contains(&directive) {
             return None;
         }
-        let is_owned = self.context.owned.contains(&self.container.name, name);
-        let current = self.container.config.as_ref()?.directive(name);
+        let is_owned = self.context.owned.contains(&self.container.name, directive);
+        let current = self.container.config.as_ref()?.directive(directive);
         let current = current.value().filter(|_| !is_owned);
         let keys = match current {
             Some(current) => self.source_of(&current.origin)?,
             None => section.directives.filter(|_| self.reads_charts_files())?,
         };
-        let is_default = section.default_lines.iter().any(|line| line.split(' ').next() == Some(name));
-        let default_lines = section.lines_replaced_by(&keys.key(name));
-        let edit = keys.to_edit(self.keys.prefix, name, value, default_lines);
-        let plain = keys.assignment(self.keys.prefix, name, value);
-        let text = match (keys.other_key(name), section.later_lines) {
-            _ if current.is_none() || is_default => plain + &self.keep_lines(default_lines, name),
+        let is_default = section.default_lines.iter().any(|line| line.split(' ').next() == Some(directive));
+        let default_lines = section.lines_replaced_by(&keys.key(directive));
+        let edit = keys.to_edit(self.keys.prefix, directive, value, default_lines);
+        let plain = keys.assignment(self.keys.prefix, directive, value);
+        let text = match (keys.other_key(directive), section.later_lines) {
+            _ if current.is_none() || is_default => plain + &self.keep_lines(default_lines, directive),
             (Some(other), _) => format!("{} (or its line in {}) to {value}", edit.key, self.keys.key(other)),
             (_, Some(later)) => format!("{plain} (or its line in {})", self.keys.key(later)),
             _ => plain,

@@ -56,11 +56,11 @@ pub(crate) enum Keys {
 
 impl Cost {
     /// Returns the side effect of setting a directive on a server; `None` if these arguments alone don't imply one.
-    pub(crate) fn of_directive(server: &Container, name: &str, value: &str) -> Option<Self> {
-        match name {
+    pub(crate) fn of_directive(server: &Container, directive: &str, value: &str) -> Option<Self> {
+        match directive {
             MAXMEMORY => Self::of_maxmemory(server),
             MAXMEMORY_POLICY => Some(Keys::of_policy(value).map_or(Self::RefusesWrites, Self::Evicts)),
-            _ if name == Buffer::Subscriber.directive() => Some(Self::DropsSubscribers),
+            _ if directive == Buffer::Subscriber.directive() => Some(Self::DropsSubscribers),
             _ => None,
         }
     }
