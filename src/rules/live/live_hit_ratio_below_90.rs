@@ -1,4 +1,4 @@
-//! A running server that is asked for keys which it does not have.
+//! The rule for a running server whose cache hit ratio is below 90%.
 
 use crate::rules::context::Context;
 use crate::rules::finding::Severity;
@@ -50,7 +50,7 @@ rule! {
     }
 }
 
-/// Fewer questions say nothing.
+/// The number of key lookups below which the hit ratio is not meaningful.
 const MIN_LOOKUPS: u64 = 10_000;
 const LEAST_HITS: u64 = 90;
 
@@ -59,8 +59,8 @@ impl ModelRule for LiveHitRatioBelow90 {
         check_running::<Self>(findings, workload, |server| {
             let info = &server.answers.info;
             let (hits, misses) = (info.number("keyspace_hits")?, info.number("keyspace_misses")?);
-            let asked = hits.saturating_add(misses);
-            if asked < MIN_LOOKUPS || percent(hits, asked) >= LEAST_HITS {
+            let lookups = hits.saturating_add(misses);
+            if lookups < MIN_LOOKUPS || percent(hits, lookups) >= LEAST_HITS {
                 return None;
             }
             let is_evicting = info.number("evicted_keys").is_some_and(|evicted| evicted > 0);
@@ -71,8 +71,8 @@ impl ModelRule for LiveHitRatioBelow90 {
             };
             Some(Wrong {
                 severity: Severity::Low,
-                gap: share(misses, asked),
-                message: format!("the hit ratio is {}% over {asked} lookups", percent(hits, asked)),
+                gap: share(misses, lookups),
+                message: format!("the hit ratio is {}% over {lookups} lookups", percent(hits, lookups)),
                 fix: fix.to_owned(),
             })
         });

@@ -1,4 +1,4 @@
-//! A running server whose maxmemory is not the one that ought to hold: by its configuration, or by the limit that holds now.
+//! The rule for a running server whose maxmemory does not match its configuration or its current memory limit.
 
 use crate::kubernetes::Quantity;
 use crate::rules::context::Context;
@@ -77,81 +77,85 @@ impl ModelRule for LiveMaxmemoryDiffers {
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         check_running::<Self>(findings, workload, |server| {
-            let now = check_server(scene.context(), workload, server);
-            if now.as_ref().is_some_and(|wrong| wrong.severity == Severity::High) {
-                return now;
+            let current_problem = check_server(scene.context(), workload, server);
+            if current_problem.as_ref().is_some_and(|problem| problem.severity == Severity::High) {
+                return current_problem;
             }
-            against_template(scene, server).or(now)
+            against_template(scene, server).or(current_problem)
         });
     }
 }
 
 fn check_server(context: &Context, workload: &Workload, server: &LiveServer) -> Option<Wrong> {
-    let runs = server.answers.info.number(MAXMEMORY)?;
+    let running_maxmemory = server.answers.info.number(MAXMEMORY)?;
     if workload.containers.is_empty() {
-        return (runs == 0).then(report_unbounded);
+        return (running_maxmemory == 0).then(report_unbounded);
     }
     let container = workload.container_of(server)?;
     let (limit, declared) = (current_limit(workload, server), read_declared_maxmemory(container));
     let fitting = limit.map(|limit| context.maxmemory_for(workload, container, limit).unwrap_or(0));
-    let resized = server.limit_bytes.filter(|limit| container.memory.limit_bytes().is_some_and(|was| was != *limit));
-    if let Some((limit, fitting)) = resized.zip(fitting.filter(|fitting| *fitting > 0)) {
+    let resized_limit = server
+        .limit_bytes
+        .filter(|limit| container.memory.limit_bytes().is_some_and(|template_limit| template_limit != *limit));
+    if let Some((limit, fitting)) = resized_limit.zip(fitting.filter(|fitting| *fitting > 0)) {
         let loadable = context.maxmemory_for(workload, container, container.memory.limit_bytes()?);
-        return against_limit(server, (runs, declared), (limit, fitting), loadable.unwrap_or(fitting));
+        return against_limit(server, (running_maxmemory, declared), (limit, fitting), loadable.unwrap_or(fitting));
     }
-    let outgrown = limit.filter(|limit| outgrows_limit(context, runs, *limit)).map(Quantity::of_bytes);
-    let mut wrong = match (declared, &outgrown) {
-        (Some(declared), _) => against_declared(server, (runs, declared), fitting)?,
-        (None, Some(_)) => report_unfitting(server, runs, fitting),
-        (None, None) => return (runs == 0).then(report_unbounded),
+    let exceeded_limit =
+        limit.filter(|limit| outgrows_limit(context, running_maxmemory, *limit)).map(Quantity::of_bytes);
+    let mut problem = match (declared, &exceeded_limit) {
+        (Some(declared), _) => against_declared(server, (running_maxmemory, declared), fitting)?,
+        (None, Some(_)) => report_unfitting(server, running_maxmemory, fitting),
+        (None, None) => return (running_maxmemory == 0).then(report_unbounded),
     };
     let is_adopted = context.derivation.existing == Existing::AtRollout && declared == Some(0);
-    if is_adopted && outgrown.is_none() && fitting.is_some_and(|fitting| runs <= fitting) {
-        wrong.fix = format!(
+    if is_adopted && exceeded_limit.is_none() && fitting.is_some_and(|fitting| running_maxmemory <= fitting) {
+        problem.fix = format!(
             "roll it out through the webhook, or add `{MAXMEMORY} {}` to the configuration; until then a restart loses it",
-            size::directive(runs)
+            size::directive(running_maxmemory)
         );
     }
-    if let Some(limit) = outgrown {
-        wrong.severity = Severity::High;
-        wrong.message =
-            format!("{}; the server is OOMKilled at the memory limit {limit} before it evicts", wrong.message);
+    if let Some(limit) = exceeded_limit {
+        problem.severity = Severity::High;
+        problem.message =
+            format!("{}; the server is OOMKilled at the memory limit {limit} before it evicts", problem.message);
     }
-    Some(wrong)
+    Some(problem)
 }
 
-/// Reports a server that was resized in place, and may hold more than the next Pod can load under the template's limit.
+/// Reports a server that was resized in place and may hold more data than the next Pod can load under the Pod
+/// template's memory limit.
 fn against_template(scene: &Scene, server: &LiveServer) -> Option<Wrong> {
     let container = scene.workload().container_of(server)?;
-    let template = container.memory.limit_bytes()?;
-    let limit = server.limit_bytes.filter(|limit| *limit > template)?;
-    let runs = server.answers.info.number(MAXMEMORY)?;
+    let template_limit = container.memory.limit_bytes()?;
+    let limit = server.limit_bytes.filter(|limit| *limit > template_limit)?;
+    let running_maxmemory = server.answers.info.number(MAXMEMORY)?;
     let starts_empty = keeps_nothing(container) && scene.workload().topology == Topology::Standalone;
-    // An autoscaler gives the next Pod its limit too.
+    // A VerticalPodAutoscaler also sets the limit of the next Pod, so the template's limit does not apply.
     if starts_empty || scene.memory_scaler(container).is_some() {
         return None;
     }
     let used = server.answers.counted_memory().unwrap_or(0);
-    let (severity, amount) = if floor_of_use(used) > template {
+    let (severity, amount) = if floor_of_use(used) > template_limit {
         (Severity::High, format!("holds {}", size::about(used)))
-    } else if floor_of_use(runs) > template {
-        (Severity::Medium, format!("may grow to maxmemory {}", size::directive(runs)))
+    } else if floor_of_use(running_maxmemory) > template_limit {
+        (Severity::Medium, format!("may grow to maxmemory {}", size::directive(running_maxmemory)))
     } else {
         return None;
     };
     Some(Wrong {
         severity,
-        gap: share(runs.max(used), template),
+        gap: share(running_maxmemory.max(used), template_limit),
         message: format!(
             "{amount} after a resize in place, which the next Pod can't load under the template's limit {}",
-            Quantity::of_bytes(template)
+            Quantity::of_bytes(template_limit)
         ),
         fix: advise_template(limit),
     })
 }
 
-fn advise_template(limit: u64) -> String {
-    format!("set the memory limit to {} in the Pod template, with a maxmemory for it", Quantity::of_bytes(limit))
+fn advise_template(limit_bytes: u64) -> String {
+    format!("set the memory limit to {} in the Pod template, with a maxmemory for it", Quantity::of_bytes(limit_bytes))
 }
 
 /// Reports a server without maxmemory whose configuration is unknown.
@@ -164,18 +168,21 @@ fn report_unbounded() -> Wrong {
     }
 }
 
-/// Reports a maxmemory above the limit on a server whose configuration is unknown.
-fn report_unfitting(server: &LiveServer, runs: u64, fitting: Option<u64>) -> Wrong {
-    let fitting = fitting.filter(|fitting| *fitting > 0);
+/// Reports a server whose configuration is unknown and whose running maxmemory does not fit its memory limit.
+fn report_unfitting(server: &LiveServer, running_maxmemory: u64, derived_maxmemory: Option<u64>) -> Wrong {
+    let derived_maxmemory = derived_maxmemory.filter(|derived_maxmemory| *derived_maxmemory > 0);
     Wrong {
         severity: Severity::High,
         gap: 1.0,
-        message: format!("maxmemory is {}", size::directive(runs)),
-        fix: fitting.map_or_else(|| "raise the memory limit".to_owned(), |fitting| advise_config_set(server, fitting)),
+        message: format!("maxmemory is {}", size::directive(running_maxmemory)),
+        fix: derived_maxmemory.map_or_else(
+            || "raise the memory limit".to_owned(),
+            |derived_maxmemory| advise_config_set(server, derived_maxmemory),
+        ),
     }
 }
 
-/// The maxmemory that the configuration sets, 0 where it sets none; `None` if it is unknown.
+/// Returns the maxmemory that the configuration sets, or 0 if it sets none; `None` if the value is unknown.
 fn read_declared_maxmemory(container: &Container) -> Option<u64> {
     match &container.config.as_ref()?.maxmemory {
         Fact::Set(setting) => Some(setting.value),
@@ -184,65 +191,79 @@ fn read_declared_maxmemory(container: &Container) -> Option<u64> {
     }
 }
 
-/// `fitting` is what the limit gives, where there is one: the advice never raises maxmemory above it.
-fn against_declared(server: &LiveServer, (runs, declared): (u64, u64), fitting: Option<u64>) -> Option<Wrong> {
-    if runs == declared {
+/// Reports a running maxmemory that differs from the configured value. The advice never raises maxmemory above the
+/// value that is derived from the memory limit.
+fn against_declared(
+    server: &LiveServer,
+    (running_maxmemory, declared): (u64, u64),
+    fitting: Option<u64>,
+) -> Option<Wrong> {
+    if running_maxmemory == declared {
         return None;
     }
-    let (message, severity) = match (runs, declared) {
+    let (message, severity) = match (running_maxmemory, declared) {
         (0, _) => (
             format!("runs without maxmemory, but the configuration sets {}", size::directive(declared)),
             Severity::High,
         ),
-        (_, 0) => {
-            (format!("maxmemory is {}, but the configuration sets none", size::directive(runs)), Severity::Medium)
-        }
+        (_, 0) => (
+            format!("maxmemory is {}, but the configuration sets none", size::directive(running_maxmemory)),
+            Severity::Medium,
+        ),
         _ => {
-            let [runs, declared] = [runs, declared].map(size::directive);
-            (format!("maxmemory is {runs}, but the configuration sets {declared}"), Severity::Medium)
+            let [running_maxmemory, declared] = [running_maxmemory, declared].map(size::directive);
+            (format!("maxmemory is {running_maxmemory}, but the configuration sets {declared}"), Severity::Medium)
         }
     };
-    let advised = if declared == 0 { runs } else { declared };
-    let is_lowered = declared > 0 && (runs == 0 || declared < runs);
+    let advised = if declared == 0 { running_maxmemory } else { declared };
+    let is_lowered = declared > 0 && (running_maxmemory == 0 || declared < running_maxmemory);
     let fix = match declared {
         _ if !is_lowered && fitting.is_some_and(|fitting| advised > fitting) => {
             format!("configure a {MAXMEMORY} that fits the memory limit: {} does not", size::directive(advised))
         }
         0 => {
-            format!("add `{MAXMEMORY} {}` to the configuration, or the next restart loses it", size::directive(runs))
+            format!(
+                "add `{MAXMEMORY} {}` to the configuration, or the next restart loses it",
+                size::directive(running_maxmemory)
+            )
         }
         _ => advise_config_set(server, declared),
     };
-    Some(Wrong { severity, gap: share(runs.abs_diff(declared), declared), message, fix })
+    Some(Wrong { severity, gap: share(running_maxmemory.abs_diff(declared), declared), message, fix })
 }
 
-/// After a resize in place: `fitting` is what the limit that holds now gives, and `loadable` what the template's does.
+/// Reports a maxmemory that does not match the memory limit after a resize in place.
 fn against_limit(
     server: &LiveServer,
-    (runs, declared): (u64, Option<u64>),
+    (running_maxmemory, declared): (u64, Option<u64>),
     (limit, fitting): (u64, u64),
     loadable: u64,
 ) -> Option<Wrong> {
-    let is_above = runs == 0 || runs > fitting;
-    let is_left_behind = runs < fitting && declared == Some(runs);
+    let is_above = running_maxmemory == 0 || running_maxmemory > fitting;
+    let is_left_behind = running_maxmemory < fitting && declared == Some(running_maxmemory);
     if !is_above && !is_left_behind {
         return None;
     }
-    let runs_text = if runs == 0 { "no maxmemory".to_owned() } else { format!("maxmemory {}", size::directive(runs)) };
+    let running_text = if running_maxmemory == 0 {
+        "no maxmemory".to_owned()
+    } else {
+        format!("maxmemory {}", size::directive(running_maxmemory))
+    };
     let (limit_text, fitting_text) = (Quantity::of_bytes(limit), size::directive(fitting));
     let message = format!(
-        "runs with {runs_text}, but the limit was resized in place to {limit_text}, which gives {fitting_text}"
+        "runs with {running_text}, but the limit was resized in place to {limit_text}, which gives {fitting_text}"
     );
     let severity = if is_above { Severity::High } else { Severity::Low };
     Some(Wrong {
         severity,
-        gap: share(runs.abs_diff(fitting), fitting),
+        gap: share(running_maxmemory.abs_diff(fitting), fitting),
         message,
         fix: if is_above { advise_config_set(server, fitting.min(loadable)) } else { advise_template(limit) },
     })
 }
 
-/// The line that sets it, where the data fit.
+/// Returns the advice to set `maxmemory` on a running server. It includes the `CONFIG SET` command only if the server's
+/// data is known to fit.
 fn advise_config_set(server: &LiveServer, maxmemory: u64) -> String {
     let text = size::directive(maxmemory);
     match server.answers.counted_memory() {
@@ -262,14 +283,14 @@ mod tests {
 
     const SET: &str = "{args: [--maxmemory, 768mb], resources: {limits: {memory: 1Gi}}}\n---\n";
 
-    fn with(server: &str) -> String {
+    fn running_server_yaml(server: &str) -> String {
         format!("{SET}{{live: cache-0, {server}}}")
     }
 
     #[test]
-    fn what_runs_is_what_was_written() {
+    fn compares_the_running_maxmemory_with_the_configured_value() {
         finds::<LiveMaxmemoryDiffers>(
-            &with("limit: 1Gi, info: {maxmemory: 104857600}"),
+            &running_server_yaml("limit: 1Gi, info: {maxmemory: 104857600}"),
             "100mb, but the configuration sets 768mb",
         );
         finds::<LiveMaxmemoryDiffers>(
@@ -277,14 +298,17 @@ mod tests {
             "the configuration sets none",
         );
         passes::<LiveMaxmemoryDiffers>("{args: [--hz, '20']}\n---\n{live: cache-0, info: {maxmemory: 0}}");
-        passes::<LiveMaxmemoryDiffers>(&with("limit: 1Gi"));
+        passes::<LiveMaxmemoryDiffers>(&running_server_yaml("limit: 1Gi"));
     }
 
-    /// A limit that was raised or lowered in place counts, and not that of the template.
+    /// After a resize in place, the rule uses the running container's limit instead of the Pod template's.
     #[test]
-    fn the_limit_that_holds_now_counts() {
+    fn uses_the_current_limit_after_a_resize_in_place() {
         let runs = |limit: &str, maxmemory_mb: u64| {
-            with(&format!("limit: {limit}, info: {{used_memory: 1000, maxmemory: {}}}", maxmemory_mb << 20))
+            running_server_yaml(&format!(
+                "limit: {limit}, info: {{used_memory: 1000, maxmemory: {}}}",
+                maxmemory_mb << 20
+            ))
         };
         finds::<LiveMaxmemoryDiffers>(&runs("512Mi", 768), "which gives 384mb");
         finds::<LiveMaxmemoryDiffers>(&runs("2Gi", 768), "which gives 1536mb");
@@ -293,9 +317,13 @@ mod tests {
     }
 
     #[test]
-    fn the_next_pod_must_be_able_to_load_the_data() {
+    fn reports_data_that_the_next_pod_cannot_load() {
         let resized = |used_mb: u64, maxmemory_mb: u64| {
-            with(&format!("limit: 2Gi, info: {{used_memory: {}, maxmemory: {}}}", used_mb << 20, maxmemory_mb << 20))
+            running_server_yaml(&format!(
+                "limit: 2Gi, info: {{used_memory: {}, maxmemory: {}}}",
+                used_mb << 20,
+                maxmemory_mb << 20
+            ))
         };
         advises::<LiveMaxmemoryDiffers>(&resized(1, 768), "set the memory limit to 2Gi in the Pod template");
         advises::<LiveMaxmemoryDiffers>(&resized(1, 0), "CONFIG SET maxmemory 768mb");
@@ -305,8 +333,8 @@ mod tests {
     }
 
     #[test]
-    fn nobody_is_advised_to_raise_maxmemory_above_what_the_limit_holds() {
-        let fitting = with("info: {used_memory: 1000, maxmemory: 104857600}");
+    fn never_advises_a_maxmemory_that_exceeds_the_limit() {
+        let fitting = running_server_yaml("info: {used_memory: 1000, maxmemory: 104857600}");
         advises::<LiveMaxmemoryDiffers>(&fitting, "CONFIG SET maxmemory 768mb");
         advises::<LiveMaxmemoryDiffers>(&fitting.replace("768mb", "2gb"), "fits the memory limit: 2048mb does not");
     }

@@ -1,4 +1,4 @@
-//! A running server that has used most of its maxmemory.
+//! The rule for a running server that has used most of its maxmemory.
 
 use crate::purpose::Purpose;
 use crate::rules::context::Context;
@@ -56,7 +56,7 @@ rule! {
     }
 }
 
-/// From so many percent on.
+/// The highest share of maxmemory, in percent, that a server may use without a finding.
 const MAX_PERCENT: u64 = 80;
 
 impl ModelRule for LiveMemoryAbove80 {
@@ -75,11 +75,11 @@ impl ModelRule for LiveMemoryAbove80 {
             if is_cache || maxmemory == 0 || percent(used, maxmemory) <= MAX_PERCENT {
                 return None;
             }
-            let (used_text, of) = (size::about(used), size::directive(maxmemory));
+            let (used_text, maxmemory_text) = (size::about(used), size::directive(maxmemory));
             Some(Wrong {
                 severity: Severity::Medium,
                 gap: share(used, maxmemory),
-                message: format!("uses {used_text}, {}% of maxmemory {of}", percent(used, maxmemory)),
+                message: format!("uses {used_text}, {}% of maxmemory {maxmemory_text}", percent(used, maxmemory)),
                 fix: make_room(context, workload, server),
             })
         });

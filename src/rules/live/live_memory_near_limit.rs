@@ -1,4 +1,4 @@
-//! A running server whose memory use is close to its container's limit.
+//! The rule for a running server whose memory use is close to its container's limit.
 
 use crate::kubernetes::Quantity;
 use crate::rules::context::Context;
@@ -67,7 +67,8 @@ rule! {
 
 /// The RSS of an empty server. It is mostly mapped files, which the kernel can reclaim.
 const PROGRAM_BYTES: u64 = 12 << 20;
-/// The RSS of a small full cache beyond 1.1 x maxmemory: up to 19 MiB on Redis 6.2 to 8.8 and Valkey 9.1.
+/// The amount by which the RSS of a healthy, full cache may exceed 1.1 x maxmemory. Small caches exceed it by up to 19
+/// MiB on Redis 6.2 to 8.8 and Valkey 9.1.
 const RSS_ALLOWANCE: u64 = 32 << 20;
 const UNBOUNDED_PERCENT: u64 = 75;
 const BOUNDED_PERCENT: u64 = 90;
@@ -84,9 +85,10 @@ fn check_server(context: &Context, workload: &Workload, server: &LiveServer) -> 
     let rss = info.number("used_memory_rss").unwrap_or(0);
     let in_use = used.max(rss.saturating_sub(PROGRAM_BYTES));
     let is_unbounded = maxmemory == 0 || outgrows_limit(context, maxmemory, limit);
-    let full = maxmemory.saturating_add(maxmemory / 10);
-    let is_healthy_cache =
-        maxmemory <= context.derivation.ratio.of(limit) && used <= full && rss <= full.saturating_add(RSS_ALLOWANCE);
+    let full_cache_bytes = maxmemory.saturating_add(maxmemory / 10);
+    let is_healthy_cache = maxmemory <= context.derivation.ratio.of(limit)
+        && used <= full_cache_bytes
+        && rss <= full_cache_bytes.saturating_add(RSS_ALLOWANCE);
     let is_near = if is_unbounded {
         percent(in_use, limit) > UNBOUNDED_PERCENT
     } else {
@@ -100,8 +102,8 @@ fn check_server(context: &Context, workload: &Workload, server: &LiveServer) -> 
         _ if is_unbounded => format!("its maxmemory {} does not fit the limit", size::directive(maxmemory)),
         _ => format!("its maxmemory is {}", size::directive(maxmemory)),
     };
-    // With this limit the data take 80% of the derived maxmemory.
-    let enough = size::quantity(context.derivation.limit_for(in_use.saturating_add(in_use / 4)));
+    // The advised limit is one at which the memory now in use would be 80% of the derived maxmemory.
+    let sufficient_limit = size::quantity(context.derivation.limit_for(in_use.saturating_add(in_use / 4)));
     Some(Wrong {
         severity: Severity::High,
         gap: share(in_use, limit),
@@ -113,11 +115,11 @@ fn check_server(context: &Context, workload: &Workload, server: &LiveServer) -> 
         ),
         fix: if is_unbounded {
             format!(
-                "raise the memory limit to at least {enough} or delete keys, then set a maxmemory that fits the limit"
+                "raise the memory limit to at least {sufficient_limit} or delete keys, then set a maxmemory that fits the limit"
             )
         } else {
             format!(
-                "raise the memory limit to at least {enough}; `MEMORY STATS` shows what buffers and fragmentation take"
+                "raise the memory limit to at least {sufficient_limit}; `MEMORY STATS` shows what buffers and fragmentation take"
             )
         },
     })
@@ -128,8 +130,8 @@ mod tests {
     use super::LiveMemoryNearLimit;
     use crate::rules::testing::{advises, finds, passes};
 
-    /// A server with its limit, maxmemory, `used_memory` and RSS, in MiB.
-    fn server(sizes: [u64; 4]) -> String {
+    /// Returns the fixture of a running server from its limit, maxmemory, `used_memory` and RSS, all in MiB.
+    fn running_server_yaml(sizes: [u64; 4]) -> String {
         let [limit, maxmemory, used, rss] = sizes.map(|size| size << 20);
         format!(
             "{{live: a, limit: '{limit}', info: {{maxmemory: {maxmemory}, used_memory: {used}, used_memory_rss: {rss}}}}}"
@@ -137,23 +139,26 @@ mod tests {
     }
 
     #[test]
-    fn a_server_that_nothing_stops_is_reported_early() {
-        finds::<LiveMemoryNearLimit>(&server([256, 0, 206, 214]), "uses 206Mi, 80% of the memory limit 256Mi");
-        advises::<LiveMemoryNearLimit>(&server([256, 0, 206, 214]), "at least 344Mi");
-        finds::<LiveMemoryNearLimit>(&server([256, 2048, 206, 214]), "maxmemory 2048mb does not fit");
-        passes::<LiveMemoryNearLimit>(&server([256, 0, 150, 165]));
+    fn reports_a_server_without_an_effective_maxmemory_above_75_percent() {
+        finds::<LiveMemoryNearLimit>(
+            &running_server_yaml([256, 0, 206, 214]),
+            "uses 206Mi, 80% of the memory limit 256Mi",
+        );
+        advises::<LiveMemoryNearLimit>(&running_server_yaml([256, 0, 206, 214]), "at least 344Mi");
+        finds::<LiveMemoryNearLimit>(&running_server_yaml([256, 2048, 206, 214]), "maxmemory 2048mb does not fit");
+        passes::<LiveMemoryNearLimit>(&running_server_yaml([256, 0, 150, 165]));
     }
 
     #[test]
-    fn buffers_and_fragmentation_count_beside_a_maxmemory() {
-        finds::<LiveMemoryNearLimit>(&server([256, 192, 235, 240]), "91% of the memory limit");
-        finds::<LiveMemoryNearLimit>(&server([1024, 768, 500, 980]), "uses 968Mi");
+    fn counts_buffers_and_fragmentation_despite_a_maxmemory() {
+        finds::<LiveMemoryNearLimit>(&running_server_yaml([256, 192, 235, 240]), "91% of the memory limit");
+        finds::<LiveMemoryNearLimit>(&running_server_yaml([1024, 768, 500, 980]), "uses 968Mi");
     }
 
     #[test]
     fn a_full_cache_at_the_derived_maxmemory_is_healthy() {
         for sizes in [[32, 24, 24, 45], [128, 96, 96, 120], [256, 192, 192, 225], [8192, 6144, 6144, 6700]] {
-            passes::<LiveMemoryNearLimit>(&server(sizes));
+            passes::<LiveMemoryNearLimit>(&running_server_yaml(sizes));
         }
     }
 }

@@ -1,4 +1,4 @@
-//! A running server that was blocked for a second or longer.
+//! The rule for a running server that was blocked for a second or longer.
 
 use crate::rules::context::Context;
 use crate::rules::finding::Severity;
@@ -51,7 +51,7 @@ rule! {
     }
 }
 
-/// In milliseconds.
+/// The shortest pause that is reported, in milliseconds.
 const LONG: u64 = 1000;
 
 impl ModelRule for LivePaused {
@@ -73,7 +73,7 @@ impl ModelRule for LivePaused {
     }
 }
 
-/// The event that held the server up for longest, and the milliseconds that it took.
+/// Returns the name of the latency event that blocked the server longest, and its duration in milliseconds.
 fn longest_pause(server: &LiveServer) -> Option<(&str, u64)> {
     let fork = server.answers.info.number("latest_fork_usec").map(|microseconds| ("fork", microseconds / 1000));
     let events = server.answers.pauses.iter().filter_map(|(event, longest)| Some((event, longest.parse().ok()?)));
@@ -86,7 +86,7 @@ mod tests {
     use crate::rules::testing::{finds, passes};
 
     #[test]
-    fn the_longest_pause_counts() {
+    fn reports_the_longest_pause() {
         finds::<LivePaused>(
             "{live: cache-0, info: {latest_fork_usec: 1100000}, pauses: {command: 2300, fork: 1500}}",
             "cache-0: was blocked for 2.3 s (command)",

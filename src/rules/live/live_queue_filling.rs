@@ -1,4 +1,4 @@
-//! A running queue that has used more than half of its maxmemory.
+//! The rule for a running queue that has used more than half of its maxmemory.
 
 use crate::purpose::{KnownPurpose, Purpose};
 use crate::rules::finding::Severity;
@@ -104,10 +104,10 @@ fn check_server(workload: &Workload, server: &LiveServer, purpose: &KnownPurpose
 
 fn describe_way_out(workload: &Workload, server: &LiveServer, full_bytes: u64) -> String {
     const MIB: u64 = 1 << 20;
-    let higher = full_bytes.saturating_add((full_bytes / 10).max(MIB)) / MIB * MIB;
-    if current_limit(workload, server).is_some_and(|limit| floor_of_use(higher) > limit) {
+    let raised_maxmemory = full_bytes.saturating_add((full_bytes / 10).max(MIB)) / MIB * MIB;
+    if current_limit(workload, server).is_some_and(|limit| floor_of_use(raised_maxmemory) > limit) {
         return "pause the producers, and raise the memory limit and then maxmemory by a tenth".to_owned();
     }
-    let raise = config_set(server, MAXMEMORY, &size::directive(higher));
+    let raise = config_set(server, MAXMEMORY, &size::directive(raised_maxmemory));
     format!("pause the producers, {raise}, and set it back once the queue has drained")
 }

@@ -1,4 +1,4 @@
-//! Sentinels that could not agree on a failover now.
+//! The rule for running Sentinels of which too few are reachable to agree on a failover.
 
 use crate::rules::context::Context;
 use crate::rules::finding::Severity;
@@ -59,12 +59,16 @@ impl ModelRule for LiveQuorumUnreachable {
                 return None;
             }
             let masters = server.answers.masters.iter();
-            let mut lost = masters.filter(|master| is_lost(master.text("ckquorum")));
-            let master = lost.next()?;
+            let mut without_quorum = masters.filter(|master| is_lost(master.text("ckquorum")));
+            let master = without_quorum.next()?;
             let known = master.number("num-other-sentinels")?.saturating_add(1);
             let usable = master.text("ckquorum").and_then(parse_usable_count).unwrap_or(0);
-            let more = lost.count();
-            let others = if more == 0 { String::new() } else { format!("; {more} other masters are affected too") };
+            let other_count = without_quorum.count();
+            let others = if other_count == 0 {
+                String::new()
+            } else {
+                format!("; {other_count} other masters are affected too")
+            };
             Some(Wrong {
                 severity: Severity::High,
                 gap: share(known.saturating_sub(usable), known),
@@ -81,11 +85,11 @@ impl ModelRule for LiveQuorumUnreachable {
     }
 }
 
-fn is_lost(verdict: Option<&str>) -> bool {
-    verdict.is_some_and(|verdict| verdict.starts_with("NOQUORUM"))
+fn is_lost(ckquorum_reply: Option<&str>) -> bool {
+    ckquorum_reply.is_some_and(|ckquorum_reply| ckquorum_reply.starts_with("NOQUORUM"))
 }
 
-/// The number in `NOQUORUM 1 usable Sentinels. …`.
-fn parse_usable_count(verdict: &str) -> Option<u64> {
-    verdict.split(' ').nth(1)?.parse().ok()
+/// Parses the number of usable Sentinels from a reply such as `NOQUORUM 1 usable Sentinels. …`.
+fn parse_usable_count(ckquorum_reply: &str) -> Option<u64> {
+    ckquorum_reply.split(' ').nth(1)?.parse().ok()
 }

@@ -1,4 +1,4 @@
-//! A running replica that is behind its master, or has lost it.
+//! The rule for a running replica that is behind its master or disconnected from it.
 
 use crate::rules::context::Context;
 use crate::rules::finding::Severity;
@@ -56,7 +56,7 @@ rule! {
     }
 }
 
-/// A shorter interruption is a failover or a restart of the master.
+/// The seconds for which a replica's link may be down. A shorter interruption is a failover or a restart of the master.
 const MAX_DOWN_SECONDS: u64 = 10;
 
 impl ModelRule for LiveReplicationLag {
@@ -78,7 +78,7 @@ fn lost_master(workload: &Workload, answers: &Answers) -> Option<Wrong> {
     let message = match answers.info.number("master_link_down_since_seconds") {
         Some(since) if since < MAX_DOWN_SECONDS => return None,
         Some(since) => format!("the link to its master has been down for {since} seconds"),
-        // The master may be configured to wait longer than the audit did.
+        // The master may be configured to delay the first sync for longer than the audit waited.
         None if workload.live.iter().any(|other| !other.answers.replicas_in("wait_bgsave").is_empty()) => return None,
         None => "has never synced with its master".to_owned(),
     };
@@ -87,7 +87,7 @@ fn lost_master(workload: &Workload, answers: &Answers) -> Option<Wrong> {
     Some(Wrong { severity: Severity::High, gap: 1.0, message, fix: fix.to_owned() })
 }
 
-/// Reports the replica of a master that lacks the most.
+/// Reports the replica that lags furthest behind this master.
 fn slow_replica(answers: &Answers) -> Option<Wrong> {
     let replica = answers.lagging_replicas().into_iter().max_by_key(|replica| (replica.bytes, replica.seconds))?;
     let behind = size::about(replica.bytes);

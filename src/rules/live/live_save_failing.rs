@@ -1,4 +1,4 @@
-//! A running server that can not write its data to disk.
+//! The rule for a running server that cannot write its data to disk.
 
 use crate::rules::context::Context;
 use crate::rules::finding::Severity;
@@ -56,7 +56,7 @@ rule! {
     }
 }
 
-/// The fields that tell, and what each is about.
+/// The status fields of `INFO persistence`, each with the operation that it reports on.
 const STATES: [(&str, &str); 3] = [
     ("rdb_last_bgsave_status", "the last snapshot"),
     ("aof_last_write_status", "the last write to the append-only file"),
@@ -68,8 +68,11 @@ impl ModelRule for LiveSaveFailing {
     fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         check_running::<Self>(findings, workload, |server| {
             let info = &server.answers.info;
-            let failed: Vec<&str> =
-                STATES.iter().filter(|(field, _)| info.text(field) == Some("err")).map(|(_, what)| *what).collect();
+            let failed: Vec<&str> = STATES
+                .iter()
+                .filter(|(field, _)| info.text(field) == Some("err"))
+                .map(|(_, operation)| *operation)
+                .collect();
             if failed.is_empty() {
                 return None;
             }
@@ -86,7 +89,8 @@ impl ModelRule for LiveSaveFailing {
     }
 }
 
-/// What a restart would lose, by the server's own clock.
+/// Describes the changes that no snapshot contains yet, timed by the server's own clock; empty if there are none or
+/// their number is unknown.
 fn describe_unsaved(info: &Fields) -> String {
     let changes = info.number("rdb_changes_since_last_save").filter(|changes| *changes > 0);
     let clocks = info.number("server_time_usec").zip(info.number("rdb_last_save_time"));

@@ -1,4 +1,4 @@
-//! Slots of a running Redis Cluster that no master serves.
+//! The rule for slots of a running Redis Cluster that no master serves.
 
 use crate::rules::context::Context;
 use crate::rules::finding::Severity;
@@ -58,7 +58,7 @@ rule! {
     }
 }
 
-/// Runs of slots that a message names.
+/// The maximum number of slot ranges that a message lists.
 const MAX_NAMED: usize = 4;
 
 impl ModelRule for LiveSlotsUncovered {
@@ -76,7 +76,8 @@ impl ModelRule for LiveSlotsUncovered {
     }
 }
 
-/// Suggests no command that can lose data: one node's view may be stale.
+/// Returns the advice for uncovered slots. It has no command that can lose data, because one node's view of the Cluster
+/// may be stale.
 fn advise(workload: &Workload, server: &LiveServer) -> String {
     let (cluster, name) = (&server.answers.cluster, &server.name);
     if cluster.number("cluster_slots_fail").is_some_and(|failed| failed > 0) {
@@ -91,17 +92,17 @@ fn advise(workload: &Workload, server: &LiveServer) -> String {
     "the node knows no others: add it to its cluster, or form one with `redis-cli --cluster create`".to_owned()
 }
 
-/// The first runs of slots that no master serves which is online, where that is known.
+/// Lists the first slot ranges that no online master serves, in parentheses; empty if the ranges are unknown.
 fn describe_slots(server: &LiveServer) -> String {
     let Some(served) = &server.answers.served_slots else { return String::new() };
     let mut served = served.clone();
-    served.sort_by_key(|run| *run.start());
+    served.sort_by_key(|range| *range.start());
     let (mut next, mut missing) = (0, Vec::new());
-    for run in served {
-        if *run.start() > next {
-            missing.push(format!("{next}-{}", run.start() - 1));
+    for range in served {
+        if *range.start() > next {
+            missing.push(format!("{next}-{}", range.start() - 1));
         }
-        next = next.max(run.end().saturating_add(1));
+        next = next.max(range.end().saturating_add(1));
     }
     if next < SLOTS {
         missing.push(format!("{next}-{}", SLOTS - 1));

@@ -1,5 +1,5 @@
-//! Rules on the answers of running servers. They are silent without `plimsoll audit --live`. Their shared code is in
-//! `rules/live_check.rs`.
+//! The rules that check the replies of running servers. They report nothing without `plimsoll audit --live`. Their
+//! shared code is in `rules/live_check.rs`.
 
 mod live_clients_spike;
 mod live_cluster_not_ok;
@@ -19,7 +19,7 @@ mod live_slots_uncovered;
 
 use super::registry::Entry;
 
-/// The rules of this group, in the order of every table that we print.
+/// The rules of this group, in the order in which Plimsoll lists them.
 pub(crate) const RULES: &[Entry] = &[
     Entry::with_model::<live_maxmemory_differs::LiveMaxmemoryDiffers>(),
     Entry::with_model::<live_config_differs::LiveConfigDiffers>(),
