@@ -1,4 +1,4 @@
-//! The bounds that a configuration sets on the output buffers of its clients, which maxmemory does not limit.
+//! The limits that a Redis configuration sets on client output buffers, which maxmemory does not limit.
 
 use super::size;
 use crate::workload::{Config, Fact};
@@ -6,11 +6,12 @@ use crate::workload::{Config, Fact};
 const MIB: u64 = 1 << 20;
 const DEFAULT_REPLICA: u64 = 256 * MIB;
 const DEFAULT_SUBSCRIBER: u64 = 32 * MIB;
-/// The replies that [`PIPELINES`] clients left in a server, each of which had asked for 1 MB at once.
+/// The measured size of the replies that a server buffered for [`PIPELINING_CLIENTS`] clients, each of which requested
+/// 1 MB at once.
 const PIPELINE_REPLIES: u64 = 26 * MIB;
 const PIPELINES: u64 = 50;
 
-/// The most that a buffer holds.
+/// The maximum size of a client output buffer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Bound {
     Bytes(u64),
@@ -18,19 +19,19 @@ pub(crate) enum Bound {
     Unknown,
 }
 
-/// The bounds for each class of clients.
+/// The maximum size of the output buffer for each class of clients.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Buffers {
-    /// All replicas share one buffer.
+    /// The limit of the one buffer that all replicas share.
     pub(crate) replica: Bound,
-    /// For one subscriber.
+    /// The limit for each Pub/Sub subscriber.
     pub(crate) subscriber: Bound,
-    /// For a burst of ordinary clients together.
+    /// The limit for all ordinary clients together during a burst of pipelined requests.
     pub(crate) pipelines: Bound,
 }
 
 impl Buffers {
-    /// Those of redis-server.
+    /// The limits under the default configuration of redis-server.
     pub(crate) const DEFAULT: Self = Self {
         replica: Bound::Bytes(DEFAULT_REPLICA),
         subscriber: Bound::Bytes(DEFAULT_SUBSCRIBER),
@@ -52,18 +53,19 @@ impl Buffers {
         buffers
     }
 
-    /// Parses the value as `CONFIG GET` writes it: class, hard limit, soft limit and seconds, for each class.
-    fn parse(value: &str) -> Self {
+    /// Parses `client-output-buffer-limit` as `CONFIG GET` prints it: class, hard limit, soft limit and seconds, for
+    /// each class.
+    fn parse(client_output_buffer_limit: &str) -> Self {
         let mut buffers = Self::DEFAULT;
-        let words: Vec<&str> = value.split_whitespace().collect();
+        let words: Vec<&str> = client_output_buffer_limit.split_whitespace().collect();
         for limits in words.chunks(4) {
             let [class, hard, ..] = limits else { continue };
             let bound = Bound::parse(hard);
             match (*class, bound) {
                 ("slave" | "replica", _) => buffers.replica = bound,
                 ("pubsub", _) => buffers.subscriber = bound,
-                ("normal", Bound::Bytes(each)) => {
-                    buffers.pipelines = Bound::Bytes(each.saturating_mul(PIPELINES).min(PIPELINE_REPLIES));
+                ("normal", Bound::Bytes(per_client)) => {
+                    buffers.pipelines = Bound::Bytes(per_client.saturating_mul(PIPELINES).min(PIPELINE_REPLIES));
                 }
                 _ => {}
             }
@@ -71,12 +73,14 @@ impl Buffers {
         buffers
     }
 
-    /// Returns the bytes that the sum counts for a replica: the default where it has no known bound.
+    /// Returns the size of the replica buffer for the estimate of peak memory. The default applies if the buffer is
+    /// unlimited or its limit is unknown.
     pub(crate) fn replica_bytes(self) -> u64 {
         self.replica.bytes().unwrap_or(DEFAULT_REPLICA)
     }
 
-    /// Returns the bytes that the sum counts for one subscriber or a burst of pipelines, whichever takes more.
+    /// Returns the size of client buffers for the estimate of peak memory: that of one subscriber or of a burst of
+    /// pipelines, whichever is larger.
     pub(crate) fn client_bytes(self) -> u64 {
         self.subscriber.bytes().unwrap_or(DEFAULT_SUBSCRIBER).max(self.pipelines.bytes().unwrap_or(PIPELINE_REPLIES))
     }
@@ -97,14 +101,14 @@ impl Bound {
 
     fn within(self, other: Self) -> Self {
         match (self, other) {
-            (Self::Bytes(one), Self::Bytes(other)) => Self::Bytes(one.min(other)),
+            (Self::Bytes(first), Self::Bytes(second)) => Self::Bytes(first.min(second)),
             (Self::Unlimited, bound) | (bound, Self::Unlimited) => bound,
             (Self::Unknown, _) | (_, Self::Unknown) => Self::Unknown,
         }
     }
 }
 
-/// The value is a size, or a percentage of maxmemory.
+/// Reads `maxmemory-clients`, whose value is a size or a percentage of maxmemory.
 fn read_maxmemory_clients(config: &Config) -> Bound {
     let value = match config.directive("maxmemory-clients") {
         Fact::Set(setting) => setting.value,

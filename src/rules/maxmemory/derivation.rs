@@ -1,4 +1,4 @@
-//! How maxmemory is derived from the memory limit.
+//! The derivation of maxmemory from a container's memory limit.
 
 use super::existing::Existing;
 use super::headroom::{Demand, Writes, floor_of_use};
@@ -8,16 +8,16 @@ use super::size;
 use crate::rules::remark::{Remark, word_reasons};
 use crate::workload::{Container, Workload};
 
-/// How maxmemory is derived from the memory limit.
+/// A policy's settings for deriving maxmemory from the memory limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Derivation {
-    /// The share of the limit.
+    /// The share of the memory limit that maxmemory may take.
     pub ratio: Ratio,
-    /// Whether a value of the user's above the ratio may be lowered.
+    /// True if Plimsoll may lower a maxmemory that the user has set above the ratio.
     pub override_: bool,
-    /// Under `derive: headroom` the writes that a snapshot has to bear; nothing under `derive: ratio`.
+    /// The write load that a snapshot must survive under `derive: headroom`; `None` under `derive: ratio`.
     pub headroom: Option<Writes>,
-    /// What becomes of servers that run without one.
+    /// The treatment of existing servers that run without a maxmemory set by Plimsoll.
     pub existing: Existing,
 }
 
@@ -31,8 +31,8 @@ const MIB: u64 = 1 << 20;
 const RESILIENT: &str = "resilient";
 
 impl Derivation {
-    /// `floor(limit x ratio)` to a whole MiB, in bytes; nothing for a limit below 32 MiB, since `0mb` would be unlimited.
-    /// Under `derive: resilient` it is at most what a server that forks gets.
+    /// Returns `limit x ratio` in bytes, rounded down to a whole MiB; `None` for a limit below 32 MiB, since `0mb`
+    /// would be unlimited. Under `derive: resilient` the result also leaves enough memory for a fork.
     #[must_use]
     pub fn maxmemory(&self, limit_bytes: u64) -> Option<u64> {
         self.maxmemory_if(Forks::Maybe, limit_bytes)
@@ -49,14 +49,15 @@ impl Derivation {
         self
     }
 
-    /// Returns [`Derivation::maxmemory`] for a server that forks, or never does.
+    /// Returns the maxmemory for a memory limit, like [`Derivation::maxmemory`], but for the given fork behaviour.
     pub(crate) fn maxmemory_if(&self, forks: Forks, limit_bytes: u64) -> Option<u64> {
         let share = self.ratio.of(limit_bytes) / MIB * MIB;
         let derived = if self.is_resilient() { share.min(forks.maxmemory(limit_bytes)) } else { share };
         (limit_bytes >= SMALLEST_LIMIT && derived > 0).then_some(derived)
     }
 
-    /// The maxmemory of a server: [`Derivation::maxmemory`], lowered under `derive: headroom` to what its peak leaves.
+    /// Returns the maxmemory for `server` under a memory limit: [`Derivation::maxmemory`], lowered under `derive:
+    /// headroom` until the server's estimated peak fits.
     #[must_use]
     pub fn maxmemory_for(&self, workload: &Workload, server: &Container, limit_bytes: u64) -> Option<u64> {
         let derived = self.maxmemory_if(Forks::of(workload, server), limit_bytes)?;
@@ -65,21 +66,21 @@ impl Derivation {
         (fitting > 0).then(|| fitting.min(derived))
     }
 
-    /// The smallest limit, in whole MiB, for which `maxmemory` does not exceed the ratio, and which holds what a full server
-    /// needs beside it (1.1 x maxmemory + 12 MiB, and a fork under `derive: resilient`); in bytes.
+    /// Returns the smallest memory limit at which `maxmemory` is within the ratio and a full server fits (1.1 x
+    /// maxmemory + 12 MiB, and a fork under `derive: resilient`). The result is in bytes, rounded up to a whole MiB.
     #[must_use]
     pub fn limit_for(&self, maxmemory: u64) -> u64 {
         self.limit_if(Forks::Maybe, maxmemory)
     }
 
-    /// Returns the smallest limit under which this server may keep its maxmemory.
+    /// Returns the smallest memory limit under which `server` may keep `maxmemory`.
     pub(crate) fn smallest_limit(&self, workload: &Workload, server: &Container, maxmemory: u64) -> u64 {
-        // The derivation rounds down to whole MiB.
+        // A derived maxmemory is rounded down to a whole MiB, so round up here to get at least `maxmemory` back.
         let maxmemory = if self.is_resilient() { maxmemory.div_ceil(MIB).saturating_mul(MIB) } else { maxmemory };
         self.limit_if(Forks::of(workload, server), maxmemory)
     }
 
-    /// Says how large a limit has to be.
+    /// Describes the memory limit that a server needs, relative to the size of its data.
     pub(crate) fn describe_limit(&self) -> &'static str {
         if self.is_resilient() { "2.2 times your data" } else { "a third more than your data" }
     }
@@ -90,28 +91,33 @@ impl Derivation {
         u64::try_from(bytes.div_ceil(u128::from(MIB)) * u128::from(MIB)).unwrap_or(u64::MAX)
     }
 
-    /// What a limit makes of maxmemory, for who has neither: `with a limit of 1Gi maxmemory becomes 768mb`.
+    /// Returns an example for users who have set no limit and no maxmemory: `with a limit of 1Gi maxmemory becomes
+    /// 768mb`.
     #[must_use]
     pub fn example(&self) -> String {
         self.example_for(1 << 30, "1Gi")
     }
 
-    /// The same for a limit of so many bytes, written as `limit`.
+    /// Returns a sentence such as `with a limit of 1Gi maxmemory becomes 768mb` for a memory limit, which is given both
+    /// in bytes and as text.
     #[must_use]
-    pub fn example_for(&self, bytes: u64, limit: &str) -> String {
-        let maxmemory = self.maxmemory(bytes).map_or_else(|| "a share of it".to_owned(), size::directive);
-        format!("with a limit of {limit} maxmemory becomes {maxmemory}")
+    pub fn example_for(&self, limit_bytes: u64, limit_text: &str) -> String {
+        let maxmemory = self.maxmemory(limit_bytes).map_or_else(|| "a share of it".to_owned(), size::directive);
+        format!("with a limit of {limit_text} maxmemory becomes {maxmemory}")
     }
 
-    /// Reads the mark's name of one that needs the limit alone: `ratio:0.75`, `resilient:0.75`.
+    /// Parses a derivation as the mark stores it, such as `ratio:0.75` or `resilient:0.75`; `None` for `headroom`,
+    /// which depends on more than the memory limit.
     #[must_use]
-    pub fn parse(name: &str) -> Option<Self> {
-        let (way, ratio) = name.split_once(':').filter(|(way, _)| ["ratio", RESILIENT].contains(way))?;
+    pub fn parse(name_in_mark: &str) -> Option<Self> {
+        let (method, ratio) =
+            name_in_mark.split_once(':').filter(|(method, _)| ["ratio", RESILIENT].contains(method))?;
         let ratio = Ratio::try_from(ratio.parse::<f64>().ok()?).ok()?;
-        Some(Self { ratio, ..Self::default() }.resilient(way == RESILIENT))
+        Some(Self { ratio, ..Self::default() }.resilient(method == RESILIENT))
     }
 
-    /// How the mark names it: `ratio:0.75`, `resilient:0.75`, or `headroom:0.75` with the writes a second and the seconds of a snapshot.
+    /// Returns the derivation as the mark stores it: `ratio:0.75`, `resilient:0.75`, or `headroom:0.75` followed by the
+    /// writes per second and the seconds of a snapshot.
     #[must_use]
     pub fn name(&self) -> String {
         match self.headroom {
@@ -121,29 +127,36 @@ impl Derivation {
         }
     }
 
-    /// How a message says where a maxmemory comes from; `limit` as it is written.
+    /// Explains how `maxmemory` follows from the memory limit, as text for a message. `limit_text` is the limit as the
+    /// manifest spells it.
     #[must_use]
-    pub fn sum(&self, workload: &Workload, server: &Container, maxmemory: u64, limit: &str) -> String {
-        word_reasons(&self.explain(workload, server, maxmemory, limit))
+    pub fn sum(&self, workload: &Workload, server: &Container, maxmemory: u64, limit_text: &str) -> String {
+        word_reasons(&self.explain(workload, server, maxmemory, limit_text))
     }
 
-    /// Returns the same as remarks.
-    pub(crate) fn explain(&self, workload: &Workload, server: &Container, maxmemory: u64, limit: &str) -> Vec<Remark> {
+    /// Returns the remarks that explain how `maxmemory` follows from the memory limit.
+    pub(crate) fn explain(
+        &self,
+        workload: &Workload,
+        server: &Container,
+        maxmemory: u64,
+        limit_text: &str,
+    ) -> Vec<Remark> {
         let demand = Demand::of(workload, server, self.headroom.unwrap_or(Writes::ASSUMED));
         let (peak, limit_bytes) = (demand.peak(maxmemory), server.memory.limit_bytes().unwrap_or(u64::MAX));
         let origin = match self.headroom {
             None if self.is_resilient() => {
                 match [Forks::Maybe, Forks::Never].map(|forks| maxmemory <= forks.maxmemory(limit_bytes)) {
-                    [true, _] => format!("leaves room for a fork and buffers in the limit {limit}"),
-                    [false, true] => format!("it never saves, so the limit {limit} needs no room for snapshots"),
+                    [true, _] => format!("leaves room for a fork and buffers in the limit {limit_text}"),
+                    [false, true] => format!("it never saves, so the limit {limit_text} needs no room for snapshots"),
                     [false, false] => "it had as much before".to_owned(),
                 }
             }
-            None => format!("{} of the limit {limit}", self.ratio),
+            None => format!("{} of the limit {limit_text}", self.ratio),
             Some(_) if peak > limit_bytes => {
-                format!("alone it leaves a peak of {}, above the limit {limit}", size::rounded_up(peak))
+                format!("alone it leaves a peak of {}, above the limit {limit_text}", size::rounded_up(peak))
             }
-            Some(_) => format!("a peak of {} within the limit {limit}", size::rounded_up(peak)),
+            Some(_) => format!("a peak of {} within the limit {limit_text}", size::rounded_up(peak)),
         };
         let mut remarks = vec![Remark::Reason(origin)];
         remarks.extend(demand.borne_rate(maxmemory, limit_bytes).map(Remark::WriteRate));
@@ -167,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn limit_for_is_the_other_way_round() {
+    fn limit_for_is_the_inverse_of_maxmemory() {
         let derivation = Derivation::default();
         assert_eq!(derivation.limit_for(1536 * MIB), 2 * GIB);
         assert_eq!(derivation.limit_for(1537 * MIB), 2050 * MIB);

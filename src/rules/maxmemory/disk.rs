@@ -1,29 +1,29 @@
-//! The time that a data set takes to be loaded or saved, and the room that its files take.
+//! Estimates of the time to load or save a data set, and of the disk space that its files take.
 //!
-//! Measured for each core with Redis 7.0, 8.8 and Valkey 9.1: loading ran at 73 to 240 MB/s, and saving at 86 to 174 MB/s.
+//! Measured per core with Redis 7.0, 8.8 and Valkey 9.1, loading ran at 73 to 240 MB/s, and saving at 86 to 174 MB/s.
 
 use crate::workload::Persistence;
 
-/// A cautious rate for one whole core and a network volume.
+/// A conservative rate of loading and saving data, for one whole core and a network volume.
 const BYTES_PER_SECOND: u64 = 100_000_000;
 const CORE: u64 = 1000;
 
 /// The `terminationGracePeriodSeconds` of a Pod that sets none.
 pub(crate) const DEFAULT_GRACE_SECONDS: u64 = 30;
 
-/// The pace at which a server loads and saves.
+/// The speed at which a server loads and saves its data, which depends on its CPU limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Speed {
     millicores: u64,
 }
 
 impl Speed {
-    /// One thread does the work, so more than a core is no faster.
+    /// The speed with one whole core. Loading and saving use one thread, so more cores are no faster.
     pub(crate) const FULL: Self = Self { millicores: CORE };
 
     /// Returns the speed under a CPU limit in thousandths of a core.
-    pub(crate) fn under(cpu_limit: Option<u64>) -> Self {
-        Self { millicores: cpu_limit.unwrap_or(CORE).clamp(1, CORE) }
+    pub(crate) fn under(limit_millicores: Option<u64>) -> Self {
+        Self { millicores: limit_millicores.unwrap_or(CORE).clamp(1, CORE) }
     }
 
     pub(crate) fn bytes_per_second(self) -> u64 {
@@ -34,20 +34,22 @@ impl Speed {
         bytes.div_ceil(self.bytes_per_second())
     }
 
-    /// Names the cause of a lower speed, after a space: ` at the CPU limit 100m`. Empty at full speed.
+    /// Returns the suffix for a message that names the CPU limit, such as ` at the CPU limit 100m`; empty at full
+    /// speed.
     pub(crate) fn describe_limit(self) -> String {
         if self == Self::FULL { String::new() } else { format!(" at the CPU limit {}m", self.millicores) }
     }
 }
 
-/// Returns the grace period to recommend for a final save of so many seconds.
+/// Returns the `terminationGracePeriodSeconds` to recommend if the save at shutdown takes `save_seconds`.
 pub(crate) fn grace_seconds_for(save_seconds: u64) -> u64 {
     save_seconds.saturating_mul(2).max(DEFAULT_GRACE_SECONDS)
 }
 
 /// Returns how many copies of the data set the disk holds at worst.
 ///
-/// A snapshot is written beside the old one. An append-only file doubles before it is rewritten beside itself.
+/// A new snapshot is written while the old file still exists. An append-only file doubles in size before Redis rewrites
+/// it into a second file.
 pub(crate) fn copies_on_disk(persistence: Persistence) -> u64 {
     match persistence {
         Persistence::None => 0,

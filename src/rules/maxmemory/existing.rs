@@ -1,4 +1,4 @@
-//! What a policy makes of servers that ran before it.
+//! A policy's setting for the maxmemory of servers that were running before the policy applied.
 
 use schemars::JsonSchema;
 use serde::Deserialize;

@@ -1,8 +1,9 @@
-//! The one model of a server's memory, for the rules, `plimsoll size`, `inspect` and the HTML page.
+//! The estimate of a server's memory use, which the rules, `plimsoll size`, `inspect` and the HTML page share.
 //!
-//! It is fitted to runs of Redis 7.0, 8.8 and Valkey 9.1 in memory cgroups (`tests/data/survival.tsv`). The peak is a sum of
-//! upper bounds, and sizes are chosen by it. The write rate that a snapshot bears is a best estimate, good to a factor of two.
-//! Neither covers fragmentation after the sizes of values change, or a replica that never gets online.
+//! The estimate is fitted to runs of Redis 7.0, 8.8 and Valkey 9.1 in memory cgroups (`tests/data/survival.tsv`). The
+//! peak is a sum of upper bounds, and recommended sizes are based on it. The highest write rate that a snapshot
+//! survives is a best estimate, good to a factor of two. Neither covers fragmentation after the sizes of values change,
+//! or a replica that never gets online.
 
 use std::fmt;
 
@@ -12,23 +13,25 @@ use super::ratio::Ratio;
 use crate::workload::{Container, Fields, Persistence, Topology, Workload};
 
 const MIB: u64 = 1 << 20;
-/// An empty server.
+/// The memory that a server without data uses.
 const EMPTY: u64 = 12 * MIB;
-/// The cost of the first writes while a fork lives. Later ones hit more and more pages that are copied already.
+/// The bytes that each of the first writes during a fork copies. Later writes copy less, because they hit more and more
+/// pages that are already copied.
 const PER_WRITE: u128 = 10 * 1024;
-/// The least that a fork is counted with: a burst of 6,000 writes of 6 KiB, which even an idle server may meet.
+/// The minimum copy-on-write memory of a fork: a burst of 6,000 writes of 6 KiB, which even an idle server may get.
 const LEAST_FORK: u64 = 6000 * 6 * 1024;
-/// The share of a limit that bears even a fork in which everything is written anew.
+/// The maxmemory, in percent of the memory limit, that is safe even if a fork has to copy the whole data set.
 const SAFE_PERCENT: u64 = 45;
-/// The highest write rate that is stated: at 50,000 a second a full sync killed a server that had room for a whole copy.
+/// The highest write rate that Plimsoll reports as safe. At 50,000 writes per second, a full sync killed a server that
+/// had enough memory for a whole copy of its data.
 const HIGHEST_STATED_RATE: u64 = 40_000;
 
-/// How much is written while a snapshot runs, as a policy expects it.
+/// The write load that a policy expects while a snapshot runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Writes {
-    /// Writes a second.
+    /// The number of writes per second.
     pub per_second: u32,
-    /// Seconds that a snapshot takes; 0 to estimate them from maxmemory and the CPU limit.
+    /// The duration of a snapshot in seconds; 0 to estimate it from maxmemory and the CPU limit.
     pub snapshot_seconds: u32,
 }
 
@@ -39,44 +42,47 @@ impl Default for Writes {
 }
 
 impl Writes {
-    /// The writes where nobody says anything of them.
+    /// The write load that is assumed if the policy specifies none.
     pub(crate) const ASSUMED: Self = Self { per_second: 200, snapshot_seconds: 0 };
 
-    /// Returns the seconds that a mark names. Stored marks have the default for a length that was not given.
+    /// Returns the snapshot duration to store in the mark. An unspecified duration becomes the default, as in the marks
+    /// that are already stored.
     pub(crate) fn seconds_in_mark(self) -> u32 {
         if self.snapshot_seconds == 0 { Self::default().snapshot_seconds } else { self.snapshot_seconds }
     }
 }
 
-/// What a server needs beside its data set, in bytes.
+/// The inputs for estimating how much memory a server needs in addition to its data set.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Demand {
-    /// `None` where nothing forks.
+    /// The write load during a snapshot; `None` if the server never forks.
     snapshots: Option<Writes>,
     speed: Speed,
-    /// The factor on the estimated length of a snapshot.
+    /// The safety factor by which the estimated duration of a snapshot is multiplied.
     reserve: u64,
     feeds_replicas: bool,
     buffers: Buffers,
 }
 
-/// What a server takes beside its data set at its peak, in bytes.
+/// The memory that a server uses at its peak in addition to its data set, in bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Peak {
-    /// The server itself and the allocator's waste, always.
+    /// The memory of the server process itself and the allocator's waste, which are always present.
     pub overhead: u64,
-    /// What a fork copies, while a snapshot runs.
+    /// The memory that copy-on-write takes while a snapshot runs.
     pub fork: u64,
-    /// The output buffer of a replica that falls behind, or that of a subscriber as far as it exceeds fork and replica.
+    /// The output buffer of a lagging replica. If a subscriber's buffer exceeds that plus `fork`, this is the
+    /// subscriber's buffer minus `fork`.
     pub replica_buffer: u64,
 }
 
-/// The writes a second above which a snapshot takes a full server over its limit. It displays as a whole clause.
+/// The writes per second above which a snapshot takes a full server over its memory limit. `Display` writes a whole
+/// clause for a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct BorneRate(pub(crate) u64);
 
 impl Demand {
-    /// What a server needs. What is not known of it counts as the worse.
+    /// Returns the memory demand of `server` under a write load. For an unknown setting, the worse case is assumed.
     #[must_use]
     pub fn of(workload: &Workload, server: &Container, writes: Writes) -> Self {
         let config = server.config.as_ref();
@@ -89,17 +95,24 @@ impl Demand {
         Self { speed: Speed::under(config.and_then(|config| config.cpu_limit)), buffers: Buffers::of(config), ..demand }
     }
 
-    /// Returns the need of a server without replicas, under these writes during its snapshots if it makes any.
-    pub(crate) fn standalone(snapshots: Option<Writes>) -> Self {
-        Self { snapshots, speed: Speed::FULL, reserve: 1, feeds_replicas: false, buffers: Buffers::DEFAULT }
+    /// Returns the memory demand of a server without replicas. `snapshot_writes` is the write load during a snapshot,
+    /// or `None` if the server makes no snapshots.
+    pub(crate) fn standalone(snapshot_writes: Option<Writes>) -> Self {
+        Self {
+            snapshots: snapshot_writes,
+            speed: Speed::FULL,
+            reserve: 1,
+            feeds_replicas: false,
+            buffers: Buffers::DEFAULT,
+        }
     }
 
-    /// Returns the need of a server that may feed replicas. Their first sync forks, whatever `save` says.
+    /// Returns the memory demand of a server that may have replicas. Their first sync forks, even if `save` is off.
     pub(crate) fn replicated(writes: Writes) -> Self {
         Self { feeds_replicas: true, ..Self::standalone(Some(writes)) }
     }
 
-    /// Returns the need by which a size is chosen: a snapshot may take twice the estimated time.
+    /// Returns this demand with the safety margin for recommending sizes: a snapshot may take twice the estimated time.
     pub(crate) fn with_reserve(self) -> Self {
         Self { reserve: 2, ..self }
     }
@@ -116,31 +129,33 @@ impl Demand {
         self.speed
     }
 
-    /// Returns the smallest limit, in whole MiB, that holds the peak with a reserve and keeps maxmemory within the ratio.
+    /// Returns the smallest memory limit, rounded up to a whole MiB, that fits the peak with a safety margin and keeps
+    /// `maxmemory` within `ratio`.
     pub(crate) fn limit_for(&self, maxmemory: u64, ratio: Ratio) -> u64 {
         let by_ratio = u64::try_from(ratio.smallest_whole(maxmemory)).unwrap_or(u64::MAX);
         self.with_reserve().peak(maxmemory).max(by_ratio).div_ceil(MIB).saturating_mul(MIB)
     }
 
-    /// The most memory that a server with this maxmemory comes to.
+    /// Returns the estimated peak memory use of a server with this `maxmemory`, in bytes.
     #[must_use]
     pub fn peak(&self, maxmemory: u64) -> u64 {
         let Peak { overhead, fork, replica_buffer } = self.parts(maxmemory);
         maxmemory.saturating_add(overhead).saturating_add(fork).saturating_add(replica_buffer)
     }
 
-    /// What that peak is made of.
+    /// Returns the amounts by which a server's peak memory use exceeds `maxmemory`: overhead, fork and output buffer.
     #[must_use]
     pub fn parts(&self, maxmemory: u64) -> Peak {
         let fork = self.copied(maxmemory);
-        // A full sync needs the fork and the replica's buffer at once. A slow client is a bad moment of its own.
+        // A full sync needs the fork and the replica's buffer at once. A slow client counts as a separate event, so its
+        // buffer is not added to them.
         let replica = if self.feeds_replicas { self.buffers.replica_bytes() } else { 0 };
         let replica_buffer = replica.max(self.buffers.client_bytes().saturating_sub(fork));
         Peak { overhead: floor_of_use(maxmemory) - maxmemory, fork, replica_buffer }
     }
 
-    /// The largest maxmemory whose peak fits the limit with a reserve, in whole MiB: never above the ratio, never below 45% of
-    /// the limit (or the ratio, where that is lower).
+    /// Returns the largest maxmemory whose peak fits `limit` with a safety margin, rounded down to a whole MiB. The
+    /// result is never above `ratio`, and never below 45% of the limit unless `ratio` is lower.
     #[must_use]
     pub fn maxmemory(&self, limit: u64, ratio: Ratio) -> u64 {
         let mut high = ratio.of(limit) / MIB;
@@ -156,21 +171,22 @@ impl Demand {
         low * MIB
     }
 
-    /// Returns the seconds that a snapshot of a full server is counted with.
+    /// Returns the duration of a full server's snapshot in seconds: the policy's value, or else an estimate.
     pub(crate) fn snapshot_seconds(&self, maxmemory: u64) -> u64 {
         self.given_seconds().unwrap_or_else(|| self.speed.seconds_for(maxmemory.saturating_mul(self.reserve)))
     }
 
-    /// Returns the write rate that a snapshot bears, to two digits; `None` where nothing forks.
+    /// Returns the highest write rate at which a snapshot fits `limit`, rounded down to two significant digits; `None`
+    /// if the server never forks.
     pub(crate) fn borne_rate(&self, maxmemory: u64, limit: u64) -> Option<BorneRate> {
         self.snapshots?;
-        // A full server usually takes 1.04 x maxmemory; the sum has the upper bound.
-        let (data, room) = (maxmemory, limit.saturating_sub(maxmemory).saturating_sub(maxmemory / 25));
-        if room >= data {
+        // A full server usually takes 1.04 x maxmemory. The estimate of the peak uses the upper bound, 1.1, instead.
+        let (data, spare) = (maxmemory, limit.saturating_sub(maxmemory).saturating_sub(maxmemory / 25));
+        if spare >= data {
             return Some(BorneRate(u64::MAX));
         }
-        // The inverse of `copied`.
-        let touched = u128::from(data) * u128::from(room) / u128::from(data - room);
+        // This solves the formula of `copy_on_write_bytes` for the bytes that the writes touch.
+        let touched = u128::from(data) * u128::from(spare) / u128::from(data - spare);
         let rate = match self.given_seconds() {
             Some(seconds) => touched / (PER_WRITE * u128::from(seconds)),
             None => touched.saturating_mul(self.speed.bytes_per_second().into()) / (PER_WRITE * u128::from(data)),
@@ -184,7 +200,7 @@ impl Demand {
         self.snapshots.map(|writes| u64::from(writes.snapshot_seconds)).filter(|seconds| *seconds > 0)
     }
 
-    /// Returns the bytes that a fork copies, which approach the data set as the writes grow.
+    /// Returns the bytes that copy-on-write takes during a fork. The result approaches `maxmemory` as the writes grow.
     fn copied(&self, maxmemory: u64) -> u64 {
         let Some(writes) = self.snapshots else { return 0 };
         let (data, each_second) = (u128::from(maxmemory), u128::from(writes.per_second) * PER_WRITE);
@@ -199,14 +215,14 @@ impl Demand {
 }
 
 impl BorneRate {
-    /// Returns the number that users are told.
+    /// Returns the writes per second to show to users, capped at [`HIGHEST_REPORTED_WRITE_RATE`].
     pub(crate) fn stated(self) -> u64 {
         self.0.min(HIGHEST_STATED_RATE)
     }
 }
 
 impl BorneRate {
-    /// Returns true if a busy server can reach it.
+    /// Returns true if the rate is low enough for a busy server to reach.
     pub(crate) fn is_risk(self) -> bool {
         self.0 < HIGHEST_STATED_RATE
     }
@@ -230,12 +246,13 @@ pub(crate) fn measure_write_rate(info: &Fields) -> Option<u64> {
     Some(info.number("rdb_changes_since_last_save")?.div_ceil(seconds.max(1)))
 }
 
-/// What a full server needs without any fork, in bytes: 1.1 x maxmemory + 12 MiB.
+/// Returns the bytes that a full server needs without any fork: 1.1 x maxmemory + 12 MiB.
 pub(crate) fn floor_of_use(maxmemory: u64) -> u64 {
     maxmemory.saturating_add(maxmemory / 10).saturating_add(EMPTY)
 }
 
-/// Returns the largest data set, in whole MiB and at least one, whose [`floor_of_use`] fits a limit.
+/// Returns the size of the largest data set whose [`memory_needed_without_fork`] fits `limit`. The size is rounded down
+/// to a whole MiB, and is at least 1 MiB.
 pub(crate) fn most_data_under(limit: u64) -> u64 {
     (take_fraction(limit.saturating_sub(EMPTY), 10, 11) / MIB).max(1) * MIB
 }
@@ -252,14 +269,14 @@ mod tests {
 
     const M: u64 = 256 * MIB;
 
-    /// Returns the need under so many writes in one snapshot.
+    /// Returns the memory demand of a server that gets `writes` writes during one snapshot.
     fn demand(writes: u32, replica_buffer: u64) -> Demand {
         let demand = Demand::standalone((writes > 0).then_some(Writes { per_second: writes, snapshot_seconds: 1 }));
         let buffers = Buffers { replica: Bound::Bytes(replica_buffer), ..Buffers::DEFAULT };
         Demand { feeds_replicas: replica_buffer > 0, buffers, ..demand }
     }
 
-    /// A run in which a server with a maxmemory forked. Sizes are in MiB.
+    /// A measured run in which a server with a maxmemory forked. Sizes are in MiB.
     #[derive(Debug)]
     struct Run {
         server: &'static str,
@@ -269,7 +286,7 @@ mod tests {
         rate: u64,
         is_killed: bool,
         data: u64,
-        /// Until the snapshot ended, or the server was killed.
+        /// The number of writes until the snapshot ended or the server was killed.
         writes: u64,
     }
 
@@ -300,17 +317,18 @@ mod tests {
             let stated = borne.unwrap().stated();
             assert!(!run.is_killed || stated < run.rate, "{stated}: {run:?}");
             if stated == HIGHEST_STATED_RATE {
-                continue; // It is stated with "or more".
+                continue; // The reported rate is capped, so the real one may be higher.
             }
             if !run.is_killed {
                 assert!(run.rate <= 2 * stated, "{stated}: {run:?}");
                 continue;
             }
-            // The same server's snapshots that ended tell how long this one would have taken.
+            // Estimate the duration of this snapshot from the completed snapshots of the same server.
             let ended = runs.iter().filter(|other| {
                 other.server == run.server && other.load == "bgsave" && !other.is_killed && other.rate >= 2000
             });
-            let mut micros_per_mib: Vec<u64> = ended.map(|it| it.writes * 1_000_000 / it.rate / it.data).collect();
+            let mut micros_per_mib: Vec<u64> =
+                ended.map(|completed| completed.writes * 1_000_000 / completed.rate / completed.data).collect();
             micros_per_mib.sort_unstable();
             let fatal = run.writes * 1_000_000 / (run.data * micros_per_mib[micros_per_mib.len() / 2]);
             assert!(stated <= 2 * fatal && fatal <= 2 * stated, "{stated} against {fatal}: {run:?}");
@@ -331,12 +349,12 @@ mod tests {
         assert_eq!(usual.borne_rate(M, M / 2), Some(BorneRate(0)));
     }
 
-    /// Measured totals, in hundredths of maxmemory, with the writes during the fork.
+    /// Each case has the number of writes during the fork, and the measured peak in percent of maxmemory.
     #[test]
     fn the_peak_covers_what_was_measured() {
         for (maxmemory, writes, buffer, measured) in [
             (M, 0, 0, 108),                // full, no fork
-            (64 * MIB, 0, 0, 121),         // the same, small
+            (64 * MIB, 0, 0, 121),         // full, no fork, small
             (M, 430_000, 0, 206),          // BGSAVE at full speed, 100 B
             (M, 65_000, 0, 153),           // at full speed, 10 KB
             (M, 5_200_000, 0, 207),        // 26 s at full speed
@@ -368,12 +386,12 @@ mod tests {
     }
 
     #[test]
-    fn what_is_solved_fits_and_one_more_does_not() {
-        let one = Ratio::try_from(1.0).unwrap();
+    fn finds_the_largest_maxmemory_whose_peak_fits() {
+        let whole_limit = Ratio::try_from(1.0).unwrap();
         for limit in [256, 512, 1024, 4096, 65536].map(|limit| limit * MIB) {
             for (writes, buffer) in [(0, 0), (6000, 0), (60_000, 0), (10_000_000, 0), (6000, 32 * MIB)] {
                 let demand = demand(writes, buffer);
-                let maxmemory = demand.maxmemory(limit, one);
+                let maxmemory = demand.maxmemory(limit, whole_limit);
                 let least = take_fraction(limit, SAFE_PERCENT, 100) / MIB * MIB;
                 if maxmemory > least {
                     assert!(demand.peak(maxmemory) <= limit, "{limit} {writes} {buffer}: {maxmemory}");

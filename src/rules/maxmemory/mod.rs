@@ -1,4 +1,4 @@
-//! How a maxmemory is sized.
+//! The calculations that size maxmemory, memory limits and client output buffers.
 
 pub(crate) mod buffers;
 pub(crate) mod derivation;

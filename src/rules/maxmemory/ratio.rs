@@ -6,36 +6,38 @@ use std::fmt;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 
-/// A share of the memory limit: above 0, up to 1, in millionths, so that no rounding of floats moves a MiB.
+/// A share of the memory limit, above 0 and at most 1. It is stored in millionths, so that floating-point rounding
+/// cannot change a result by a MiB.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "f64", into = "f64")]
 pub struct Ratio {
     millionths: u32,
-    /// Whether the share is only the cap of `derive: resilient`. The released `Derivation` takes no further field.
+    /// True if the share is only the upper bound of `derive: resilient`. The flag is here because a new field in the
+    /// public `Derivation` would break the released API.
     pub(super) is_resilient: bool,
 }
 
 impl Ratio {
     const ONE: u32 = 1_000_000;
 
-    /// 0.75, the usual advice.
+    /// The commonly recommended ratio, 0.75.
     pub const GUIDE: Self = Self { millionths: 750_000, is_resilient: false };
 
-    /// This share of an amount in bytes, rounded down.
+    /// Returns `bytes` multiplied by this ratio, rounded down.
     #[must_use]
     pub fn of(self, bytes: u64) -> u64 {
         let share = u128::from(bytes) * u128::from(self.millionths) / u128::from(Self::ONE);
         u64::try_from(share).unwrap_or(u64::MAX)
     }
 
-    /// The smallest amount in bytes of which `share` is this share or less.
-    pub(crate) fn smallest_whole(self, share: u64) -> u128 {
-        let exact = u128::from(share) * u128::from(Self::ONE);
+    /// Returns the smallest memory limit, in bytes, of which `maxmemory` takes at most this ratio.
+    pub(crate) fn smallest_whole(self, maxmemory: u64) -> u128 {
+        let exact = u128::from(maxmemory) * u128::from(Self::ONE);
         exact.div_ceil(u128::from(self.millionths))
     }
 }
 
-/// A number outside the range of a ratio.
+/// The error for a ratio that is not above 0 and at most 1.
 #[derive(Debug, PartialEq, thiserror::Error)]
 #[error("a ratio must be above 0 and at most 1, found {0}; the default is 0.75")]
 pub struct RatioError(f64);
@@ -81,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn refuses_absurd_ratios() {
+    fn rejects_ratios_out_of_range() {
         for absurd in [0.0, -0.5, 1.01, f64::NAN, f64::INFINITY, 1e-9] {
             assert!(Ratio::try_from(absurd).is_err(), "{absurd}");
         }

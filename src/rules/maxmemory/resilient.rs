@@ -1,4 +1,5 @@
-//! `derive: resilient`: a maxmemory and limits on output buffers with which a full server survives its bad moments.
+//! The sizes of `derive: resilient`: a maxmemory and output buffer limits with which a full server survives forks and
+//! slow clients.
 //!
 //! The constants are fitted to runs of real servers in memory cgroups (`docs/size.md`).
 
@@ -8,22 +9,23 @@ use crate::rules::finding::Derived;
 use crate::workload::{Container, Persistence, Topology, Workload};
 
 const MIB: u64 = 1 << 20;
-/// An empty server.
+/// The memory that a server without data uses.
 const EMPTY: u64 = 12 * MIB;
 /// The peak of a server that forks, in percent of maxmemory: writes may make it copy every page.
 const PEAK_WITH_FORK: u64 = 210;
-/// The same without a fork: fragmentation and clients' buffers remain.
+/// The peak of a server that never forks, in percent of maxmemory. It covers fragmentation and client buffers.
 const PEAK_WITHOUT_FORK: u64 = 160;
-/// The limit over a replica's buffer. With less, a full sync under writes starts over, and its forks kill the master.
+/// The replica buffer is the memory limit divided by this number. With a smaller buffer, a full sync under writes
+/// starts over, and the repeated forks kill the master.
 const REPLICA_DIVISOR: u64 = 4;
-/// The limit over a subscriber's buffer.
+/// A subscriber's buffer is the memory limit divided by this number.
 const SUBSCRIBER_DIVISOR: u64 = 10;
-/// redis-server's own hard limit for a subscriber.
+/// The default hard limit of redis-server for a subscriber's output buffer.
 pub(crate) const DEFAULT_SUBSCRIBER_BYTES: u64 = 32 * MIB;
-/// The smallest memory limit from which anything is derived.
+/// The smallest memory limit from which Plimsoll derives a maxmemory or a buffer limit.
 pub(super) const SMALLEST_LIMIT: u64 = 32 * MIB;
 
-/// Whether a server makes snapshots, rewrites its append-only file or syncs replicas.
+/// Distinguishes servers that may fork (for a snapshot, an AOF rewrite or a replica's sync) from those that never do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Forks {
     Maybe,
@@ -31,7 +33,8 @@ pub(crate) enum Forks {
 }
 
 impl Forks {
-    /// Reads it from the model, which at admission does not show replicas in other workloads.
+    /// Determines from the model if `server` may fork. At admission the model does not show replicas in other
+    /// workloads.
     pub(crate) fn of(workload: &Workload, server: &Container) -> Self {
         let persistence = server.config.as_ref().and_then(|config| config.persistence.value());
         let never = workload.topology == Topology::Standalone && persistence == Some(&Persistence::None);
@@ -44,7 +47,7 @@ impl Forks {
         limit.saturating_sub(EMPTY).saturating_mul(100) / self.peak_percent() / MIB * MIB
     }
 
-    /// Returns the smallest limit that holds the peak of a maxmemory.
+    /// Returns the smallest memory limit that fits the peak of a server with this `maxmemory`.
     pub(crate) fn limit_for(self, maxmemory: u64) -> u128 {
         (u128::from(maxmemory) * u128::from(self.peak_percent())).div_ceil(100) + u128::from(EMPTY)
     }
@@ -57,7 +60,7 @@ impl Forks {
     }
 }
 
-/// Returns true if a server's maxmemory leaves room for a replica's whole buffer.
+/// Returns true if a server's maxmemory leaves enough of its memory limit for a replica's whole output buffer.
 pub(crate) fn has_room_for_buffers(server: &Container) -> bool {
     let maxmemory = server.config.as_ref().and_then(|config| config.maxmemory.value());
     let sizes = maxmemory.zip(server.memory.limit_bytes());
@@ -73,8 +76,8 @@ pub(crate) enum Buffer {
 
 impl Buffer {
     /// Finds the buffer that a directive limits.
-    pub(crate) fn of_directive(name: &str) -> Option<Self> {
-        [Self::Replica, Self::Subscriber].into_iter().find(|buffer| buffer.directive() == name)
+    pub(crate) fn of_directive(directive_name: &str) -> Option<Self> {
+        [Self::Replica, Self::Subscriber].into_iter().find(|buffer| buffer.directive() == directive_name)
     }
 
     pub(crate) fn directive(self) -> &'static str {
@@ -84,16 +87,18 @@ impl Buffer {
         }
     }
 
-    /// Returns the directive's value under a memory limit. A subscriber never gets more than redis-server's default.
-    pub(crate) fn value(self, limit: u64) -> String {
-        self.value_within(limit, u64::MAX)
+    /// Returns the value for this class in `client-output-buffer-limit` under a memory limit. A subscriber never gets
+    /// more than redis-server's default.
+    pub(crate) fn value(self, memory_limit: u64) -> String {
+        self.value_within(memory_limit, u64::MAX)
     }
 
-    /// Returns that value with a hard limit of at most `most` bytes.
-    pub(crate) fn value_within(self, limit: u64, most: u64) -> String {
-        let hard = (limit.max(SMALLEST_LIMIT) / self.divisor()).min(most.max(MIB)) / MIB * MIB;
+    /// Returns the value for this class in `client-output-buffer-limit`, with a hard limit of at most `max_hard_limit`
+    /// bytes.
+    pub(crate) fn value_within(self, memory_limit: u64, max_hard_limit: u64) -> String {
+        let hard = (memory_limit.max(SMALLEST_LIMIT) / self.divisor()).min(max_hard_limit.max(MIB)) / MIB * MIB;
         match self {
-            // A soft limit would end a long sync below the hard one.
+            // A replica gets no soft limit, which would abort a long sync before the hard limit is reached.
             Self::Replica => format!("{} 0 0", size::directive(hard)),
             Self::Subscriber => {
                 let hard = hard.min(DEFAULT_SUBSCRIBER_BYTES);
@@ -102,12 +107,14 @@ impl Buffer {
         }
     }
 
-    /// Returns true if a server with this memory limit gets the directive.
-    pub(crate) fn is_sized_under(self, limit: u64) -> bool {
-        limit >= SMALLEST_LIMIT && (self == Self::Replica || limit / self.divisor() < DEFAULT_SUBSCRIBER_BYTES)
+    /// Returns true if Plimsoll limits this buffer on a server with this memory limit.
+    pub(crate) fn is_sized_under(self, memory_limit: u64) -> bool {
+        memory_limit >= SMALLEST_LIMIT
+            && (self == Self::Replica || memory_limit / self.divisor() < DEFAULT_SUBSCRIBER_BYTES)
     }
 
-    /// Returns a server's value with its origin for the mark; `None` if its memory limit calls for none.
+    /// Returns the buffer's directive value for `server`, and its derivation for the mark; `None` if the server's
+    /// memory limit does not call for the directive.
     pub(crate) fn derive(self, server: &Container) -> Option<(String, Derived)> {
         let limit = server.memory.limit_bytes().filter(|limit| self.is_sized_under(*limit))?;
         let derived = Derived { limit: server.memory.limit_text()?, by: format!("share:1/{}", self.divisor()) };
@@ -127,7 +134,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_smallest_limit_for_a_maxmemory_gives_it_back() {
+    fn the_smallest_limit_for_a_maxmemory_derives_that_maxmemory() {
         for forks in [Forks::Maybe, Forks::Never] {
             for maxmemory in [9, 24, 100, 481, 65_536].map(|size| size * MIB) {
                 let limit = u64::try_from(forks.limit_for(maxmemory)).unwrap();

@@ -1,40 +1,40 @@
-//! Amounts of memory as people write them: to Kubernetes (`768Mi`) and to Redis (`768mb`).
+//! Formats and parses amounts of memory in the notations of Kubernetes (`768Mi`) and Redis (`768mb`).
 
 use crate::redis::Bytes;
 use crate::workload::Container;
 
 const MIB: u64 = 1 << 20;
 
-/// The directive's name.
+/// The name of the `maxmemory` directive.
 pub(crate) const MAXMEMORY: &str = "maxmemory";
 
-/// As a Kubernetes quantity: whole `Mi`, else plain bytes.
+/// Formats `bytes` as an exact Kubernetes quantity: in `Mi` if that is a whole number, or else in bytes.
 pub(crate) fn quantity(bytes: u64) -> String {
     if bytes > 0 && bytes.is_multiple_of(MIB) { format!("{}Mi", bytes / MIB) } else { bytes.to_string() }
 }
 
-/// As a quantity for people: in `Mi`, rounded up.
+/// Formats `bytes` as a Kubernetes quantity in `Mi`, rounded up.
 pub(crate) fn rounded_up(bytes: u64) -> String {
     format!("{}Mi", bytes.div_ceil(MIB))
 }
 
-/// As people say it of Redis: in `mb`, rounded up.
+/// Formats `bytes` in Redis's unit `mb`, rounded up.
 pub(crate) fn about(bytes: u64) -> String {
     format!("{}mb", bytes.div_ceil(MIB))
 }
 
-/// As redis.conf reads it: the largest of `mb` and `kb` that is exact, else plain bytes.
+/// Formats `bytes` as an exact size for redis.conf: in `mb` or else `kb` if that is a whole number, or else in bytes.
 pub(crate) fn directive(bytes: u64) -> String {
     Bytes(bytes).to_string()
 }
 
-/// Spells a server's maxmemory as its configuration does, for messages.
+/// Formats a server's maxmemory as its configuration spells it, for messages.
 pub(crate) fn as_written(server: &Container, bytes: u64) -> String {
     let written = server.config.as_ref().and_then(|config| config.maxmemory_as_written(bytes));
     written.map_or_else(|| directive(bytes), str::to_owned)
 }
 
-/// What [`directive`] wrote, or a user, in bytes; nothing where redis-server would refuse it.
+/// Parses a size in redis.conf notation, such as `768mb`, into bytes; `None` if redis-server would refuse it.
 pub(crate) fn of_directive(text: &str) -> Option<u64> {
     Bytes::parse(text.as_bytes()).ok().map(|bytes| bytes.0)
 }
