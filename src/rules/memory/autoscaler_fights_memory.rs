@@ -1,4 +1,4 @@
-//! An autoscaler that may take away memory or Sentinels that Redis needs.
+//! The rule for an autoscaler that may take away memory or Sentinels that Redis needs.
 
 use crate::kubernetes::{ObjectRef, Place, Pointer};
 use crate::rules::finding::{Fix, Severity};
@@ -15,7 +15,7 @@ use crate::rules::step::Step;
 use crate::rules::violation::{Message, Violation};
 use crate::workload::Container;
 
-/// The fewest Sentinels of which one may be lost.
+/// The smallest number of Sentinels that can still fail over after losing one.
 const ENOUGH_SENTINELS: u64 = 3;
 
 rule! {
@@ -93,22 +93,22 @@ impl SceneRule for AutoscalerFightsMemory {
 fn check_memory(scene: &Scene, server: &Container) -> Option<Violation> {
     let scaler = scene.memory_scaler(server)?;
     let context = scene.context();
-    let fixed = server.config.as_ref()?.maxmemory.value().map(|setting| setting.value).filter(|bytes| *bytes > 0);
+    let maxmemory = server.config.as_ref()?.maxmemory.value().map(|setting| setting.value).filter(|bytes| *bytes > 0);
     let request = server.memory.request.as_ref().map(|request| request.bytes).or(server.memory.limit_bytes());
-    let needed = fixed.map(|bytes| context.derivation.limit_for(bytes)).into_iter().chain(request).min();
-    let how_far = match scaler.floor {
+    let needed = maxmemory.map(|bytes| context.derivation.limit_for(bytes)).into_iter().chain(request).min();
+    let floor_clause = match scaler.floor {
         None => "without a floor".to_owned(),
-        Some(floor) if fixed.is_some() && Some(floor) < needed => format!("to {}", size::rounded_up(floor)),
+        Some(floor) if maxmemory.is_some() && Some(floor) < needed => format!("to {}", size::rounded_up(floor)),
         Some(_) => return None,
     };
     let (amount, outcome) = if scaler.moves_limit { ("limit", "killed") } else { ("request", "evicted") };
-    let beside =
-        fixed.map_or(String::new(), |bytes| format!(", while maxmemory stays {}", size::as_written(server, bytes)));
+    let maxmemory_clause =
+        maxmemory.map_or(String::new(), |bytes| format!(", while maxmemory stays {}", size::as_written(server, bytes)));
     let autoscaler = ObjectRef::of(scaler.autoscaler);
     let message = Message::in_container(
         &server.name,
         format!(
-            "VerticalPodAutoscaler {} may lower its memory {amount} {how_far}{beside}: it may be {outcome} as it fills",
+            "VerticalPodAutoscaler {} may lower its memory {amount} {floor_clause}{maxmemory_clause}: it may be {outcome} as it fills",
             autoscaler.name
         ),
     );
@@ -122,19 +122,24 @@ fn check_sentinels(scene: &Scene) -> Option<Violation> {
     let workload = scene.workload();
     let sentinels = workload.sentinels.as_ref()?;
     let (autoscaler, fewest_pods) = scene.horizontal_autoscaler()?;
-    let (own, known) = (sentinels.count?, sentinels.known()?);
-    let in_each_pod = own.checked_div(*workload.replicas.value()?)?;
-    let fewest = fewest_pods.saturating_mul(in_each_pod).saturating_add(known.saturating_sub(own));
-    if fewest >= ENOUGH_SENTINELS {
+    let (own_sentinels, all_sentinels) = (sentinels.count?, sentinels.known()?);
+    let in_each_pod = own_sentinels.checked_div(*workload.replicas.value()?)?;
+    let fewest_sentinels =
+        fewest_pods.saturating_mul(in_each_pod).saturating_add(all_sentinels.saturating_sub(own_sentinels));
+    if fewest_sentinels >= ENOUGH_SENTINELS {
         return None;
     }
     let autoscaler = ObjectRef::of(autoscaler);
     let message = format!(
-        "HorizontalPodAutoscaler {} may scale the Sentinels down to {fewest}: after the loss of one, no failover is possible",
+        "HorizontalPodAutoscaler {} may scale the Sentinels down to {fewest_sentinels}: after the loss of one, no failover is possible",
         autoscaler.name
     );
-    let more = Step::field_of(&autoscaler, Pointer::new("/spec/minReplicas"), fewest_pods + ENOUGH_SENTINELS - fewest);
-    let fix = Proposal::by_hand(vec![more.into(), Remedy::decision("remove the autoscaler")]);
+    let raise_minimum = Step::field_of(
+        &autoscaler,
+        Pointer::new("/spec/minReplicas"),
+        fewest_pods + ENOUGH_SENTINELS - fewest_sentinels,
+    );
+    let fix = Proposal::by_hand(vec![raise_minimum.into(), Remedy::decision("remove the autoscaler")]);
     let place = Place::new(autoscaler, Pointer::new("/spec/scaleTargetRef"));
     Some(AutoscalerFightsMemory::finding(workload, "replicas", place, message).fix(fix))
 }
@@ -146,7 +151,7 @@ mod tests {
 
     const TARGET: &str = "{apiVersion: apps/v1, kind: StatefulSet, name: cache}";
 
-    fn vertical(policies: &str) -> String {
+    fn vertical_autoscaler_yaml(policies: &str) -> String {
         format!(
             "{{args: [--maxmemory, 768mb], resources: {{limits: {{memory: 1Gi}}}}}}\n---\n\
              {{apiVersion: autoscaling.k8s.io/v1, kind: VerticalPodAutoscaler, metadata: {{name: a, namespace: shop}}, spec: \
@@ -155,26 +160,32 @@ mod tests {
     }
 
     #[test]
-    fn the_floor_must_hold_a_fixed_maxmemory() {
-        finds::<Rule>(&vertical(""), "may lower its memory limit without a floor, while maxmemory stays 768mb");
-        let low = vertical("{containerName: '*', minAllowed: {memory: 256Mi}}");
+    fn reports_a_min_allowed_memory_too_low_for_maxmemory() {
+        finds::<Rule>(
+            &vertical_autoscaler_yaml(""),
+            "may lower its memory limit without a floor, while maxmemory stays 768mb",
+        );
+        let low = vertical_autoscaler_yaml("{containerName: '*', minAllowed: {memory: 256Mi}}");
         finds::<Rule>(&low, "may lower its memory limit to 256Mi");
         passes::<Rule>(&low.replace("256Mi", "1Gi"));
         passes::<Rule>(&low.replace("--maxmemory, 768mb", ""));
-        finds::<Rule>(&vertical("{containerName: redis, controlledValues: RequestsOnly}"), "it may be evicted");
+        finds::<Rule>(
+            &vertical_autoscaler_yaml("{containerName: redis, controlledValues: RequestsOnly}"),
+            "it may be evicted",
+        );
     }
 
     #[test]
     fn an_autoscaler_that_leaves_the_memory_alone_passes() {
-        passes::<Rule>(&vertical("").replace("Recreate", "'Off'"));
-        passes::<Rule>(&vertical("").replace("name: cache", "name: other"));
-        passes::<Rule>(&vertical("{containerName: '*'}, {containerName: redis, mode: 'Off'}"));
-        passes::<Rule>(&vertical("{containerName: '*', controlledResources: [cpu]}"));
-        finds::<Rule>(&vertical("{containerName: exporter, mode: 'Off'}"), "without a floor");
+        passes::<Rule>(&vertical_autoscaler_yaml("").replace("Recreate", "'Off'"));
+        passes::<Rule>(&vertical_autoscaler_yaml("").replace("name: cache", "name: other"));
+        passes::<Rule>(&vertical_autoscaler_yaml("{containerName: '*'}, {containerName: redis, mode: 'Off'}"));
+        passes::<Rule>(&vertical_autoscaler_yaml("{containerName: '*', controlledResources: [cpu]}"));
+        finds::<Rule>(&vertical_autoscaler_yaml("{containerName: exporter, mode: 'Off'}"), "without a floor");
     }
 
     #[test]
-    fn three_sentinels_must_remain() {
+    fn reports_scaling_below_three_sentinels() {
         let scaled = |container: &str, fewest: &str| {
             format!(
                 "{{{container}, set: {{replicas: 3}}}}\n---\n{{apiVersion: autoscaling/v2, kind: HorizontalPodAutoscaler, \

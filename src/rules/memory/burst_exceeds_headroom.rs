@@ -1,4 +1,4 @@
-//! A server that one slow reader, or a snapshot under its writes, takes over its memory limit.
+//! The rule for a server that exceeds its memory limit with one slow client, or with a snapshot under its write load.
 
 use super::maxmemory_missing::MaxmemoryMissing;
 use crate::rules::chart_fix::ChartTopic;
@@ -92,13 +92,13 @@ mod tests {
     use super::BurstExceedsHeadroom as Rule;
     use crate::rules::testing::{advises, finds, passes};
 
-    fn server(limit: &str, args: &str) -> String {
+    fn server_yaml(limit: &str, args: &str) -> String {
         format!("{{args: [{args}], resources: {{limits: {{memory: {limit}}}}}}}")
     }
 
     #[test]
     fn names_the_weakest_point_and_mentions_the_others() {
-        let tiny = server("64Mi", "--cluster-enabled, 'yes'");
+        let tiny = server_yaml("64Mi", "--cluster-enabled, 'yes'");
         finds::<Rule>(
             &tiny,
             "a stalled replica can kill it (buffer 256mb, maxmemory 48mb leaves 16Mi), as can a slow subscriber or many pipelines",
@@ -109,36 +109,36 @@ mod tests {
         );
         advises::<Rule>(&tiny, "or raise the limit to 1021Mi");
         advises::<Rule>(
-            &server("128Mi", "--maxmemory, 96mb, --save, ''"),
+            &server_yaml("128Mi", "--maxmemory, 96mb, --save, ''"),
             "pubsub 12mb 3mb 60`, or raise the limit to 150Mi",
         );
     }
 
     #[test]
-    fn bounds_count_for_their_own_class() {
-        let bounded = |limit: &str, bounds: &str| server(limit, &format!("--cluster-enabled, 'yes', {bounds}"));
+    fn a_buffer_limit_applies_only_to_its_client_class() {
+        let bounded = |limit: &str, bounds: &str| server_yaml(limit, &format!("--cluster-enabled, 'yes', {bounds}"));
         let flag = "--client-output-buffer-limit";
         passes::<Rule>(&bounded("128Mi", &format!("{flag}, 'slave 21mb 0 0', {flag}, 'pubsub 12mb 0 0'")));
         passes::<Rule>(&bounded("64Mi", &format!("{flag}, 'replica 10mb 0 0', --maxmemory-clients, 6mb")));
-        passes::<Rule>(&server("64Mi", "--maxmemory, 48mb, --maxmemory-clients, '10%'"));
+        passes::<Rule>(&server_yaml("64Mi", "--maxmemory, 48mb, --maxmemory-clients, '10%'"));
         finds::<Rule>(&bounded("128Mi", &format!("{flag}, 'replica 21mb 0 0'")), "a slow subscriber can kill");
         finds::<Rule>(&bounded("128Mi", "--maxmemory-clients, 6mb"), "a stalled replica can kill");
-        finds::<Rule>(&server("64Mi", &format!("{flag}, 'pubsub 6mb 0 0'")), "many pipelines can kill");
-        finds::<Rule>(&server("8Gi", &format!("{flag}, 'pubsub 0 0 0'")), "(no bound,");
-        passes::<Rule>(&server("128Mi", &format!("{flag}, 'pubsub ${{BOUND}} 0 0'")));
+        finds::<Rule>(&server_yaml("64Mi", &format!("{flag}, 'pubsub 6mb 0 0'")), "many pipelines can kill");
+        finds::<Rule>(&server_yaml("8Gi", &format!("{flag}, 'pubsub 0 0 0'")), "(no bound,");
+        passes::<Rule>(&server_yaml("128Mi", &format!("{flag}, 'pubsub ${{BOUND}} 0 0'")));
     }
 
     #[test]
-    fn a_large_server_at_the_ratio_hears_nothing() {
-        passes::<Rule>(&server("256Mi", "--appendonly, 'yes'"));
-        passes::<Rule>(&server("2Gi", "--cluster-enabled, 'yes'"));
+    fn passes_a_large_server_at_the_default_ratio() {
+        passes::<Rule>(&server_yaml("256Mi", "--appendonly, 'yes'"));
+        passes::<Rule>(&server_yaml("2Gi", "--cluster-enabled, 'yes'"));
     }
 
     #[test]
-    fn a_measured_rate_counts_once_it_is_above_the_borne_one() {
+    fn reports_a_measured_write_rate_above_the_safe_rate() {
         let running = |changes: u32| {
             let info = format!("{{rdb_changes_since_last_save: {changes}, uptime_in_seconds: 100}}");
-            format!("{}\n---\n{{live: cache-0, info: {info}}}", server("1Gi", "--maxmemory, 768mb"))
+            format!("{}\n---\n{{live: cache-0, info: {info}}}", server_yaml("1Gi", "--maxmemory, 768mb"))
         };
         passes::<Rule>(&running(390_000));
         finds::<Rule>(

@@ -1,4 +1,4 @@
-//! A cache without an eviction policy.
+//! The rule for a cache without an eviction policy.
 
 use crate::rules::cost::MAXMEMORY_POLICY;
 use crate::rules::finding::Severity;
@@ -69,16 +69,16 @@ impl SceneRule for CacheNeverEvicts {
                 continue;
             }
             let text = format!("{} has no maxmemory-policy, and refuses writes when it is full", purpose.name_server());
-            let mut proposal = scene.add_eviction(server, purpose.value.eviction_policy());
+            let mut advice = scene.add_eviction(server, purpose.value.eviction_policy());
             if let Some(risk) = purpose.eviction_risk
                 && !scene.context().owned.contains(&server.name, MAXMEMORY_POLICY)
             {
-                proposal.fix = proposal.fix.at_most_unsafe();
-                proposal = proposal.remark(Remark::Caveat(risk.to_owned()));
+                advice.fix = advice.fix.at_most_unsafe();
+                advice = advice.remark(Remark::Caveat(risk.to_owned()));
             }
             let message = Message::in_container(&server.name, text);
             let violation = Self::finding(workload, &server.name, workload.place(server.at.clone()), message);
-            findings.push(violation.fix(proposal).resting_on(purpose));
+            findings.push(violation.fix(advice).resting_on(purpose));
         }
     }
 }

@@ -1,4 +1,4 @@
-//! A configuration that redis-server refuses.
+//! The rule for a configuration that redis-server refuses.
 
 use crate::redis::{BUS_PROTECTION, Server};
 use crate::rules::chart_fix::{Advice, ChartFix};
@@ -16,7 +16,7 @@ use crate::rules::scene::{BusProtection, Scene, StartVariant};
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Workload};
 
-/// The part of a subject that marks directives that are fatal together.
+/// The marker in a finding's subject for directives whose combination keeps the server from starting.
 const CONFLICT: &str = "/conflict/";
 const CORRECT_LINE: &str = "correct the line, or redis-server exits and the Pod crash-loops";
 
@@ -85,7 +85,7 @@ rule! {
         explains: &[Fault::ConfigRefused],
         harm: Some(Harm::FailedStart),
         input: Some(Input::Configuration),
-        in_values: Some(in_values),
+        in_values: Some(advise_on_helm_values),
         is_essential: true,
     }
 }
@@ -94,14 +94,15 @@ impl ModelRule for ConfigNotAccepted {
     fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         for redis in workload.redis_containers() {
             let Some(config) = &redis.config else { continue };
-            // redis-server ends at the first; the rest would only repeat it. One finding a directive.
-            let mut seen: Vec<&str> = Vec::new();
+            // Report each directive once: redis-server exits at the first bad line, so further findings would only
+            // repeat it.
+            let mut reported: Vec<&str> = Vec::new();
             for problem in config.problems.iter().filter(|problem| problem.certain) {
                 let directive = problem.directive.as_deref().unwrap_or("the configuration");
-                if seen.contains(&directive) {
+                if reported.contains(&directive) {
                     continue;
                 }
-                seen.push(directive);
+                reported.push(directive);
                 let subject = format!("{}/{directive}", redis.name);
                 let message = Message::in_container(&redis.name, format!("redis-server refuses {}", problem.message));
                 let fix = Fix::display(CORRECT_LINE);
@@ -126,7 +127,8 @@ impl ModelRule for ConfigNotAccepted {
     }
 }
 
-/// Reports the near misses of real directives. No release is known to have such a name, whatever the image's tag means.
+/// Reports directive names that look like typos of real ones. No known release accepts such a name, so the version
+/// behind the image's tag does not matter.
 fn report_misspelt(workload: &Workload, redis: &Container) -> Vec<Violation> {
     let mut findings: Vec<Violation> = Vec::new();
     let Some(config) = &redis.config else { return findings };
@@ -157,29 +159,31 @@ fn report_missing_variable(scene: &Scene, redis: &Container) -> Option<Violation
     Some(finding.since(Ruleset::V0_3).fix(Fix::display("set the variable to the path of the mounted file")))
 }
 
-/// Reports a conflict if each way to start has one, and no script may mend it or start another server.
+/// Reports conflicting directives if every execution path that starts the server has a conflict, and no script may
+/// correct it or start another server.
 fn report_conflict(scene: &Scene, redis: &Container) -> Option<Violation> {
     let mut first = None;
-    for way in StartVariant::all(redis) {
-        let conflict = way.conflict()?;
-        if way.is_scripted_by_image(scene.container(redis)) || !(way.is_main_process() || way.is_awaited()) {
+    for variant in StartVariant::all(redis) {
+        let conflict = variant.conflict()?;
+        if variant.is_scripted_by_image(scene.container(redis)) || !(variant.is_main_process() || variant.is_awaited())
+        {
             return None;
         }
-        first.get_or_insert((way, conflict));
+        first.get_or_insert((variant, conflict));
     }
-    let (way, conflict) = first?;
+    let (variant, conflict) = first?;
     let directive = &conflict.line.name;
     let is_in_doubt = conflict.may_be_lifted && Server::of_image(&redis.image).may_be_newer();
     let doubt = if is_in_doubt { ", unless a newer release allows it" } else { "" };
     let sentence = format!("redis-server exits at its start: {directive} {}{doubt}", conflict.reason);
     let message = Message::in_container(&redis.name, sentence);
     let subject = format!("{}{CONFLICT}{directive}", redis.name);
-    let finding = ConfigNotAccepted::finding(scene.workload(), &subject, way.place(conflict.line), message);
+    let finding = ConfigNotAccepted::finding(scene.workload(), &subject, variant.place(conflict.line), message);
     let finding = finding.since(Ruleset::V0_3).fix(Fix::display(conflict.remedy));
     Some(if is_in_doubt { as_warning(finding) } else { finding })
 }
 
-/// Reports a Cluster node that its release stops for a bus without TLS.
+/// Reports a Cluster node whose Redis release refuses to start because the Cluster bus has no TLS.
 fn report_refused_bus(scene: &Scene, redis: &Container) -> Option<Violation> {
     const WITH_TLS: &str = "set `tls-cluster yes` with certificates, which cuts a node off until all nodes have it";
     let bus = scene.find_refused_bus(redis)?;
@@ -209,14 +213,15 @@ fn report_refused_bus(scene: &Scene, redis: &Container) -> Option<Violation> {
     Some(if is_in_doubt { as_warning(finding) } else { finding })
 }
 
-/// Lowers a finding that holds only for some of the releases that the image can hold.
+/// Lowers a finding to medium and exempts it from denial, because it applies only to some of the releases that the
+/// image may contain.
 fn as_warning(mut finding: Violation) -> Violation {
     finding.is_never_denied = true;
     finding.severity(Severity::Medium)
 }
 
-/// Names the value of a chart that holds the line.
-fn in_values(chart: &ChartFix) -> Option<Advice> {
+/// Returns advice that names the Helm value which contains the refused line.
+fn advise_on_helm_values(chart: &ChartFix) -> Option<Advice> {
     let problems = &chart.container.config.as_ref()?.problems;
     let problem = problems.iter().find(|problem| problem.place == chart.finding.at);
     let directive = problem.and_then(|problem| problem.directive.as_deref());
@@ -229,22 +234,22 @@ mod tests {
     use crate::rules::memory::config_not_accepted::ConfigNotAccepted;
     use crate::rules::testing::{Fixture, advises, finds, passes};
 
-    fn severities(fragment: &str) -> Vec<Severity> {
+    fn finding_severities(fragment: &str) -> Vec<Severity> {
         let rule = crate::rules::entry("config-not-accepted").unwrap().configure(None).unwrap();
         Fixture::new(fragment).findings(&*rule).iter().map(|finding| finding.severity).collect()
     }
 
-    fn node(image: &str, more: &str) -> String {
-        format!("{{image: '{image}', args: [--cluster-enabled, 'yes', {more}]}}")
+    fn cluster_node_yaml(image: &str, extra_args: &str) -> String {
+        format!("{{image: '{image}', args: [--cluster-enabled, 'yes', {extra_args}]}}")
     }
 
     #[test]
-    fn the_tag_decides_on_a_cluster_without_tls() {
+    fn the_image_tag_sets_the_severity_of_a_cluster_without_tls() {
         for image in ["redis:8.12.0", "redis:8.12-alpine", "mirror.example.com/library/redis:8.14.1", "redis:9"] {
-            assert_eq!(severities(&node(image, "")), [Severity::High], "{image}");
+            assert_eq!(finding_severities(&cluster_node_yaml(image, "")), [Severity::High], "{image}");
         }
         for image in ["redis", "redis:latest", "redis:alpine", "redis:8-alpine", "example.com/team/redis:8.12.0"] {
-            assert_eq!(severities(&node(image, "")), [Severity::Medium], "{image}");
+            assert_eq!(finding_severities(&cluster_node_yaml(image, "")), [Severity::Medium], "{image}");
         }
         for image in [
             "redis:8.10.2",
@@ -257,31 +262,34 @@ mod tests {
             "redis/redis-stack-server",
             "example.com/team/redis:2026.1",
         ] {
-            passes::<ConfigNotAccepted>(&node(image, ""));
+            passes::<ConfigNotAccepted>(&cluster_node_yaml(image, ""));
         }
     }
 
     #[test]
-    fn each_way_out_lets_a_cluster_start() {
+    fn each_advised_option_lets_a_cluster_start() {
         const TLS: &str =
             "--tls-cluster, 'yes', --tls-port, '6380', --tls-cert-file, /c, --tls-key-file, /k, --tls-ca-cert-file, /a";
         for image in ["redis:8.12.0", "redis:8"] {
-            advises::<ConfigNotAccepted>(&node(image, ""), "`cluster-bus-port-protected-mode no`");
-            advises::<ConfigNotAccepted>(&node(image, ""), "`tls-cluster yes`");
-            passes::<ConfigNotAccepted>(&node(image, "--cluster-bus-port-protected-mode, 'no'"));
-            passes::<ConfigNotAccepted>(&node(image, TLS));
+            advises::<ConfigNotAccepted>(&cluster_node_yaml(image, ""), "`cluster-bus-port-protected-mode no`");
+            advises::<ConfigNotAccepted>(&cluster_node_yaml(image, ""), "`tls-cluster yes`");
+            passes::<ConfigNotAccepted>(&cluster_node_yaml(image, "--cluster-bus-port-protected-mode, 'no'"));
+            passes::<ConfigNotAccepted>(&cluster_node_yaml(image, TLS));
         }
-        advises::<ConfigNotAccepted>(&node("redis:8", ""), "older releases may refuse that line");
+        advises::<ConfigNotAccepted>(&cluster_node_yaml("redis:8", ""), "older releases may refuse that line");
     }
 
     #[test]
-    fn the_bus_is_judged_by_its_own_lines() {
-        finds::<ConfigNotAccepted>(&node("redis:8.12.0", "--a-directive-of-tomorrow, '1'"), "without tls-cluster");
+    fn the_bus_check_depends_only_on_the_bus_directives() {
         finds::<ConfigNotAccepted>(
-            &node("redis:8.2.10", "--cluster-bus-port-protected-mode, 'yes'"),
+            &cluster_node_yaml("redis:8.12.0", "--a-directive-of-tomorrow, '1'"),
+            "without tls-cluster",
+        );
+        finds::<ConfigNotAccepted>(
+            &cluster_node_yaml("redis:8.2.10", "--cluster-bus-port-protected-mode, 'yes'"),
             "protected bus port",
         );
-        passes::<ConfigNotAccepted>(&node("redis:8.12.0", "--tls-cluster, '${TLS}'"));
+        passes::<ConfigNotAccepted>(&cluster_node_yaml("redis:8.12.0", "--tls-cluster, '${TLS}'"));
         passes::<ConfigNotAccepted>("{image: 'redis:8.12.0', args: [/unseen.conf, --cluster-enabled, 'yes']}");
         passes::<ConfigNotAccepted>("{image: 'redis:8.12.0', args: [--cluster-enabled, 'no']}");
     }
@@ -289,18 +297,18 @@ mod tests {
     #[test]
     fn a_conflict_that_a_newer_release_may_allow_is_medium() {
         let users = |image: &str| format!("{{image: '{image}', args: [--aclfile, /users.acl, --user, app, 'on']}}");
-        assert_eq!(severities(&users("redis:7.4")), [Severity::High]);
-        assert_eq!(severities(&users("redis:8")), [Severity::Medium]);
-        assert_eq!(severities("{image: 'redis:8', args: [--port, '0']}"), [Severity::High]);
+        assert_eq!(finding_severities(&users("redis:7.4")), [Severity::High]);
+        assert_eq!(finding_severities(&users("redis:8")), [Severity::Medium]);
+        assert_eq!(finding_severities("{image: 'redis:8', args: [--port, '0']}"), [Severity::High]);
     }
 
     #[test]
-    fn a_kubernetes_quantity_is_no_size_of_redis() {
+    fn reports_a_kubernetes_quantity_as_maxmemory() {
         finds::<ConfigNotAccepted>("{args: [--maxmemory, 512Mi]}", "redis-server refuses");
     }
 
     #[test]
-    fn a_sentinel_ends_at_a_master_that_it_can_not_watch() {
+    fn reports_an_invalid_sentinel_monitor_line() {
         let sentinel = |lines: &str| {
             format!("command: [sh, -c, \"printf '{lines}' > /tmp/s.conf; exec redis-sentinel /tmp/s.conf\"]")
         };
@@ -311,7 +319,7 @@ mod tests {
     }
 
     #[test]
-    fn a_near_miss_is_refused_under_every_official_tag() {
+    fn reports_a_misspelt_directive_under_every_official_tag() {
         let misspelt = |image: &str| format!("{{image: '{image}', args: [--maxmemory-polcy, noeviction]}}");
         for tag in ["7.4.1", "7.4.11", "7.4", "7.4-alpine", "7", "8.2.1", "latest"] {
             finds::<ConfigNotAccepted>(&misspelt(&format!("redis:{tag}")), "did you mean `maxmemory-policy`?");

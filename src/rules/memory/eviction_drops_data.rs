@@ -1,4 +1,4 @@
-//! A queue or store with a policy that evicts keys.
+//! The rule for a queue or store whose `maxmemory-policy` evicts keys.
 
 use crate::purpose::Purpose;
 use crate::rules::cost::MAXMEMORY_POLICY;
@@ -53,7 +53,7 @@ rule! {
         severity: Severity::High,
         fix: FixSafety::Unsafe,
         profiles: Profiles::all(WARN).production(DENY),
-        // It comes before the maxmemory that would wake the policy.
+        // This fix must run before the fix that adds a maxmemory, because eviction starts once there is one.
         stage: Some(Stage::Limit),
         since: (0, 4),
     }
@@ -90,20 +90,20 @@ impl SceneRule for EvictionDropsData {
             let message =
                 Message::in_container(&server.name, format!("{} evicts {lost} {when}", purpose.name_server()));
             let context = scene.context();
-            let mut proposal = Proposal::directive(
+            let mut suggestion = Proposal::directive(
                 context,
                 server,
                 MAXMEMORY_POLICY,
                 purpose.value.eviction_policy().into(),
                 Vec::new(),
             );
-            proposal.fix = proposal.fix.at_most_unsafe();
+            suggestion.fix = suggestion.fix.at_most_unsafe();
             if purpose.source.is_seen_at_admission() && context.owned.contains(&server.name, MAXMEMORY_POLICY) {
                 let advice = "run `CONFIG SET maxmemory-policy noeviction`; the next rollout removes Plimsoll's policy";
-                proposal = Fix::display(advice).into();
+                suggestion = Fix::display(advice).into();
             }
             let violation = Self::finding(workload, &server.name, policy.origin.clone(), message);
-            findings.push(violation.fix(proposal).resting_on(purpose));
+            findings.push(violation.fix(suggestion).resting_on(purpose));
         }
     }
 }

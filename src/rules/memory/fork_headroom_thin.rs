@@ -1,4 +1,4 @@
-//! A memory limit that holds the data set, but not a snapshot and a slow replica beside it.
+//! The rule for a memory limit that fits the data set, but not a snapshot and a slow replica in addition.
 
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -110,11 +110,11 @@ impl SceneRule for ForkHeadroomThin {
             let FullServer { demand, maxmemory, limit, .. } = full;
             let new_finding =
                 |message| Self::finding(workload, &server.name, setting.origin.clone(), message).severity(severity);
-            let proposal = make_room(scene, server, demand, (maxmemory, limit));
+            let advice = make_room(scene, server, demand, (maxmemory, limit));
             let mut finding = match full.describe(new_finding) {
-                Some(fatal) if proposal.fix.applicability == Applicability::Display => fatal,
-                Some(fatal) => fatal.fix(proposal),
-                None => new_finding(describe_sum(server, &full, scene.writes())).fix(proposal),
+                Some(fatal) if advice.fix.applicability == Applicability::Display => fatal,
+                Some(fatal) => fatal.fix(advice),
+                None => new_finding(describe_sum(server, &full, scene.writes())).fix(advice),
             };
             finding.rests_on_replicas = true;
             findings.push(finding.gap(share(demand.peak(maxmemory).saturating_sub(limit), limit)));
@@ -151,21 +151,21 @@ fn describe_sum(server: &Container, full: &FullServer, writes: Option<Writes>) -
 
 fn make_room(scene: &Scene, server: &Container, demand: Demand, (maxmemory, limit): (u64, u64)) -> Proposal {
     let context = scene.context();
-    let enough = size::quantity(demand.limit_for(maxmemory, context.derivation.ratio));
-    let raise = Remedy::from(Step::RaiseLimit(enough));
-    let lower = demand.maxmemory(limit, context.derivation.ratio);
-    if lower == 0 || demand.peak(lower) > limit {
+    let sufficient_limit = size::quantity(demand.limit_for(maxmemory, context.derivation.ratio));
+    let raise = Remedy::from(Step::RaiseLimit(sufficient_limit));
+    let lower_maxmemory = demand.maxmemory(limit, context.derivation.ratio);
+    if lower_maxmemory == 0 || demand.peak(lower_maxmemory) > limit {
         return raise.into();
     }
-    // An owned maxmemory is never lowered while its limit stays.
-    let is_derived = context.maxmemory_for(scene.workload(), server, limit) == Some(lower);
+    // An owned maxmemory is never lowered while the memory limit stays the same.
+    let is_derived = context.maxmemory_for(scene.workload(), server, limit) == Some(lower_maxmemory);
     match server.memory.limit_text() {
         Some(text) if is_derived && context.derivation.headroom.is_some() => {
-            let value = DirectiveValue::from(size::directive(lower)).derived(text, context.derivation.name());
+            let value = DirectiveValue::from(size::directive(lower_maxmemory)).derived(text, context.derivation.name());
             Proposal::directive(context, server, size::MAXMEMORY, value, Vec::new())
-                .offering(vec![Step::LowerMaxmemory(lower).into(), raise])
+                .offering(vec![Step::LowerMaxmemory(lower_maxmemory).into(), raise])
         }
-        _ => Proposal::by_hand(vec![raise, Step::LowerMaxmemory(lower).into()]),
+        _ => Proposal::by_hand(vec![raise, Step::LowerMaxmemory(lower_maxmemory).into()]),
     }
 }
 
@@ -174,13 +174,13 @@ mod tests {
     use super::ForkHeadroomThin as Rule;
     use crate::rules::testing::{advises, finds, passes};
 
-    fn server(args: &str) -> String {
+    fn server_yaml(args: &str) -> String {
         format!("{{args: [--maxmemory, {args}], resources: {{limits: {{memory: 1Gi}}}}}}")
     }
 
     #[test]
-    fn shows_the_sum_and_both_ways_out() {
-        let replica = server("768mb, --replicaof, m, '6379'");
+    fn itemizes_the_peak_and_suggests_both_fixes() {
+        let replica = server_yaml("768mb, --replicaof, m, '6379'");
         finds::<Rule>(
             &replica,
             "its peak may reach 1148Mi, above the memory limit 1Gi: maxmemory 768mb + 89Mi of overhead + 36Mi for a snapshot \
@@ -190,14 +190,16 @@ mod tests {
     }
 
     #[test]
-    fn the_guides_share_holds_a_standalone_server_or_a_small_buffer() {
-        passes::<Rule>(&server("768mb, --appendonly, 'yes'"));
-        passes::<Rule>(&server("768mb, --replicaof, m, '6379', --client-output-buffer-limit, 'replica 64mb 32mb 60'"));
+    fn the_default_ratio_fits_a_standalone_server_or_a_small_buffer() {
+        passes::<Rule>(&server_yaml("768mb, --appendonly, 'yes'"));
+        passes::<Rule>(&server_yaml(
+            "768mb, --replicaof, m, '6379', --client-output-buffer-limit, 'replica 64mb 32mb 60'",
+        ));
     }
 
     #[test]
-    fn other_rules_tell_of_no_maxmemory_and_of_one_above_the_ratio() {
-        passes::<Rule>(&server("'0'"));
-        passes::<Rule>(&server("1000mb"));
+    fn leaves_a_missing_or_too_high_maxmemory_to_other_rules() {
+        passes::<Rule>(&server_yaml("'0'"));
+        passes::<Rule>(&server_yaml("1000mb"));
     }
 }

@@ -1,4 +1,4 @@
-//! A maxmemory that leaves too little of the memory limit.
+//! The rule for a maxmemory that takes too large a share of the memory limit.
 
 use super::maxmemory_missing::MaxmemoryMissing;
 use crate::rules::context::Context;
@@ -63,7 +63,7 @@ rule! {
         fix: FixSafety::SafeOnCreate,
         profiles: Profiles::all(WARN).production(DENY),
         stage: Some(Stage::Maxmemory),
-        // High: what even an idle server needs does not fit.
+        // A resize is denied only for a high finding, which means that even an idle, full server exceeds the limit.
         at_resize: AtResize { high: Strongest::Deny, lower: Strongest::Warn },
     }
     RuleTraits {
@@ -83,30 +83,31 @@ impl ModelRule for MaxmemoryAboveRatio {
 
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let is_resilient = scene.context().derivation.is_resilient() && judges_by_resilient_line(scene.ruleset());
-        let line = match (is_resilient, admits_up_to_ratio(scene.ruleset())) {
+        let threshold = match (is_resilient, admits_up_to_ratio(scene.ruleset())) {
             (false, _) => Line::Ratio,
             (true, false) => Line::Resilient,
             (true, true) if lowers_allowed_maxmemory(scene.ruleset()) => Line::ResilientAdvised(Severity::Low),
             (true, true) => Line::ResilientAdvised(Severity::Medium),
         };
-        Self::find(scene.context(), findings, scene.workload(), line);
+        Self::find(scene.context(), findings, scene.workload(), threshold);
     }
 }
 
 const KILLED: &str = "a full server can be OOMKilled";
 const KILLED_UNDER_LOAD: &str = "a full server can be OOMKilled under heavy writes or slow clients";
 
-/// The highest maxmemory that passes.
+/// The method that determines the highest maxmemory which passes the rule.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Line {
     Ratio,
     Resilient,
-    /// The resilient line, of which only the ratio is enforced. A value between the two has this severity.
+    /// The maxmemory of `derive: resilient` is advised, but only the ratio is enforced. A maxmemory between the two
+    /// gets this severity.
     ResilientAdvised(Severity),
 }
 
 impl MaxmemoryAboveRatio {
-    fn find(context: &Context, findings: &mut Vec<Violation>, workload: &Workload, line: Line) {
+    fn find(context: &Context, findings: &mut Vec<Violation>, workload: &Workload, threshold: Line) {
         for server in workload.servers() {
             let setting = server.config.as_ref().and_then(|config| config.maxmemory.value());
             let limits = server.memory.most_bytes().zip(server.memory.limit_text());
@@ -114,8 +115,8 @@ impl MaxmemoryAboveRatio {
                 continue;
             };
             let by_ratio = context.derivation.ratio.of(limit);
-            // Plimsoll never lowers a value of its own under the same limit.
-            let resilient = if line != Line::Ratio && !context.owned.contains(&server.name, size::MAXMEMORY) {
+            // Plimsoll never lowers an owned maxmemory while the memory limit stays the same.
+            let resilient = if threshold != Line::Ratio && !context.owned.contains(&server.name, size::MAXMEMORY) {
                 context.derivation.maxmemory_for(workload, server, limit)
             } else {
                 None
@@ -127,25 +128,25 @@ impl MaxmemoryAboveRatio {
             }
             let written = server.memory.limit_written();
             let pod = server.memory.pod_limit.as_ref().map(|pod| &pod.amount);
-            let whose = if written.is_some() && written == pod { " of the Pod" } else { "" };
-            let is_advised = matches!(line, Line::ResilientAdvised(_));
+            let limit_owner = if written.is_some() && written == pod { " of the Pod" } else { "" };
+            let is_advised = matches!(threshold, Line::ResilientAdvised(_));
             let is_allowed = is_advised && maxmemory <= by_ratio;
             let fault = match resilient {
                 Some(bytes) if is_advised => format!(
-                    "{} for the limit {text}{whose}: the profile advises {}, and allows {}",
+                    "{} for the limit {text}{limit_owner}: the profile advises {}, and allows {}",
                     if is_allowed { "more than advised" } else { "too high" },
                     size::directive(bytes),
                     size::directive(by_ratio)
                 ),
                 Some(bytes) => format!(
-                    "too high for the limit {text}{whose}: resilient allows {}, production 75%",
+                    "too high for the limit {text}{limit_owner}: resilient allows {}, production 75%",
                     size::directive(bytes)
                 ),
-                None => format!("above {} of the memory limit {text}{whose}", context.derivation.ratio),
+                None => format!("above {} of the memory limit {text}{limit_owner}", context.derivation.ratio),
             };
-            let own = size::as_written(server, maxmemory);
-            let message = Message::in_container(&server.name, format!("maxmemory {own} is {fault}"));
-            let (severity, effect) = match line {
+            let maxmemory_text = size::as_written(server, maxmemory);
+            let message = Message::in_container(&server.name, format!("maxmemory {maxmemory_text} is {fault}"));
+            let (severity, effect) = match threshold {
                 _ if floor_of_use(maxmemory) > limit => (Severity::High, KILLED),
                 Line::ResilientAdvised(severity) if is_allowed => (severity, KILLED_UNDER_LOAD),
                 _ => (Severity::Medium, KILLED),
@@ -167,29 +168,30 @@ impl MaxmemoryAboveRatio {
 }
 
 fn lower_maxmemory(context: &Context, workload: &Workload, server: &Container, maxmemory: u64) -> Proposal {
-    let enough = size::quantity(context.derivation.smallest_limit(workload, server, maxmemory));
+    let sufficient_limit = size::quantity(context.derivation.smallest_limit(workload, server, maxmemory));
     let limit = server.memory.limit_bytes().zip(server.memory.limit_text());
     let derived =
         limit.and_then(|(limit, text)| Some((context.derivation.maxmemory_for(workload, server, limit)?, text)));
     let Some((bytes, limit)) = derived else {
-        return Step::RaiseLimit(enough).into();
+        return Step::RaiseLimit(sufficient_limit).into();
     };
     let lower = size::directive(bytes);
     if context.is_running_pod(workload) {
-        // Admission can't see a `CONFIG SET`, so that would not lift a denial.
+        // The webhook cannot see the effect of `CONFIG SET`, so that command is not advised if the resize would be
+        // denied.
         let advice = if Some(floor_of_use(maxmemory)) > server.memory.most_bytes() {
-            format!("resize to {enough} or more, or first roll out `maxmemory {lower}` in the Pod template")
+            format!("resize to {sufficient_limit} or more, or first roll out `maxmemory {lower}` in the Pod template")
         } else {
-            format!("resize to {enough} or more, or run `CONFIG SET maxmemory {lower}` if its data fits")
+            format!("resize to {sufficient_limit} or more, or run `CONFIG SET maxmemory {lower}` if its data fits")
         };
         return Remedy::decision(advice).into();
     }
     let value = DirectiveValue::from(lower).derived(limit, context.derivation.name());
-    let mut proposal = Proposal::directive(context, server, size::MAXMEMORY, value, Vec::new());
+    let mut suggestion = Proposal::directive(context, server, size::MAXMEMORY, value, Vec::new());
     if !context.derivation.override_ {
-        proposal.fix = proposal.fix.at_most_unsafe();
+        suggestion.fix = suggestion.fix.at_most_unsafe();
     }
-    proposal.offering(vec![Step::LowerMaxmemory(bytes).into(), Step::RaiseLimit(enough).into()])
+    suggestion.offering(vec![Step::LowerMaxmemory(bytes).into(), Step::RaiseLimit(sufficient_limit).into()])
 }
 
 #[cfg(test)]
@@ -213,20 +215,20 @@ mod tests {
     }
 
     #[test]
-    fn the_pods_limit_binds_whoever_shares_it() {
+    fn a_pod_level_limit_applies_to_its_containers() {
         finds::<MaxmemoryAboveRatio>(
-            &pod("{limits: {memory: 1Gi}}", "{}"),
+            &pod_yaml("{limits: {memory: 1Gi}}", "{}"),
             "maxmemory 1gb is above 0.75 of the memory limit 1Gi of the Pod",
         );
-        finds::<MaxmemoryAboveRatio>(&pod("{limits: {memory: 2Gi}}", "{limits: {memory: 1Gi}}"), "limit 1Gi");
-        passes::<MaxmemoryAboveRatio>(&pod("{limits: {memory: 2Gi}}", "{}"));
+        finds::<MaxmemoryAboveRatio>(&pod_yaml("{limits: {memory: 2Gi}}", "{limits: {memory: 1Gi}}"), "limit 1Gi");
+        passes::<MaxmemoryAboveRatio>(&pod_yaml("{limits: {memory: 2Gi}}", "{}"));
     }
 
-    /// A Pod with memory of its own, whose server has a maxmemory of 1gb.
-    fn pod(resources: &str, server: &str) -> String {
+    /// Returns a Pod with Pod-level `resources`, whose server has a maxmemory of 1gb.
+    fn pod_yaml(resources: &str, server_resources: &str) -> String {
         format!(
             "{{apiVersion: v1, kind: Pod, metadata: {{name: a}}, spec: {{resources: {resources}, containers: [\
-             {{name: redis, image: 'redis:8.2', args: [--maxmemory, 1gb], resources: {server}}}, \
+             {{name: redis, image: 'redis:8.2', args: [--maxmemory, 1gb], resources: {server_resources}}}, \
              {{name: other, image: busybox}}]}}}}"
         )
     }

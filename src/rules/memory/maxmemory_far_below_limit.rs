@@ -1,4 +1,4 @@
-//! A maxmemory that leaves most of the memory limit unused.
+//! The rule for a maxmemory that leaves most of the memory limit unused.
 
 use crate::rules::finding::Severity;
 use crate::rules::gap::share;
@@ -14,7 +14,7 @@ use crate::rules::step::Step;
 use crate::rules::violation::{Message, Violation};
 use crate::workload::Storage;
 
-/// So many writes that a fork copies the whole data set.
+/// A write load so heavy that a fork copies the whole data set.
 const HEAVIEST: Writes = Writes { per_second: u32::MAX, snapshot_seconds: 1 };
 
 rule! {
@@ -66,7 +66,7 @@ impl SceneRule for MaxmemoryFarBelowLimit {
             let setting = server.config.as_ref().and_then(|config| config.maxmemory.value());
             let Some((setting, limit)) = setting.zip(server.memory.limit_bytes()) else { continue };
             let maxmemory = setting.value;
-            // The files of a memory volume take their share of the limit.
+            // Files on a memory-backed volume also count against the memory limit, so such a server is skipped.
             if maxmemory == 0
                 || maxmemory >= limit / 5 * 2
                 || server.storage.as_ref().is_some_and(Storage::is_in_memory)
@@ -88,13 +88,13 @@ impl SceneRule for MaxmemoryFarBelowLimit {
                 ),
             );
             let demand = Demand::of(workload, server, scene.writes().unwrap_or(Writes::ASSUMED));
-            let higher = size::directive(derived.min(demand.maxmemory(limit, derivation.ratio)));
-            let lower = demand
+            let higher_maxmemory = size::directive(derived.min(demand.maxmemory(limit, derivation.ratio)));
+            let lower_limit = demand
                 .limit_for(maxmemory, derivation.ratio)
                 .max(derivation.smallest_limit(workload, server, maxmemory));
             let fix = Proposal::by_hand(vec![
-                Step::directive(size::MAXMEMORY, higher).into(),
-                Step::Memory(size::quantity(lower)).into(),
+                Step::directive(size::MAXMEMORY, higher_maxmemory).into(),
+                Step::Memory(size::quantity(lower_limit)).into(),
             ]);
             let finding = Self::finding(workload, &server.name, setting.origin.clone(), message);
             findings.push(finding.gap(share(derived - maxmemory, derived)).fix(fix));
@@ -107,25 +107,25 @@ mod tests {
     use super::MaxmemoryFarBelowLimit as Rule;
     use crate::rules::testing::{advises, finds, passes};
 
-    fn server(args: &str) -> String {
+    fn server_yaml(args: &str) -> String {
         format!("{{args: [{args}], resources: {{limits: {{memory: 1Gi}}}}}}")
     }
 
     #[test]
-    fn speaks_below_two_fifths() {
-        finds::<Rule>(&server("--maxmemory, 256mb"), "maxmemory 256mb is 25% of the memory limit 1Gi");
+    fn reports_a_maxmemory_below_40_percent_of_the_limit() {
+        finds::<Rule>(&server_yaml("--maxmemory, 256mb"), "maxmemory 256mb is 25% of the memory limit 1Gi");
         advises::<Rule>(
-            &server("--maxmemory, 256mb"),
+            &server_yaml("--maxmemory, 256mb"),
             "set `maxmemory 768mb`, or set resources.requests.memory and resources.limits.memory to 342Mi",
         );
-        passes::<Rule>(&server("--maxmemory, 410mb"));
-        passes::<Rule>(&server("--maxmemory, '0'"));
+        passes::<Rule>(&server_yaml("--maxmemory, 410mb"));
+        passes::<Rule>(&server_yaml("--maxmemory, '0'"));
         passes::<Rule>("args: [--maxmemory, 1mb]");
     }
 
     #[test]
-    fn a_fork_and_a_replica_may_need_the_room() {
-        finds::<Rule>(&server("--maxmemory, 400mb, --save, ''"), "39%");
-        passes::<Rule>(&server("--maxmemory, 400mb, --replicaof, m, '6379'"));
+    fn passes_if_a_fork_and_a_replica_may_need_the_memory() {
+        finds::<Rule>(&server_yaml("--maxmemory, 400mb, --save, ''"), "39%");
+        passes::<Rule>(&server_yaml("--maxmemory, 400mb, --replicaof, m, '6379'"));
     }
 }

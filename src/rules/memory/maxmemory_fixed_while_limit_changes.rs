@@ -1,4 +1,4 @@
-//! A memory limit that changes while maxmemory stays.
+//! The rule for an update that changes the memory limit but not maxmemory.
 
 use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
@@ -86,9 +86,11 @@ impl ModelRule for MaxmemoryFixedWhileLimitChanges {
             }
             let Some(derived) = context.derivation.maxmemory_for(workload, server, limit.0) else { continue };
             if derived == maxmemory.0 {
-                continue; // It fits the new limit, as an owned value does.
+                continue; // This maxmemory already matches the new limit, as an owned value does.
             }
-            // Without a record of the last rollout both values are read from today's ConfigMap, which may just have changed.
+            // Without a record of the last rollout, the old and the new maxmemory are both read from the current
+            // ConfigMap, which may just have changed. So the message claims "stays" only for a value in the workload
+            // itself.
             let verb = if maxmemory_before.1.object == old.object { "stays" } else { "is" };
             let message = Message::in_container(
                 &server.name,
@@ -118,19 +120,20 @@ impl ModelRule for MaxmemoryFixedWhileLimitChanges {
     }
 }
 
-/// Words the advice for a running Pod. The next Pod has the template's limit, and must be able to load this one's data.
-fn advise_at_resize(maxmemory: u64, derived: u64, limit: u64) -> String {
-    if derived > maxmemory {
+/// Returns the advice for a running Pod that is resized in place. Its replacement gets the Pod template's limit, and
+/// must be able to load the data under that limit.
+fn advise_at_resize(maxmemory: u64, derived_maxmemory: u64, new_limit: u64) -> String {
+    if derived_maxmemory > maxmemory {
         return "to hold more data, raise the limit in the Pod template: the next Pod gets that limit, and must load the data".to_owned();
     }
-    let derived = size::directive(derived);
-    if floor_of_use(maxmemory) > limit {
-        return format!("first roll out `maxmemory {derived}` in the Pod template");
+    let derived_maxmemory = size::directive(derived_maxmemory);
+    if floor_of_use(maxmemory) > new_limit {
+        return format!("first roll out `maxmemory {derived_maxmemory}` in the Pod template");
     }
-    format!("if its data fits, run `CONFIG SET maxmemory {derived}`, again after each restart")
+    format!("if its data fits, run `CONFIG SET maxmemory {derived_maxmemory}`, again after each restart")
 }
 
-/// The limit in bytes, and as it is written.
+/// Returns the server's memory limit in bytes and as the manifest spells it.
 fn read_limit(server: &Container) -> Option<(u64, String)> {
     server.memory.limit_bytes().zip(server.memory.limit_text())
 }

@@ -1,4 +1,4 @@
-//! A Redis server without maxmemory.
+//! The rule for a Redis server without maxmemory.
 
 use super::memory_limit_missing::MemoryLimitMissing;
 use crate::rules::chart_fix::{Advice, ChartFix};
@@ -76,7 +76,7 @@ rule! {
         harm: Some(Harm::OomKill),
         input: Some(Input::Fact(FactName::MaxmemoryBytes)),
         same_cause: Some(SameCause::AsInContainer(MemoryLimitMissing::INFO.id)),
-        in_values: Some(in_values),
+        in_values: Some(advise_on_helm_values),
         follows_resources: true,
         is_essential: true,
     }
@@ -88,22 +88,23 @@ impl ModelRule for MaxmemoryMissing {
     }
 
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        // Admission sees no other workloads, so a name such as `cart-master` counts as a sign of replicas.
-        let is_followed = scene.context().derivation.is_resilient() && scene.is_named_as_part();
-        Self::find(scene.context(), findings, scene.workload(), is_followed);
+        // The webhook sees no other workloads, so a name such as `cart-master` is taken as evidence of replicas.
+        let has_external_replicas = scene.context().derivation.is_resilient() && scene.is_named_as_part();
+        Self::find(scene.context(), findings, scene.workload(), has_external_replicas);
     }
 }
 
 impl MaxmemoryMissing {
-    /// `is_followed` says that syncs of another workload's replicas count as forks.
-    fn find(context: &Context, findings: &mut Vec<Violation>, workload: &Workload, is_followed: bool) {
+    /// Reports each server without maxmemory. If `has_external_replicas` is true, the fix leaves memory for the forks
+    /// that sync replicas in another workload.
+    fn find(context: &Context, findings: &mut Vec<Violation>, workload: &Workload, has_external_replicas: bool) {
         for server in workload.servers() {
             let Some(config) = &server.config else { continue };
             let place = match &config.maxmemory {
                 Fact::Set(setting) if setting.value > 0 => continue,
                 Fact::Set(setting) => setting.origin.clone(),
                 Fact::Unset => workload.place(server.at.clone()),
-                Fact::Unknown(_) => continue, // The engine reports what it would take to see it.
+                Fact::Unknown(_) => continue, // The engine reports the missing input separately.
             };
             let is_zero = !config.maxmemory.is_unset();
             let zero = if is_zero { " (0 is unlimited)" } else { "" };
@@ -111,7 +112,7 @@ impl MaxmemoryMissing {
                 Some(outdated) if !is_zero => outdated,
                 _ => Message::of_container(&server.name, format!("runs a Redis server without maxmemory{zero}")),
             };
-            let fix = derive(context, workload, server, is_followed);
+            let fix = derive(context, workload, server, has_external_replicas);
             let mut finding = Self::finding(workload, &server.name, place, message)
                 .effect("it can be OOMKilled as its data grows")
                 .fix(fix)
@@ -122,7 +123,8 @@ impl MaxmemoryMissing {
     }
 }
 
-/// Describes an owned maxmemory, which a rollout takes out to derive it from the new limit.
+/// Returns the message for an owned maxmemory that was derived from an earlier memory limit. A rollout removes that
+/// value in order to derive it again.
 fn describe_outdated(context: &Context, server: &Container) -> Option<Message> {
     let owned = context.owned.maxmemory(&server.name)?;
     let is_outdated =
@@ -131,7 +133,7 @@ fn describe_outdated(context: &Context, server: &Container) -> Option<Message> {
     is_outdated.then(|| Message::in_container(&server.name, format!("maxmemory {maxmemory} was for the limit {limit}")))
 }
 
-fn derive(context: &Context, workload: &Workload, server: &Container, is_followed: bool) -> Proposal {
+fn derive(context: &Context, workload: &Workload, server: &Container, has_external_replicas: bool) -> Proposal {
     let Some((limit, text)) = server.memory.limit_bytes().zip(server.memory.limit_text()) else {
         let request =
             server.memory.request.as_ref().filter(|request| context.derivation.maxmemory(request.bytes).is_some());
@@ -151,7 +153,7 @@ fn derive(context: &Context, workload: &Workload, server: &Container, is_followe
         };
         return first_step(workload, server, &example).into();
     };
-    let bytes = if is_followed {
+    let bytes = if has_external_replicas {
         context.derivation.maxmemory(limit).map(|bytes| context.not_below_owned(&server.name, limit, bytes))
     } else {
         context.maxmemory_for(workload, server, limit)
@@ -165,16 +167,16 @@ fn derive(context: &Context, workload: &Workload, server: &Container, is_followe
     Proposal::directive(context, server, size::MAXMEMORY, value, reasons)
 }
 
-/// Returns the step that has to come before a maxmemory can be derived.
-fn first_step(workload: &Workload, server: &Container, example: &str) -> Decision {
+/// Returns the change to the memory limit that the user must make before a maxmemory can be derived.
+fn first_step(workload: &Workload, server: &Container, maxmemory_example: &str) -> Decision {
     if let Some(pod) = &server.memory.pod_limit {
         let limit = &pod.amount.text;
         return Decision::Other(format!(
-            "first give each container a memory limit, since they share the Pod's {limit}: {example}"
+            "first give each container a memory limit, since they share the Pod's {limit}: {maxmemory_example}"
         ));
     }
     if server.memory.default_unseen.is_some() {
-        let explanation = format!(" (a LimitRange may set one, but none was read): {example}");
+        let explanation = format!(" (a LimitRange may set one, but none was read): {maxmemory_example}");
         return Decision::MendLimit { verb: "set", explanation };
     }
     let mut malformed = server.memory.malformed.iter().chain(&workload.pod_memory.malformed);
@@ -183,18 +185,18 @@ fn first_step(workload: &Workload, server: &Container, example: &str) -> Decisio
         Some(_) => "correct",
         None => "set",
     };
-    Decision::MendLimit { verb, explanation: format!(": {example}") }
+    Decision::MendLimit { verb, explanation: format!(": {maxmemory_example}") }
 }
 
-/// Names the values of a chart that fix it.
-fn in_values(chart: &ChartFix) -> Option<Advice> {
+/// Returns advice that names the Helm values which fix the finding.
+fn advise_on_helm_values(chart: &ChartFix) -> Option<Advice> {
     let (context, server) = (chart.context, chart.container);
     let limit = server.memory.limit_bytes();
     let Some(bytes) = limit.and_then(|limit| context.maxmemory_for(chart.workload, server, limit)) else {
         return chart.word_remedies();
     };
     if chart.context.derivation.is_resilient() && !chart.fix.edits.is_empty() {
-        return chart.word_fix(); // Only the fix knows of replicas in other workloads.
+        return chart.word_fix(); // Only the fix accounts for replicas in other workloads.
     }
     chart
         .advise(Step::directive(size::MAXMEMORY, size::directive(bytes)))
@@ -220,12 +222,12 @@ mod tests {
     }
 
     #[test]
-    fn any_value_of_the_users_counts() {
+    fn passes_any_maxmemory_that_the_user_set() {
         passes::<MaxmemoryMissing>("{args: [--maxmemory, 100mb], resources: {limits: {memory: 1Gi}}}");
     }
 
     #[test]
-    fn derives_from_what_the_pods_limit_leaves() {
+    fn derives_from_the_pod_limit_minus_other_containers() {
         let pod = |args: &str, exporter: &str| {
             format!(
                 "{{apiVersion: v1, kind: Pod, metadata: {{name: a}}, spec: {{resources: {{limits: {{memory: 2Gi}}}}, containers: [\

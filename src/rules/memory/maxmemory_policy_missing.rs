@@ -1,4 +1,4 @@
-//! A Redis server without maxmemory-policy.
+//! The rule for a Redis server without `maxmemory-policy`.
 
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -110,7 +110,7 @@ rule! {
             .cache(MUTATE_OR_WARN.params(&[("default", "allkeys-lru")])),
         stage: Some(Stage::Maxmemory),
         adds_directive: Some(DIRECTIVE),
-        // A server that is given a maxmemory refuses writes from then on, where it was killed before.
+        // Report this when a maxmemory is added: from then on a full server refuses writes instead of being OOMKilled.
         reported_with: Some(size::MAXMEMORY),
     }
     RuleTraits {
@@ -137,7 +137,7 @@ impl ModelRule for MaxmemoryPolicyMissing {
         for server in workload.servers() {
             let Some(config) = &server.config else { continue };
             if !config.directive(DIRECTIVE).is_unset() {
-                continue; // It is set, or the engine reports what it would take to see it.
+                continue; // The directive is set, or it is unknown and the engine reports the missing input.
             }
             let fix = match self.default {
                 Some(policy) => Proposal::directive(context, server, DIRECTIVE, policy.name().into(), Vec::new()),
@@ -152,7 +152,7 @@ impl ModelRule for MaxmemoryPolicyMissing {
 }
 
 impl MaxmemoryPolicyMissing {
-    /// Lets a purpose overrule `default`.
+    /// Adjusts the violation's fix to the server's purpose, which takes precedence over the rule's parameter `default`.
     fn fit_to_purpose(
         &self,
         mut violation: Violation,
@@ -175,13 +175,15 @@ impl MaxmemoryPolicyMissing {
         if purpose.is_declared() {
             return violation.fix(scene.add_eviction(server, fitting)).waived_if(true);
         }
-        // The webhook may not see the sign, and would then write the default.
+        // The webhook may lack the evidence from which the purpose was inferred, and would then write the default
+        // policy.
         let reason = format!("the webhook may otherwise give {} {}", purpose.name_server(), default.name());
         violation.fix(Step::Purpose(purpose.value).note(reason)).resting_on(purpose).waived_if(purpose.may_lose_keys())
     }
 }
 
-/// A server that saves its data most likely holds keys that must stay.
+/// Suggests `allkeys-lru` and `noeviction`. The latter comes first for a server with persistence, whose keys most
+/// likely must not be evicted.
 fn offer_policies(server: &Container) -> Proposal {
     let evict = Step::directive(DIRECTIVE, "allkeys-lru").only_if("it is a cache").into();
     let keep = Step::directive(DIRECTIVE, "noeviction");
@@ -197,19 +199,19 @@ mod tests {
     use crate::rules::testing::{passes, shows};
 
     #[test]
-    fn a_human_chooses_where_no_default_is_given() {
+    fn the_fix_is_manual_without_a_default() {
         shows::<MaxmemoryPolicyMissing>("{args: [--maxmemory, 768mb]}");
         shows::<MaxmemoryPolicyMissing>("{}");
     }
 
     #[test]
-    fn whatever_the_user_chose_is_fine() {
+    fn passes_any_policy_that_the_user_set() {
         passes::<MaxmemoryPolicyMissing>("{args: [--maxmemory-policy, noeviction]}");
         passes::<MaxmemoryPolicyMissing>("{args: [--MAXMEMORY-POLICY, volatile-ttl]}");
     }
 
     #[test]
-    fn what_can_not_be_seen_is_not_missing() {
+    fn passes_an_unreadable_configuration() {
         passes::<MaxmemoryPolicyMissing>("{args: [/conf/redis.conf], volumeMounts: [{name: conf, mountPath: /conf}]}");
     }
 }

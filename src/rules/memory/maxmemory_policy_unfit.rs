@@ -1,4 +1,4 @@
-//! An eviction policy that works against the server's purpose.
+//! The rule for an eviction policy that does not suit the server's purpose.
 
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -119,7 +119,7 @@ impl SceneRule for MaxmemoryPolicyUnfit {
             let finding = Self::finding(workload, &server.name, policy.origin.clone(), message);
             let finding = finding.severity(severity);
             findings.push(match known {
-                // A sign lifts no denial, but the advice must not cost a queue its jobs.
+                // An inferred purpose does not lift a denial, but advising eviction could make a queue lose jobs.
                 Some(inferred) if inferred.keeps_keys() && purpose == Some(DefaultPurpose::Cache) => {
                     finding.fix(ask_for_declaration(inferred))
                 }
@@ -150,7 +150,7 @@ mod tests {
     use crate::rules::testing::Fixture;
 
     #[test]
-    fn the_purpose_decides() {
+    fn the_severity_depends_on_the_purpose() {
         for (purpose, args, expected) in [
             (Some(Cache), "noeviction", Some(Severity::Medium)),
             (Some(Cache), "volatile-ttl", Some(Severity::Info)),

@@ -1,4 +1,4 @@
-//! A memory limit that is set or lowered below the data that a server loads at its start.
+//! The rule for a memory limit that is set or lowered below the data that a server loads at its start.
 
 use crate::kubernetes::capacity::{allows_memory, limit_ranges_of};
 use crate::kubernetes::{Place, Quantity};
@@ -16,7 +16,8 @@ use crate::rules::scene::{Scene, StartsAs};
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Memory};
 
-/// A first limit below this holds less than about 220 MiB of data. The presets of charts begin there.
+/// A server's first memory limit counts as small below this size, which fits about 220 MiB of data. The resource
+/// presets of Helm charts begin in that range.
 const SMALL_LIMIT: u64 = 256 << 20;
 
 rule! {
@@ -115,7 +116,7 @@ rule! {
 
 impl SceneRule for MemoryLimitBelowData {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        // A Pod that is resized in place loads nothing.
+        // A Pod that is resized in place does not restart, so it does not load its data again.
         if scene.workload().object.kind != "Pod" {
             findings.extend(scene.workload().servers().filter_map(|server| check_server(scene, server)));
         }
@@ -123,19 +124,20 @@ impl SceneRule for MemoryLimitBelowData {
 }
 
 fn check_server(scene: &Scene, server: &Container) -> Option<Violation> {
-    let deleted = scene.deleted_predecessor(server);
-    let (workload, before) = (scene.workload(), deleted.or_else(|| scene.predecessor(server))?);
-    if let Some(limit) = Scene::find_first_limit(before, server) {
-        return check_first_limit(scene, before, server, limit);
+    let deleted_server = scene.deleted_predecessor(server);
+    let (workload, old_server) = (scene.workload(), deleted_server.or_else(|| scene.predecessor(server))?);
+    if let Some(limit) = Scene::find_first_limit(old_server, server) {
+        return check_first_limit(scene, old_server, server, limit);
     }
-    let (limit, old_limit) = (server.memory.most_bytes()?, before.memory.most_bytes());
-    let maxmemory = before.config.as_ref()?.maxmemory.value().map(|setting| setting.value).filter(|bytes| *bytes > 0);
+    let (limit, old_limit) = (server.memory.most_bytes()?, old_server.memory.most_bytes());
+    let maxmemory =
+        old_server.config.as_ref()?.maxmemory.value().map(|setting| setting.value).filter(|bytes| *bytes > 0);
     let data = maxmemory.into_iter().chain(old_limit).min()?;
     let fitting = fitting_maxmemory(scene, server, limit);
     if old_limit.is_some_and(|old| old <= limit) || data <= fitting || floor_of_use(data) <= limit {
         return None;
     }
-    if deleted.is_none() && !loads_data(scene, before, server) {
+    if deleted_server.is_none() && !loads_data(scene, old_server, server) {
         return None;
     }
     let message = Message::in_container(
@@ -147,22 +149,22 @@ fn check_server(scene: &Scene, server: &Container) -> Option<Violation> {
         size::directive(fitting)
     );
     let fix = Fix::display(&old_limit.and_then(|old| advise_on_default(scene, server, old)).unwrap_or(shrink));
-    let is_certain = maxmemory.is_some() && deleted.is_none() && !scene.may_go_back() && !scene.is_rolling_out();
+    let is_certain = maxmemory.is_some() && deleted_server.is_none() && !scene.may_go_back() && !scene.is_rolling_out();
     let finding = MemoryLimitBelowData::finding(workload, &server.name, locate_limit(scene, server), message).fix(fix);
     let severity = if is_certain { Severity::High } else { Severity::Medium };
     Some(finding.severity(severity).gap(share(floor_of_use(data) - limit, limit)))
 }
 
-fn check_first_limit(scene: &Scene, before: &Container, server: &Container, limit: u64) -> Option<Violation> {
+fn check_first_limit(scene: &Scene, old_server: &Container, server: &Container, limit: u64) -> Option<Violation> {
     if scene.context().door != Door::Files || !doubts_first_limits(scene.ruleset()) {
         return None;
     }
-    let doubt = match &before.memory.request {
+    let doubt = match &old_server.memory.request {
         Some(request) if limit < request.bytes => format!("is below the old request {}", request.text),
         _ if limit < SMALL_LIMIT => "is small".to_owned(),
         _ => return None,
     };
-    if !loads_data(scene, before, server) {
+    if !loads_data(scene, old_server, server) {
         return None;
     }
     let message = Message::in_container(
@@ -181,7 +183,7 @@ fn check_first_limit(scene: &Scene, before: &Container, server: &Container, limi
     Some(finding.fix(Fix::display(&advice)).severity(Severity::Medium).only_in_files())
 }
 
-/// Returns true if `check --before` would doubt this first limit for a server that has none yet.
+/// Returns true if `check --before` would report `limit` as too small for a server that has no memory limit yet.
 pub(super) fn is_doubtful_first_limit(scene: &Scene, server: &Container, limit: u64) -> bool {
     let maxmemory = server.config.as_ref().and_then(|config| config.maxmemory.value());
     doubts_first_limits(scene.ruleset())
@@ -195,8 +197,8 @@ fn fitting_maxmemory(scene: &Scene, server: &Container, limit: u64) -> u64 {
 }
 
 /// Returns true if the server loads its old files or its master's data when it starts.
-fn loads_data(scene: &Scene, before: &Container, server: &Container) -> bool {
-    has_master(scene) || scene.predecessor_with_data(server).is_some() || Scene::keeps_inline_volume(before, server)
+fn loads_data(scene: &Scene, old_server: &Container, server: &Container) -> bool {
+    has_master(scene) || scene.predecessor_with_data(server).is_some() || Scene::keeps_inline_volume(old_server, server)
 }
 
 fn has_master(scene: &Scene) -> bool {
@@ -211,7 +213,8 @@ fn locate_limit(scene: &Scene, server: &Container) -> Place {
     scene.workload().place(server.memory.limit_written().map_or(&server.at, |limit| &limit.at).clone())
 }
 
-/// Names the ways back to the old limit, if a LimitRange's default gives the new one. No rollout under that could shrink the data.
+/// Returns advice on restoring the old memory limit if the new one is a LimitRange's default. The usual advice to
+/// shrink the data first is impossible then, because every rollout gets the lower default.
 fn advise_on_default(scene: &Scene, server: &Container, old_limit: u64) -> Option<String> {
     if server.memory.limit_written().is_some() && !scene.context().owned.has_default_limit(&server.name) {
         return None;

@@ -1,4 +1,4 @@
-//! A Redis server without a memory limit.
+//! The rule for a Redis server without a memory limit.
 
 use std::sync::Arc;
 
@@ -39,9 +39,9 @@ pub(crate) struct MemoryLimitMissing {
     given: Option<u64>,
 }
 
-/// Returns the rule that gives a server at least this limit and the same request.
-fn with_first_limit(bytes: u64) -> Arc<dyn ConfiguredRule> {
-    Arc::new(MemoryLimitMissing { default: None, given: Some(bytes) })
+/// Returns this rule, configured to give a server a memory limit of at least `limit_bytes` and an equal request.
+fn new_rule_with_minimum_limit(limit_bytes: u64) -> Arc<dyn ConfiguredRule> {
+    Arc::new(MemoryLimitMissing { default: None, given: Some(limit_bytes) })
 }
 
 rule! {
@@ -91,7 +91,7 @@ rule! {
         settings: Some(SettingGroup::Limit),
         harm: Some(Harm::OomKill),
         chart_topic: Some(ChartTopic::Resources),
-        with_first_limit: Some(with_first_limit),
+        with_first_limit: Some(new_rule_with_minimum_limit),
         follows_resources: true,
         is_essential: true,
     }
@@ -110,24 +110,25 @@ impl ModelRule for MemoryLimitMissing {
 impl MemoryLimitMissing {
     fn find(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload, scene: Option<&Scene>) {
         if workload.pod_memory.malformed.iter().any(|malformed| malformed.is_limit) {
-            return; // A limit is written there, if wrong.
+            return; // The Pod has a limit, although it is malformed.
         }
         for server in workload.servers() {
             let memory = &server.memory;
-            // An owned limit is restored even if LimitRanges can't be seen: none gave a limit when it was set.
+            // An owned limit is restored even if the LimitRanges are unreadable, because none of them gave a default
+            // limit when Plimsoll set it.
             let is_hidden = memory.default_unseen.is_some() && !context.owned.contains(&server.name, LIMIT);
             if memory.most_bytes().is_some() || memory.malformed_limit().is_some() || is_hidden {
                 continue;
             }
             let message = Message::of_container(&server.name, "runs a Redis server without a memory limit");
             let place = workload.place(server.at.join("resources"));
-            let default = scene.and_then(|scene| choose_default(scene, server));
-            let fix = self.first_limit(context, workload, server, default);
+            let default_limit = scene.and_then(|scene| choose_default(scene, server));
+            let fix = self.first_limit(context, workload, server, default_limit);
             let mut finding = Self::finding(workload, &server.name, place, message)
                 .effect("it can use up the memory of its node")
                 .fix(fix)
                 .gap(1.0);
-            if let (Some(scene), Some((limit, _))) = (scene, self.number(server, default))
+            if let (Some(scene), Some((limit, _))) = (scene, self.number(server, default_limit))
                 && is_doubtful_first_limit(scene, server, limit)
             {
                 finding = finding.risk("a server whose used_memory is above its first limit is killed at every start");
@@ -137,15 +138,16 @@ impl MemoryLimitMissing {
     }
 }
 
-/// The place of a limit in a container, as the mark names it.
+/// The path of the memory limit within a container, as the mark spells it.
 const LIMIT: &str = "resources.limits.memory";
 const REQUEST: &str = "resources.requests.memory";
 
-/// Limits from here on are not written by us: 1Ei is more than any machine has.
+/// Plimsoll never writes a memory limit of this size or more: 1Ei is more than any machine has.
 const ABSURD: u64 = 1 << 60;
 
-/// Returns the installation's limit for a server that names no memory, in bytes. Only a new server gets today's default. Any
-/// other keeps the limit that it ran with, since its data may not fit into another.
+/// Returns the default memory limit, in bytes, for a server that specifies no memory. Only a new server gets the
+/// installation's current default. An existing server keeps the limit that it ran with, since its data may not fit
+/// another.
 fn choose_default(scene: &Scene, server: &Container) -> Option<u64> {
     let context = scene.context();
     if context.lifecycle == Lifecycle::Creating {
@@ -153,7 +155,7 @@ fn choose_default(scene: &Scene, server: &Container) -> Option<u64> {
     }
     if context.owned.contains(&server.name, LIMIT) || context.owned.is_waiting(&server.name, LIMIT) {
         let before = scene.predecessor(server)?;
-        // A limit that came from the user's request goes with that request.
+        // A limit that was copied from the user's request is dropped when the user removes that request.
         let had_own_request = before.memory.request.is_some() && !context.owned.contains(&server.name, REQUEST);
         return if had_own_request && scene.default_memory().is_none() { None } else { before.memory.limit_bytes() };
     }
@@ -161,7 +163,8 @@ fn choose_default(scene: &Scene, server: &Container) -> Option<u64> {
     scene.last_run_of(server)?.memory.limit_bytes()
 }
 
-/// Trusts a first limit also if the user removes one that was taken over from Plimsoll, and the new one is no lower.
+/// Decides if adding the memory limit is a safe fix. Besides the usual cases, it is safe if the user removes a limit
+/// that they took over from Plimsoll, and the new limit is no lower.
 fn trust_limit(context: &Context, server: &Container, limit: u64) -> Applicability {
     if context.owned.is_waiting(&server.name, LIMIT)
         && limit_before(context, server).is_some_and(|before| before <= limit)
@@ -171,7 +174,8 @@ fn trust_limit(context: &Context, server: &Container, limit: u64) -> Applicabili
     context.safe_on_create(&server.name, LIMIT)
 }
 
-/// Returns true for an owned limit from which the server's maxmemory was derived. Taking that over must not move the limit.
+/// Returns true if `limit` is an owned limit from which the server's maxmemory was derived. The limit must not change
+/// when the user takes that maxmemory over.
 fn is_limit_of_maxmemory(context: &Context, workload: &Workload, server: &Container, limit: u64) -> bool {
     let Some(maxmemory) = server.config.as_ref().and_then(|config| config.maxmemory.value()) else { return false };
     context.owned.contains(&server.name, LIMIT)
@@ -179,7 +183,8 @@ fn is_limit_of_maxmemory(context: &Context, workload: &Workload, server: &Contai
         && context.derivation.maxmemory_for(workload, server, limit) == Some(maxmemory.value)
 }
 
-/// Returns the end of the advice if the limit alone is not enough, so that the user must choose.
+/// Returns a suffix for the advice if Pod-level resources or a memory-backed volume also need memory. The user must
+/// then choose the limit.
 fn describe_other_needs(workload: &Workload, server: &Container) -> Option<&'static str> {
     if !workload.pod_memory.is_unset() {
         return Some(", and the Pod's own request to no less than its containers ask for");
@@ -196,79 +201,83 @@ fn limit_before(context: &Context, server: &Container) -> Option<u64> {
 }
 
 impl MemoryLimitMissing {
-    /// What gives the server its first limit. One below what its configuration may use would kill it.
+    /// Returns the fix or advice that gives `server` its first memory limit. The limit is never below the memory that
+    /// the configuration may use, since the server would be OOMKilled.
     fn first_limit(
         &self,
         context: &Context,
         workload: &Workload,
         server: &Container,
-        default: Option<u64>,
+        default_limit: Option<u64>,
     ) -> Proposal {
-        let enough = context.derivation.describe_limit();
+        let limit_guideline = context.derivation.describe_limit();
         let maxmemory = server.config.as_ref().map(|config| &config.maxmemory);
         if let Some(needs) = maxmemory.and_then(|maxmemory| maxmemory.needs()) {
-            let mut proposal = choose_limit(format!("{enough}, and above any maxmemory that it has"));
-            proposal.fix.needs = Some(needs.clone());
-            return proposal;
+            let mut advice = choose_limit(format!("{limit_guideline}, and above any maxmemory that it has"));
+            advice.fix.needs = Some(needs.clone());
+            return advice;
         }
         let maxmemory = maxmemory.and_then(|maxmemory| maxmemory.value()).map_or(0, |setting| setting.value);
         let needed = if maxmemory > 0 { context.derivation.limit_for(maxmemory) } else { 0 };
-        let needs = format!("maxmemory {} needs {}", size::as_written(server, maxmemory), size::quantity(needed));
-        let (needed, needs) = match measure_limit(context, workload, &server.name) {
-            // A maxmemory bounds the data, so it says more than their size now.
+        let needed_reason =
+            format!("maxmemory {} needs {}", size::as_written(server, maxmemory), size::quantity(needed));
+        let (needed, needed_reason) = match measure_limit(context, workload, &server.name) {
+            // The measured data size is used only without a maxmemory, which is the better guide because it bounds the
+            // data.
             Some(measured) if maxmemory == 0 => (measured.bytes, measured.reason),
-            _ => (needed, needs),
+            _ => (needed, needed_reason),
         };
-        let Some((bytes, text)) = self.number(server, default).filter(|_| needed < ABSURD) else {
+        let Some((bytes, text)) = self.number(server, default_limit).filter(|_| needed < ABSURD) else {
             return match needed {
                 0 => ask_for_limit(context),
                 1..ABSURD if maxmemory > 0 => suggest_limit(context, workload, server, maxmemory),
-                _ => choose_limit(format!("{} or more: {needs}", size::quantity(needed))),
+                _ => choose_limit(format!("{} or more: {needed_reason}", size::quantity(needed))),
             };
         };
         if needed == 0 && context.derivation.maxmemory(bytes).is_none() {
             return Fix::display(&format!(
-                "set the memory limit and the request to {enough}: {text} is too small for a server"
+                "set the memory limit and the request to {limit_guideline}: {text} is too small for a server"
             ))
             .into();
         }
         let needed = if is_limit_of_maxmemory(context, workload, server, bytes) { bytes } else { needed };
         let is_short = needed > bytes;
-        let (number, reason) =
-            if is_short { (size::quantity(needed), format!(" ({needs})")) } else { (text, String::new()) };
-        if let Some(more) = describe_other_needs(workload, server) {
-            return choose_limit(format!("{number}{reason}{more}"));
+        let (limit_text, reason) =
+            if is_short { (size::quantity(needed), format!(" ({needed_reason})")) } else { (text, String::new()) };
+        if let Some(suffix) = describe_other_needs(workload, server) {
+            return choose_limit(format!("{limit_text}{reason}{suffix}"));
         }
-        let trust = trust_limit(context, server, bytes.max(needed));
-        let set = |kind: &str| Step::field(server.at.join(&format!("resources/{kind}/memory")), number.as_str());
+        let applicability = trust_limit(context, server, bytes.max(needed));
+        let set = |kind: &str| Step::field(server.at.join(&format!("resources/{kind}/memory")), limit_text.as_str());
         let sets_request = match &server.memory.request {
-            // Else the limit that we set would be the reason for a request below it.
+            // Raise the request too. Otherwise the new limit would itself cause a request below the limit.
             Some(request) => request.bytes > 0 && request.bytes < bytes.max(needed),
             None => self.given.is_some(),
         };
-        let mut proposal = if sets_request {
-            let fix = Fix::new(trust, &format!("set the memory limit and the request to {number}"));
+        let mut advice = if sets_request {
+            let fix = Fix::new(applicability, &format!("set the memory limit and the request to {limit_text}"));
             fix.taking(set("limits")).adding(set("requests")).replacing(server.memory.request.is_some())
         } else {
-            Fix::new(trust, &format!("set the memory limit to {number}")).taking(set("limits"))
+            Fix::new(applicability, &format!("set the memory limit to {limit_text}")).taking(set("limits"))
         };
         if is_short {
-            proposal = proposal.remark(Remark::Reason(needs));
+            advice = advice.remark(Remark::Reason(needed_reason));
         }
         if server.memory.request.is_some() && !context.owned.contains(&server.name, LIMIT) {
-            proposal = proposal.remark(Remark::Cost(Cost::Ceiling));
+            advice = advice.remark(Remark::Cost(Cost::Ceiling));
         }
         let is_default = server.memory.request.is_none() && self.given.is_none() && !is_short;
         if is_default && context.lifecycle == Lifecycle::Creating {
             let derived = context.derivation.maxmemory_for(workload, server, bytes).unwrap_or_default();
             let holds = if maxmemory > 0 { maxmemory } else { derived };
-            proposal = proposal.remark(Remark::Cost(Cost::DefaultLimit { limit: bytes, holds }));
+            advice = advice.remark(Remark::Cost(Cost::DefaultLimit { limit: bytes, holds }));
         }
-        proposal
+        advice
     }
 
-    /// Returns the user's number, in bytes and as it is written: the request, else a default; or `given`, if more.
-    fn number(&self, server: &Container, default: Option<u64>) -> Option<(u64, String)> {
+    /// Returns the memory size that the user has specified, in bytes and as text: the request, or else a default. The
+    /// value of `fix --memory` replaces the default and a smaller request.
+    fn number(&self, server: &Container, default_limit: Option<u64>) -> Option<(u64, String)> {
         if server.memory.malformed_request().is_some() {
             return None;
         }
@@ -277,7 +286,9 @@ impl MemoryLimitMissing {
             Some(request) => Some((request.bytes, request.text.clone())),
             None => match self.given {
                 Some(bytes) => Some((bytes, Quantity::of_bytes(bytes).to_string())),
-                None => self.default.map(QuantityParam::bytes).or(default).map(|bytes| (bytes, size::quantity(bytes))),
+                None => {
+                    self.default.map(QuantityParam::bytes).or(default_limit).map(|bytes| (bytes, size::quantity(bytes)))
+                }
             },
         }
     }
@@ -313,7 +324,7 @@ mod tests {
     }
 
     #[test]
-    fn data_files_in_memory_need_room_too() {
+    fn the_fix_is_manual_if_data_files_are_on_a_memory_volume() {
         let pod = |arguments: &str| {
             format!(
                 "{{apiVersion: v1, kind: Pod, metadata: {{name: a}}, spec: {{volumes: [{{name: d, emptyDir: {{medium: Memory}}}}], \
@@ -326,7 +337,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_limit_holds_what_the_configuration_may_use() {
+    fn the_added_limit_fits_the_configured_maxmemory() {
         for (maxmemory, request, limit) in
             [("2gb", "256Mi", "2731Mi"), ("30mb", "40Mi", "45Mi"), ("192mb", "256Mi", "256Mi")]
         {
@@ -339,7 +350,7 @@ mod tests {
     }
 
     #[test]
-    fn a_human_chooses_where_maxmemory_can_not_be_seen() {
+    fn the_fix_is_manual_if_maxmemory_is_unknown() {
         shows::<MemoryLimitMissing>(
             "{args: [/conf/redis.conf], resources: {requests: {memory: 1Gi}}, volumeMounts: [{name: conf, mountPath: /conf}]}",
         );
@@ -347,7 +358,7 @@ mod tests {
     }
 
     #[test]
-    fn a_limit_of_the_pod_is_one_and_its_request_is_not_outgrown() {
+    fn a_pod_level_limit_passes_and_a_pod_level_request_makes_the_fix_manual() {
         let pod = |resources: &str| {
             format!(
                 "{{apiVersion: v1, kind: Pod, metadata: {{name: a}}, spec: {{resources: {resources}, \
@@ -359,20 +370,20 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_quantity_is_not_missing() {
+    fn a_malformed_quantity_does_not_count_as_missing() {
         passes::<MemoryLimitMissing>("resources: {limits: {memory: 1GB}}");
         shows::<MemoryLimitMissing>("resources: {requests: {memory: 1GB}}");
     }
 
     #[test]
-    fn leaves_the_choice_to_a_human_where_nothing_gives_a_number() {
+    fn the_fix_is_manual_without_a_usable_request() {
         shows::<MemoryLimitMissing>("resources: {}");
         shows::<MemoryLimitMissing>("resources: {requests: {memory: '0'}}");
         shows::<MemoryLimitMissing>("resources: {requests: {memory: 10Mi}}");
     }
 
     #[test]
-    fn a_limit_range_is_a_limit_too() {
+    fn passes_a_default_limit_from_a_limit_range() {
         passes::<MemoryLimitMissing>(
             "resources: {}\n---\n{apiVersion: v1, kind: LimitRange, metadata: {name: all, namespace: shop}, \
              spec: {limits: [{type: Container, default: {memory: 1Gi}}]}}",
@@ -380,7 +391,7 @@ mod tests {
     }
 
     #[test]
-    fn speaks_of_servers_only() {
+    fn requires_a_memory_limit_not_a_cpu_limit() {
         passes::<MemoryLimitMissing>("resources: {limits: {memory: 1Gi}}");
         finds::<MemoryLimitMissing>("{resources: {limits: {cpu: 1}}}", "without a memory limit");
     }

@@ -1,4 +1,4 @@
-//! A memory request or limit that is not an amount of memory.
+//! The rule for a memory request or limit that is not a usable Kubernetes quantity.
 
 use crate::kubernetes::Quantity;
 use crate::rules::chart_fix::ChartTopic;
@@ -14,7 +14,7 @@ use crate::rules::step::Step;
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Malformed, Workload, Wrong};
 
-/// Longer texts are cut in messages.
+/// The maximum number of characters of a malformed quantity that a message quotes.
 const MAX_SHOWN: usize = 32;
 
 rule! {
@@ -84,7 +84,7 @@ fn finding_for(workload: &Workload, message: Message, subject: &str, malformed: 
     MemoryQuantityInvalid::finding(workload, subject, place, message).fix(correct_quantity(malformed)).gap(1.0)
 }
 
-/// Whether it is refused: what is filled in before it is applied may be right then.
+/// Returns true unless the value is a placeholder such as `${MEMORY}`, which may be valid once it is filled in.
 fn is_wrong(malformed: &Malformed) -> bool {
     malformed.wrong != Wrong::Open
 }
@@ -129,8 +129,8 @@ mod tests {
     use crate::rules::testing::{finds, passes};
 
     #[test]
-    fn says_what_is_wrong() {
-        for (limit, says) in [
+    fn the_message_explains_the_mistake() {
+        for (limit, expected) in [
             ("1GB", "memory limit \"1GB\" is not a Kubernetes quantity"),
             ("-1Gi", "memory limit \"-1Gi\" is below zero"),
             ("512m", "memory limit \"512m\" is less than one byte"),
@@ -138,13 +138,13 @@ mod tests {
             ("16000m", "memory limit \"16000m\" is at most 16 bytes"),
             ("4", "memory limit \"4\" is 4 bytes"),
         ] {
-            finds::<MemoryQuantityInvalid>(&format!("resources: {{limits: {{memory: {limit}}}}}"), says);
+            finds::<MemoryQuantityInvalid>(&format!("resources: {{limits: {{memory: {limit}}}}}"), expected);
         }
         finds::<MemoryQuantityInvalid>("resources: {requests: {memory: 1gb}}", "memory request \"1gb\"");
     }
 
     #[test]
-    fn any_quantity_is_fine() {
+    fn passes_valid_quantities_and_placeholders() {
         for limit in ["1Gi", "1e9", "1.5G", "1073741824", "1288490188800m", "0", "~", "'${MEMORY}'", "'{{ memory }}'"] {
             passes::<MemoryQuantityInvalid>(&format!("resources: {{limits: {{memory: {limit}}}}}"));
         }

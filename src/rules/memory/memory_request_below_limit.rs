@@ -1,4 +1,4 @@
-//! A Redis container whose memory request is lower than its limit.
+//! The rule for a Redis container whose memory request is lower than its limit.
 
 use super::memory_limit_missing::MemoryLimitMissing;
 use super::memory_request_missing::MemoryRequestMissing;
@@ -84,7 +84,8 @@ impl ModelRule for MemoryRequestBelowLimit {
         for redis in workload.redis_containers() {
             let limit = redis.memory.limit_bytes().zip(redis.memory.limit_text());
             let (Some(request), Some((limit, text))) = (&redis.memory.request, limit) else {
-                // `memory-limit-missing` and `memory-request-missing` speak of the others.
+                // Only LimitRange defaults are checked here. `memory-limit-missing` and `memory-request-missing` report
+                // absent values.
                 findings.extend(check_defaults(workload, redis));
                 continue;
             };
@@ -92,18 +93,18 @@ impl ModelRule for MemoryRequestBelowLimit {
                 continue;
             }
             if request.bytes < limit && !workload.pod_memory.is_unset() {
-                continue; // The scheduler plans with what the Pod asks for.
+                continue; // The scheduler uses the Pod-level request instead.
             }
             let place = workload.place(request.at.clone());
             let severity = choose_severity(redis, request.bytes, limit);
             let name = &redis.name;
-            let whose = if redis.memory.limit.is_some() { "" } else { " that a LimitRange gives" };
+            let limit_source = if redis.memory.limit.is_some() { "" } else { " that a LimitRange gives" };
             let step = Step::field(request.at.clone(), text.as_str());
             let mut finding = if request.bytes > limit {
                 let message = Message::in_container(
                     name,
                     format!(
-                        "memory request {} is above the limit {text}{whose}, which Kubernetes refuses",
+                        "memory request {} is above the limit {text}{limit_source}, which Kubernetes refuses",
                         request.text
                     ),
                 );
@@ -112,7 +113,7 @@ impl ModelRule for MemoryRequestBelowLimit {
             } else {
                 let message = Message::in_container(
                     name,
-                    format!("memory request {} is below the limit {text}{whose}", request.text),
+                    format!("memory request {} is below the limit {text}{limit_source}", request.text),
                 );
                 let fix = if takes_default(redis) {
                     write_both(redis, &text)
@@ -130,7 +131,7 @@ impl ModelRule for MemoryRequestBelowLimit {
     }
 
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        let earlier = findings.len();
+        let earlier_count = findings.len();
         self.check(scene.context(), findings, scene.workload());
         if !lowers_minor_resources(scene.ruleset()) || !scene.workload().pod_memory.is_unset() {
             return;
@@ -140,26 +141,26 @@ impl ModelRule for MemoryRequestBelowLimit {
             if redis.memory.request.as_ref().map(|request| request.bytes) > redis.memory.limit_bytes() {
                 continue;
             }
-            for finding in findings.iter_mut().skip(earlier).filter(|finding| finding.subject == redis.name) {
+            for finding in findings.iter_mut().skip(earlier_count).filter(|finding| finding.subject == redis.name) {
                 finding.severity = Severity::Low;
             }
         }
     }
 }
 
-/// A container without memory of its own, to which a LimitRange gives less than its limit.
+/// Reports a container that sets no memory itself, and gets a request below its limit from a LimitRange.
 fn check_defaults(workload: &Workload, redis: &Container) -> Option<Violation> {
     let (request, limit) = redis.memory.default_request.zip(redis.memory.default_limit)?;
     if redis.memory.limit.is_some() || request >= limit || request == 0 || !workload.pod_memory.is_unset() {
         return None;
     }
-    let [asked, limited] = [request, limit].map(|bytes| Quantity::of_bytes(bytes).to_string());
+    let [request_text, limit_text] = [request, limit].map(|bytes| Quantity::of_bytes(bytes).to_string());
     let name = &redis.name;
     let message = Message::in_container(
         name,
-        format!("memory request {asked} is below the limit {limited}; a LimitRange gives both"),
+        format!("memory request {request_text} is below the limit {limit_text}; a LimitRange gives both"),
     );
-    let fix = write_both(redis, &limited).remark(more_to_schedule(workload, limit - request));
+    let fix = write_both(redis, &limit_text).remark(more_to_schedule(workload, limit - request));
     let finding =
         MemoryRequestBelowLimit::finding(workload, name, workload.place(redis.at.clone()), message).effect(EVICTION);
     Some(finding.severity(choose_severity(redis, request, limit)).gap(share(limit - request, limit)).fix(fix))
@@ -169,13 +170,17 @@ fn takes_default(redis: &Container) -> bool {
     redis.memory.limit_written().is_none() && redis.memory.default_limit.is_some()
 }
 
-/// Returns the fix under a default limit. The request comes first: the engine reads it there.
-fn write_both(redis: &Container, limit: &str) -> Proposal {
-    let set = |kind: &str| Step::field(redis.at.join(&format!("resources/{kind}/memory")), limit);
-    Fix::safe(&format!("set the memory request and the limit to {limit}")).taking(set("requests")).adding(set("limits"))
+/// Returns the fix that sets both the request and the limit, for a container whose limit is a LimitRange's default. The
+/// request must be the first edit, because the engine reads it from that position.
+fn write_both(redis: &Container, limit_text: &str) -> Proposal {
+    let set = |kind: &str| Step::field(redis.at.join(&format!("resources/{kind}/memory")), limit_text);
+    Fix::safe(&format!("set the memory request and the limit to {limit_text}"))
+        .taking(set("requests"))
+        .adding(set("limits"))
 }
 
-/// A Sentinel is smaller, and easier to replace. Kubernetes refuses a request above the limit.
+/// Returns the severity, which is lower for a Sentinel because it is smaller and easier to replace. A Sentinel's
+/// request above its limit is still medium, because Kubernetes refuses it.
 fn choose_severity(redis: &Container, request: u64, limit: u64) -> Severity {
     match redis.role {
         Role::Sentinel if request < limit => Severity::Low,
@@ -184,7 +189,7 @@ fn choose_severity(redis: &Container, request: u64, limit: u64) -> Severity {
     }
 }
 
-/// What a Pod with memory of its own asks for, against what it can use.
+/// Reports a Pod with Pod-level resources whose memory request differs from its limit.
 fn check_pod(workload: &Workload) -> Option<Violation> {
     let (request, limit) = workload.pod_request_bytes().zip(workload.pod_limit_bytes())?;
     if request == limit || request == 0 {
@@ -193,15 +198,16 @@ fn check_pod(workload: &Workload) -> Option<Violation> {
     let redis = workload.servers().next().or_else(|| workload.redis_containers().next())?;
     let pod = &workload.pod_memory;
     let at = pod.request.as_ref().or(pod.limit.as_ref())?.at.clone();
-    let [asked, limited] = [request, limit].map(|bytes| Quantity::of_bytes(bytes).to_string());
-    let step = Step::field(workload.template.join("spec/resources/requests/memory"), limited.as_str());
+    let [request_text, limit_text] = [request, limit].map(|bytes| Quantity::of_bytes(bytes).to_string());
+    let step = Step::field(workload.template.join("spec/resources/requests/memory"), limit_text.as_str());
     let (message, fix) = if request > limit {
-        let message =
-            format!("the Pod: its memory request {asked} is above its limit {limited}, which Kubernetes refuses");
+        let message = format!(
+            "the Pod: its memory request {request_text} is above its limit {limit_text}, which Kubernetes refuses"
+        );
         (message, Remedy::from(step))
     } else {
         let more = more_to_schedule(workload, limit - request);
-        let message = format!("the Pod: its memory request {asked} is below the limit {limited}");
+        let message = format!("the Pod: its memory request {request_text} is below the limit {limit_text}");
         (message, step.note(more.to_string()).into())
     };
     let finding = MemoryRequestBelowLimit::finding(workload, &redis.name, workload.place(at), message);
@@ -209,8 +215,8 @@ fn check_pod(workload: &Workload) -> Option<Violation> {
     Some(finding.severity(choose_severity(redis, request, limit)).gap(share(request.abs_diff(limit), limit)).fix(fix))
 }
 
-fn more_to_schedule(workload: &Workload, bytes: u64) -> Remark {
-    Remark::MoreToSchedule { bytes, pods: workload.replicas.value().copied() }
+fn more_to_schedule(workload: &Workload, extra_bytes: u64) -> Remark {
+    Remark::MoreToSchedule { bytes: extra_bytes, pods: workload.replicas.value().copied() }
 }
 
 #[cfg(test)]
@@ -233,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn says_that_a_request_above_the_limit_is_invalid() {
+    fn reports_a_request_above_the_limit_as_invalid() {
         finds::<MemoryRequestBelowLimit>(
             "resources: {requests: {memory: 2Gi}, limits: {memory: 1Gi}}",
             "which Kubernetes refuses",
@@ -241,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn a_limit_range_gives_the_limit_that_counts() {
+    fn compares_the_request_with_a_limit_ranges_default_limit() {
         let range = "\n---\n{apiVersion: v1, kind: LimitRange, metadata: {name: all, namespace: shop}, \
                      spec: {limits: [{type: Container, default: {memory: 1Gi}}]}}";
         finds::<MemoryRequestBelowLimit>(
@@ -255,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn a_limit_range_may_give_less_than_its_limit() {
+    fn reports_a_default_request_below_the_default_limit() {
         let range = "\n---\n{apiVersion: v1, kind: LimitRange, metadata: {name: all, namespace: shop}, \
                      spec: {limits: [{type: Container, default: {memory: 1Gi}, defaultRequest: {memory: 128Mi}}]}}";
         finds::<MemoryRequestBelowLimit>(&format!("resources: {{}}{range}"), "a LimitRange gives both");
@@ -263,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn a_request_from_a_default_limit_comes_with_that_limit() {
+    fn the_fix_writes_a_default_limit_together_with_the_request() {
         let range = "\n---\n{apiVersion: v1, kind: LimitRange, metadata: {name: all, namespace: shop}, \
                      spec: {limits: [{type: Container, default: {memory: 1Gi}, defaultRequest: {memory: 128Mi}}]}}";
         for resources in ["{}", "{requests: {memory: 512Mi}}"] {
@@ -274,9 +280,9 @@ mod tests {
         }
     }
 
-    /// Kubernetes refuses a Pod whose containers ask for more than it does itself.
+    /// Kubernetes refuses a Pod whose containers request more memory than the Pod-level request.
     #[test]
-    fn nothing_is_patched_where_the_pod_has_memory_of_its_own() {
+    fn the_fix_is_manual_with_pod_level_resources() {
         let pod = |resources: &str| {
             format!(
                 "{{apiVersion: v1, kind: Pod, metadata: {{name: a}}, spec: {{resources: {resources}, containers: [{{name: redis, \

@@ -1,4 +1,4 @@
-//! A Redis container that asks the scheduler for no memory.
+//! The rule for a Redis container without a memory request.
 
 use super::memory_limit_missing::MemoryLimitMissing;
 use crate::rules::context::Context;
@@ -72,17 +72,17 @@ impl ModelRule for MemoryRequestMissing {
         }
         for redis in workload.redis_containers() {
             if !redis.memory.malformed.is_empty() || redis.memory.default_unseen.is_some() {
-                continue; // Something is written there, if wrong; or a LimitRange may give it.
+                continue; // A value is set but malformed, or an unread LimitRange may provide the request.
             }
             let at = redis.at.join("resources/requests/memory");
             let fix = match (&redis.memory.request, &redis.memory.limit) {
                 (Some(request), _) if request.bytes > 0 => continue,
-                (None, Some(_)) => continue, // The API server copies the limit.
-                // So does a LimitRange, or it gives a request of its own.
+                (None, Some(_)) => continue, // The API server copies the limit to the request.
+                // A LimitRange provides a default request, or copies its default limit to the request.
                 (None, None) if redis.memory.default_limit.or(redis.memory.default_request) > Some(0) => continue,
                 (Some(_), Some(limit)) => {
-                    let trust = context.safe_on_create(&redis.name, "resources.requests.memory");
-                    Fix::new(trust, "raise the request to the limit")
+                    let applicability = context.safe_on_create(&redis.name, "resources.requests.memory");
+                    Fix::new(applicability, "raise the request to the limit")
                         .taking(Step::field(at, limit.text.clone()))
                         .replacing(true)
                 }
@@ -117,12 +117,12 @@ mod tests {
     }
 
     #[test]
-    fn a_limit_alone_is_equal_already() {
+    fn passes_a_limit_without_a_request() {
         passes::<MemoryRequestMissing>("resources: {limits: {memory: 1Gi}}");
     }
 
     #[test]
-    fn what_the_pod_asks_for_counts() {
+    fn passes_pod_level_memory() {
         let pod = |resources: &str| {
             format!(
                 "{{apiVersion: v1, kind: Pod, metadata: {{name: a}}, spec: {{resources: {resources}, \
@@ -135,13 +135,13 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_quantity_is_not_missing() {
+    fn a_malformed_quantity_does_not_count_as_missing() {
         passes::<MemoryRequestMissing>("resources: {requests: {memory: 1GB}}");
         passes::<MemoryRequestMissing>("resources: {limits: {memory: 1GB}}");
     }
 
     #[test]
-    fn what_a_limit_range_gives_is_asked_for() {
+    fn passes_a_request_from_a_limit_range() {
         let range = |entry: &str| {
             format!(
                 "resources: {{}}\n---\n{{apiVersion: v1, kind: LimitRange, metadata: {{name: all, namespace: shop}}, \
@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn neither_request_nor_limit_needs_a_human() {
+    fn the_fix_is_manual_without_request_and_limit() {
         shows::<MemoryRequestMissing>("resources: {}");
     }
 }

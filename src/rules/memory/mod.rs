@@ -23,7 +23,7 @@ mod subscriber_buffer_not_sized;
 
 use super::registry::Entry;
 
-/// The rules of this group, in the order of every table that we print.
+/// The rules of this group, in the order in which Plimsoll lists them.
 pub(crate) const RULES: &[Entry] = &[
     Entry::with_model::<memory_quantity_invalid::MemoryQuantityInvalid>(),
     Entry::with_model::<memory_limit_missing::MemoryLimitMissing>(),

@@ -1,4 +1,4 @@
-//! A server whose replicas may buffer the same amount under any memory limit.
+//! The rule for a server whose replica output buffer is not sized to its memory limit.
 
 use crate::redis::REPLICA_BUFFER;
 use crate::rules::cost::Cost;
@@ -78,9 +78,9 @@ impl SceneRule for ReplicaBufferNotSized {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers().filter(|server| has_room_for_buffers(server) && is_needed(scene, server)) {
-            let Some(mut proposal) = scene.size_buffer(server, Buffer::Replica) else { continue };
+            let Some(mut fix) = scene.size_buffer(server, Buffer::Replica) else { continue };
             if let Some(cost) = estimate_sync(scene, server) {
-                proposal = proposal.remark(Remark::Cost(cost));
+                fix = fix.remark(Remark::Cost(cost));
             }
             let message = Message::in_container(
                 &server.name,
@@ -89,13 +89,13 @@ impl SceneRule for ReplicaBufferNotSized {
                     server.memory.limit_text().unwrap_or_default()
                 ),
             );
-            findings
-                .push(Self::finding(workload, &server.name, workload.place(server.at.clone()), message).fix(proposal));
+            findings.push(Self::finding(workload, &server.name, workload.place(server.at.clone()), message).fix(fix));
         }
     }
 }
 
-/// Computes the write rate that fills the buffer while the master writes a full data set and the replica loads it.
+/// Estimates the write rate that fills the replica buffer during a full sync, while the master saves a full data set
+/// and the replica loads it.
 fn estimate_sync(scene: &Scene, server: &Container) -> Option<Cost> {
     if answers_briefly(scene.ruleset()) && scene.workload().topology == Topology::Standalone && !scene.feeds_replicas()
     {
@@ -108,7 +108,8 @@ fn estimate_sync(scene: &Scene, server: &Container) -> Option<Cost> {
     Some(Cost::RestartsSync { bytes_per_second: buffer / seconds, speed })
 }
 
-/// Under `derive: headroom` the default stays wherever the limit holds it, or the bound would be no lower.
+/// Returns true if the server needs a limit on its replica buffer. Under `derive: headroom`, the default stays if it
+/// fits the memory limit, or if the new buffer limit would be no lower.
 fn is_needed(scene: &Scene, server: &Container) -> bool {
     scene.context().derivation.headroom.is_none()
         || FullServer::of(scene, server).is_some_and(|full| {
@@ -122,21 +123,21 @@ mod tests {
     use super::ReplicaBufferNotSized as Rule;
     use crate::rules::testing::{fixes, passes};
 
-    fn server(args: &str) -> String {
+    fn server_yaml(args: &str) -> String {
         format!("{{args: [{args}], resources: {{limits: {{memory: 256Mi}}}}}}")
     }
 
     #[test]
-    fn is_written_only_where_there_is_room() {
+    fn sets_the_buffer_only_if_maxmemory_leaves_memory_for_it() {
         let bounded = "--maxmemory, 116mb, --client-output-buffer-limit, replica, 64mb, '0', '0'";
-        fixes::<Rule>(&server("--maxmemory, 116mb"), &server(bounded));
+        fixes::<Rule>(&server_yaml("--maxmemory, 116mb"), &server_yaml(bounded));
         for args in ["--maxmemory, 192mb", "--maxmemory, '0'", "--hz, '10'"] {
-            passes::<Rule>(&server(args));
+            passes::<Rule>(&server_yaml(args));
         }
     }
 
     #[test]
-    fn the_users_own_value_stays() {
-        passes::<Rule>(&server("--maxmemory, 116mb, --client-output-buffer-limit, 'slave 0 0 0'"));
+    fn keeps_a_buffer_limit_that_the_user_set() {
+        passes::<Rule>(&server_yaml("--maxmemory, 116mb, --client-output-buffer-limit, 'slave 0 0 0'"));
     }
 }

@@ -1,4 +1,4 @@
-//! A replica whose memory limit can't hold the master's data set.
+//! The rule for a replica whose memory limit is too small for its master's data set.
 
 use serde_json::Value;
 
@@ -127,19 +127,23 @@ impl SceneRule for ReplicaSmallerThanMaster {
     }
 }
 
-/// Sizes a replica so that it can save its master's data set, and take writes once it is promoted.
-fn size_like_master(scene: &Scene, replica: &Container, data: u64, least: u64) -> Vec<Step> {
+/// Returns the steps that size a replica so that it can save its master's data set, and accept writes once it is
+/// promoted.
+fn size_like_master(scene: &Scene, replica: &Container, master_maxmemory: u64, minimum_limit: u64) -> Vec<Step> {
     let context = scene.context();
-    let limit = context.derivation.smallest_limit(scene.workload(), replica, data).max(least);
+    let limit = context.derivation.smallest_limit(scene.workload(), replica, master_maxmemory).max(minimum_limit);
     let mut steps = vec![Step::RaiseLimit(size::rounded_up(limit))];
-    let own = replica.config.as_ref().and_then(|config| config.maxmemory.value());
-    if own.is_none_or(|own| own.value < data) && !context.owned.contains(&replica.name, size::MAXMEMORY) {
-        steps.push(Step::directive(size::MAXMEMORY, size::directive(data)));
+    let own_maxmemory = replica.config.as_ref().and_then(|config| config.maxmemory.value());
+    if own_maxmemory.is_none_or(|own_maxmemory| own_maxmemory.value < master_maxmemory)
+        && !context.owned.contains(&replica.name, size::MAXMEMORY)
+    {
+        steps.push(Step::directive(size::MAXMEMORY, size::directive(master_maxmemory)));
     }
     steps
 }
 
-/// Returns false if no container of a workload has a larger limit. Its model need not be read then.
+/// Returns false if no container of `workload` has a memory limit above `limit`. The caller can then skip building the
+/// workload's model.
 fn may_be_larger(workload: &Value, limit: u64) -> bool {
     let containers = list(workload, "/spec/template/spec/containers").iter();
     let mut limits =
@@ -147,7 +151,7 @@ fn may_be_larger(workload: &Value, limit: u64) -> bool {
     limits.len() == 0 || limits.any(|other| other.is_none_or(|other| other > limit))
 }
 
-/// Returns the master's maxmemory: its own, or the one that it is about to get.
+/// Returns the master's configured maxmemory, or else the value that Plimsoll would derive for it.
 fn data_set_of(scene: &Scene, workload: &Workload, master: &Container) -> Option<u64> {
     match &master.config.as_ref()?.maxmemory {
         Fact::Set(setting) if setting.value > 0 => Some(setting.value),
@@ -163,7 +167,7 @@ fn evicts_by_itself(replica: &Container) -> bool {
     config.directive("replica-ignore-maxmemory").value().is_some_and(|setting| setting.value == "no")
 }
 
-/// Returns the bytes that a replica was told to buffer while it loads a full sync.
+/// Returns the bytes that a replica is configured to buffer while it loads a full sync.
 fn sync_buffer(replica: &Container) -> u64 {
     let Some(config) = &replica.config else { return 0 };
     if config.directive("dual-channel-replication-enabled").value().is_some_and(|setting| setting.value == "yes") {
@@ -173,8 +177,8 @@ fn sync_buffer(replica: &Container) -> u64 {
     written.value().and_then(|setting| size::of_directive(&setting.value)).unwrap_or(0)
 }
 
-/// Returns this rule if edits let a master hold more than the replicas in another workload were sized for.
-pub(crate) fn rule_on_larger_master(master: &Workload, has_followers: bool, edits: &[Edit]) -> Option<RuleId> {
+/// Returns this rule's id if `edits` let a master hold more data than its replicas in another workload were sized for.
+pub(crate) fn rule_on_larger_master(master: &Workload, has_external_replicas: bool, edits: &[Edit]) -> Option<RuleId> {
     let is_larger = |edit: &Edit| match edit {
         Edit::Set { at, .. } => at.as_str().ends_with("/limits/memory"),
         Edit::Directive { name, value, .. } if name == size::MAXMEMORY => {
@@ -183,9 +187,11 @@ pub(crate) fn rule_on_larger_master(master: &Workload, has_followers: bool, edit
         }
         Edit::Directive { .. } => false,
     };
-    let is_replicated = has_followers || master.topology == Topology::Replication || master.watched_by.is_some();
-    let is_master =
-        is_replicated && master.replicas.value() == Some(&1) && !master.servers().any(|it| master.is_plain_replica(it));
+    let is_replicated =
+        has_external_replicas || master.topology == Topology::Replication || master.watched_by.is_some();
+    let is_master = is_replicated
+        && master.replicas.value() == Some(&1)
+        && !master.servers().any(|server| master.is_plain_replica(server));
     (is_master && edits.iter().any(is_larger)).then(|| ReplicaSmallerThanMaster::INFO.id.into())
 }
 
@@ -195,7 +201,7 @@ mod tests {
     use crate::rules::replication_fixtures::{server, set, with};
     use crate::rules::testing::{advises, finds, passes};
 
-    fn pair(master: &str, limit: &str, replica: &str) -> String {
+    fn master_and_replica_yaml(master: &str, limit: &str, replica: &str) -> String {
         let limited =
             |container: &str, limit: &str| with(container, &format!("resources: {{limits: {{memory: {limit}}}}}"));
         set("cart", 1, &[limited(&server(master), "1Gi")])
@@ -205,27 +211,27 @@ mod tests {
     #[test]
     fn the_limit_is_compared_with_the_masters_data_set() {
         finds::<ReplicaSmallerThanMaster>(
-            &pair("--maxmemory 500mb", "512Mi", "--maxmemory 300mb"),
+            &master_and_replica_yaml("--maxmemory 500mb", "512Mi", "--maxmemory 300mb"),
             "512Mi can't hold the 500mb that master cart",
         );
         advises::<ReplicaSmallerThanMaster>(
-            &pair("--maxmemory 500mb", "512Mi", ""),
+            &master_and_replica_yaml("--maxmemory 500mb", "512Mi", ""),
             "to 667Mi and the request with it, and set `maxmemory 500mb`",
         );
-        passes::<ReplicaSmallerThanMaster>(&pair("--maxmemory 400mb", "512Mi", ""));
-        passes::<ReplicaSmallerThanMaster>(&pair("--maxmemory 1000mb", "1Gi", ""));
+        passes::<ReplicaSmallerThanMaster>(&master_and_replica_yaml("--maxmemory 400mb", "512Mi", ""));
+        passes::<ReplicaSmallerThanMaster>(&master_and_replica_yaml("--maxmemory 1000mb", "1Gi", ""));
     }
 
     #[test]
     fn a_master_without_maxmemory_gets_the_derived_one() {
-        finds::<ReplicaSmallerThanMaster>(&pair("", "512Mi", ""), "the 768mb");
-        passes::<ReplicaSmallerThanMaster>(&pair("/etc/unknown.conf", "512Mi", ""));
+        finds::<ReplicaSmallerThanMaster>(&master_and_replica_yaml("", "512Mi", ""), "the 768mb");
+        passes::<ReplicaSmallerThanMaster>(&master_and_replica_yaml("/etc/unknown.conf", "512Mi", ""));
     }
 
     #[test]
-    fn the_replicas_own_settings_count() {
-        let buffered = pair("--maxmemory 400mb", "512Mi", "--replica-full-sync-buffer-limit 128mb");
+    fn considers_the_replicas_sync_buffer_and_eviction_settings() {
+        let buffered = master_and_replica_yaml("--maxmemory 400mb", "512Mi", "--replica-full-sync-buffer-limit 128mb");
         finds::<ReplicaSmallerThanMaster>(&buffered.replace("7.4.1", "8.2.1"), "the 400mb");
-        passes::<ReplicaSmallerThanMaster>(&pair("", "512Mi", "--replica-ignore-maxmemory no"));
+        passes::<ReplicaSmallerThanMaster>(&master_and_replica_yaml("", "512Mi", "--replica-ignore-maxmemory no"));
     }
 }

@@ -1,4 +1,4 @@
-//! A small server that lets each subscriber buffer as much as a large one does.
+//! The rule for a server whose subscriber output buffer is too large for its small memory limit.
 
 use crate::redis::SUBSCRIBER_BUFFER;
 use crate::rules::finding::Severity;
@@ -92,24 +92,24 @@ mod tests {
     use super::SubscriberBufferNotSized as Rule;
     use crate::rules::testing::{finds, fixes, passes};
 
-    fn server(args: &str, limit: &str) -> String {
+    fn server_yaml(args: &str, limit: &str) -> String {
         format!("{{args: [--hz, '10'{args}], resources: {{limits: {{memory: {limit}}}}}}}")
     }
 
     #[test]
-    fn only_a_small_limit_lowers_it() {
+    fn lowers_the_buffer_only_under_a_small_memory_limit() {
         fixes::<Rule>(
-            &server("", "64Mi"),
-            &server(", --client-output-buffer-limit, pubsub, 6mb, 1536kb, '60'", "64Mi"),
+            &server_yaml("", "64Mi"),
+            &server_yaml(", --client-output-buffer-limit, pubsub, 6mb, 1536kb, '60'", "64Mi"),
         );
-        passes::<Rule>(&server("", "320Mi"));
-        passes::<Rule>(&server("", "16Mi"));
+        passes::<Rule>(&server_yaml("", "320Mi"));
+        passes::<Rule>(&server_yaml("", "16Mi"));
         passes::<Rule>("{}");
     }
 
     #[test]
-    fn only_a_line_for_subscribers_counts() {
-        let with = |limits: &str| server(&format!(", --client-output-buffer-limit, '{limits}'"), "64Mi");
+    fn only_a_pubsub_buffer_limit_satisfies_the_rule() {
+        let with = |limits: &str| server_yaml(&format!(", --client-output-buffer-limit, '{limits}'"), "64Mi");
         passes::<Rule>(&with("normal 0 0 0 PubSub 0 0 0"));
         passes::<Rule>(&with("${LIMITS}"));
         passes::<Rule>(&with("pubsub ${HARD} 0 0"));
