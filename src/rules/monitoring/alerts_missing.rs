@@ -1,4 +1,4 @@
-//! Metrics of a Redis on which nothing alerts.
+//! The rule for Redis metrics that are scraped but used by no alert.
 
 use crate::kubernetes::{Kind, json};
 use crate::rules::finding::{Fix, Severity};
@@ -104,7 +104,7 @@ mod tests {
     use crate::rules::testing::{in_cluster, passes};
 
     #[test]
-    fn a_missing_exporter_or_monitor_is_told_by_its_own_rule() {
+    fn leaves_a_missing_exporter_or_monitor_to_other_rules() {
         passes::<AlertsMissing>(&in_cluster("{}"));
         let exported = "pod: {containers: [{name: redis, image: 'redis:7.4'}, {name: metrics, image: redis_exporter}]}";
         passes::<AlertsMissing>(&in_cluster(exported));

@@ -1,4 +1,4 @@
-//! A Redis without an exporter.
+//! The rule for a Redis server without a metrics exporter.
 
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -124,7 +124,7 @@ impl SceneRule for ExporterMissing {
     }
 }
 
-/// Reports an exporter beside the server that is known to lack its password.
+/// Reports an exporter sidecar that is known to lack the password which its server requires.
 fn check_login(scene: &Scene, server: &Container) -> Option<Violation> {
     let workload = scene.workload();
     let exporter = scene.exporter().filter(|_| scene.operator_kind().is_none() && workload.servers().count() == 1)?;
@@ -132,7 +132,7 @@ fn check_login(scene: &Scene, server: &Container) -> Option<Violation> {
     let container = scene.container(exporter);
     let may_log_in = LOGIN_VARIABLES.iter().any(|name| scene.variable(container, name) != Variable::Unset);
     let command = command_line(container);
-    // A script may set any variable.
+    // An exporter that a shell script starts is skipped, because the script may set the password variable.
     let has_options = ["password", "user", "addr", "sh "].iter().any(|word| command.contains(word));
     if auth.password != Answer::Yes || may_log_in || has_options || !asks_own_server(scene, container, auth) {
         return None;
@@ -148,24 +148,26 @@ fn check_login(scene: &Scene, server: &Container) -> Option<Violation> {
 fn asks_own_server<'a>(scene: &Scene<'a>, exporter: &'a Value, auth: Auth) -> bool {
     let is_written = list(exporter, "/env").iter().any(|entry| entry["name"] == "REDIS_ADDR");
     let address = match scene.variable(exporter, "REDIS_ADDR") {
-        // With an empty address, Prometheus names the servers.
+        // The default address applies only if `REDIS_ADDR` is absent. If it is empty, Prometheus chooses the servers.
         Variable::Unset if !is_written => "localhost:6379",
         Variable::Text(address) if !address.contains('@') => address.rsplit("://").next().unwrap_or(address),
         _ => return false,
     };
     let (host, port) = address.rsplit_once(':').unwrap_or((address, "6379"));
-    scene.classify_host(host) == Host::OwnPod && auth.ports().any(|own| port.parse() == Ok(own))
+    scene.classify_host(host) == Host::OwnPod && auth.ports().any(|server_port| port.parse() == Ok(server_port))
 }
 
-/// Returns true if a ServiceMonitor is at hand, or if the release's values ask for the chart's own.
-fn has_monitors(scene: &Scene, server: &str) -> bool {
-    let key = ChartRelease::of(scene.object(), server).and_then(|release| release.chart.service_monitor);
+/// Returns true if the server's Helm chart can create a ServiceMonitor, and either the release's values enable it or
+/// some ServiceMonitor already exists.
+fn has_monitors(scene: &Scene, container_name: &str) -> bool {
+    let key = ChartRelease::of(scene.object(), container_name).and_then(|release| release.chart.service_monitor);
     let Some(key) = key else { return false };
     let release = scene.rendering().and_then(|facts| facts.values.as_ref());
     let monitors = scene.list_everywhere(&Kind::SERVICE_MONITOR).or_else(|| scene.list(&Kind::SERVICE_MONITOR));
-    // A subchart's values hold its defaults too.
-    let is_wanted =
-        release.is_some_and(|it| it.prefix.is_empty() && key.split('.').fold(&it.values, |map, key| &map[key]) == true);
+    // A subchart's values include its defaults, so they do not show that the user enabled the monitor.
+    let is_wanted = release.is_some_and(|release_values| {
+        release_values.prefix.is_empty() && key.split('.').fold(&release_values.values, |map, key| &map[key]) == true
+    });
     is_wanted || monitors.is_some_and(|monitors| !monitors.is_empty())
 }
 
@@ -179,8 +181,8 @@ fn is_gone(image: &str) -> bool {
 
 fn has_datadog_check(scene: &Scene) -> bool {
     let annotations =
-        scene.pod_pointer("metadata/annotations").find(scene.object()).and_then(|found| found.as_object());
-    annotations.is_some_and(|found| found.keys().any(|key| key.starts_with("ad.datadoghq.com/")))
+        scene.pod_pointer("metadata/annotations").find(scene.object()).and_then(|annotations| annotations.as_object());
+    annotations.is_some_and(|annotations| annotations.keys().any(|key| key.starts_with("ad.datadoghq.com/")))
 }
 
 #[cfg(test)]
@@ -189,7 +191,7 @@ mod tests {
     use crate::rules::testing::{CACHE_SERVICE, Fixture, client, finds, in_cluster, passes};
 
     #[test]
-    fn files_prove_no_absence_unless_an_exporter_is_required() {
+    fn files_pass_unless_an_exporter_is_required() {
         passes::<ExporterMissing>("{}");
         assert_eq!(Fixture::new("{}").findings_of(ExporterMissing { required: true }).len(), 1);
     }

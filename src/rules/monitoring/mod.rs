@@ -6,7 +6,7 @@ mod monitor_missing;
 
 use super::registry::Entry;
 
-/// The rules of this group, in the order of every table that we print.
+/// The rules of this group, in the order in which Plimsoll lists them.
 pub(crate) const RULES: &[Entry] = &[
     Entry::with_scene::<exporter_missing::ExporterMissing>(),
     Entry::with_scene::<monitor_missing::MonitorMissing>(),

@@ -1,4 +1,4 @@
-//! An exporter that Prometheus does not scrape.
+//! The rule for an exporter that Prometheus does not scrape.
 
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
@@ -76,9 +76,9 @@ impl SceneRule for MonitorMissing {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let (workload, Some(exporter)) = (scene.workload(), scene.exporter()) else { return };
         let (place, message, fix) = match scene.scraping(exporter) {
-            Scraping::WrongPort(place, right) => {
+            Scraping::WrongPort(place, correct_port) => {
                 let monitor = format!("{} {}", place.object.kind, place.object.name);
-                let fix = match right {
+                let fix = match correct_port {
                     Some(name) => format!("set the monitor's port to `{name}`"),
                     None => "give the exporter's port a name, and use it in the monitor".to_owned(),
                 };
@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_cluster_shows_that_nothing_scrapes() {
+    fn reports_a_missing_monitor_only_in_a_cluster_audit() {
         passes::<MonitorMissing>(EXPORTED);
         finds::<MonitorMissing>(&in_cluster(&with_monitor("{}", "metrics")), "no ServiceMonitor");
         let annotated =
