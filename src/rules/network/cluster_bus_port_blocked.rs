@@ -1,4 +1,4 @@
-//! NetworkPolicies that let clients in, but keep Cluster nodes or Sentinels from each other.
+//! The rule for NetworkPolicies that admit clients, but block the traffic between Cluster nodes or Sentinels.
 
 use serde_json::{Value, json};
 
@@ -89,15 +89,15 @@ impl SceneRule for ClusterBusPortBlocked {
 
 fn find_blocked_peers(scene: &Scene, direction: Direction) -> Option<Violation> {
     let workload = scene.workload();
-    let (port, what, harm) = workload.redis_containers().find_map(|redis| peer_port(scene, redis))?;
+    let (port, port_name, harm) = workload.redis_containers().find_map(|redis| peer_port(scene, redis))?;
     let policies = scene.policies(direction)?;
-    // The peers of a single Pod are in other workloads, with labels of their own.
+    // If the workload has a single Pod, its peers are in other workloads, whose Pods have different labels.
     let is_alone = workload.replicas.value().is_none_or(|pods| *pods <= 1);
     let mut rules = policies.iter().flat_map(|policy| direction.rules(policy));
     if rules.any(|rule| scene.covers_port(rule, port) && (is_alone || scene.may_admit_own_pods(direction, rule))) {
         return None;
     }
-    // A policy that opens no Redis port is a default, which policies from elsewhere may add to.
+    // A NetworkPolicy that opens no Redis port is not reported: it is a default, which other policies may add to.
     let ports = scene.redis_ports();
     let opens_redis =
         |rule: &Value| !list(rule, "/ports").is_empty() && ports.iter().any(|port| scene.covers_port(rule, *port));
@@ -106,7 +106,7 @@ fn find_blocked_peers(scene: &Scene, direction: Direction) -> Option<Violation> 
     let policy = policies.into_iter().find(|policy| direction.rules(policy).iter().any(is_for_redis))?;
     let (object, at) = (ObjectRef::of(policy), Pointer::new("/spec").key(direction.field()));
     let message = format!(
-        "NetworkPolicy {} leaves port {port} ({what}) closed for {} between the Pods: {harm}",
+        "NetworkPolicy {} leaves port {port} ({port_name}) closed for {} between the Pods: {harm}",
         object.name,
         direction.field()
     );
@@ -118,16 +118,17 @@ fn find_blocked_peers(scene: &Scene, direction: Direction) -> Option<Violation> 
     Some(ClusterBusPortBlocked::finding(workload, "peers", Place::new(object, at), message).fix(fix))
 }
 
-/// Returns the port on which a container talks to its peers, its name, and the harm of blocking it.
+/// Returns the port on which a container talks to its peers, the port's name, and the consequence of blocking it.
 fn peer_port(scene: &Scene, redis: &Container) -> Option<(u16, &'static str, &'static str)> {
     let auth = scene.auth(redis);
-    let way = StartVariant::all(redis).next()?;
-    let uses_tls = way.value(if redis.role == Role::Sentinel { "tls-replication" } else { "tls-cluster" }).is("yes");
+    let variant = StartVariant::all(redis).next()?;
+    let uses_tls =
+        variant.value(if redis.role == Role::Sentinel { "tls-replication" } else { "tls-cluster" }).is("yes");
     let port = if uses_tls { auth.tls_port.number()? } else { auth.ports().next()? };
     if redis.role == Role::Sentinel {
         return Some((port, "Sentinel", "they can't agree on a failover"));
     }
-    let bus = match way.value("cluster-port") {
+    let bus = match variant.value("cluster-port") {
         _ if scene.workload().topology != Topology::Cluster => return None,
         Written::Unset | Written::Text("0") => port.checked_add(BUS_OFFSET)?,
         Written::Text(bus) => bus.parse().ok()?,
@@ -181,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn policies_add_up() {
+    fn combines_the_rules_of_several_network_policies() {
         finds::<ClusterBusPortBlocked>(&with_policies(CLUSTER, &[CLIENTS]), "port 16379 (the Cluster bus)");
         for from in
             ["{podSelector: {matchLabels: {app: cache}}}", "{namespaceSelector: {}}", "{ipBlock: {cidr: 10.0.0.0/8}}"]

@@ -1,4 +1,4 @@
-//! A Redis Cluster that redirects its clients to addresses they can't reach.
+//! The rule for a Redis Cluster that redirects its clients to addresses which they cannot reach.
 
 use std::borrow::Cow;
 
@@ -79,18 +79,19 @@ impl SceneRule for ClusterNotReachableByPod {
         let workload = scene.workload();
         let is_judged = workload.topology == Topology::Cluster && scene.operator_kind().is_none();
         let Some(server) = workload.servers().next().filter(|_| is_judged) else { return };
-        let problems: Option<Vec<_>> =
-            StartVariant::all(server).map(|way| Some((way, hostname_problem(scene, server, way)?))).collect();
-        if let Some((way, problem)) = problems.as_ref().and_then(|problems| problems.first()) {
+        let problems: Option<Vec<_>> = StartVariant::all(server)
+            .map(|variant| Some((variant, hostname_problem(scene, server, variant)?)))
+            .collect();
+        if let Some((variant, problem)) = problems.as_ref().and_then(|problems| problems.first()) {
             let message = Message::in_container(
                 &server.name,
                 format!("Cluster clients are redirected by hostname, but {problem}"),
             );
             let fix = Fix::display("announce <pod>.<governing Service>.<namespace>.svc as cluster-announce-hostname");
-            let place = way.place_of("cluster-preferred-endpoint-type");
+            let place = variant.place_of("cluster-preferred-endpoint-type");
             findings.push(Self::finding(workload, "hostname", place, message).fix(fix));
         } else if let Some(service) = find_shared_entrance(scene, server)
-            && StartVariant::all(server).all(|way| announces_inner_address(scene, server, way))
+            && StartVariant::all(server).all(|variant| announces_inner_address(scene, server, variant))
         {
             let message = format!(
                 "Service {} routes external clients to the Cluster, whose nodes redirect them to addresses inside Kubernetes",
@@ -113,42 +114,44 @@ fn find_shared_entrance<'a>(scene: &Scene<'a>, server: &Container) -> Option<&'a
     (is_one_of_many && scene.pod_spec()["hostNetwork"] != true).then_some(service)
 }
 
-/// Returns true if the node is known to announce its Pod's IP or a name of the cluster's DNS.
-fn announces_inner_address(scene: &Scene, server: &Container, way: StartVariant) -> bool {
+/// Returns true if the Cluster node is known to announce its Pod's IP or a name in the Kubernetes cluster's DNS.
+fn announces_inner_address(scene: &Scene, server: &Container, variant: StartVariant) -> bool {
     let container = scene.container(server);
-    // Bitnami's script takes the address from a variable; Valkey can announce another one to clients.
-    if (way.is_scripted_by_image(container) && json::mentions(container, "ANNOUNCE_"))
+    // The address is unknown if Bitnami's script reads it from a variable, or if Valkey announces a separate address to
+    // clients.
+    if (variant.is_scripted_by_image(container) && json::mentions(container, "ANNOUNCE_"))
         || ["cluster-announce-client-ipv4", "cluster-announce-client-ipv6"]
             .iter()
-            .any(|name| way.value(name) != Written::Unset)
+            .any(|name| variant.value(name) != Written::Unset)
     {
         return false;
     }
-    let endpoint = way.value("cluster-preferred-endpoint-type");
+    let endpoint = variant.value("cluster-preferred-endpoint-type");
     if endpoint.is("hostname") {
-        let Some(host) = announced(scene, server, way, HOSTNAME) else { return false };
+        let Some(host) = announced(scene, server, variant, HOSTNAME) else { return false };
         let governing = scene.workload().governing.as_ref().map(|governing| governing.name.as_str());
         return service_in(&host).is_some() || host.rsplit_once('.').is_some_and(|(_, last)| Some(last) == governing);
     }
-    let is_pod_ip = way.value(IP) == Written::Unset
-        || announced(scene, server, way, IP).is_some_and(|ip| field_of(scene, server, &ip) == Some("status.podIP"));
+    let is_pod_ip = variant.value(IP) == Written::Unset
+        || announced(scene, server, variant, IP).is_some_and(|ip| field_of(scene, server, &ip) == Some("status.podIP"));
     is_pod_ip && (endpoint == Written::Unset || endpoint.is("ip"))
 }
 
-/// Returns an announced address with `${NAME}` for its variables. The grammar drops such a line where the directive takes only
-/// host names or IPs; then the one place that writes it tells the value.
-fn announced(scene: &Scene, server: &Container, way: StartVariant, name: &str) -> Option<String> {
-    if let Written::Text(value) | Written::Open(value) = way.value(name) {
+/// Returns the address that `directive` announces, with variables spelled as `${NAME}`. The redis.conf parser drops a
+/// line with a variable if the directive accepts only host names or IPs. The value is then taken from the command and
+/// the mounted files, provided that all occurrences agree.
+fn announced(scene: &Scene, server: &Container, variant: StartVariant, directive: &str) -> Option<String> {
+    if let Written::Text(value) | Written::Open(value) = variant.value(directive) {
         return Some(value.to_owned());
     }
-    way.files()?;
+    variant.files()?;
     let container = scene.container(server);
     let mut texts: Vec<_> = said(container, "/command").chain(said(container, "/args")).collect();
     texts.extend(scene.mounted_files(container).iter().filter_map(MountedFile::text).map(Cow::Borrowed));
     let words: Vec<&str> =
         texts.iter().flat_map(|text| text.split([' ', '\t', '\n', ';', '"'])).filter(|word| !word.is_empty()).collect();
     let mut values = words.windows(2).filter_map(|pair| match pair {
-        [option, value] if option.trim_start_matches('-') == name => Some(*value),
+        [option, value] if option.trim_start_matches('-') == directive => Some(*value),
         _ => None,
     });
     let value = values.next().filter(|value| value.contains('$') && values.all(|other| other == *value))?;
@@ -158,15 +161,16 @@ fn announced(scene: &Scene, server: &Container, way: StartVariant, name: &str) -
     })
 }
 
-fn hostname_problem(scene: &Scene, server: &Container, way: StartVariant) -> Option<&'static str> {
-    if !way.value("cluster-preferred-endpoint-type").is("hostname") || way.is_scripted_by_image(scene.container(server))
+fn hostname_problem(scene: &Scene, server: &Container, variant: StartVariant) -> Option<&'static str> {
+    if !variant.value("cluster-preferred-endpoint-type").is("hostname")
+        || variant.is_scripted_by_image(scene.container(server))
     {
         return None;
     }
-    if way.value(HOSTNAME) == Written::Unset {
+    if variant.value(HOSTNAME) == Written::Unset {
         return Some("no hostname is announced");
     }
-    let host = announced(scene, server, way, HOSTNAME).filter(|host| host.starts_with('$'))?;
+    let host = announced(scene, server, variant, HOSTNAME).filter(|host| host.starts_with('$'))?;
     // Pods can resolve each other's bare names with a search domain, or with a Service of that name for each.
     let is_bare = host.eq_ignore_ascii_case("${HOSTNAME}") || field_of(scene, server, &host) == Some("metadata.name");
     let may_resolve = !scene.pod_spec()["dnsConfig"].is_null() || scene.pod_spec()["hostNetwork"] == true;
@@ -178,7 +182,7 @@ fn hostname_problem(scene: &Scene, server: &Container, way: StartVariant) -> Opt
     is_other.then_some("the name is not under the governing Service, so it is not in DNS")
 }
 
-/// Returns the Service in `<pod>.<service>.<namespace>.svc…`.
+/// Returns the Service name from a host name of the form `<pod>.<service>.<namespace>.svc…`.
 fn service_in(host: &str) -> Option<&str> {
     let labels: Vec<&str> = host.split('.').collect();
     match labels.as_slice() {
@@ -187,9 +191,9 @@ fn service_in(host: &str) -> Option<&str> {
     }
 }
 
-/// Returns the field of the Pod that a value such as `${POD_IP}` comes from.
-fn field_of<'a>(scene: &Scene<'a>, server: &Container, value: &str) -> Option<&'a str> {
-    match scene.variable(scene.container(server), value.strip_prefix("${")?.strip_suffix('}')?) {
+/// Returns the downward API field, such as `status.podIP`, behind a variable reference such as `${POD_IP}`.
+fn field_of<'a>(scene: &Scene<'a>, server: &Container, variable_reference: &str) -> Option<&'a str> {
+    match scene.variable(scene.container(server), variable_reference.strip_prefix("${")?.strip_suffix('}')?) {
         Variable::Field(field) => Some(field),
         _ => None,
     }
@@ -202,7 +206,7 @@ mod tests {
 
     const BY_NAME: &str = "--cluster-preferred-endpoint-type, hostname, --cluster-announce-hostname";
 
-    fn cluster(args: &str) -> String {
+    fn cluster_yaml(args: &str) -> String {
         let field =
             |name: &str, path: &str| format!("{{name: {name}, valueFrom: {{fieldRef: {{fieldPath: {path}}}}}}}");
         let env =
@@ -210,38 +214,41 @@ mod tests {
         format!("args: [--cluster-enabled, 'yes', {args}]\nenv: [{env}]\nset: {{replicas: 6}}")
     }
 
-    fn exposed(objects: &str) -> String {
+    fn with_node_port_service(objects: &str) -> String {
         with_service(objects, "seed", "{type: NodePort, ports: [{port: 6379}]}")
     }
 
     #[test]
     fn outside_clients_need_outside_addresses() {
         for args in ["", "--cluster-announce-ip, $(IP)", &format!("{BY_NAME}, $(POD).cache.shop.svc")] {
-            finds::<ClusterNotReachableByPod>(&exposed(&cluster(args)), "Service seed");
+            finds::<ClusterNotReachableByPod>(&with_node_port_service(&cluster_yaml(args)), "Service seed");
         }
         for args in ["--cluster-announce-ip, $(NODE)", &format!("{BY_NAME}, $(POD).example.com")] {
-            passes::<ClusterNotReachableByPod>(&exposed(&cluster(args)));
+            passes::<ClusterNotReachableByPod>(&with_node_port_service(&cluster_yaml(args)));
         }
     }
 
     #[test]
-    fn only_the_port_of_a_cluster_counts() {
+    fn passes_a_service_for_another_port_or_topology() {
         passes::<ClusterNotReachableByPod>(&with_service(
-            &cluster(""),
+            &cluster_yaml(""),
             "metrics",
             "{type: NodePort, ports: [{port: 9121}]}",
         ));
-        passes::<ClusterNotReachableByPod>(&exposed("set: {replicas: 2}"));
+        passes::<ClusterNotReachableByPod>(&with_node_port_service("set: {replicas: 2}"));
     }
 
     #[test]
     fn an_announced_name_has_to_be_in_dns() {
-        finds::<ClusterNotReachableByPod>(&cluster(&format!("{BY_NAME}, $(POD)")), "bare name");
-        finds::<ClusterNotReachableByPod>(&cluster(&format!("{BY_NAME}, $(POD).other.shop.svc")), "governing Service");
-        finds::<ClusterNotReachableByPod>(&cluster("--cluster-preferred-endpoint-type, hostname"), "no hostname");
-        passes::<ClusterNotReachableByPod>(&cluster(&format!("{BY_NAME}, $(POD).cache.shop.svc.cluster.local")));
-        passes::<ClusterNotReachableByPod>(&cluster("--cluster-announce-hostname, $(POD)"));
+        finds::<ClusterNotReachableByPod>(&cluster_yaml(&format!("{BY_NAME}, $(POD)")), "bare name");
+        finds::<ClusterNotReachableByPod>(
+            &cluster_yaml(&format!("{BY_NAME}, $(POD).other.shop.svc")),
+            "governing Service",
+        );
+        finds::<ClusterNotReachableByPod>(&cluster_yaml("--cluster-preferred-endpoint-type, hostname"), "no hostname");
+        passes::<ClusterNotReachableByPod>(&cluster_yaml(&format!("{BY_NAME}, $(POD).cache.shop.svc.cluster.local")));
+        passes::<ClusterNotReachableByPod>(&cluster_yaml("--cluster-announce-hostname, $(POD)"));
         let own = "{selector: {statefulset.kubernetes.io/pod-name: cache-0}}";
-        passes::<ClusterNotReachableByPod>(&with_service(&cluster(&format!("{BY_NAME}, $(POD)")), "cache-0", own));
+        passes::<ClusterNotReachableByPod>(&with_service(&cluster_yaml(&format!("{BY_NAME}, $(POD)")), "cache-0", own));
     }
 }

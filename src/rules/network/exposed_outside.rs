@@ -1,4 +1,4 @@
-//! A server or Sentinel that can be reached from outside the cluster, without a password or without TLS.
+//! The rule for a server or Sentinel that can be reached from outside the cluster, without a password or without TLS.
 
 use serde_json::Value;
 
@@ -15,7 +15,8 @@ use crate::rules::scene::{Answer, Auth, Scene, is_internal_balancer};
 use crate::rules::violation::Violation;
 use crate::workload::{Container, Role, guess_original};
 
-/// A private load balancer in front of a password is only reported.
+/// The profile setting that denies, except for an info finding, such as a private load balancer in front of a server
+/// with a password. That finding is only reported.
 pub(crate) const DENY_UNLESS_PRIVATE: ProfileSetting = DENY.by_severity(&[(Severity::Info, ProfileAction::Audit)]);
 
 rule! {
@@ -81,9 +82,9 @@ rule! {
     }
 }
 
-/// One way in from outside.
+/// A Service, `hostPort` or `hostNetwork` that opens a Redis port outside the cluster.
 pub(crate) struct Entrance {
-    /// The subject of the message.
+    /// The name with which the finding's message begins, such as `Service cart` or `hostNetwork`.
     pub(crate) name: String,
     pub(crate) place: Place,
     pub(crate) is_private: bool,
@@ -97,8 +98,8 @@ impl SceneRule for ExposedOutside {
         for redis in workload.redis_containers() {
             let auth = scene.auth(redis);
             for port in auth.ports() {
-                for entrance in find_entrances(scene, &services, redis, port) {
-                    let Some((severity, lack)) = judge(auth, port, &entrance) else { continue };
+                for exposure in find_entrances(scene, &services, redis, port) {
+                    let Some((severity, missing_protection)) = judge(auth, port, &exposure) else { continue };
                     // The model of an operator's resource lacks its TLS settings.
                     if scene.operator_kind().is_some() && severity < Severity::High {
                         continue;
@@ -109,14 +110,14 @@ impl SceneRule for ExposedOutside {
                         continue;
                     }
                     let message = format!(
-                        "{} opens port {port} of container {} outside the cluster, {lack}",
-                        entrance.name, redis.name
+                        "{} opens port {port} of container {} outside the cluster, {missing_protection}",
+                        exposure.name, redis.name
                     );
                     let password = if severity == Severity::High { "require a password and " } else { "" };
                     let fix = format!("keep the port inside (a ClusterIP Service), or {password}serve only TLS");
-                    // The gap lets the ratchet tell an update that drops the password from one that changes nothing.
+                    // The ratchet compares gaps, so the larger gap lets it detect an update that removes the password.
                     let gap = if severity == Severity::High { 1.0 } else { 0.0 };
-                    let mut finding = Self::finding(workload, "exposure", entrance.place, message);
+                    let mut finding = Self::finding(workload, "exposure", exposure.place, message);
                     if scene.is_in_resource("ValkeyCluster") || is_opened_by_opstree(scene, &finding.at) {
                         finding = finding.since(Ruleset::V0_3);
                     }
@@ -128,67 +129,68 @@ impl SceneRule for ExposedOutside {
     }
 }
 
-/// Reports a private image whose configuration is unknown, and which looks like a copy of a public one.
+/// Reports an exposed container with a private image that looks like a copy of a public Redis image, if it is unknown
+/// whether the container requires a password.
 fn check_copies(scene: &Scene, services: &[&Value]) -> Option<Violation> {
     let workload = scene.workload();
     workload.containers.iter().filter(|_| scene.operator_kind().is_none()).find_map(|redis| {
         let original = guess_original(redis, scene.object())?;
         let auth = Some(scene.auth(redis)).filter(|auth| auth.password == Answer::Unknown)?;
         let port = auth.port.number().unwrap_or(if redis.role == Role::Sentinel { 26379 } else { 6379 });
-        let entrance = find_entrances(scene, services, redis, port).into_iter().next()?;
+        let exposure = find_entrances(scene, services, redis, port).into_iter().next()?;
         let message = format!(
             "{} opens port {port} of container {} outside the cluster, and no password is known: its image looks like a \
              copy of {original}",
-            entrance.name, redis.name
+            exposure.name, redis.name
         );
         let fix = "keep the port inside (a ClusterIP Service), or require a password and declare the image: `[[image]]` in \
                    plimsoll.toml, or `images` in a policy";
-        let mut finding = ExposedOutside::finding(workload, "exposure", entrance.place, message);
+        let mut finding = ExposedOutside::finding(workload, "exposure", exposure.place, message);
         finding.is_never_denied = true;
         Some(finding.since(Ruleset::V0_6).gap(1.0).fix(Fix::display(fix)))
     })
 }
 
-fn is_opened_by_opstree(scene: &Scene, entrance: &Place) -> bool {
-    let Some(field) = scene.field_of_resource(entrance) else { return false };
+fn is_opened_by_opstree(scene: &Scene, exposure_place: &Place) -> bool {
+    let Some(field) = scene.field_of_resource(exposure_place) else { return false };
     field.as_str() == "/spec/hostPort" || field.as_str().starts_with("/spec/kubernetesConfig/")
 }
 
-fn judge(auth: Auth, port: u16, entrance: &Entrance) -> Option<(Severity, &'static str)> {
+fn judge(auth: Auth, port: u16, exposure: &Entrance) -> Option<(Severity, &'static str)> {
     let is_plain = auth.port.number() == Some(port);
     if auth.password == Answer::No && (is_plain || auth.client_certificates == Answer::No) {
         return Some((Severity::High, "without a password: anybody who finds it has full access"));
     }
-    let severity = if entrance.is_private { Severity::Info } else { Severity::Medium };
+    let severity = if exposure.is_private { Severity::Info } else { Severity::Medium };
     is_plain.then_some((severity, "without TLS: the password and the data travel in the clear"))
 }
 
 pub(crate) fn find_entrances(scene: &Scene, services: &[&Value], redis: &Container, port: u16) -> Vec<Entrance> {
     let workload = scene.workload();
-    let mut entrances = Vec::new();
-    // The workload's own fields come first, since admission may deny for those.
+    let mut exposures = Vec::new();
+    // The workload's own fields come before the Services, since the webhook may deny a request for those fields.
     if scene.pod_spec()["hostNetwork"] == true {
         let place = workload.place(scene.pod_pointer("spec/hostNetwork"));
-        entrances.push(Entrance { name: "hostNetwork".to_owned(), place, is_private: false });
+        exposures.push(Entrance { name: "hostNetwork".to_owned(), place, is_private: false });
     }
     for (index, entry) in list(scene.container(redis), "/ports").iter().enumerate() {
         let has_host_port = entry["hostPort"].as_u64().is_some_and(|number| number != 0);
         if has_host_port && entry["containerPort"] == port && !text(entry, "/hostIP").starts_with("127.") {
             let place = workload.place(redis.at.join("ports").key(index).key("hostPort"));
-            entrances.push(Entrance { name: "a hostPort".to_owned(), place, is_private: false });
+            exposures.push(Entrance { name: "a hostPort".to_owned(), place, is_private: false });
         }
     }
     for service in services.iter().filter(|service| scene.leads_to(service, port)) {
         let has_own_type = matches!(text(service, "/spec/type"), "LoadBalancer" | "NodePort");
         let field = if has_own_type { "/spec/type" } else { "/spec/externalIPs" };
         let place = Place::new(ObjectRef::of(service), Pointer::new(field));
-        entrances.push(Entrance {
+        exposures.push(Entrance {
             name: format!("Service {}", place.object.name),
             place,
             is_private: is_private(service),
         });
     }
-    entrances
+    exposures
 }
 
 fn is_private(service: &Value) -> bool {
@@ -208,49 +210,55 @@ mod tests {
 
     const BALANCER: &str = "type: LoadBalancer, ports: [{port: 6379}]";
 
-    fn severity(args: &str, service: &str) -> Option<Severity> {
+    fn finding_severity(args: &str, service: &str) -> Option<Severity> {
         let objects = with_service(&format!("args: [{args}]"), "outside", &format!("{{{service}}}"));
         Fixture::new(&objects).findings_of(ExposedOutside {}).first().map(|finding| finding.severity)
     }
 
     #[test]
-    fn the_protection_of_the_exposed_port_decides() {
+    fn the_severity_depends_on_the_protection_of_the_exposed_port() {
         let tls = "--port, '0', --tls-port, '6379'";
-        assert_eq!(severity("", BALANCER), Some(High));
-        assert_eq!(severity("--requirepass, x", BALANCER), Some(Medium));
-        assert_eq!(severity("--requirepass, x, --tls-port, '6380'", BALANCER), Some(Medium));
-        assert_eq!(severity(&format!("{tls}, --tls-auth-clients, 'no'"), BALANCER), Some(High));
-        assert_eq!(severity(tls, BALANCER), None);
-        assert_eq!(severity(&format!("{tls}, --tls-auth-clients, 'no', --requirepass, x"), BALANCER), None);
-        assert_eq!(severity("--tls-port, '6380'", "type: NodePort, ports: [{port: 6379, targetPort: 6380}]"), None);
+        assert_eq!(finding_severity("", BALANCER), Some(High));
+        assert_eq!(finding_severity("--requirepass, x", BALANCER), Some(Medium));
+        assert_eq!(finding_severity("--requirepass, x, --tls-port, '6380'", BALANCER), Some(Medium));
+        assert_eq!(finding_severity(&format!("{tls}, --tls-auth-clients, 'no'"), BALANCER), Some(High));
+        assert_eq!(finding_severity(tls, BALANCER), None);
+        assert_eq!(finding_severity(&format!("{tls}, --tls-auth-clients, 'no', --requirepass, x"), BALANCER), None);
+        assert_eq!(
+            finding_severity("--tls-port, '6380'", "type: NodePort, ports: [{port: 6379, targetPort: 6380}]"),
+            None
+        );
     }
 
     #[test]
     fn a_private_balancer_excuses_only_the_lack_of_tls() {
         let limited = format!("{BALANCER}, loadBalancerSourceRanges: [10.0.0.0/8]");
-        assert_eq!(severity("--requirepass, x", &limited), Some(Info));
-        assert_eq!(severity("", &limited), Some(High));
+        assert_eq!(finding_severity("--requirepass, x", &limited), Some(Info));
+        assert_eq!(finding_severity("", &limited), Some(High));
         assert_eq!(
-            severity("--requirepass, x", &format!("{BALANCER}, loadBalancerSourceRanges: [0.0.0.0/0]")),
+            finding_severity("--requirepass, x", &format!("{BALANCER}, loadBalancerSourceRanges: [0.0.0.0/0]")),
             Some(Medium)
         );
     }
 
     #[test]
-    fn every_way_in_counts() {
+    fn reports_every_kind_of_exposure() {
         finds::<ExposedOutside>("pod: {hostNetwork: true}", "hostNetwork opens port 6379");
         finds::<ExposedOutside>("ports: [{containerPort: 6379, hostPort: 7000}]", "a hostPort");
-        assert_eq!(severity("", "externalIPs: [192.0.2.1], ports: [{port: 6379}]"), Some(High));
+        assert_eq!(finding_severity("", "externalIPs: [192.0.2.1], ports: [{port: 6379}]"), Some(High));
         assert_eq!(
-            severity("", &format!("{BALANCER}, selector: {{statefulset.kubernetes.io/pod-name: cache-1}}")),
+            finding_severity("", &format!("{BALANCER}, selector: {{statefulset.kubernetes.io/pod-name: cache-1}}")),
             Some(High)
         );
     }
 
     #[test]
     fn other_ports_and_pods_pass() {
-        assert_eq!(severity("", "type: LoadBalancer, ports: [{port: 9121}]"), None);
-        assert_eq!(severity("", &format!("{BALANCER}, selector: {{statefulset.kubernetes.io/pod-name: web-1}}")), None);
+        assert_eq!(finding_severity("", "type: LoadBalancer, ports: [{port: 9121}]"), None);
+        assert_eq!(
+            finding_severity("", &format!("{BALANCER}, selector: {{statefulset.kubernetes.io/pod-name: web-1}}")),
+            None
+        );
         passes::<ExposedOutside>("{args: [--bind, 127.0.0.1], pod: {hostNetwork: true}}");
     }
 }
