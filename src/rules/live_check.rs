@@ -1,5 +1,5 @@
-//! What the rules on running servers share: the servers of a container that are wrong alike make one finding, so that it
-//! stays the same one while Pods come and go.
+//! The code that the rules for running servers share. All Pods in which a container has the same problem produce one
+//! finding, so that the finding keeps its identity while Pods come and go.
 
 use std::collections::BTreeMap;
 
@@ -13,43 +13,43 @@ use super::rule::{Described, new_violation};
 use super::violation::Violation;
 use crate::workload::{LiveServer, SLOTS, Workload};
 
-/// Servers that a message names; of more it says the number.
+/// The maximum number of other affected servers that a message lists by name. Above it, the message gives a count.
 const MAX_NAMED: usize = 4;
-/// Bytes of a server's text that a message shows.
+/// The maximum length, in bytes, of a text from a server that a message quotes.
 const MAX_SHOWN: usize = 64;
 
-/// What is wrong with one running server.
+/// A problem that a rule found on one running server.
 pub(crate) struct Wrong {
-    /// Of the finding.
+    /// The severity of the resulting finding.
     pub(crate) severity: Severity,
-    /// How far from what is allowed, as a share of it.
+    /// The distance of the measured value from the allowed value, as a fraction of the allowed value.
     pub(crate) gap: f64,
-    /// As it reads behind the name of the server.
+    /// The description of the problem, which follows the server's name in the finding.
     pub(crate) message: String,
-    /// What a human does about it, in the imperative.
+    /// The advice to the user, in the imperative.
     pub(crate) fix: String,
 }
 
-/// Checks each running server, and adds one finding for each container: the worst of its servers
-/// speaks, the others are named.
+/// Checks each running server, and adds one finding for each container name. The finding describes the server with the
+/// worst problem and lists the other affected servers.
 pub(crate) fn check_running<R: Described>(
     findings: &mut Vec<Violation>,
     workload: &Workload,
-    check: impl Fn(&LiveServer) -> Option<Wrong>,
+    check_server: impl Fn(&LiveServer) -> Option<Wrong>,
 ) {
     let mut containers: BTreeMap<&str, Vec<(&LiveServer, Wrong)>> = BTreeMap::new();
     for server in &workload.live {
-        if let Some(wrong) = check(server) {
-            containers.entry(&server.container).or_default().push((server, wrong));
+        if let Some(problem) = check_server(server) {
+            containers.entry(&server.container).or_default().push((server, problem));
         }
     }
-    for (container, mut wrongs) in containers {
-        wrongs.sort_by(|(_, one), (_, other)| {
-            other.severity.cmp(&one.severity).then_with(|| other.gap.total_cmp(&one.gap))
+    for (container, mut problems) in containers {
+        problems.sort_by(|(_, first), (_, second)| {
+            second.severity.cmp(&first.severity).then_with(|| second.gap.total_cmp(&first.gap))
         });
-        let mut wrongs = wrongs.into_iter();
-        let Some((server, Wrong { severity, gap, message, fix })) = wrongs.next() else { continue };
-        let others: Vec<&str> = wrongs.map(|(server, _)| server.name.as_str()).collect();
+        let mut problems = problems.into_iter();
+        let Some((server, Wrong { severity, gap, message, fix })) = problems.next() else { continue };
+        let others: Vec<&str> = problems.map(|(server, _)| server.name.as_str()).collect();
         let message = format!("{}: {message}{}", server.name, mention_others(&others));
         let at = workload.container_of(server).map(|container| container.at.clone()).unwrap_or_default();
         let subject = if container.is_empty() { "server" } else { container };
@@ -58,17 +58,17 @@ pub(crate) fn check_running<R: Described>(
     }
 }
 
-fn mention_others(others: &[&str]) -> String {
-    match others {
+fn mention_others(other_server_names: &[&str]) -> String {
+    match other_server_names {
         [] => String::new(),
-        _ if others.len() <= MAX_NAMED => format!("; also affected: {}", others.join(", ")),
-        _ => format!("; also affected: {} other servers", others.len()),
+        _ if other_server_names.len() <= MAX_NAMED => format!("; also affected: {}", other_server_names.join(", ")),
+        _ => format!("; also affected: {} other servers", other_server_names.len()),
     }
 }
 
-/// Makes a fix unsafe that sets a maxmemory below the data that a running server holds now.
+/// Marks a fix as unsafe if it sets a maxmemory below the data that a running server holds now.
 ///
-/// The text names no measurement, so that a continuous audit's report stays the same while the data grow.
+/// The added remarks contain no measured size, so that a continuous audit's report stays the same as the data grows.
 pub(crate) fn distrust_maxmemory_below_data(finding: &mut Violation, workload: &Workload) {
     let mut remarks = Vec::new();
     let Some(fix) = finding.fix.as_mut() else { return };
@@ -91,18 +91,19 @@ pub(crate) fn distrust_maxmemory_below_data(finding: &mut Violation, workload: &
 /// The memory limit that the data of running servers need.
 pub(crate) struct MeasuredLimit {
     pub(crate) bytes: u64,
-    /// Words such as `cart-0 holds about 144Mi`.
+    /// The reason for the limit, such as `cart-0 holds about 144Mi`.
     pub(crate) reason: String,
 }
 
-/// Finds the limit at which the fullest running server of a container uses 80% of its derived maxmemory; `None` if none was
-/// asked.
+/// Finds the memory limit at which the fullest running server of a container uses 80% of its derived maxmemory; `None`
+/// if no server was queried.
 ///
 /// The sizes are rounded up in coarse steps, so that a continuous audit's report seldom changes.
-pub(crate) fn measure_limit(context: &Context, workload: &Workload, container: &str) -> Option<MeasuredLimit> {
+pub(crate) fn measure_limit(context: &Context, workload: &Workload, container_name: &str) -> Option<MeasuredLimit> {
     const LIMIT_STEP: u64 = 32 << 20;
-    // Admission has no answers of servers, so its simulation must not use them.
-    let servers = workload.live.iter().filter(|server| server.container == container && context.door == Door::Cluster);
+    // The webhook cannot query running servers, so a simulation of admission must not use their replies.
+    let servers =
+        workload.live.iter().filter(|server| server.container == container_name && context.door == Door::Cluster);
     let (used, name) =
         servers.filter_map(|server| Some((server.answers.info.number("used_memory")?, &server.name))).max()?;
     let used = used.checked_next_multiple_of((used.checked_next_power_of_two()? / 32).max(2 << 20))?;
@@ -110,27 +111,27 @@ pub(crate) fn measure_limit(context: &Context, workload: &Workload, container: &
     Some(MeasuredLimit { bytes, reason: format!("{name} holds about {}", size::rounded_up(used)) })
 }
 
-/// Returns the memory limit of the running container, or else the declared one.
+/// Returns the memory limit of the running container, or else the limit in the Pod template.
 pub(crate) fn current_limit(workload: &Workload, server: &LiveServer) -> Option<u64> {
     server.limit_bytes.or_else(|| workload.container_of(server)?.memory.most_bytes()).filter(|limit| *limit > 0)
 }
 
-/// Returns true if a server would be killed before its data reach this maxmemory.
+/// Returns true if a server would be OOMKilled at `limit` before its data reaches `maxmemory`.
 pub(crate) fn outgrows_limit(context: &Context, maxmemory: u64, limit: u64) -> bool {
     maxmemory > context.derivation.ratio.of(limit) && floor_of_use(maxmemory) > limit
 }
 
-/// Counts the slots that are unassigned, or whose master the cluster has declared failed. Slots in `pfail` are only this node's
-/// suspicion.
+/// Counts the slots that are unassigned, or whose master the Cluster has declared failed. Slots in `pfail` do not
+/// count, because only this node suspects their master.
 pub(crate) fn uncovered_slots(server: &LiveServer) -> Option<u64> {
     let cluster = &server.answers.cluster;
     let unassigned = u64::from(SLOTS).saturating_sub(cluster.number("cluster_slots_assigned")?);
     Some(unassigned.saturating_add(cluster.number("cluster_slots_fail").unwrap_or(0)))
 }
 
-/// Returns the advice to change a directive until the server's next start.
-pub(crate) fn config_set(server: &LiveServer, name: &str, value: &str) -> String {
-    format!("run `CONFIG SET {name} {}` on {}", quote(value), server.name)
+/// Returns the advice to run `CONFIG SET`, which changes a directive until the server's next start.
+pub(crate) fn config_set(server: &LiveServer, directive: &str, value: &str) -> String {
+    format!("run `CONFIG SET {directive} {}` on {}", quote(value), server.name)
 }
 
 /// Quotes an argument for the prompt of redis-cli, unless it is a plain word.
@@ -142,12 +143,13 @@ pub(crate) fn quote(argument: &str) -> String {
     format!("\"{}\"", argument.replace('\\', "\\\\").replace('"', "\\\""))
 }
 
-/// Returns the advice for a full server: a higher maxmemory at once if the current limit has room for one.
+/// Returns the advice for a full server: to raise maxmemory at once if the current memory limit allows it, or else to
+/// raise both.
 pub(crate) fn make_room(context: &Context, workload: &Workload, server: &LiveServer) -> String {
-    let now = server.answers.info.number(MAXMEMORY).unwrap_or(0);
+    let running_maxmemory = server.answers.info.number(MAXMEMORY).unwrap_or(0);
     let limit = server.limit_bytes.zip(workload.container_of(server));
     let higher = limit.and_then(|(limit, container)| context.maxmemory_for(workload, container, limit));
-    match higher.filter(|higher| *higher > now) {
+    match higher.filter(|higher| *higher > running_maxmemory) {
         Some(higher) => {
             format!("{}; the memory limit has room for it", config_set(server, MAXMEMORY, &size::directive(higher)))
         }
@@ -155,13 +157,13 @@ pub(crate) fn make_room(context: &Context, workload: &Workload, server: &LiveSer
     }
 }
 
-/// A text of a server as a message may show it: a server may say anything.
+/// Returns `text` if it is short, printable ASCII, or else a placeholder. Text from a server is untrusted.
 pub(crate) fn shown(text: &str) -> &str {
     let is_plain = text.len() <= MAX_SHOWN && text.bytes().all(|byte| byte == b' ' || byte.is_ascii_graphic());
     if is_plain { text } else { "(unprintable)" }
 }
 
-/// A part of a whole in percent, rounded down.
+/// Returns `part` as a percentage of `whole`, rounded down.
 pub(crate) fn percent(part: u64, whole: u64) -> u64 {
     u64::try_from(u128::from(part) * 100 / u128::from(whole.max(1))).unwrap_or(u64::MAX)
 }

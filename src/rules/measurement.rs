@@ -1,4 +1,5 @@
-//! The annotation in which `plimsoll adopt` records the data of a workload's servers, and its own changes.
+//! The annotation in which `plimsoll adopt` records the data sizes of a workload's servers, and the changes that it
+//! made.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,36 +9,37 @@ use serde_json::Value;
 
 use crate::kubernetes::field;
 
-/// The name of the annotation. It is on the workload and not on its Pod template, so it restarts nothing.
+/// The name of the annotation. It is on the workload and not on the Pod template, so writing it restarts no Pod.
 pub(crate) const MEASURED: &str = "plimsoll.dev/measured";
 
 const VERSION: u8 = 1;
 const DAY: i64 = 24 * 60 * 60;
-/// After so many days a measurement is old.
+/// The age in days at which a measurement becomes too old to rely on.
 const MAX_DAYS: i64 = 7;
 
-/// The content of the annotation.
+/// The content of the annotation `plimsoll.dev/measured`, which `plimsoll adopt` writes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Measurement {
     v: u8,
     pub(crate) time: Timestamp,
     /// For each container, the bytes of data in its fullest Pod.
     pub(crate) data: BTreeMap<String, u64>,
-    /// True if the command added `plimsoll.dev/adopt`, and false if the user did.
+    /// True if `plimsoll adopt` added the annotation `plimsoll.dev/adopt`, and false if the user did.
     #[serde(default)]
     pub(crate) annotated: bool,
-    /// The running servers that were given a maxmemory. They had none before.
+    /// The running servers that had no maxmemory until `plimsoll adopt` set one.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) set: Vec<SetMaxmemory>,
-    /// For each container, the maxmemory that earlier runs have set. `set` forgets a server that has restarted.
+    /// For each container, the maxmemory that earlier runs of `plimsoll adopt` set. It is kept separately because a
+    /// server that has restarted is dropped from the field `set`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) earlier: BTreeMap<String, u64>,
-    /// The eviction policies that the user has allowed to act.
+    /// The `maxmemory-policy` values under which the user has allowed keys to be evicted.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) evicts: BTreeSet<String>,
 }
 
-/// A maxmemory that was set on a running server.
+/// A maxmemory that `plimsoll adopt` set on a running server.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct SetMaxmemory {
     pub(crate) pod: String,
@@ -45,13 +47,14 @@ pub(crate) struct SetMaxmemory {
     /// The server's `run_id`, which changes at each start.
     pub(crate) run: String,
     pub(crate) bytes: u64,
-    /// If an undo has left the value in the server's file: how often the server had rewritten that file by then.
+    /// The number of times that the server had rewritten its configuration file when the change was undone. It is set
+    /// only if the undo left the maxmemory in that file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) rewrites: Option<u64>,
 }
 
 impl Measurement {
-    /// Returns a measurement of no server.
+    /// Returns an empty measurement taken at `time`, truncated to whole seconds.
     pub(crate) fn new(time: Timestamp) -> Self {
         let time = Timestamp::from_second(time.as_second()).unwrap_or(time);
         Self {
@@ -75,13 +78,13 @@ impl Measurement {
         serde_json::to_string(self).unwrap_or_default()
     }
 
-    /// Returns the highest maxmemory that a container's servers were given.
-    pub(crate) fn bound_of(&self, container: &str) -> Option<u64> {
-        let running = self.set.iter().filter(|set| set.container == container).map(|set| set.bytes);
-        running.max().or(self.earlier.get(container).copied())
+    /// Returns the highest maxmemory that `plimsoll adopt` set on the servers of a container.
+    pub(crate) fn bound_of(&self, container_name: &str) -> Option<u64> {
+        let running = self.set.iter().filter(|set| set.container == container_name).map(|set| set.bytes);
+        running.max().or(self.earlier.get(container_name).copied())
     }
 
-    /// Returns its age in days if it is too old to rely on.
+    /// Returns the measurement's age in days if it is too old to rely on.
     pub(crate) fn days_if_old(&self, now: Timestamp) -> Option<i64> {
         Some((now.as_second() - self.time.as_second()) / DAY).filter(|days| *days >= MAX_DAYS)
     }

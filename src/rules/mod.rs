@@ -1,8 +1,9 @@
-//! The rules, which find the faults of a workload. Each has one file with its page, parameters, check and fix, and with
-//! the facts that other modules need of it ([`RuleInfo`] and `RuleTraits`).
+//! The rules, which find the faults of a workload. Each rule has one file with its documentation page, parameters,
+//! check and fix, and with the metadata that other modules need ([`RuleInfo`] and `RuleTraits`).
 //!
-//! To add a rule: write its file in the folder of its group; there add `mod x;` and one line to `RULES`. Rules see the
-//! model and the `Scene` around it; they don't know policies, doors or the network.
+//! To add a rule, write its file in the folder of its group, and add `mod x;` and one line of `RULES` to that folder's
+//! `mod.rs`. Rules read the model and the `Scene`. They have no access to policies, the code of the doors or the
+//! network.
 
 mod before;
 mod changes;
@@ -123,7 +124,7 @@ pub(crate) use self::transition::{
 pub(crate) use self::violation::{BriefWording, Message, Violation, WhenLoaded};
 pub use self::withheld::{ADOPT, Withheld};
 
-/// The rules of each group. The order is that of every table we print.
+/// The rules of each group, in the order in which Plimsoll lists them.
 const GROUPS: &[&[Entry]] = &[
     memory::RULES,
     cpu::RULES,
@@ -142,30 +143,31 @@ const GROUPS: &[&[Entry]] = &[
     live::RULES,
 ];
 
-/// All rules, by group.
+/// Returns the registry entries of all built-in rules, ordered by group.
 pub fn entries() -> impl Iterator<Item = &'static Entry> {
     GROUPS.iter().copied().flatten()
 }
 
-/// What is known of all rules.
+/// Returns the metadata of all built-in rules.
 #[must_use]
 pub fn all() -> Vec<RuleInfo> {
     entries().map(|entry| *entry.info).collect()
 }
 
-/// Returns the id that findings carry, for an id or an alias that a user wrote.
-pub(crate) fn resolve_alias(id: &str) -> &str {
-    entry(id).map_or(id, |entry| entry.info.id)
+/// Returns the canonical rule id for an id or alias that a user wrote. An unknown id is returned unchanged.
+pub(crate) fn resolve_alias(id_or_alias: &str) -> &str {
+    entry(id_or_alias).map_or(id_or_alias, |entry| entry.info.id)
 }
 
-/// Returns the settings that the rule of this id checks; `None` for a custom rule, and for one on other settings.
-pub(crate) fn settings_of(id: &str) -> Option<SettingGroup> {
-    entry(id)?.traits.settings
+/// Returns the group of settings that a rule checks; `None` for a custom rule, and for a rule that belongs to no such
+/// group.
+pub(crate) fn settings_of(rule_id: &str) -> Option<SettingGroup> {
+    entry(rule_id)?.traits.settings
 }
 
-/// The rule of this id or alias.
+/// Returns the registry entry of the built-in rule with this id or alias.
 #[must_use]
-pub fn entry(id: &str) -> Option<&'static Entry> {
+pub fn entry(id_or_alias: &str) -> Option<&'static Entry> {
     static BY_ID: LazyLock<HashMap<&str, &Entry>> = LazyLock::new(|| {
         let mut by_id = HashMap::new();
         for entry in entries() {
@@ -176,20 +178,21 @@ pub fn entry(id: &str) -> Option<&'static Entry> {
         }
         by_id
     });
-    BY_ID.get(id).copied()
+    BY_ID.get(id_or_alias).copied()
 }
 
-/// The place of a finding in every list. The lowest comes first.
+/// The sort key for lists of findings. The most urgent finding has the lowest value and comes first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Urgency {
-    /// It keeps a server from starting or from being reached.
+    /// The finding keeps a server from starting or from being reached.
     Fatal,
     Other(std::cmp::Reverse<Severity>),
 }
 
 impl Urgency {
-    pub(crate) fn of(rule: &str, severity: Severity) -> Self {
-        if severity == Severity::High && entry(rule).and_then(|entry| entry.traits.harm).is_some_and(Harm::is_fatal) {
+    pub(crate) fn of(rule_id: &str, severity: Severity) -> Self {
+        if severity == Severity::High && entry(rule_id).and_then(|entry| entry.traits.harm).is_some_and(Harm::is_fatal)
+        {
             return Self::Fatal;
         }
         Self::Other(std::cmp::Reverse(severity))
