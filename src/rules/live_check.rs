@@ -74,7 +74,10 @@ pub(crate) fn distrust_maxmemory_below_data(finding: &mut Violation, workload: &
     let Some(fix) = finding.fix.as_mut() else { return };
     for edit in &fix.edits {
         let Edit::Directive { container, name, value, .. } = edit else { continue };
-        let Some(bytes) = size::of_directive(value).filter(|_| name == MAXMEMORY) else { continue };
+        if name != MAXMEMORY {
+            continue;
+        }
+        let Some(bytes) = size::of_directive(value) else { continue };
         let mut servers = workload.live.iter().filter(|server| server.container == *container);
         let Some(server) = servers.find(|server| server.answers.counted_memory() > Some(bytes)) else { continue };
         remarks.push(Remark::Detail(format!("{} already holds more than the derived maxmemory {value}", server.name)));

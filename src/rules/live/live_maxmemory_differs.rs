@@ -99,12 +99,14 @@ fn check_server(context: &Context, workload: &Workload, server: &LiveServer) -> 
         .filter(|limit| container.memory.limit_bytes().is_some_and(|template_limit| template_limit != *limit));
     if let Some((limit, fitting)) = resized_limit.zip(fitting.filter(|fitting| *fitting > 0)) {
         let loadable = context.maxmemory_for(workload, container, container.memory.limit_bytes()?);
-        return against_limit(server, (running_maxmemory, declared), (limit, fitting), loadable.unwrap_or(fitting));
+        let resize =
+            InPlaceResize { limit, derived_maxmemory: fitting, template_maxmemory: loadable.unwrap_or(fitting) };
+        return against_limit(server, running_maxmemory, declared, resize);
     }
     let exceeded_limit =
         limit.filter(|limit| outgrows_limit(context, running_maxmemory, *limit)).map(Quantity::of_bytes);
     let mut problem = match (declared, &exceeded_limit) {
-        (Some(declared), _) => against_declared(server, (running_maxmemory, declared), fitting)?,
+        (Some(declared), _) => against_declared(server, running_maxmemory, declared, fitting)?,
         (None, Some(_)) => report_unfitting(server, running_maxmemory, fitting),
         (None, None) => return (running_maxmemory == 0).then(report_unbounded),
     };
@@ -195,15 +197,16 @@ fn read_declared_maxmemory(container: &Container) -> Option<u64> {
 /// value that is derived from the memory limit.
 fn against_declared(
     server: &LiveServer,
-    (running_maxmemory, declared): (u64, u64),
-    fitting: Option<u64>,
+    running_maxmemory: u64,
+    configured_maxmemory: u64,
+    derived_maxmemory: Option<u64>,
 ) -> Option<Wrong> {
-    if running_maxmemory == declared {
+    if running_maxmemory == configured_maxmemory {
         return None;
     }
-    let (message, severity) = match (running_maxmemory, declared) {
+    let (message, severity) = match (running_maxmemory, configured_maxmemory) {
         (0, _) => (
-            format!("runs without maxmemory, but the configuration sets {}", size::directive(declared)),
+            format!("runs without maxmemory, but the configuration sets {}", size::directive(configured_maxmemory)),
             Severity::High,
         ),
         (_, 0) => (
@@ -211,14 +214,18 @@ fn against_declared(
             Severity::Medium,
         ),
         _ => {
-            let [running_maxmemory, declared] = [running_maxmemory, declared].map(size::directive);
-            (format!("maxmemory is {running_maxmemory}, but the configuration sets {declared}"), Severity::Medium)
+            let [running_maxmemory, configured_maxmemory] =
+                [running_maxmemory, configured_maxmemory].map(size::directive);
+            (
+                format!("maxmemory is {running_maxmemory}, but the configuration sets {configured_maxmemory}"),
+                Severity::Medium,
+            )
         }
     };
-    let advised = if declared == 0 { running_maxmemory } else { declared };
-    let is_lowered = declared > 0 && (running_maxmemory == 0 || declared < running_maxmemory);
-    let fix = match declared {
-        _ if !is_lowered && fitting.is_some_and(|fitting| advised > fitting) => {
+    let advised = if configured_maxmemory == 0 { running_maxmemory } else { configured_maxmemory };
+    let is_lowered = configured_maxmemory > 0 && (running_maxmemory == 0 || configured_maxmemory < running_maxmemory);
+    let fix = match configured_maxmemory {
+        _ if !is_lowered && derived_maxmemory.is_some_and(|derived_maxmemory| advised > derived_maxmemory) => {
             format!("configure a {MAXMEMORY} that fits the memory limit: {} does not", size::directive(advised))
         }
         0 => {
@@ -227,21 +234,38 @@ fn against_declared(
                 size::directive(running_maxmemory)
             )
         }
-        _ => advise_config_set(server, declared),
+        _ => advise_config_set(server, configured_maxmemory),
     };
-    Some(Wrong { severity, gap: share(running_maxmemory.abs_diff(declared), declared), message, fix })
+    Some(Wrong {
+        severity,
+        gap: share(running_maxmemory.abs_diff(configured_maxmemory), configured_maxmemory),
+        message,
+        fix,
+    })
+}
+
+/// The sizes, in bytes, that apply to a container after it was resized in place.
+#[derive(Clone, Copy)]
+struct InPlaceResize {
+    /// The memory limit of the running container.
+    limit: u64,
+    /// The maxmemory that is derived from the running container's limit.
+    derived_maxmemory: u64,
+    /// The maxmemory that is derived from the Pod template's limit, which the next Pod gets.
+    template_maxmemory: u64,
 }
 
 /// Reports a maxmemory that does not match the memory limit after a resize in place.
 fn against_limit(
     server: &LiveServer,
-    (running_maxmemory, declared): (u64, Option<u64>),
-    (limit, fitting): (u64, u64),
-    loadable: u64,
+    running_maxmemory: u64,
+    configured_maxmemory: Option<u64>,
+    resize: InPlaceResize,
 ) -> Option<Wrong> {
-    let is_above = running_maxmemory == 0 || running_maxmemory > fitting;
-    let is_left_behind = running_maxmemory < fitting && declared == Some(running_maxmemory);
-    if !is_above && !is_left_behind {
+    let InPlaceResize { limit, derived_maxmemory, template_maxmemory } = resize;
+    let is_above = running_maxmemory == 0 || running_maxmemory > derived_maxmemory;
+    let is_stale = running_maxmemory < derived_maxmemory && configured_maxmemory == Some(running_maxmemory);
+    if !is_above && !is_stale {
         return None;
     }
     let running_text = if running_maxmemory == 0 {
@@ -249,16 +273,20 @@ fn against_limit(
     } else {
         format!("maxmemory {}", size::directive(running_maxmemory))
     };
-    let (limit_text, fitting_text) = (Quantity::of_bytes(limit), size::directive(fitting));
+    let (limit_text, derived_text) = (Quantity::of_bytes(limit), size::directive(derived_maxmemory));
     let message = format!(
-        "runs with {running_text}, but the limit was resized in place to {limit_text}, which gives {fitting_text}"
+        "runs with {running_text}, but the limit was resized in place to {limit_text}, which gives {derived_text}"
     );
     let severity = if is_above { Severity::High } else { Severity::Low };
     Some(Wrong {
         severity,
-        gap: share(running_maxmemory.abs_diff(fitting), fitting),
+        gap: share(running_maxmemory.abs_diff(derived_maxmemory), derived_maxmemory),
         message,
-        fix: if is_above { advise_config_set(server, fitting.min(loadable)) } else { advise_template(limit) },
+        fix: if is_above {
+            advise_config_set(server, derived_maxmemory.min(template_maxmemory))
+        } else {
+            advise_template(limit)
+        },
     })
 }
 

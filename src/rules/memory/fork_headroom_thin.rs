@@ -110,7 +110,7 @@ impl SceneRule for ForkHeadroomThin {
             let FullServer { demand, maxmemory, limit, .. } = full;
             let new_finding =
                 |message| Self::finding(workload, &server.name, setting.origin.clone(), message).severity(severity);
-            let advice = make_room(scene, server, demand, (maxmemory, limit));
+            let advice = make_room(scene, server, demand, maxmemory, limit);
             let mut finding = match full.describe(new_finding) {
                 Some(fatal) if advice.fix.applicability == Applicability::Display => fatal,
                 Some(fatal) => fatal.fix(advice),
@@ -149,7 +149,7 @@ fn describe_sum(server: &Container, full: &FullServer, writes: Option<Writes>) -
     )
 }
 
-fn make_room(scene: &Scene, server: &Container, demand: Demand, (maxmemory, limit): (u64, u64)) -> Proposal {
+fn make_room(scene: &Scene, server: &Container, demand: Demand, maxmemory: u64, limit: u64) -> Proposal {
     let context = scene.context();
     let sufficient_limit = size::quantity(demand.limit_for(maxmemory, context.derivation.ratio));
     let raise = Remedy::from(Step::RaiseLimit(sufficient_limit));

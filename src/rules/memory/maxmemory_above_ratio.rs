@@ -116,19 +116,15 @@ impl MaxmemoryAboveRatio {
             };
             let by_ratio = context.derivation.ratio.of(limit);
             // Plimsoll never lowers an owned maxmemory while the memory limit stays the same.
-            let resilient = if threshold != Line::Ratio && !context.owned.contains(&server.name, size::MAXMEMORY) {
-                context.derivation.maxmemory_for(workload, server, limit)
-            } else {
-                None
-            };
+            let is_owned = context.owned.contains(&server.name, size::MAXMEMORY);
+            let is_stricter = threshold != Line::Ratio && !is_owned;
+            let resilient = if is_stricter { context.derivation.maxmemory_for(workload, server, limit) } else { None };
             let allowed = resilient.unwrap_or(by_ratio);
             let maxmemory = setting.value;
             if maxmemory <= allowed || maxmemory == 0 {
                 continue;
             }
-            let written = server.memory.limit_written();
-            let pod = server.memory.pod_limit.as_ref().map(|pod| &pod.amount);
-            let limit_owner = if written.is_some() && written == pod { " of the Pod" } else { "" };
+            let limit_owner = if is_limited_by_pod_level_limit(server) { " of the Pod" } else { "" };
             let is_advised = matches!(threshold, Line::ResilientAdvised(_));
             let is_allowed = is_advised && maxmemory <= by_ratio;
             let fault = match resilient {
@@ -159,12 +155,18 @@ impl MaxmemoryAboveRatio {
             finding.when_loaded = (maxmemory >= limit).then_some(WhenLoaded::OutgrowsLimit);
             finding.rests_on_replicas = maxmemory <= by_ratio;
             finding.is_never_denied = is_allowed;
-            if let Some(limit) = written {
+            if let Some(limit) = server.memory.limit_written() {
                 finding = finding.related(workload.place(limit.at.clone()), "the limit");
             }
             findings.push(finding);
         }
     }
+}
+
+fn is_limited_by_pod_level_limit(server: &Container) -> bool {
+    let written = server.memory.limit_written();
+    let pod = server.memory.pod_limit.as_ref().map(|pod| &pod.amount);
+    written.is_some() && written == pod
 }
 
 fn lower_maxmemory(context: &Context, workload: &Workload, server: &Container, maxmemory: u64) -> Proposal {

@@ -200,6 +200,16 @@ fn limit_before(context: &Context, server: &Container) -> Option<u64> {
     context.old?.servers().find(|before| before.name == server.name)?.memory.limit_bytes()
 }
 
+/// The smallest memory limit that a server's maxmemory or its measured data allows.
+struct RequiredLimit {
+    /// The limit in bytes; 0 if the server has no maxmemory and its data was not measured.
+    bytes: u64,
+    /// The reason for the limit, such as `maxmemory 768mb needs 1024Mi`.
+    reason: String,
+    /// The server's configured maxmemory; 0 if it has none.
+    maxmemory: u64,
+}
+
 impl MemoryLimitMissing {
     /// Returns the fix or advice that gives `server` its first memory limit. The limit is never below the memory that
     /// the configuration may use, since the server would be OOMKilled.
@@ -240,18 +250,37 @@ impl MemoryLimitMissing {
             ))
             .into();
         }
-        let needed = if is_limit_of_maxmemory(context, workload, server, bytes) { bytes } else { needed };
-        let is_short = needed > bytes;
-        let (limit_text, reason) =
-            if is_short { (size::quantity(needed), format!(" ({needed_reason})")) } else { (text, String::new()) };
+        let required = RequiredLimit { bytes: needed, reason: needed_reason, maxmemory };
+        self.fix_by_setting_memory_limit(context, workload, server, bytes, text, required)
+    }
+
+    /// Returns the fix that sets the memory limit to the chosen size, or to the required size if that is higher. The
+    /// fix is manual if Pod-level resources or a memory-backed volume also need memory.
+    fn fix_by_setting_memory_limit(
+        &self,
+        context: &Context,
+        workload: &Workload,
+        server: &Container,
+        chosen_bytes: u64,
+        chosen_text: String,
+        required: RequiredLimit,
+    ) -> Proposal {
+        let RequiredLimit { bytes: needed, reason: needed_reason, maxmemory } = required;
+        let needed = if is_limit_of_maxmemory(context, workload, server, chosen_bytes) { chosen_bytes } else { needed };
+        let is_short = needed > chosen_bytes;
+        let (limit_text, reason) = if is_short {
+            (size::quantity(needed), format!(" ({needed_reason})"))
+        } else {
+            (chosen_text, String::new())
+        };
         if let Some(suffix) = describe_other_needs(workload, server) {
             return choose_limit(format!("{limit_text}{reason}{suffix}"));
         }
-        let applicability = trust_limit(context, server, bytes.max(needed));
+        let applicability = trust_limit(context, server, chosen_bytes.max(needed));
         let set = |kind: &str| Step::field(server.at.join(&format!("resources/{kind}/memory")), limit_text.as_str());
         let sets_request = match &server.memory.request {
             // Raise the request too. Otherwise the new limit would itself cause a request below the limit.
-            Some(request) => request.bytes > 0 && request.bytes < bytes.max(needed),
+            Some(request) => request.bytes > 0 && request.bytes < chosen_bytes.max(needed),
             None => self.given.is_some(),
         };
         let mut advice = if sets_request {
@@ -268,9 +297,9 @@ impl MemoryLimitMissing {
         }
         let is_default = server.memory.request.is_none() && self.given.is_none() && !is_short;
         if is_default && context.lifecycle == Lifecycle::Creating {
-            let derived = context.derivation.maxmemory_for(workload, server, bytes).unwrap_or_default();
+            let derived = context.derivation.maxmemory_for(workload, server, chosen_bytes).unwrap_or_default();
             let holds = if maxmemory > 0 { maxmemory } else { derived };
-            advice = advice.remark(Remark::Cost(Cost::DefaultLimit { limit: bytes, holds }));
+            advice = advice.remark(Remark::Cost(Cost::DefaultLimit { limit: chosen_bytes, holds }));
         }
         advice
     }

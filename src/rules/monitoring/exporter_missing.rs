@@ -127,7 +127,10 @@ impl SceneRule for ExporterMissing {
 /// Reports an exporter sidecar that is known to lack the password which its server requires.
 fn check_login(scene: &Scene, server: &Container) -> Option<Violation> {
     let workload = scene.workload();
-    let exporter = scene.exporter().filter(|_| scene.operator_kind().is_none() && workload.servers().count() == 1)?;
+    let exporter = scene.exporter()?;
+    if scene.operator_kind().is_some() || workload.servers().count() != 1 {
+        return None;
+    }
     let auth = scene.auth(server);
     let container = scene.container(exporter);
     let may_log_in = LOGIN_VARIABLES.iter().any(|name| scene.variable(container, name) != Variable::Unset);

@@ -77,8 +77,10 @@ const IP: &str = "cluster-announce-ip";
 impl SceneRule for ClusterNotReachableByPod {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        let is_judged = workload.topology == Topology::Cluster && scene.operator_kind().is_none();
-        let Some(server) = workload.servers().next().filter(|_| is_judged) else { return };
+        if workload.topology != Topology::Cluster || scene.operator_kind().is_some() {
+            return;
+        }
+        let Some(server) = workload.servers().next() else { return };
         let problems: Option<Vec<_>> = StartVariant::all(server)
             .map(|variant| Some((variant, hostname_problem(scene, server, variant)?)))
             .collect();

@@ -132,8 +132,11 @@ impl SceneRule for ExposedOutside {
 /// Reports an exposed container with a private image that looks like a copy of a public Redis image, if it is unknown
 /// whether the container requires a password.
 fn check_copies(scene: &Scene, services: &[&Value]) -> Option<Violation> {
+    if scene.operator_kind().is_some() {
+        return None;
+    }
     let workload = scene.workload();
-    workload.containers.iter().filter(|_| scene.operator_kind().is_none()).find_map(|redis| {
+    workload.containers.iter().find_map(|redis| {
         let original = guess_original(redis, scene.object())?;
         let auth = Some(scene.auth(redis)).filter(|auth| auth.password == Answer::Unknown)?;
         let port = auth.port.number().unwrap_or(if redis.role == Role::Sentinel { 26379 } else { 6379 });
