@@ -1,4 +1,4 @@
-//! A StatefulSet whose governing Service does not exist.
+//! The rule that reports a StatefulSet whose governing Service (`spec.serviceName`) does not exist.
 
 use crate::kubernetes::Pointer;
 use crate::rules::context::Context;
@@ -77,7 +77,7 @@ rule! {
         severity: Severity::High,
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(DENY),
-        // The Service may be applied a moment later.
+        // The webhook only warns, because the Service may be applied a moment after the StatefulSet.
         doors: Doors::WARN_AT_ADMISSION,
         needs: &["Service"],
     }
@@ -98,13 +98,13 @@ impl ModelRule for GoverningServiceMissing {
                 ]),
             )
         } else if governing.service.is_unset() && context.door == Door::Files {
-            // Another chart, or a cluster, may hold it.
+            // The Service may come from another chart, or may already exist in the cluster.
             let message = format!("serviceName names Service {}, which is not among the files given", governing.name);
             let fix = Step::HeadlessService(governing.name.clone()).only_if("no other file or chart has it");
             severity = Severity::Low;
             (message, fix)
         } else if governing.service.is_unset() && context.door == Door::Admission {
-            // It may be the next object of the same file.
+            // The Service may be the next object of the file that is being applied.
             let message = format!("serviceName names Service {}, which does not exist yet", governing.name);
             (message, Step::HeadlessService(governing.name.clone()).note("if your files have it, apply it first"))
         } else if governing.service.is_unset() {

@@ -1,4 +1,4 @@
-//! A governing Service whose selector misses the Pods of its StatefulSet.
+//! The rule that reports a governing Service whose selector does not match the Pods of its StatefulSet.
 
 use serde_json::Value;
 
@@ -85,7 +85,8 @@ impl SceneRule for GoverningServiceSelectsOthers {
     }
 }
 
-/// Returns true if a label is still to be filled in, or if the Pods have none, as in a patch for Kustomize.
+/// Returns true if the Service's selector or the matching Pod label contains a placeholder such as `${APP}`, or if the
+/// Pods have no labels, as in a Kustomize patch.
 fn has_open_label(scene: &Scene, service: &Value) -> bool {
     let Some(labels) = scene.pod_labels() else { return true };
     let selector = json::at(service, "/spec/selector").and_then(Value::as_object);
@@ -111,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn a_selector_for_one_pod_passes_while_there_is_one() {
+    fn accepts_a_pod_name_selector_only_with_one_replica() {
         let spec = "{selector: {statefulset.kubernetes.io/pod-name: cache-0}}";
         passes::<GoverningServiceSelectsOthers>(&with_service("{}", "cache", spec));
         finds::<GoverningServiceSelectsOthers>(&with_service("set: {replicas: 3}", "cache", spec), "all Pods");

@@ -1,4 +1,4 @@
-//! Replicas or Sentinels whose connections don't arrive at their master.
+//! The rule that reports replicas or Sentinels that can't connect to their master.
 
 use serde_json::Value;
 
@@ -83,7 +83,7 @@ impl SceneRule for MasterUnreachable {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         if workload.topology != Topology::Standalone && scene.operator_kind().is_none() {
-            // The containers of a Pod share its network, so one finding speaks for all.
+            // The containers of a Pod share one network, so one finding covers all of them.
             findings.extend(workload.redis_containers().find_map(|redis| check_container(scene, redis)));
         }
     }
@@ -91,8 +91,8 @@ impl SceneRule for MasterUnreachable {
 
 fn check_container<'a>(scene: &Scene<'a>, redis: &'a Container) -> Option<Violation> {
     let links = scene.links(redis);
-    let (link, obstacle) = links.iter().find_map(|link| Some((link, scene.obstacle(link)?)))?;
-    let (why, fix, at) = match obstacle {
+    let (link, blocker) = links.iter().find_map(|link| Some((link, scene.obstacle(link)?)))?;
+    let (cause, fix, at) = match blocker {
         Obstacle::Egress { policy, port } => (
             format!(
                 "NetworkPolicy {} restricts its egress, and none allows the master",
@@ -126,21 +126,21 @@ fn check_container<'a>(scene: &Scene<'a>, redis: &'a Container) -> Option<Violat
     };
     let harm = link.harm(redis.role);
     let unless = if at.object.kind == "NetworkPolicy" { ", unless a Cilium or Calico policy allows it" } else { "" };
-    let message = Message::in_container(&redis.name, format!("{why}: {harm}{unless}"));
+    let message = Message::in_container(&redis.name, format!("{cause}: {harm}{unless}"));
     Some(MasterUnreachable::finding(scene.workload(), "master", at, message).fix(Fix::display(&fix)))
 }
 
-fn report_namespace(scene: &Scene, redis: &Container, at: Place) -> Violation {
+fn report_namespace(scene: &Scene, redis: &Container, place: Place) -> Violation {
     let namespace = &scene.workload().object.namespace;
     let message = Message::in_container(
         &redis.name,
         format!("it looks for its master in another namespace, but the Service of that name is in {namespace}"),
     );
     let fix = Fix::display("leave the namespace out of the master's name, unless the master does run there");
-    MasterUnreachable::finding(scene.workload(), "master", at, message).severity(Severity::Medium).fix(fix)
+    MasterUnreachable::finding(scene.workload(), "master", place, message).severity(Severity::Medium).fix(fix)
 }
 
-fn place_in(policy: &Value, field: &str) -> Place {
+fn place_in(policy: &Value, spec_field: &str) -> Place {
     let spec = Pointer::new("/spec");
-    Place::new(ObjectRef::of(policy), if policy["spec"][field].is_null() { spec } else { spec.key(field) })
+    Place::new(ObjectRef::of(policy), if policy["spec"][spec_field].is_null() { spec } else { spec.key(spec_field) })
 }

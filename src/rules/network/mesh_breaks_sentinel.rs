@@ -1,4 +1,4 @@
-//! A service mesh's proxy between Sentinels and the servers that they watch.
+//! The rule that reports a service mesh proxy between Sentinels and the servers that they monitor.
 
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
@@ -64,8 +64,9 @@ impl SceneRule for MeshBreaksSentinel {
             return;
         }
         let Some(mesh) = scene.mesh() else { return };
-        let silent = workload.redis_containers().filter(|redis| announces_nothing(scene, redis));
-        let ports = silent.flat_map(|redis| scene.auth(redis).ports()).filter(|port| scene.is_proxied(mesh, *port));
+        let unannounced = workload.redis_containers().filter(|redis| announces_nothing(scene, redis));
+        let ports =
+            unannounced.flat_map(|redis| scene.auth(redis).ports()).filter(|port| scene.is_proxied(mesh, *port));
         let ports: Vec<String> = ports.map(|port| port.to_string()).collect();
         if ports.is_empty() {
             return;
@@ -84,15 +85,16 @@ impl SceneRule for MeshBreaksSentinel {
     }
 }
 
-/// Returns true if a container is known to announce no address of its own. Bitnami's scripts announce one.
+/// Returns true if a container is known to set neither `replica-announce-ip` nor `sentinel announce-ip`. Returns false
+/// if the image's own script starts it, because Bitnami's scripts announce an address.
 fn announces_nothing(scene: &Scene, redis: &Container) -> bool {
-    StartVariant::all(redis).all(|way| {
-        let is_silent = if redis.role == Role::Sentinel {
-            way.lines("sentinel").is_some_and(|mut lines| !lines.any(|line| line.is_sentinel("announce-ip")))
+    StartVariant::all(redis).all(|variant| {
+        let is_unannounced = if redis.role == Role::Sentinel {
+            variant.lines("sentinel").is_some_and(|mut lines| !lines.any(|line| line.is_sentinel("announce-ip")))
         } else {
-            way.value("replica-announce-ip") == Written::Unset
+            variant.value("replica-announce-ip") == Written::Unset
         };
-        is_silent && !way.is_scripted_by_image(scene.container(redis))
+        is_unannounced && !variant.is_scripted_by_image(scene.container(redis))
     })
 }
 
@@ -103,7 +105,7 @@ mod tests {
 
     const ISTIO: &str = "sidecar.istio.io/inject: 'true'";
 
-    fn sentinel(line: &str, annotations: &str) -> String {
+    fn sentinel_with_annotations(line: &str, annotations: &str) -> String {
         format!(
             "command: [sh, -c, 'echo {line} > /tmp/s.conf; exec redis-sentinel /tmp/s.conf']\n\
              set: {{template: {{metadata: {{annotations: {{{annotations}}}}}}}}}"
@@ -112,14 +114,14 @@ mod tests {
 
     #[test]
     fn each_mesh_has_its_own_annotations() {
-        finds::<MeshBreaksSentinel>(&sentinel("", "linkerd.io/inject: enabled"), "Linkerd's proxy");
+        finds::<MeshBreaksSentinel>(&sentinel_with_annotations("", "linkerd.io/inject: enabled"), "Linkerd's proxy");
         let other_port = format!("{ISTIO}, traffic.sidecar.istio.io/excludeInboundPorts: '6379'");
-        finds::<MeshBreaksSentinel>(&sentinel("", &other_port), "port 26379");
-        passes::<MeshBreaksSentinel>(&sentinel(
+        finds::<MeshBreaksSentinel>(&sentinel_with_annotations("", &other_port), "port 26379");
+        passes::<MeshBreaksSentinel>(&sentinel_with_annotations(
             "",
             "linkerd.io/inject: enabled, config.linkerd.io/skip-inbound-ports: '25,26000-27000'",
         ));
-        passes::<MeshBreaksSentinel>(&sentinel(
+        passes::<MeshBreaksSentinel>(&sentinel_with_annotations(
             "",
             &format!("{ISTIO}, traffic.sidecar.istio.io/includeInboundPorts: ''"),
         ));
@@ -129,13 +131,16 @@ mod tests {
     fn a_pod_can_opt_out_of_its_namespaces_mesh() {
         let namespace =
             "---\n{apiVersion: v1, kind: Namespace, metadata: {name: shop, labels: {istio-injection: enabled}}}";
-        finds::<MeshBreaksSentinel>(&format!("{}\n{namespace}", sentinel("", "")), "Istio's proxy");
-        passes::<MeshBreaksSentinel>(&format!("{}\n{namespace}", sentinel("", "sidecar.istio.io/inject: 'false'")));
+        finds::<MeshBreaksSentinel>(&format!("{}\n{namespace}", sentinel_with_annotations("", "")), "Istio's proxy");
+        passes::<MeshBreaksSentinel>(&format!(
+            "{}\n{namespace}",
+            sentinel_with_annotations("", "sidecar.istio.io/inject: 'false'")
+        ));
     }
 
     #[test]
     fn announced_addresses_and_other_topologies_pass() {
-        passes::<MeshBreaksSentinel>(&sentinel("sentinel announce-ip $HOSTNAME.cache", ISTIO));
+        passes::<MeshBreaksSentinel>(&sentinel_with_annotations("sentinel announce-ip $HOSTNAME.cache", ISTIO));
         passes::<MeshBreaksSentinel>(&format!("set: {{template: {{metadata: {{annotations: {{{ISTIO}}}}}}}}}"));
     }
 }

@@ -1,4 +1,4 @@
-//! Rules on Services and NetworkPolicies: how servers are found, and who may reach them.
+//! Rules on Services and NetworkPolicies, which decide how servers are found and which Pods may connect to them.
 
 mod cluster_bus_port_blocked;
 mod cluster_not_reachable_by_pod;
@@ -16,7 +16,7 @@ mod unreachable_by_clients;
 
 use super::registry::Entry;
 
-/// The rules of this group, in the order of every table that we print.
+/// The network rules, in the order in which Plimsoll prints them.
 pub(crate) const RULES: &[Entry] = &[
     Entry::with_model::<governing_service_missing::GoverningServiceMissing>(),
     Entry::with_model::<governing_service_not_headless::GoverningServiceNotHeadless>(),

@@ -1,4 +1,4 @@
-//! Redis Pods that every Pod of the cluster may connect to.
+//! The rule that reports Redis Pods to which every Pod of the cluster may connect.
 
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -81,7 +81,7 @@ rule! {
         since: (0, 2),
     }
     RuleTraits {
-        in_values: Some(in_values),
+        in_values: Some(advise_chart_values),
     }
 }
 
@@ -96,12 +96,12 @@ impl SceneRule for NetworkPolicyMissing {
         }
         if policies.is_empty() && (self.required || scene.is_whole_cluster() || scene.has_network_policies()) {
             let has_egress = scene.policies(Direction::Egress).is_some_and(|policies| !policies.is_empty());
-            let lack = if has_egress {
+            let cause = if has_egress {
                 "its NetworkPolicies restrict only egress"
             } else {
                 "no NetworkPolicy selects its Pods"
             };
-            let message = format!("{lack}: every Pod of the cluster may connect");
+            let message = format!("{cause}: every Pod of the cluster may connect");
             let fix = Fix::display("create a NetworkPolicy that admits only its clients, its peers and monitoring");
             let place = workload.place(scene.pod_pointer("metadata/labels"));
             let lines = lines::add_network_policy(scene);
@@ -114,13 +114,13 @@ impl SceneRule for NetworkPolicyMissing {
     }
 }
 
-/// Returns true if a plain file of the repository restricts who may connect to a Helm release.
+/// Returns true if a NetworkPolicy in a plain manifest of the repository restricts ingress to a Helm release's Pods.
 fn is_guarded_from_beside(scene: &Scene) -> bool {
     let policies = scene.ingress_policies_beside_release();
     !policies.is_empty() && find_open_port(scene, &policies).is_none()
 }
 
-/// Returns the first ingress rule without `from` that covers a Redis port, with that port.
+/// Returns the place of the first NetworkPolicy ingress rule that has no `from` and covers a Redis port, and that port.
 fn find_open_port(scene: &Scene, policies: &[&Value]) -> Option<(Place, u16)> {
     for policy in policies {
         for (index, rule) in list(policy, "/spec/ingress").iter().enumerate() {
@@ -134,15 +134,15 @@ fn find_open_port(scene: &Scene, policies: &[&Value]) -> Option<(Place, u16)> {
     None
 }
 
-/// Names the values of a chart that fix it.
-fn in_values(chart: &ChartFix) -> Option<Advice> {
+/// Returns the Helm values that enable the chart's NetworkPolicy and restrict it to labelled clients.
+fn advise_chart_values(chart: &ChartFix) -> Option<Advice> {
     let Some(section) = chart.keys.section.network_policy else { return admit_namespace(chart) };
     let name = &chart.workload.object.name;
     let endings = ["-master", "-primary", "-replicas", "-replica", "-slave", "-node"];
     let release = endings.iter().find_map(|ending| name.strip_suffix(ending)).unwrap_or(name);
-    let open = &chart.finding.at.object;
-    let mut steps = match open.kind.as_str() {
-        "NetworkPolicy" if open.name == release || open.name == *name => Vec::new(),
+    let reported = &chart.finding.at.object;
+    let mut steps = match reported.kind.as_str() {
+        "NetworkPolicy" if reported.name == release || reported.name == *name => Vec::new(),
         "NetworkPolicy" => return None,
         _ => vec![chart.set(&format!("{section}.enabled"), true)],
     };
@@ -152,11 +152,12 @@ fn in_values(chart: &ChartFix) -> Option<Advice> {
     )
 }
 
-/// Names the values of a first policy that admits the release's namespace.
+/// Returns the Helm values that create a NetworkPolicy which admits only the release's namespace; `None` if the chart
+/// has no such values, or if the finding is about an existing NetworkPolicy.
 fn admit_namespace(chart: &ChartFix) -> Option<Advice> {
     let mut steps = Vec::new();
     for setting in chart.keys.chart.namespace_policy {
-        // Another key, such as a list of extra objects, may hold values of the user's.
+        // Only keys under `networkPolicy.` are set: another key, such as a list of extra objects, may hold user values.
         let (key, value) = setting.fill(&Value::Null).filter(|(key, _)| key.starts_with("networkPolicy."))?;
         steps.push(chart.set(key, value));
     }
@@ -179,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn files_prove_no_absence_unless_a_policy_is_required() {
+    fn reports_files_without_any_policy_only_if_one_is_required() {
         passes::<NetworkPolicyMissing>("{}");
         finds::<NetworkPolicyMissing>(&in_cluster("{}"), "no NetworkPolicy selects");
         assert_eq!(Fixture::new("{}").findings_of(NetworkPolicyMissing { required: true }).len(), 1);

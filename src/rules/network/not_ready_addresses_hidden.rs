@@ -1,4 +1,5 @@
-//! Pods that need each other's names to get ready, behind a Service that names only ready Pods.
+//! The rule that reports Pods which need each other's DNS names to get ready, while their governing Service publishes
+//! only ready Pods.
 
 use serde_json::Value;
 
@@ -70,20 +71,22 @@ rule! {
         since: (0, 2),
     }
     RuleTraits {
-        in_values: Some(in_values),
+        in_values: Some(advise_chart_values),
     }
 }
 
-/// Words of a probe that passes only with a peer.
+/// Substrings which show that a probe passes only if another Cluster node or Sentinel is up.
 const NEEDS_PEER: [&str; 3] = ["cluster_state", "ckquorum", "num-other-sentinels"];
-/// Words of a probe that demands a replica's link. `ROLE` answers `connected` on a linked replica.
+/// Substrings which show that a probe requires a replica's link to its master. Redis' `ROLE` command replies
+/// `connected` on a linked replica.
 const NEEDS_LINK: [&str; 2] = ["master_link_status", "\"connected\""];
-/// Words of a probe that tells a master from a replica.
+/// Substrings which show that a probe distinguishes a master from a replica.
 const ASKS_ROLE: [&str; 6] = ["role:master", "role:slave", "= \"master\"", "= master", "= \"slave\"", "= slave"];
-/// Parts of the names of the Services that redis-ha and its forks give each Pod. They publish Pods that are not ready.
+/// Substrings of the names of the per-Pod Services that the chart redis-ha and its forks create. These Services also
+/// publish Pods that are not ready.
 const POD_SERVICES: [&str; 2] = ["-announce-$", "-announce-0"];
 const RESOLVES: [&str; 3] = ["getent ", "nslookup ", "dig "];
-/// The variables with the names that Bitnami's cluster images wait for.
+/// The environment variables that list the host names for which Bitnami's Cluster images wait at startup.
 const NODE_LISTS: [&str; 2] = ["REDIS_NODES=", "VALKEY_NODES="];
 
 impl SceneRule for NotReadyAddressesHidden {
@@ -139,7 +142,7 @@ fn has_any(script: &str, words: &[&str]) -> bool {
     words.iter().any(|word| script.contains(word))
 }
 
-/// Returns the variables, the command line and the mounted scripts that it names, as one text.
+/// Returns a container's command line, the mounted scripts that it names, and its environment variables, as one string.
 fn read_start<'a>(scene: &Scene<'a>, container: &'a Value) -> String {
     let mut start =
         with_scripts(scene, container, format!("{} {}", join(container, "/command"), join(container, "/args")));
@@ -156,11 +159,12 @@ fn with_scripts<'a>(scene: &Scene<'a>, container: &'a Value, command: String) ->
     command + "\n" + &scripts.join("\n")
 }
 
-fn join(holder: &Value, pointer: &str) -> String {
-    said(holder, pointer).collect::<Vec<_>>().join(" ")
+fn join(object: &Value, pointer: &str) -> String {
+    said(object, pointer).collect::<Vec<_>>().join(" ")
 }
 
-/// Returns true if a text has a host name under the Service, or the Service's name where a host is expected.
+/// Returns true if `text` contains a DNS name under the Service's domain, or the Service's bare name in a position
+/// where a host is expected, such as after `-h`.
 fn names_service(text: &str, service: &ObjectRef) -> bool {
     let mut previous = "";
     for word in text
@@ -182,14 +186,14 @@ fn names_service(text: &str, service: &ObjectRef) -> bool {
     false
 }
 
-fn waits_for_dns(start: &str) -> bool {
-    let loops = ["until ", "while "].iter().any(|word| start.contains(word));
-    NODE_LISTS.iter().any(|name| start.contains(name))
-        || (loops && RESOLVES.iter().any(|program| start.contains(program)))
+fn waits_for_dns(start_script: &str) -> bool {
+    let loops = ["until ", "while "].iter().any(|word| start_script.contains(word));
+    NODE_LISTS.iter().any(|name| start_script.contains(name))
+        || (loops && RESOLVES.iter().any(|program| start_script.contains(program)))
 }
 
-/// The chart redis-ha has no value for it.
-fn in_values(chart: &ChartFix) -> Option<Advice> {
+/// Returns a note for a chart, such as redis-ha, that has no Helm value for `publishNotReadyAddresses`.
+fn advise_chart_values(chart: &ChartFix) -> Option<Advice> {
     let Chart { name, hides_unready_pods, .. } = chart.keys.chart;
     let note = format!("chart {name} has no value for it: patch the Service, for example with a post-renderer");
     hides_unready_pods.then_some(Advice::Note(note))
@@ -204,19 +208,20 @@ mod tests {
     const JOINED: &str =
         "readinessProbe: {exec: {command: [sh, -c, 'redis-cli cluster info | grep cluster_state:ok']}}";
 
-    fn cluster(before: &str, probe: &str) -> String {
+    fn cluster_workload(before: &str, probe: &str) -> String {
         format!("command: [sh, -c, '{before}; exec redis-server --cluster-enabled yes']\n{probe}\nset: {{replicas: 6}}")
     }
 
-    fn hidden(objects: &str) -> String {
+    fn with_headless_service(objects: &str) -> String {
         with_service(objects, "cache", "{clusterIP: None}")
     }
 
     #[test]
     fn a_probe_that_needs_a_peer_is_found_in_its_script() {
-        let container = cluster("redis-cli -h cache ping", "startupProbe: {exec: {command: [sh, /conf/ready.sh]}}");
+        let container =
+            cluster_workload("redis-cli -h cache ping", "startupProbe: {exec: {command: [sh, /conf/ready.sh]}}");
         let objects = with_file(&container, "ready.sh", "redis-cli info | grep master_link_status:up");
-        finds::<NotReadyAddressesHidden>(&hidden(&objects), "a probe waits for a peer");
+        finds::<NotReadyAddressesHidden>(&with_headless_service(&objects), "a probe waits for a peer");
     }
 
     #[test]
@@ -224,23 +229,26 @@ mod tests {
         let script = "redis-cli info | grep -e role:master -e master_link_status:up";
         let probe = "readinessProbe: {exec: {command: [sh, /conf/ready.sh]}}";
         let announced =
-            cluster("redis-cli -h cache ping; until getent hosts cache-announce-0; do sleep 1; done", probe);
-        passes::<NotReadyAddressesHidden>(&hidden(&with_file(&announced, "ready.sh", script)));
-        let unannounced = cluster("redis-cli -h cache ping", probe);
-        finds::<NotReadyAddressesHidden>(&hidden(&with_file(&unannounced, "ready.sh", script)), "waits for a peer");
+            cluster_workload("redis-cli -h cache ping; until getent hosts cache-announce-0; do sleep 1; done", probe);
+        passes::<NotReadyAddressesHidden>(&with_headless_service(&with_file(&announced, "ready.sh", script)));
+        let unannounced = cluster_workload("redis-cli -h cache ping", probe);
+        finds::<NotReadyAddressesHidden>(
+            &with_headless_service(&with_file(&unannounced, "ready.sh", script)),
+            "waits for a peer",
+        );
     }
 
     #[test]
     fn a_start_that_waits_for_dns_is_found() {
         let waits = "until getent hosts cache-0.cache.shop.svc; do sleep 1; done";
-        finds::<NotReadyAddressesHidden>(&hidden(&cluster(waits, PING)), "the start waits");
-        passes::<NotReadyAddressesHidden>(&hidden(&cluster(waits, "")));
+        finds::<NotReadyAddressesHidden>(&with_headless_service(&cluster_workload(waits, PING)), "the start waits");
+        passes::<NotReadyAddressesHidden>(&with_headless_service(&cluster_workload(waits, "")));
     }
 
     #[test]
     fn pods_that_need_no_name_to_get_ready_pass() {
-        passes::<NotReadyAddressesHidden>(&hidden(&cluster("echo cache-0.cache", PING)));
-        passes::<NotReadyAddressesHidden>(&hidden(&cluster("echo cache cache.conf", JOINED)));
-        passes::<NotReadyAddressesHidden>(&cluster("echo cache-0.cache", JOINED));
+        passes::<NotReadyAddressesHidden>(&with_headless_service(&cluster_workload("echo cache-0.cache", PING)));
+        passes::<NotReadyAddressesHidden>(&with_headless_service(&cluster_workload("echo cache cache.conf", JOINED)));
+        passes::<NotReadyAddressesHidden>(&cluster_workload("echo cache-0.cache", JOINED));
     }
 }

@@ -1,4 +1,4 @@
-//! A Service that spreads connections over a master and its replicas.
+//! The rule that reports a Service which balances connections over a master and its replicas.
 
 use serde_json::Value;
 
@@ -101,9 +101,9 @@ impl SceneRule for ServiceMixesRoles {
 }
 
 fn may_accept_writes(server: &Container) -> bool {
-    StartVariant::all(server).any(|way| {
-        let read_only = way.value("replica-read-only");
-        way.value("active-replica").is("yes") || !(read_only == Written::Unset || read_only.is("yes"))
+    StartVariant::all(server).any(|variant| {
+        let read_only = variant.value("replica-read-only");
+        variant.value("active-replica").is("yes") || !(read_only == Written::Unset || read_only.is("yes"))
     })
 }
 
@@ -118,7 +118,8 @@ fn mixes_roles(scene: &Scene, server: &Container, service: &Value) -> bool {
     if always_follows && selects_a_master(scene, service) {
         return true;
     }
-    // A `replicaof` that a script writes only on some Pods has an unknown host; the script then names the first Pod.
+    // If a start script writes `replicaof` on only some Pods, the master's host is unknown. The workload then has its
+    // own master if the script names the workload's first Pod.
     let has_own_master = workload.topology == Topology::Sentinel
         || (workload.may_be_replica(server) && (!workload.is_plain_replica(server) || names_first_pod(scene)));
     let has_both = has_own_master && workload.replicas.value().is_some_and(|pods| *pods > 1);
@@ -149,23 +150,24 @@ fn carries_sentinel(scene: &Scene, service: &Value) -> bool {
 
 fn is_for_reads(service: &Value) -> bool {
     let tags = ["/metadata/labels", "/metadata/annotations"].into_iter().flat_map(|at| entries(service, at));
-    // The last applied manifest is an annotation too.
+    // kubectl stores the whole last applied manifest in an annotation, which could match any word.
     let mut tags = tags.filter(|(key, _)| !key.starts_with("kubectl."));
     has_word(text(service, "/metadata/name"), &FOR_READS)
         || tags.any(|(key, value)| has_word(value, &FOR_READS) || (has_word(key, &FOR_READS) && value != "false"))
 }
 
-/// A role label on all Pods of the template is one that a script or a controller corrects later.
+/// Returns true if the Service's selector has a label such as `role: master`. If the Pod template gives that label to
+/// all Pods, a script or a controller is assumed to correct it later.
 fn selects_by_role(service: &Value) -> bool {
     entries(service, "/spec/selector").any(|(key, value)| has_word(value, &FOR_WRITES) || has_word(key, &FOR_WRITES))
 }
 
-/// Returns true if another Service narrows the same selector down to the master.
-fn has_service_for_master(scene: &Scene, mixed: &Value) -> bool {
+/// Returns true if another Service narrows the selector of `mixed_service` down to the master.
+fn has_service_for_master(scene: &Scene, mixed_service: &Value) -> bool {
     scene.list(&Kind::SERVICE).unwrap_or_default().iter().any(|service| {
         let narrows = scene.selects_single_pod(service)
             || (!service_selects(service, scene.pod_labels())
-                && service_selects(mixed, json::at(service, "/spec/selector").and_then(Value::as_object)));
+                && service_selects(mixed_service, json::at(service, "/spec/selector").and_then(Value::as_object)));
         narrows && (has_word(text(service, "/metadata/name"), &FOR_WRITES) || selects_by_role(service))
     })
 }
@@ -203,7 +205,7 @@ mod tests {
 
     const PORT: &str = "{ports: [{port: 6379}]}";
 
-    fn set(options: &str) -> String {
+    fn replicated_set(options: &str) -> String {
         let script = format!(
             "[ \"$(hostname)\" = cache-0 ] || R=\"--replicaof cache-0.cache 6379\"; exec redis-server {options} $R"
         );
@@ -212,26 +214,34 @@ mod tests {
 
     #[test]
     fn a_service_for_reads_or_for_discovery_passes() {
-        finds::<ServiceMixesRoles>(&with_service(&set(""), "redis", PORT), "READONLY");
-        passes::<ServiceMixesRoles>(&with_service(&set(""), "redis-ro", PORT));
-        passes::<ServiceMixesRoles>(&with_service(&set(""), "redis", "{clusterIP: None, ports: [{port: 6379}]}"));
-        passes::<ServiceMixesRoles>(&with_service(&set(""), "redis", "{ports: [{port: 6379}, {port: 26379}]}"));
-        passes::<ServiceMixesRoles>(&with_service(&set(""), "metrics", "{ports: [{port: 9121}]}"));
-        let annotated = with_service(&set(""), "redis", PORT)
+        finds::<ServiceMixesRoles>(&with_service(&replicated_set(""), "redis", PORT), "READONLY");
+        passes::<ServiceMixesRoles>(&with_service(&replicated_set(""), "redis-ro", PORT));
+        passes::<ServiceMixesRoles>(&with_service(
+            &replicated_set(""),
+            "redis",
+            "{clusterIP: None, ports: [{port: 6379}]}",
+        ));
+        passes::<ServiceMixesRoles>(&with_service(
+            &replicated_set(""),
+            "redis",
+            "{ports: [{port: 6379}, {port: 26379}]}",
+        ));
+        passes::<ServiceMixesRoles>(&with_service(&replicated_set(""), "metrics", "{ports: [{port: 9121}]}"));
+        let annotated = with_service(&replicated_set(""), "redis", PORT)
             .replace("\"name\"", "\"annotations\":{\"use\":\"read-only\"},\"name\"");
         passes::<ServiceMixesRoles>(&annotated);
     }
 
     #[test]
-    fn a_set_with_another_way_to_write_passes() {
-        let mixed = with_service(&set(""), "redis", PORT);
+    fn accepts_a_mixed_service_if_writes_can_still_succeed() {
+        let mixed = with_service(&replicated_set(""), "redis", PORT);
         passes::<ServiceMixesRoles>(&with_service(
             &mixed,
             "redis-master",
             "{selector: {statefulset.kubernetes.io/pod-name: cache-0}}",
         ));
         passes::<ServiceMixesRoles>(&with_service(&mixed, "a", "{selector: {app: cache, role: master}}"));
-        passes::<ServiceMixesRoles>(&with_service(&set("--replica-read-only no"), "redis", PORT));
+        passes::<ServiceMixesRoles>(&with_service(&replicated_set("--replica-read-only no"), "redis", PORT));
         passes::<ServiceMixesRoles>(&with_service(
             "{args: [--cluster-enabled, 'yes'], set: {replicas: 6}}",
             "redis",
@@ -240,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_that_only_some_pods_get_counts_if_it_names_their_own_set() {
+    fn reports_a_conditional_replicaof_only_if_it_names_the_same_stateful_set() {
         let set = |master: &str| {
             let script = format!(
                 "echo > /tmp/r.conf; if [ \"$(hostname)\" != cache-0 ]; then echo replicaof {master} 6379 >> /tmp/r.conf; fi; \

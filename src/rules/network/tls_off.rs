@@ -1,4 +1,4 @@
-//! A server or Sentinel without TLS.
+//! The rule that reports a server or Sentinel without TLS.
 
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
@@ -50,7 +50,7 @@ rule! {
 impl SceneRule for TlsOff {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        // The model of an operator's resource lacks its TLS settings.
+        // An operator's custom resource is skipped, because its model lacks the TLS settings.
         for redis in workload.redis_containers().filter(|_| scene.operator_kind().is_none()) {
             if scene.auth(redis).tls == Answer::No && scene.local_only(redis).is_none() {
                 let message = Message::of_container(&redis.name, "has no TLS port: its traffic is not encrypted");

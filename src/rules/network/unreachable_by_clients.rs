@@ -1,4 +1,4 @@
-//! A server that looks healthy from inside its Pod and refuses everybody else.
+//! The rule that reports a server which passes its own probes but refuses clients in other Pods.
 
 use serde_json::Value;
 
@@ -69,8 +69,8 @@ rule! {
     }
 }
 
-/// The part of a subject that marks a finding on the IP family.
-const IP_FAMILY: &str = "/ipFamilies";
+/// The suffix of a finding's subject that identifies a finding about the IP family.
+const IP_FAMILY_SUFFIX: &str = "/ipFamilies";
 
 impl SceneRule for UnreachableByClients {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
@@ -90,7 +90,7 @@ fn find_empty_service(scene: &Scene) -> Option<Violation> {
         "Service {} selects no Pod, so it reaches no server: the Pods don't match its label {}",
         place.object.name, stray.label
     );
-    // Clients may use the Service that works.
+    // The severity is lower if a Service with a cluster IP does select the Pods, because clients may use that Service.
     let severity =
         if scene.services().iter().all(|service| is_headless(service)) { Severity::High } else { Severity::Medium };
     let finding = UnreachableByClients::finding(scene.workload(), "selector", place, message).severity(severity);
@@ -126,7 +126,7 @@ fn find_wrong_family(scene: &Scene, redis: &Container) -> Option<Violation> {
     for service in scene.services() {
         let Some(family) = IpFamily::of_service(service) else { continue };
         let Some(place) = scene.bind_without(redis, family) else { continue };
-        // A proxy in the Pod may listen for the server.
+        // Ports that a sidecar declares are skipped, because a proxy in the Pod may listen there on behalf of Redis.
         let mut ports = scene.auth(redis).ports().filter(|port| !is_declared_by_other(scene, *port));
         if scene.mesh().is_some() || !ports.any(|port| scene.leads_to(service, port)) {
             continue;
@@ -136,8 +136,12 @@ fn find_wrong_family(scene: &Scene, redis: &Container) -> Option<Violation> {
             &redis.name,
             format!("binds no {family} address, but Service {name} is {family} only: its clients are refused"),
         );
-        let finding =
-            UnreachableByClients::finding(scene.workload(), &format!("{}{IP_FAMILY}", redis.name), place, message);
+        let finding = UnreachableByClients::finding(
+            scene.workload(),
+            &format!("{}{IP_FAMILY_SUFFIX}", redis.name),
+            place,
+            message,
+        );
         return Some(finding.since(Ruleset::V0_3).fix(Step::directive("bind", "* -::*")));
     }
     None
@@ -150,7 +154,7 @@ fn find_local_server(scene: &Scene, redis: &Container) -> Option<Violation> {
         LocalOnly::ProtectedMode => ("has `protected-mode yes` and no password", "set a password"),
         LocalOnly::NoPort => return None,
     };
-    // A proxy in the Pod may listen on the same port at the Pod's address.
+    // Ports that a sidecar declares are skipped, because a proxy may listen on the same port at the Pod's address.
     let mut ports = scene.auth(redis).ports().filter(|port| !is_declared_by_other(scene, *port));
     let has_service = ports.any(|port| scene.services().iter().any(|service| scene.leads_to(service, port)));
     if !has_service && may_have_local_clients(scene) {
@@ -160,7 +164,8 @@ fn find_local_server(scene: &Scene, redis: &Container) -> Option<Violation> {
     Some(UnreachableByClients::finding(scene.workload(), &redis.name, place, message).fix(Fix::display(fix)))
 }
 
-/// On the node's network, loopback is shared with the node's other processes.
+/// Returns true if clients may reach Redis over loopback: from another container of the Pod or, under `hostNetwork`,
+/// from any process of the node.
 fn may_have_local_clients(scene: &Scene) -> bool {
     has_other_containers(scene) || scene.pod_spec()["hostNetwork"] == true
 }
@@ -186,13 +191,14 @@ fn find_wrong_target(scene: &Scene, redis: &Container) -> Option<Violation> {
     let auth = scene.auth(redis);
     let port = auth.ports().next().filter(|_| !has_unknown_port(auth))?;
     let reaches = |service: &Value| auth.ports().any(|port| scene.leads_to(service, port));
-    let has_way_in = scene.services().iter().any(|service| reaches(service));
-    let mut wrong = Vec::new();
+    let has_working_service = scene.services().iter().any(|service| reaches(service));
+    let mut mistargeted = Vec::new();
     for service in scene.services().iter().filter(|service| !reaches(service)) {
         let index = list(service, "/spec/ports").iter().position(|entry| leads_nowhere(scene, redis, port, entry));
-        wrong.extend(index.filter(|_| !(is_headless(service) && has_way_in)).map(|index| (*service, index)));
+        mistargeted
+            .extend(index.filter(|_| !(is_headless(service) && has_working_service)).map(|index| (*service, index)));
     }
-    let (service, index) = wrong.into_iter().min_by_key(|(service, _)| is_headless(service))?;
+    let (service, index) = mistargeted.into_iter().min_by_key(|(service, _)| is_headless(service))?;
     let place = Place::new(ObjectRef::of(service), Pointer::new("/spec/ports").key(index));
     let message = format!(
         "Service {} targets a port on which nothing listens: container {} listens on {port}",
@@ -208,21 +214,23 @@ fn has_unknown_port(auth: Auth) -> bool {
     auth.port == Port::Unknown || auth.tls_port == Port::Unknown
 }
 
-/// Returns true if a port of a Service is meant for this container, and no container of the Pod can be its target.
-fn leads_nowhere(scene: &Scene, redis: &Container, port: u16, entry: &Value) -> bool {
-    let (usual, names): (u16, &[&str]) = if redis.role == Role::Sentinel {
+/// Returns true if `service_port` is meant for the Redis container, but no container of the Pod can be its target.
+fn leads_nowhere(scene: &Scene, redis: &Container, redis_port: u16, service_port: &Value) -> bool {
+    let (default_port, names): (u16, &[&str]) = if redis.role == Role::Sentinel {
         (26379, &["sentinel", "redis-sentinel"])
     } else {
         (6379, &["redis", "valkey", "keydb"])
     };
-    let target = scene.target_port(entry);
-    let is_meant = [usual, port].iter().any(|number| entry["port"] == *number || target == Some(*number))
-        || (names.contains(&text(entry, "/name").trim_start_matches("tcp-")) && entry["port"] != 26379);
-    if !is_meant || !matches!(text(entry, "/protocol"), "" | "TCP") {
+    let target = scene.target_port(service_port);
+    let is_meant = [default_port, redis_port]
+        .iter()
+        .any(|number| service_port["port"] == *number || target == Some(*number))
+        || (names.contains(&text(service_port, "/name").trim_start_matches("tcp-")) && service_port["port"] != 26379);
+    if !is_meant || !matches!(text(service_port, "/protocol"), "" | "TCP") {
         return false;
     }
-    // A name that this Pod lacks may be that of a port of other Pods behind the Service.
-    let Some(target) = target else { return !is_named_elsewhere(scene, text(entry, "/targetPort")) };
+    // A named `targetPort` that this Pod does not declare may belong to other Pods behind the same Service.
+    let Some(target) = target else { return !is_named_elsewhere(scene, text(service_port, "/targetPort")) };
     let mut auths = scene.workload().redis_containers().map(|other| scene.auth(other));
     let may_listen = auths.any(|auth| has_unknown_port(auth) || auth.ports().any(|open| open == target));
     !may_listen
@@ -230,10 +238,10 @@ fn leads_nowhere(scene: &Scene, redis: &Container, port: u16, entry: &Value) -> 
         && (!has_other_containers(scene) || declares(scene, redis, target))
 }
 
-fn is_named_elsewhere(scene: &Scene, name: &str) -> bool {
+fn is_named_elsewhere(scene: &Scene, port_name: &str) -> bool {
     let others = scene.workloads_at_hand().iter().filter(|other| ObjectRef::of(other) != scene.workload().object);
     let containers = others.flat_map(|other| list(other, "/spec/template/spec/containers"));
-    containers.flat_map(|container| list(container, "/ports")).any(|port| text(port, "/name") == name)
+    containers.flat_map(|container| list(container, "/ports")).any(|port| text(port, "/name") == port_name)
 }
 
 #[cfg(test)]
@@ -242,7 +250,7 @@ mod tests {
     use crate::rules::finding::Severity;
     use crate::rules::testing::{Fixture, finds, passes, with_file, with_service};
 
-    fn beside(args: &str, other: &str) -> String {
+    fn pod_with_sidecar(args: &str, other: &str) -> String {
         format!(
             "pod: {{containers: [{{name: redis, image: 'redis:7.4', args: [{args}]}}, {{name: a, image: a, {other}}}]}}"
         )
@@ -252,10 +260,10 @@ mod tests {
     fn loopback_passes_where_the_clients_may_be_in_the_pod() {
         finds::<UnreachableByClients>(&with_file("args: [/conf/r.conf]", "r.conf", "bind 127.0.0.1 -::1"), "loopback");
         passes::<UnreachableByClients>("args: [--bind, 127.0.0.1, 10.0.0.1]");
-        let sidecar = beside("--bind, 127.0.0.1", "");
+        let sidecar = pod_with_sidecar("--bind, 127.0.0.1", "");
         passes::<UnreachableByClients>(&with_service(&sidecar, "web", "{ports: [{port: 80}]}"));
         finds::<UnreachableByClients>(&with_service(&sidecar, "web", "{ports: [{port: 6379}]}"), "loopback");
-        let proxy = beside("--bind, 127.0.0.1", "ports: [{containerPort: 6379}]");
+        let proxy = pod_with_sidecar("--bind, 127.0.0.1", "ports: [{containerPort: 6379}]");
         passes::<UnreachableByClients>(&with_service(&proxy, "web", "{ports: [{port: 6379}]}"));
     }
 
@@ -282,7 +290,7 @@ mod tests {
             passes::<UnreachableByClients>(&with_service(moved, "a", &format!("{{ports: [{port}]}}")));
         }
         passes::<UnreachableByClients>(&with_service(
-            &beside("", ""),
+            &pod_with_sidecar("", ""),
             "a",
             "{ports: [{port: 6379, targetPort: 6380}]}",
         ));
@@ -294,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn a_headless_service_is_low_and_only_without_another_way_in() {
+    fn reports_a_headless_service_as_low_and_only_if_no_other_service_works() {
         let headless = with_service("args: [--port, '7000']", "cache", "{clusterIP: None, ports: [{port: 6379}]}");
         assert_eq!(Fixture::new(&headless).findings_of(UnreachableByClients {})[0].severity, Severity::Low);
         passes::<UnreachableByClients>(&with_service(&headless, "a", "{ports: [{port: 7000}]}"));

@@ -1,30 +1,31 @@
-//! What a Service tells of itself while no StatefulSet names it yet: Helm and `kubectl apply -f` send it first.
+//! Heuristics for a Service that no StatefulSet names yet, because Helm and `kubectl apply -f` send Services first.
 //!
-//! Whether a StatefulSet will name it can't be known. A cluster IP is right for clients, so nothing is changed unless it asks
-//! for that or is plainly meant to be headless, and nothing is said unless it tells that Pods find each other through it.
+//! Plimsoll can't know whether a StatefulSet will name the Service, and a cluster IP is right for clients. So the
+//! Service is changed only if an annotation requests that or if it is clearly meant to be headless. It is reported only
+//! on evidence that Pods use it to find each other.
 
 use serde_json::Value;
 
 use crate::kubernetes::{field, json, list, text};
 
-/// On a Service: make it headless when it is created, although no StatefulSet that names it is there yet.
+/// The annotation that makes Plimsoll create a Service as headless, although no StatefulSet names the Service yet.
 const HEADLESS_ANNOTATION: &str = "plimsoll.dev/headless";
 
-/// The port at which the nodes of a Redis Cluster speak to each other, and to nobody else.
+/// The port of the Redis Cluster bus, which only the nodes of a Cluster use.
 const CLUSTER_BUS: i64 = 16379;
-/// The ports of Redis, Sentinel and the bus.
+/// The default ports of Redis, Sentinel and the Redis Cluster bus.
 const PORTS: [i64; 3] = [6379, 26379, CLUSTER_BUS];
 
-/// Whether a Service that is not headless asks to be, and can be: no StatefulSet is known yet through which a named port could
-/// be resolved, so every port has to equal its target.
+/// Returns true if a Service has the annotation `plimsoll.dev/headless` and can be made headless. Every port must equal
+/// its `targetPort`, because no StatefulSet is known yet that could resolve a named port.
 pub(super) fn asks_to_be_headless(service: &Value) -> bool {
     field(service, "/metadata/annotations", HEADLESS_ANNOTATION) == Some("true")
         && can_be_headless(service)
         && list(service, "/spec/ports").iter().all(is_straight)
 }
 
-/// True if name, selector and ports all say that this is the headless Service of a Redis. Charts name their target ports;
-/// such a port is assumed to have the Service's number, as a headless Service needs it.
+/// Returns true if the name, the selector and the ports all suggest that this is the headless Service of a Redis.
+/// Charts use named target ports; such a port is assumed to equal the Service's port, as a headless Service requires.
 pub(super) fn is_meant_to_be_headless(service: &Value) -> bool {
     let ports = list(service, "/spec/ports");
     has_headless_name(service)
@@ -35,19 +36,19 @@ pub(super) fn is_meant_to_be_headless(service: &Value) -> bool {
         && ports.iter().all(may_be_straight)
 }
 
-/// True for a Service with the bus port of a Redis Cluster that can be headless. A Cluster's clients connect to each Pod, so
-/// they need no cluster IP either.
+/// Returns true for a Service that has the Redis Cluster bus port and can be made headless. The clients of a Cluster
+/// connect to each Pod directly, so they need no cluster IP either.
 pub(super) fn is_for_cluster(service: &Value) -> bool {
     let ports = list(service, "/spec/ports");
     can_be_headless(service)
         && json::at(service, "/spec/selector").and_then(Value::as_object).is_some_and(|selector| !selector.is_empty())
         && !selects_one_pod(service)
-        // Alone and with a named target, 16379 may be the clients' port of a single server.
+        // If 16379 is the only port and has a named `targetPort`, it may be the client port of a single server.
         && ports.iter().any(|port| is_bus(port) && (ports.len() > 1 || is_straight(port)))
         && ports.iter().all(may_be_straight)
 }
 
-/// True if a port equals its target, or names it.
+/// Returns true if a Service port equals its `targetPort`, or if the `targetPort` is a name.
 fn may_be_straight(port: &Value) -> bool {
     is_straight(port) || port.get("targetPort").is_some_and(Value::is_string)
 }
@@ -57,7 +58,7 @@ fn has_headless_name(service: &Value) -> bool {
     name.ends_with("-headless") || name.ends_with("-hl")
 }
 
-/// True if nobody chose an address for it or reaches it from outside.
+/// Returns true if the Service is of type `ClusterIP` and sets neither a cluster IP nor external IPs.
 fn can_be_headless(service: &Value) -> bool {
     is_plain(service)
         && text(service, "/spec/clusterIP").is_empty()
@@ -65,8 +66,9 @@ fn can_be_headless(service: &Value) -> bool {
         && list(service, "/spec/externalIPs").is_empty()
 }
 
-/// True if the selector names a Redis, or repeats labels of a Service whose other labels do: `nameOverride` changes the
-/// selector, but not the chart's label.
+/// Returns true if a value of the Service's selector contains a Redis name. A Redis name in the Service's labels counts
+/// too if those labels include the selector, because Helm's `nameOverride` changes the selector but not the chart
+/// label.
 fn selects_redis(service: &Value) -> bool {
     let Some(selector) = json::at(service, "/spec/selector").and_then(Value::as_object) else { return false };
     let is_own_release = !selector.is_empty()
@@ -75,7 +77,7 @@ fn selects_redis(service: &Value) -> bool {
         || (is_own_release && list_values(service, "/metadata/labels").any(is_redis_name))
 }
 
-/// True for the Service of one Pod, which gives that Pod an address that stays.
+/// Returns true if the Service selects one Pod by name, which gives that Pod a stable address.
 fn selects_one_pod(service: &Value) -> bool {
     field(service, "/spec/selector", "statefulset.kubernetes.io/pod-name").is_some()
 }
@@ -84,8 +86,8 @@ fn is_redis_name(text: &str) -> bool {
     ["redis", "valkey", "keydb"].iter().any(|name| text.contains(name))
 }
 
-/// What tells that Pods find each other through the Service of a Redis which has a cluster IP; nothing where it may be one for
-/// clients.
+/// Returns the evidence, as part of a message, that Redis Pods find each other through a Service that has a cluster IP;
+/// `None` if the Service may be for clients.
 pub(super) fn why_for_peers(service: &Value) -> Option<&'static str> {
     if text(service, "/spec/clusterIP") == "None" || !is_plain(service) || !names_redis(service) {
         return None;
@@ -93,28 +95,28 @@ pub(super) fn why_for_peers(service: &Value) -> Option<&'static str> {
     if selects_one_pod(service) {
         return None;
     }
-    // `publishNotReadyAddresses` tells nothing: some charts set it for clients.
-    let calls_itself = |text: &str| text.split(['-', '.', '_']).any(|word| word == "headless");
+    // `publishNotReadyAddresses` is no evidence, because some charts also set it on Services for clients.
+    let mentions_headless = |text: &str| text.split(['-', '.', '_']).any(|word| word == "headless");
     if has_headless_name(service)
-        || calls_itself(text(service, "/metadata/name"))
-        || list_values(service, "/metadata/labels").any(calls_itself)
+        || mentions_headless(text(service, "/metadata/name"))
+        || list_values(service, "/metadata/labels").any(mentions_headless)
     {
         return Some("is named like a headless Service");
     }
     list(service, "/spec/ports").iter().any(is_bus).then_some("port 16379 is the Redis Cluster bus")
 }
 
-/// Whether it is of the type that may be headless.
+/// Returns true if the Service is of type `ClusterIP`, the only type that can be headless.
 fn is_plain(service: &Value) -> bool {
     matches!(text(service, "/spec/type"), "" | "ClusterIP")
 }
 
-/// Whether a port leads to the same one of the Pods.
+/// Returns true if the `targetPort` of a Service port is absent or equals its `port`.
 fn is_straight(port: &Value) -> bool {
     matches!(port.get("targetPort"), None | Some(Value::Null)) || port.get("targetPort") == port.get("port")
 }
 
-/// Whether the labels of its release, its selector or its ports name a Redis.
+/// Returns true if the name, labels, selector or ports of a Service suggest Redis.
 fn names_redis(service: &Value) -> bool {
     is_redis_name(text(service, "/metadata/name"))
         || list_values(service, "/metadata/labels").chain(list_values(service, "/spec/selector")).any(is_redis_name)
@@ -125,15 +127,15 @@ fn is_redis_port(port: &Value) -> bool {
     port.get("port").and_then(Value::as_i64).is_some_and(|port| PORTS.contains(&port))
 }
 
-/// Whether a port leads to the one at which the nodes of a Redis Cluster speak to each other, and to no server's own.
+/// Returns true if a Service port is 16379, the Redis Cluster bus, and is not mapped to another port number.
 fn is_bus(port: &Value) -> bool {
     port.get("port").and_then(Value::as_i64) == Some(CLUSTER_BUS)
         && port.get("targetPort").and_then(Value::as_i64).is_none_or(|target| target == CLUSTER_BUS)
 }
 
-/// The values of a map of texts.
-fn list_values<'a>(object: &'a Value, at: &str) -> impl Iterator<Item = &'a str> {
-    let map = json::at(object, at).and_then(Value::as_object);
+/// Lists the string values of the map at a JSON pointer, such as the labels of an object.
+fn list_values<'a>(object: &'a Value, pointer: &str) -> impl Iterator<Item = &'a str> {
+    let map = json::at(object, pointer).and_then(Value::as_object);
     map.into_iter().flat_map(|map| map.values()).filter_map(Value::as_str)
 }
 
@@ -143,7 +145,7 @@ mod tests {
 
     use super::*;
 
-    /// What is said of a Service of this name and spec.
+    /// Builds a Service, and returns the evidence that Redis Pods use it to find each other.
     fn detect_peer_service(name: &str, labels: &Value, spec: &Value) -> Option<&'static str> {
         let service =
             json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": name, "labels": labels}, "spec": spec});
@@ -161,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn a_service_with_the_bus_port_is_for_a_cluster_unless_somebody_needs_its_address() {
+    fn recognises_a_cluster_service_by_its_bus_port_unless_it_needs_an_ip() {
         let is_for_cluster_with = |change: Value| {
             let mut service =
                 json!({"spec": {"selector": {"app": "carts"}, "ports": [{"port": 6379}, {"port": 16379}]}});
@@ -186,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn a_service_for_clients_is_left_alone() {
+    fn does_not_report_a_service_for_clients() {
         let release = json!({"app.kubernetes.io/name": "redis", "helm.sh/chart": "redis-20.1.0"});
         let client = json!({"selector": {"app.kubernetes.io/name": "redis"}, "ports": [{"port": 6379}]});
         assert_eq!(detect_peer_service("cart-redis-master", &release, &client), None);

@@ -1,4 +1,4 @@
-//! A governing Service with a cluster IP.
+//! The rule that reports a StatefulSet whose governing Service (`spec.serviceName`) has a cluster IP.
 
 mod before_set;
 
@@ -114,18 +114,18 @@ impl ModelRule for GoverningServiceNotHeadless {
         let Some(service) = governing.service.value() else { return };
         let severity =
             if is_single_pod(workload, governing) { Severity::Info } else { choose_severity(workload, governing) };
-        let at = |path: &str| Place::new(service.object.clone(), Pointer::new(path));
-        let by_name = workload.place(Pointer::new("/spec/serviceName"));
+        let place_in_service = |path: &str| Place::new(service.object.clone(), Pointer::new(path));
+        let service_name_place = workload.place(Pointer::new("/spec/serviceName"));
         if !service.headless {
             let message = format!(
                 "governing Service {} is not headless: its Pods may get no stable DNS names",
                 service.object.name
             );
             findings.push(
-                Self::finding(workload, "serviceName", at("/spec/clusterIP"), message)
+                Self::finding(workload, "serviceName", place_in_service("/spec/clusterIP"), message)
                     .severity(severity)
                     .fix(make_headless(context, workload, governing, service))
-                    .related(by_name, "named here"),
+                    .related(service_name_place, "named here"),
             );
         } else if !service.mapped_ports.is_empty() {
             let message = format!(
@@ -134,15 +134,16 @@ impl ModelRule for GoverningServiceNotHeadless {
                 service.mapped_ports.join(", ")
             );
             let fix = Fix::display("make port equal targetPort");
-            let finding = Self::finding(workload, "ports", at("/spec/ports"), message).severity(Severity::Low);
-            findings.push(finding.fix(fix).related(by_name, "named here"));
+            let finding =
+                Self::finding(workload, "ports", place_in_service("/spec/ports"), message).severity(Severity::Low);
+            findings.push(finding.fix(fix).related(service_name_place, "named here"));
         }
     }
 
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        let first = findings.len();
+        let earlier_count = findings.len();
         ModelRule::check(self, scene.context(), findings, scene.workload());
-        for finding in findings.iter_mut().skip(first) {
+        for finding in findings.iter_mut().skip(earlier_count) {
             if finding.severity == Severity::High && are_sentinels_without_names(scene) {
                 finding.severity = Severity::Low;
             }
@@ -152,25 +153,27 @@ impl ModelRule for GoverningServiceNotHeadless {
     fn check_unnamed(&self, findings: &mut Vec<Violation>, service: &Value) {
         let (object, at) = (ObjectRef::of(service), Pointer::new("/spec/clusterIP"));
         let name = &object.name;
-        let find = |message| Self::finding_on(&object, "clusterIP", Place::new(object.clone(), at.clone()), message);
+        let new_finding =
+            |message| Self::finding_on(&object, "clusterIP", Place::new(object.clone(), at.clone()), message);
         if before_set::asks_to_be_headless(service) {
             let fix = Fix::safe(MAKE_HEADLESS).taking(Step::field(at.clone(), "None"));
-            findings.push(find(format!("Service {name} is annotated as headless")).fix(fix));
+            findings.push(new_finding(format!("Service {name} is annotated as headless")).fix(fix));
         } else if before_set::is_meant_to_be_headless(service) {
             let fix = Fix::safe(MAKE_HEADLESS).taking(Step::field(at.clone(), "None"));
-            findings
-                .push(find(format!("Service {name} is named as a headless one, but would get a cluster IP")).fix(fix));
+            findings.push(
+                new_finding(format!("Service {name} is named as a headless one, but would get a cluster IP")).fix(fix),
+            );
         } else if before_set::is_for_cluster(service) {
             let fix = Fix::safe(MAKE_HEADLESS)
                 .taking(Step::field(at.clone(), "None"))
                 .remark(Remark::Cost(Cost::NoClusterIp));
             let message = format!("Service {name} has the Redis Cluster's bus port 16379, but would get a cluster IP");
-            findings.push(find(message).since(Ruleset::V0_7).fix(fix));
+            findings.push(new_finding(message).since(Ruleset::V0_7).fix(fix));
         }
-        if let Some(why) = before_set::why_for_peers(service) {
+        if let Some(evidence) = before_set::why_for_peers(service) {
             let fix = Fix::display("if a StatefulSet is to name it, write clusterIP: None: it can't be changed later");
-            let message = format!("Service {name} has a cluster IP, but {why}");
-            findings.push(find(message).severity(Severity::Medium).fix(fix));
+            let message = format!("Service {name} has a cluster IP, but {evidence}");
+            findings.push(new_finding(message).severity(Severity::Medium).fix(fix));
         }
     }
 }
@@ -183,7 +186,8 @@ fn choose_severity(workload: &Workload, governing: &GoverningService) -> Severit
     }
 }
 
-/// Returns true for a set of Sentinels alone, if neither they nor a client use the name of a Pod. Admission sees no clients.
+/// Returns true if the workload runs only Sentinels, and neither they nor any client use the DNS name of a Pod. Returns
+/// false at admission, because the webhook does not read the clients.
 fn are_sentinels_without_names(scene: &Scene) -> bool {
     let workload = scene.workload();
     let Some(governing) = &workload.governing else { return false };
@@ -191,11 +195,11 @@ fn are_sentinels_without_names(scene: &Scene) -> bool {
         return false;
     }
     let domain = format!(".{}", governing.name);
-    for sign in ["announce-ip", "announce-hostnames yes", "known-sentinel", domain.as_str()] {
+    for evidence in ["announce-ip", "announce-hostnames yes", "known-sentinel", domain.as_str()] {
         let mut files = scene.all_containers().flat_map(|container| scene.mounted_files(container));
-        // A Secret may hold any configuration.
-        if json::mentions(scene.pod_spec(), sign)
-            || files.any(|file| file.text().is_none_or(|text| text.contains(sign)))
+        // A file whose text is unknown, such as one from a Secret, may contain any configuration.
+        if json::mentions(scene.pod_spec(), evidence)
+            || files.any(|file| file.text().is_none_or(|text| text.contains(evidence)))
         {
             return false;
         }
@@ -207,44 +211,44 @@ fn are_sentinels_without_names(scene: &Scene) -> bool {
         && connections.all(|connection| connection.mentions.iter().all(|mention| mention.host.pod.is_none()))
 }
 
-/// True if the set runs one Pod at most, and nothing is known to look for that Pod by its name.
+/// Returns true if the StatefulSet runs at most one Pod, and nothing is known to use the DNS name of that Pod.
 fn is_single_pod(workload: &Workload, governing: &GoverningService) -> bool {
     choose_severity(workload, governing) == Severity::Low && workload.replicas.value().is_some_and(|pods| *pods <= 1)
 }
 
 fn make_headless(context: &Context, workload: &Workload, governing: &GoverningService, service: &Service) -> Proposal {
     let name = &service.object.name;
-    // The API server allocates an IP before it validates, so at admission the IP need not be the user's.
-    let has_ip_of_anybody = context.door == Door::Admission && service.allocated;
-    if (!context.service_is_new || has_ip_of_anybody) && is_single_pod(workload, governing) {
+    // The API server allocates a cluster IP before validation, so at admission the user may not have written the IP.
+    let may_be_allocated_ip = context.door == Door::Admission && service.allocated;
+    if (!context.service_is_new || may_be_allocated_ip) && is_single_pod(workload, governing) {
         return Fix::display(
             "leave it while there is one Pod, which clients reach through it; more replicas need a headless Service as serviceName",
         ).into();
     }
-    if let Some(why) = &service.exposed {
+    if let Some(exposure) = &service.exposed {
         return use_other_service(
             governing,
             Remedy::decision(format!(
-                "{name} {why}, and can't be headless: create a second Service with clusterIP: None, and name that in serviceName"
+                "{name} {exposure}, and can't be headless: create a second Service with clusterIP: None, and name that in serviceName"
             )),
         );
     }
     let has_plain_ports = service.mapped_ports.is_empty() && service.unresolved_ports.is_empty();
-    if context.service_is_new && service.allocated && (has_plain_ports || !has_ip_of_anybody) {
-        let start = if has_ip_of_anybody { "create it again with" } else { "its clusterIP is set explicitly: write" };
+    if context.service_is_new && service.allocated && (has_plain_ports || !may_be_allocated_ip) {
+        let start = if may_be_allocated_ip { "create it again with" } else { "its clusterIP is set explicitly: write" };
         return use_other_service(
             governing,
             Remedy::decision(format!(
                 "{start} clusterIP: None if no client uses {}, or else name a second, headless Service in serviceName",
-                if has_ip_of_anybody { "its IP" } else { "that IP" }
+                if may_be_allocated_ip { "its IP" } else { "that IP" }
             )),
         );
     }
     let step = Step::field_of(&service.object, Pointer::new("/spec/clusterIP"), "None");
     if context.service_is_new && has_plain_ports {
-        let proposal = Fix::safe(MAKE_HEADLESS).taking(step.clone());
-        // A Service in a file may be deployed already.
-        return if context.door == Door::Files { proposal.offering(vec![step.into()]) } else { proposal };
+        let fix = Fix::safe(MAKE_HEADLESS).taking(step.clone());
+        // A Service in a file may already be deployed, so the advice must also cover an existing Service.
+        return if context.door == Door::Files { fix.offering(vec![step.into()]) } else { fix };
     }
     if !service.mapped_ports.is_empty() {
         let ports = service.mapped_ports.join(", ");
@@ -263,14 +267,14 @@ fn make_headless(context: &Context, workload: &Workload, governing: &GoverningSe
     use_other_service(governing, step.into())
 }
 
-/// Names another Service of the same Pods that is headless; where there is none, `else_by_hand` says what to do.
-fn use_other_service(governing: &GoverningService, otherwise: Remedy) -> Proposal {
-    let Some(other) = &governing.other_headless else { return otherwise.into() };
+/// Returns a fix that points `serviceName` at another headless Service of the same Pods; `fallback` if there is none.
+fn use_other_service(governing: &GoverningService, fallback: Remedy) -> Proposal {
+    let Some(headless_name) = &governing.other_headless else { return fallback.into() };
     let at = Pointer::new("/spec/serviceName");
-    let mut proposal =
-        Proposal::from(Step::field(at.clone(), other.clone()).note("it is headless and selects the same Pods"));
-    proposal.fix = Fix::unsafe_(&proposal.fix.description).replace(at, other.clone());
-    proposal
+    let mut proposed =
+        Proposal::from(Step::field(at.clone(), headless_name.clone()).note("it is headless and selects the same Pods"));
+    proposed.fix = Fix::unsafe_(&proposed.fix.description).replace(at, headless_name.clone());
+    proposed
 }
 
 #[cfg(test)]
@@ -279,7 +283,7 @@ mod tests {
     use crate::rules::finding::Severity;
     use crate::rules::testing::Fixture;
 
-    fn severity(args: &str) -> Severity {
+    fn severity_for_args(args: &str) -> Severity {
         let service = "{apiVersion: v1, kind: Service, metadata: {name: cache, namespace: shop}, spec: {}}";
         Fixture::new(&format!("args: [{args}]\n---\n{service}")).findings(&GoverningServiceNotHeadless {})[0].severity
     }
@@ -287,11 +291,14 @@ mod tests {
     #[test]
     fn replicas_that_use_no_pod_name_need_no_headless_service() {
         for host in ["master", "master.cache.svc.cluster.local", "10.0.0.7", "master-0.masters"] {
-            assert_eq!(severity(&format!("--replicaof, {host}, '6379'")), Severity::Info, "{host}");
+            assert_eq!(severity_for_args(&format!("--replicaof, {host}, '6379'")), Severity::Info, "{host}");
         }
         for host in ["cache-0.cache", "master-0.cache.shop.svc", "'${MASTER}'"] {
-            assert_eq!(severity(&format!("--replicaof, {host}, '6379'")), Severity::High, "{host}");
+            assert_eq!(severity_for_args(&format!("--replicaof, {host}, '6379'")), Severity::High, "{host}");
         }
-        assert_eq!(severity("--replicaof, master, '6379', --replica-announce-ip, cache-1.cache"), Severity::High);
+        assert_eq!(
+            severity_for_args("--replicaof, master, '6379', --replica-announce-ip, cache-1.cache"),
+            Severity::High
+        );
     }
 }
