@@ -1,11 +1,11 @@
-//! Rules on operators' resources: fields that the API server accepts and the operator does not follow.
+//! Rules on operators' custom resources, for fields that the API server accepts but the operator ignores or refuses.
 
 pub(crate) mod operator_field_ignored;
 pub(crate) mod operator_refuses_resource;
 
 use super::registry::Entry;
 
-/// The rules of this group, in the order of every table that we print.
+/// The rules on operators' custom resources, in the order in which Plimsoll prints them.
 pub(crate) const RULES: &[Entry] = &[
     Entry::with_scene::<operator_refuses_resource::OperatorRefusesResource>(),
     Entry::with_scene::<operator_field_ignored::OperatorFieldIgnored>(),

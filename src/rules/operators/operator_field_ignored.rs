@@ -1,4 +1,4 @@
-//! A field of an operator's resource that has no effect.
+//! The rule that reports a field of a custom resource which its operator ignores.
 
 use crate::operators::NoteKind;
 use crate::rules::finding::Severity;
@@ -74,7 +74,7 @@ rule! {
     }
 }
 
-/// The subject of the finding on TLS.
+/// The subject of the finding that the operator ignores `spec.TLS` for embedded Sentinels.
 const TLS: &str = "spec.TLS";
 
 impl SceneRule for OperatorFieldIgnored {
@@ -96,7 +96,7 @@ mod tests {
     use super::OperatorFieldIgnored as Rule;
     use crate::rules::testing::{advises, finds, passes};
 
-    fn opstree(kind: &str, spec: &str) -> String {
+    fn opstree_resource(kind: &str, spec: &str) -> String {
         format!(
             "{{apiVersion: redis.redis.opstreelabs.in/v1beta2, kind: {kind}, metadata: {{name: a, namespace: shop}}, spec: \
              {{clusterSize: 3, kubernetesConfig: {{image: 'redis:7.0.15', resources: {{limits: {{memory: 1Gi}}}}}}, {spec}}}}}"
@@ -104,8 +104,8 @@ mod tests {
     }
 
     #[test]
-    fn the_percentage_needs_a_limit_and_the_gate() {
-        let resource = opstree("Redis", "redisConfig: {maxMemoryPercentOfLimit: 80}");
+    fn the_maxmemory_percentage_needs_a_memory_limit_and_the_feature_gate() {
+        let resource = opstree_resource("Redis", "redisConfig: {maxMemoryPercentOfLimit: 80}");
         let with_child = |init: &str| {
             format!(
                 "{resource}\n---\n{{apiVersion: apps/v1, kind: StatefulSet, metadata: {{name: a, namespace: shop, \
@@ -124,7 +124,7 @@ mod tests {
         let with_key = |key: &str| {
             format!(
                 "{}\n---\n{{apiVersion: v1, kind: ConfigMap, metadata: {{name: extra, namespace: shop}}, data: {{{key}: ''}}}}",
-                opstree("Redis", "redisConfig: {additionalRedisConfig: extra}")
+                opstree_resource("Redis", "redisConfig: {additionalRedisConfig: extra}")
             )
         };
         advises::<Rule>(&with_key("redis.conf"), "rename the key in ConfigMap extra to redis-additional.conf");
@@ -132,36 +132,42 @@ mod tests {
     }
 
     #[test]
-    fn a_cluster_has_dead_fields() {
+    fn reports_the_ignored_fields_of_a_redis_cluster() {
         let claim = "storage: {volumeClaimTemplate: {spec: {resources: {requests: {storage: 4Gi}}}}}";
-        finds::<Rule>(&opstree("RedisCluster", claim), "without spec.persistenceEnabled");
-        passes::<Rule>(&opstree("RedisCluster", &format!("{claim}, persistenceEnabled: true")));
-        passes::<Rule>(&opstree("RedisReplication", claim));
+        finds::<Rule>(&opstree_resource("RedisCluster", claim), "without spec.persistenceEnabled");
+        passes::<Rule>(&opstree_resource("RedisCluster", &format!("{claim}, persistenceEnabled: true")));
+        passes::<Rule>(&opstree_resource("RedisReplication", claim));
         let role = "redisFollower: {redisConfig: {dynamicConfig: [maxmemory 1gb]}}";
-        finds::<Rule>(&opstree("RedisCluster", role), "spec.redisFollower.redisConfig.dynamicConfig has no effect");
+        finds::<Rule>(
+            &opstree_resource("RedisCluster", role),
+            "spec.redisFollower.redisConfig.dynamicConfig has no effect",
+        );
     }
 
     #[test]
     fn empty_blocks_that_the_operator_writes_back_are_not_fields() {
         let written_back = "resources: {}, redisLeader: {}, storage: {volumeClaimTemplate: {spec: {resources: {}}}}";
-        passes::<Rule>(&opstree("RedisCluster", written_back));
+        passes::<Rule>(&opstree_resource("RedisCluster", written_back));
     }
 
     #[test]
     fn a_refused_line_is_reported_once_for_both_roles() {
         let lines = "redisConfig: {dynamicConfig: [maxmemory 1Gi, maxmemory-policy allkeys-lru]}";
-        finds::<Rule>(&opstree("RedisCluster", lines), "dynamicConfig[0] has no effect, nor has any later line");
+        finds::<Rule>(
+            &opstree_resource("RedisCluster", lines),
+            "dynamicConfig[0] has no effect, nor has any later line",
+        );
     }
 
     #[test]
     fn embedded_sentinels_compute_their_quorum() {
         let sentinels = |size: u32| format!("sentinel: {{size: {size}, quorum: '2', image: 'redis:7.0.15'}}");
-        finds::<Rule>(&opstree("RedisReplication", &sentinels(5)), "size/2+1, which is 3");
-        passes::<Rule>(&opstree("RedisReplication", &sentinels(3)));
+        finds::<Rule>(&opstree_resource("RedisReplication", &sentinels(5)), "size/2+1, which is 3");
+        passes::<Rule>(&opstree_resource("RedisReplication", &sentinels(3)));
     }
 
     #[test]
-    fn valkeys_own_directives_win() {
+    fn reports_a_directive_that_the_valkey_operator_overrides() {
         let cluster = "{apiVersion: valkey.io/v1alpha1, kind: ValkeyCluster, metadata: {name: a}, spec: {shards: 3, \
                        config: {cluster-node-timeout: '9000'}}}";
         finds::<Rule>(cluster, "the operator sets it to 2000");

@@ -1,4 +1,4 @@
-//! A resource that the API server accepts and its operator does not serve.
+//! The rule that reports a custom resource which the API server accepts but its operator can't reconcile.
 
 use crate::operators::NoteKind;
 use crate::rules::finding::Severity;
@@ -85,7 +85,7 @@ mod tests {
     use super::OperatorRefusesResource as Rule;
     use crate::rules::testing::{finds, passes};
 
-    fn failover(metadata: &str, redis: &str) -> String {
+    fn redis_failover(metadata: &str, redis: &str) -> String {
         format!(
             "{{apiVersion: databases.spotahome.com/v1, kind: RedisFailover, metadata: {{{metadata}}}, spec: {{redis: {{{redis}}}}}}}"
         )
@@ -93,7 +93,7 @@ mod tests {
 
     #[test]
     fn a_line_that_config_set_refuses_stops_the_operator() {
-        let with = |line: &str| failover("name: a", &format!("customConfig: [hz 20, '{line}']"));
+        let with = |line: &str| redis_failover("name: a", &format!("customConfig: [hz 20, '{line}']"));
         finds::<Rule>(&with("databases 4"), "customConfig[1] is refused by CONFIG SET (it can be set only at start)");
         finds::<Rule>(&with("maxmemory 1Gi"), "does not take this value");
         finds::<Rule>(&with("appendonly"), "it has no value");
@@ -105,28 +105,28 @@ mod tests {
 
     #[test]
     fn a_custom_probe_needs_a_handler() {
-        finds::<Rule>(&failover("name: a", "customLivenessProbe: {timeoutSeconds: 5}"), "has no handler");
-        passes::<Rule>(&failover("name: a", "customLivenessProbe: {tcpSocket: {port: 6379}}"));
+        finds::<Rule>(&redis_failover("name: a", "customLivenessProbe: {timeoutSeconds: 5}"), "has no handler");
+        passes::<Rule>(&redis_failover("name: a", "customLivenessProbe: {tcpSocket: {port: 6379}}"));
     }
 
     #[test]
     fn a_name_has_at_most_48_characters() {
-        passes::<Rule>(&failover(&format!("name: {}", "a".repeat(48)), ""));
-        finds::<Rule>(&failover(&format!("name: {}", "a".repeat(49)), ""), "longer than 48");
+        passes::<Rule>(&redis_failover(&format!("name: {}", "a".repeat(48)), ""));
+        finds::<Rule>(&redis_failover(&format!("name: {}", "a".repeat(49)), ""), "longer than 48");
     }
 
     #[test]
-    fn only_freshworks_has_a_ceiling() {
+    fn only_the_freshworks_operator_caps_maxmemory() {
         const FRESHWORKS: &str = "name: a, labels: {redis-failover.freshworks.com/operator-group: main}";
         let redis =
             |resources: &str, size: &str| format!("resources: {{{resources}}}, customConfig: [maxmemory {size}]");
         let both = "requests: {memory: 1000Mi}, limits: {memory: 2Gi}";
-        passes::<Rule>(&failover(FRESHWORKS, &redis(both, "900mb")));
-        finds::<Rule>(&failover(FRESHWORKS, &redis(both, "901mb")), "above 90% of the memory request");
-        passes::<Rule>(&failover("name: a", &redis(both, "901mb")));
-        finds::<Rule>(&failover(FRESHWORKS, &redis("limits: {memory: 1Gi}", "1gb")), "of the memory limit");
-        passes::<Rule>(&failover(FRESHWORKS, &redis("", "1gb")));
+        passes::<Rule>(&redis_failover(FRESHWORKS, &redis(both, "900mb")));
+        finds::<Rule>(&redis_failover(FRESHWORKS, &redis(both, "901mb")), "above 90% of the memory request");
+        passes::<Rule>(&redis_failover("name: a", &redis(both, "901mb")));
+        finds::<Rule>(&redis_failover(FRESHWORKS, &redis("limits: {memory: 1Gi}", "1gb")), "of the memory limit");
+        passes::<Rule>(&redis_failover(FRESHWORKS, &redis("", "1gb")));
         let reserved = format!("{}, reservedPodMemoryPercent: 30", redis(both, "800mb"));
-        finds::<Rule>(&failover("name: a", &reserved), "above 70%");
+        finds::<Rule>(&redis_failover("name: a", &reserved), "above 70%");
     }
 }
