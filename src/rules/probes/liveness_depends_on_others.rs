@@ -1,4 +1,4 @@
-//! A liveness probe that fails when another server does.
+//! The rule that reports a liveness probe which fails when another server is down.
 
 use crate::kubernetes::{said, text};
 use crate::rules::chart_fix::{Advice, ChartFix};
@@ -13,7 +13,7 @@ use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Probe};
 
 const OTHER_HOST: &str = "connects to another host";
-/// Replies that say how other servers are doing, with the words for them.
+/// The fields of Redis replies that show the state of other servers, each with its text for the finding's message.
 const STATES_OF_OTHERS: [(&str, &str); 3] = [
     ("master_link_status", "requires a link to the master"),
     ("primary_link_status", "requires a link to the master"),
@@ -69,7 +69,7 @@ rule! {
     }
     RuleTraits {
         harm: Some(Harm::ProbeKill),
-        in_values: Some(in_values),
+        in_values: Some(advise_chart_values),
     }
 }
 
@@ -95,30 +95,31 @@ fn find_dependency(scene: &Scene, redis: &Container, liveness: &Probe) -> Option
     if hosts.iter().any(|host| !host.is_empty() && scene.classify_host(host) == Host::Other) {
         return Some(OTHER_HOST);
     }
-    // Reading a script costs more than all else in this rule, and a command without these texts asks only its own Pod.
-    let signs = ["/", "-h", "-u", "_stat"];
-    if !said(&liveness.declared, "/exec/command").any(|word| signs.iter().any(|sign| word.contains(sign))) {
+    // This early return avoids reading the script, the slowest part of the rule. A command without any of these
+    // substrings queries only its own Pod.
+    let hints = ["/", "-h", "-u", "_stat"];
+    if !said(&liveness.declared, "/exec/command").any(|word| hints.iter().any(|hint| word.contains(hint))) {
         return None;
     }
     let script = scene.probe_script(redis, liveness);
     if script.calls.iter().any(|call| call.host == Host::Other && script.needs(call)) {
         return Some(OTHER_HOST);
     }
-    // A probe that tests the role asks for the link only in a replica.
+    // A probe that tests the role checks the replication link only on a replica, so it never fails on a fixed master.
     if script.mentions("role") && matches!(scene.starts_as(), Some(StartsAs::Master)) && !scene.is_under_sentinel() {
         return None;
     }
-    STATES_OF_OTHERS.iter().find(|(field, _)| script.demands(field)).map(|(_, words)| *words)
+    STATES_OF_OTHERS.iter().find(|(field, _)| script.demands(field)).map(|(_, description)| *description)
 }
 
-/// Names the values that replace the probe of Bitnami's replicas.
-fn in_values(chart: &ChartFix) -> Option<Advice> {
+/// Returns the Helm values that replace the liveness probe of Bitnami's replicas with one that pings only locally.
+fn advise_chart_values(chart: &ChartFix) -> Option<Advice> {
     let prefix = chart.keys.section.probes?;
     let mut probe = chart.container.probes.liveness.as_ref()?.declared.clone();
     let command = probe.pointer_mut("/exec/command")?.as_array_mut()?.last_mut()?;
     let (folder, rest) = command.as_str()?.split_once("ping_liveness_local_and_")?;
     *command = format!("{folder}ping_liveness_local.sh {}", rest.split_once(' ')?.1).into();
-    // Before 17.2 the chart ignores a custom probe while its own is enabled.
+    // Before version 17.2, Bitnami's chart ignores a custom probe while the built-in probe is enabled.
     chart.advise(vec![
         chart.set(&format!("{prefix}livenessProbe.enabled"), false),
         chart.set(&format!("{prefix}customLivenessProbe"), probe),
@@ -130,7 +131,7 @@ mod tests {
     use super::LivenessDependsOnOthers as Rule;
     use crate::rules::testing::{finds, passes};
 
-    fn probing(script: &str) -> String {
+    fn with_liveness_script(script: &str) -> String {
         format!(
             "{{env: [{{name: UPSTREAM, value: cart-0.cart}}, {{name: SELF, value: localhost}}], \
              livenessProbe: {{exec: {{command: [sh, -c, '{script}']}}}}}}"
@@ -147,20 +148,23 @@ mod tests {
             "redis-cli -u redis://:secret@cart:6379/0 ping",
             "/health/ping_liveness_local_and_master.sh 5",
         ] {
-            finds::<Rule>(&probing(script), "connects to another host");
+            finds::<Rule>(&with_liveness_script(script), "connects to another host");
         }
         finds::<Rule>("livenessProbe: {tcpSocket: {host: cart-master, port: 6379}}", "connects to another host");
     }
 
     #[test]
-    fn the_state_of_others_counts_too() {
-        finds::<Rule>(&probing("redis-cli info replication | grep master_link_status:up"), "a link to the master");
-        finds::<Rule>(&probing("redis-cli cluster info | grep -q cluster_state:ok"), "the whole cluster");
+    fn reports_a_probe_that_requires_the_master_link_or_the_cluster_state() {
+        finds::<Rule>(
+            &with_liveness_script("redis-cli info replication | grep master_link_status:up"),
+            "a link to the master",
+        );
+        finds::<Rule>(&with_liveness_script("redis-cli cluster info | grep -q cluster_state:ok"), "the whole cluster");
     }
 
     #[test]
-    fn a_question_for_replicas_passes_in_a_lone_master() {
-        let probe = probing(
+    fn accepts_a_replica_only_check_on_a_standalone_master() {
+        let probe = with_liveness_script(
             "if redis-cli info | grep -q role:slave; then redis-cli info | grep -q master_link_status:up || exit 1; fi",
         );
         passes::<Rule>(&probe);
@@ -168,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn the_own_pod_and_questions_without_consequence_pass() {
+    fn accepts_calls_to_the_own_pod_and_calls_whose_result_is_ignored() {
         for script in [
             "redis-cli -h $(hostname) ping",
             "redis-cli -h $SELF ping && redis-cli -h ::1 ping",
@@ -179,7 +183,7 @@ mod tests {
             "redis-cli -h cart-master ping; redis-cli ping",
             "/health/ping_liveness_local.sh 5",
         ] {
-            passes::<Rule>(&probing(script));
+            passes::<Rule>(&with_liveness_script(script));
         }
         passes::<Rule>("readinessProbe: {exec: {command: [redis-cli, -h, cart-master, ping]}}");
     }

@@ -1,4 +1,4 @@
-//! A liveness probe that restarts a server before it has loaded its data set.
+//! The rule that reports a liveness probe which restarts a server before the server has loaded its data set.
 
 use serde_json::{Value, json};
 
@@ -24,11 +24,13 @@ use crate::workload::{Container, Persistence, Probe};
 
 const FIELD: &str = "startupProbe";
 const PERIOD_SECONDS: u64 = 10;
-/// The time for an append-only file. Its commands are run again one by one, so maxmemory says little about that.
+/// The time that probes must allow for loading an append-only file. Redis replays the file's commands one by one, so
+/// the load time can't be estimated from maxmemory.
 const AOF_SECONDS: u64 = 1800;
-/// The least time for one where no startupProbe can be added.
+/// The shortest time that probes must allow for loading an append-only file if Plimsoll can't add a `startupProbe`.
 const MIN_AOF_SECONDS: u64 = 300;
-/// The longest command that is copied: the mark holds it too.
+/// The size limit for a liveness command that is copied into a new `startupProbe`, because the mark stores the copy
+/// too.
 const MAX_COMMAND_BYTES: usize = 2 << 10;
 
 rule! {
@@ -106,50 +108,64 @@ impl SceneRule for LivenessFailsWhileLoading {
 
 fn check_probe(scene: &Scene, server: &Container, liveness: &Probe) -> Option<Violation> {
     let (bytes, speed) = (scene.full_data_set(server).unwrap_or(0), scene.disk_speed(server));
-    let load = speed.seconds_for(bytes);
-    let appends = matches!(Scene::kept_persistence(server), Some(Persistence::Aof | Persistence::Both));
-    if !appends && (load <= window(liveness) || !loads_data(scene, server)) {
+    let load_seconds = speed.seconds_for(bytes);
+    let has_aof = matches!(Scene::kept_persistence(server), Some(Persistence::Aof | Persistence::Both));
+    if !has_aof && (load_seconds <= window(liveness) || !loads_data(scene, server)) {
         return None;
     }
     let startup = startup_window(scene, server)?;
-    let allowed = startup.seconds.saturating_add(window(liveness));
-    let replay = if appends { seconds_to_replay(scene, server, &startup) } else { 0 };
+    let allowed_seconds = startup.seconds.saturating_add(window(liveness));
+    let replay_seconds = if has_aof { seconds_to_replay(scene, server, &startup) } else { 0 };
     let script = scene.probe_script(server, liveness);
-    if load.max(replay) <= allowed || !script.fails_on_reply("loading") || !script.is_understood() {
+    if load_seconds.max(replay_seconds) <= allowed_seconds
+        || !script.fails_on_reply("loading")
+        || !script.is_understood()
+    {
         return None;
     }
     if always_fails(scene, server, liveness) {
-        return None; // That is the larger fault, and a copy of the command would fail too.
+        return None; // `probe-cannot-pass` reports this probe, and a `startupProbe` with its command would fail too.
     }
-    let find = |why: &str| {
-        let text =
-            format!("livenessProbe expects PONG and fails after {allowed} s, but {why} is restarted again and again");
+    let new_finding = |cause: &str| {
+        let text = format!(
+            "livenessProbe expects PONG and fails after {allowed_seconds} s, but {cause} is restarted again and again"
+        );
         let (workload, message) = (scene.workload(), Message::in_container(&server.name, text));
         LivenessFailsWhileLoading::finding(workload, &server.name, workload.place(liveness.at.clone()), message)
     };
-    let wait = load.saturating_mul(3);
-    if load <= allowed {
-        let finding = find("an append-only file of any size can take minutes to load: then the server");
-        // Without a gap, it excuses no probe that is too short for the data set itself.
+    let wait_seconds = load_seconds.saturating_mul(3);
+    if load_seconds <= allowed_seconds {
+        let finding = new_finding("an append-only file of any size can take minutes to load: then the server");
+        // The gap (the distance from the allowed value) is 0, so that the ratchet does not let this finding excuse a
+        // probe that is too short for the size of the data set.
         return Some(finding.since(Ruleset::V0_7).gap(0.0).fix(wait_for_load(
             scene,
             server,
             liveness,
-            wait.max(replay),
+            wait_seconds.max(replay_seconds),
         )));
     }
-    let wait = if waits_for_append_only_files(scene.ruleset()) { wait.max(replay) } else { wait };
-    let why = format!("loading {} takes about {load} s{}: a full server", size::about(bytes), speed.describe_limit());
-    Some(find(&why).gap(share(load - allowed, load)).fix(wait_for_load(scene, server, liveness, wait)))
+    let wait_seconds =
+        if waits_for_append_only_files(scene.ruleset()) { wait_seconds.max(replay_seconds) } else { wait_seconds };
+    let cause =
+        format!("loading {} takes about {load_seconds} s{}: a full server", size::about(bytes), speed.describe_limit());
+    Some(new_finding(&cause).gap(share(load_seconds - allowed_seconds, load_seconds)).fix(wait_for_load(
+        scene,
+        server,
+        liveness,
+        wait_seconds,
+    )))
 }
 
-/// Returns the time that the probes have to leave an append-only file, whatever its size.
+/// Returns the seconds that the probes must allow for loading an append-only file of any size; 0 if this is not
+/// checked.
 fn seconds_to_replay(scene: &Scene, server: &Container, startup: &StartupWindow) -> u64 {
-    let is_chosen = startup.waits || scene.operator_kind().is_some();
-    if !is_chosen {
+    let has_deliberate_timing = startup.waits || scene.operator_kind().is_some();
+    if !has_deliberate_timing {
         return AOF_SECONDS;
     }
-    // An older ruleset writes shorter probes itself. An owned one is written anew at the next rollout.
+    // Under an older ruleset Plimsoll itself writes shorter `startupProbe`s, and an owned `startupProbe` is rewritten
+    // at the next rollout, so neither case is reported.
     let is_judged =
         waits_for_append_only_files(scene.ruleset()) && !scene.context().owned.contains(&server.name, FIELD);
     if is_judged { MIN_AOF_SECONDS } else { 0 }
@@ -166,14 +182,15 @@ fn window(probe: &Probe) -> u64 {
     u64::try_from(probe.initial_delay_seconds.saturating_add(tries)).unwrap_or(0)
 }
 
-/// The time for which a startupProbe holds liveness back while the server loads.
+/// The time for which a `startupProbe` delays the liveness probe while the server loads its data.
 struct StartupWindow {
     seconds: u64,
-    /// True if the probe passes only after the load.
+    /// True if the `startupProbe` passes only after the server has loaded its data.
     waits: bool,
 }
 
-/// Returns `None` if the startupProbe's answer to a loading server is unknown.
+/// Returns the time for which the server's `startupProbe` delays the liveness probe; `None` if it is unknown whether
+/// the `startupProbe` passes while the server loads.
 fn startup_window(scene: &Scene, server: &Container) -> Option<StartupWindow> {
     let Some(startup) = &server.probes.startup else { return Some(StartupWindow { seconds: 0, waits: false }) };
     let script = scene.probe_script(server, startup);
@@ -181,14 +198,14 @@ fn startup_window(scene: &Scene, server: &Container) -> Option<StartupWindow> {
     if startup.is_open || startup.declared.get("httpGet").is_some() || !script.is_understood() || !only_pings {
         return None;
     }
-    // A script that names LOADING without PONG waits for its end.
+    // A script that mentions `LOADING` but not `PONG` is taken to wait until the server has finished loading.
     let waits = script.fails_on_reply("loading") || (script.mentions("loading") && !script.mentions("pong"));
     let seconds = if waits { window(startup) } else { u64::try_from(startup.initial_delay_seconds).ok()? };
     Some(StartupWindow { seconds, waits })
 }
 
-fn wait_for_load(scene: &Scene, server: &Container, liveness: &Probe, wait: u64) -> Proposal {
-    let tries = wait.div_ceil(PERIOD_SECONDS).min(u64::from(u16::MAX));
+fn wait_for_load(scene: &Scene, server: &Container, liveness: &Probe, wait_seconds: u64) -> Proposal {
+    let tries = wait_seconds.div_ceil(PERIOD_SECONDS).min(u64::from(u16::MAX));
     let seconds = tries * PERIOD_SECONDS;
     if scene.operator_kind().is_some() {
         let period = u64::try_from(liveness.period_seconds).unwrap_or(PERIOD_SECONDS).max(1);
@@ -200,7 +217,8 @@ fn wait_for_load(scene: &Scene, server: &Container, liveness: &Probe, wait: u64)
         return Remedy::decision(format!(
             "let the livenessProbe accept LOADING, or give the container a startupProbe that waits for PONG for {seconds} s" )).into();
     }
-    // Every field that the API server defaults is written, so that the stored probe equals the owned one.
+    // The probe includes every field that the API server would default, so that the stored probe equals the owned
+    // value.
     let probe = json!({
         "exec": exec,
         "timeoutSeconds": liveness.timeout_seconds,
@@ -219,7 +237,7 @@ mod tests {
 
     const PONG: &str = "redis-cli ping | grep -q PONG";
 
-    fn server(script: &str, more: &str) -> String {
+    fn server_with_liveness(script: &str, more: &str) -> String {
         let liveness = format!("livenessProbe: {{exec: {{command: [sh, -c, '{script}']}}, timeoutSeconds: 5}}");
         format!("{{args: [--maxmemory, 6gb, --appendonly, 'yes'], {liveness}, {more}}}")
     }
@@ -230,11 +248,11 @@ mod tests {
             "startupProbe: {{exec: {{command: [sh, -c, '{PONG}']}}, timeoutSeconds: 5, periodSeconds: 10, \
              successThreshold: 1, failureThreshold: 20}}"
         );
-        fixes::<Rule>(&server(PONG, ""), &server(PONG, &startup));
+        fixes::<Rule>(&server_with_liveness(PONG, ""), &server_with_liveness(PONG, &startup));
     }
 
     #[test]
-    fn speaks_only_if_pong_is_demanded() {
+    fn reports_only_a_probe_that_requires_pong() {
         for script in [
             PONG,
             "valkey-cli -e ping",
@@ -242,7 +260,7 @@ mod tests {
             "r=$(redis-cli ping); if [ \"$r\" != PONG ]; then echo still LOADING; exit 1; fi",
             "/health/ping_readiness_local.sh 5",
         ] {
-            finds::<Rule>(&server(script, ""), "fails after 30 s, but loading 6144mb takes about 65 s");
+            finds::<Rule>(&server_with_liveness(script, ""), "fails after 30 s, but loading 6144mb takes about 65 s");
         }
         for script in [
             "redis-cli ping",
@@ -252,13 +270,14 @@ mod tests {
             "/health/ping_liveness_local.sh 5",
             "/unseen.sh",
         ] {
-            passes::<Rule>(&server(script, ""));
+            passes::<Rule>(&server_with_liveness(script, ""));
         }
     }
 
     #[test]
     fn a_startup_probe_counts_if_it_waits_for_the_load() {
-        let startup = |handler: &str| server(PONG, &format!("startupProbe: {{{handler}, failureThreshold: 60}}"));
+        let startup =
+            |handler: &str| server_with_liveness(PONG, &format!("startupProbe: {{{handler}, failureThreshold: 60}}"));
         passes::<Rule>(&startup("exec: {command: [redis-cli, -e, ping]}"));
         passes::<Rule>(&startup("exec: {command: [/unseen.sh]}"));
         shows::<Rule>(&startup("tcpSocket: {port: 6379}"));
@@ -267,9 +286,14 @@ mod tests {
 
     #[test]
     fn a_small_or_absent_data_set_loads_in_time() {
-        passes::<Rule>(&server(PONG, "").replace("6gb", "2gb").replace("--appendonly, 'yes'", "--save, '60 1'"));
-        passes::<Rule>(&server(PONG, "").replace("--appendonly, 'yes'", "--save, ''"));
-        finds::<Rule>(&server(PONG, "").replace("--appendonly, 'yes'", "--save, '', --replicaof, m, '6379'"), "65 s");
+        passes::<Rule>(
+            &server_with_liveness(PONG, "").replace("6gb", "2gb").replace("--appendonly, 'yes'", "--save, '60 1'"),
+        );
+        passes::<Rule>(&server_with_liveness(PONG, "").replace("--appendonly, 'yes'", "--save, ''"));
+        finds::<Rule>(
+            &server_with_liveness(PONG, "").replace("--appendonly, 'yes'", "--save, '', --replicaof, m, '6379'"),
+            "65 s",
+        );
     }
 
     #[test]
@@ -279,21 +303,21 @@ mod tests {
              successThreshold: 1, failureThreshold: 180}}"
         );
         for maxmemory in ["64mb", "'0'"] {
-            let [before, after] = ["", &startup].map(|more| server(PONG, more).replace("6gb", maxmemory));
+            let [before, after] = ["", &startup].map(|more| server_with_liveness(PONG, more).replace("6gb", maxmemory));
             fixes::<Rule>(&before, &after);
         }
-        shows::<Rule>(&server(PONG, "startupProbe: {tcpSocket: {port: 6379}}").replace("6gb", "64mb"));
-        passes::<Rule>(&server("redis-cli ping", "").replace("6gb", "64mb"));
+        shows::<Rule>(&server_with_liveness(PONG, "startupProbe: {tcpSocket: {port: 6379}}").replace("6gb", "64mb"));
+        passes::<Rule>(&server_with_liveness("redis-cli ping", "").replace("6gb", "64mb"));
     }
 
     #[test]
-    fn a_probe_that_never_passes_has_its_own_rule() {
-        passes::<Rule>(&server("redis-cli -p 7000 ping | grep PONG", ""));
+    fn skips_a_probe_that_never_passes() {
+        passes::<Rule>(&server_with_liveness("redis-cli -p 7000 ping | grep PONG", ""));
     }
 
     #[test]
     fn a_password_is_never_copied() {
-        shows::<Rule>(&server("redis-cli -a hunter2 ping | grep PONG", ""));
+        shows::<Rule>(&server_with_liveness("redis-cli -a hunter2 ping | grep PONG", ""));
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Rules on probes: what kills a server that is only busy.
+//! Rules on probes and grace periods, such as a probe that kills a server which is only busy.
 
 mod liveness_depends_on_others;
 mod liveness_fails_while_loading;
@@ -12,7 +12,7 @@ mod termination_grace_short;
 
 use super::registry::Entry;
 
-/// The rules of this group, in the order of every table that we print.
+/// The rules on probes, in the order in which Plimsoll prints them.
 pub(crate) const RULES: &[Entry] = &[
     Entry::with_model::<probe_timeout_short::ProbeTimeoutShort>(),
     Entry::with_model::<probe_delay_short::ProbeDelayShort>(),

@@ -1,4 +1,4 @@
-//! A server that ends up with another password than the one that its probes and clients send.
+//! The rule that reports a server whose password differs from the password that its probes and clients send.
 
 use serde_json::Value;
 
@@ -66,14 +66,14 @@ rule! {
     }
 }
 
-/// The text that takes the place of a Secret's value, to see what a start script makes of its line break.
+/// A dummy value for a Secret, used to find out whether a start script keeps the value's trailing line break.
 const STAND_IN: &str = "stand-in";
 
-/// The reason why a login fails.
+/// The reason why a probe's or client's login to Redis fails.
 enum Fault<'a> {
-    /// The server's password is the name of this variable.
+    /// A reference to this environment variable is not expanded, so the reference itself is the server's password.
     NotExpanded(&'a str),
-    /// The server's password is `$(NAME)`, and the container has no such variable.
+    /// The server's password is the literal text `$(NAME)`, because the container declares no such variable.
     Undeclared,
     NotExpandedInProbe,
     OtherText,
@@ -89,7 +89,7 @@ enum Sent {
         name: String,
         keeps_line_break: Option<bool>,
     },
-    /// `$(NAME)` of a variable from a Secret.
+    /// The probe passes `$(NAME)` for a variable from a Secret, which the kubelet does not expand in probes.
     NotExpanded,
 }
 
@@ -104,7 +104,8 @@ impl SceneRule for PasswordMismatch {
 fn judge(scene: &Scene, redis: &Container) -> Option<Violation> {
     let container = scene.container(redis);
     let (line, place) = find_password(redis, container)?;
-    // In the words of a script, the model writes `${NAME}` for a value that it does not know.
+    // For a start script, the model writes `${NAME}` in place of an unknown value. So `${NAME}` is literally the
+    // password only in a ConfigMap's line or in a container argument.
     let is_verbatim = (place.object.kind == "ConfigMap" && place.line.is_some()) || is_argument(line, container);
     let is_filled_by_flux = line.password() == Some(Password::Variable)
         && scene.rendering().is_some_and(|facts| facts.has_hidden_variables);
@@ -116,7 +117,7 @@ fn judge(scene: &Scene, redis: &Container) -> Option<Violation> {
             (Sent::Text(password), _) if line.has_password(&password) => None,
             (_, Some(variable)) => Some(Fault::NotExpanded(variable)),
             _ if has_undeclared_reference(line, container) => Some(Fault::Undeclared),
-            // An assumed password is a stand-in, not the server's.
+            // If the model assumes any fact, its password may be a dummy value, so the comparison would prove nothing.
             (Sent::Text(_), None) if scene.workload().assumed_facts().next().is_some() => None,
             (Sent::Text(_), None) => (line.password() == Some(Password::Literal)).then_some(Fault::OtherText),
             (Sent::Variable { name, keeps_line_break }, None) => {
@@ -136,44 +137,52 @@ fn judge(scene: &Scene, redis: &Container) -> Option<Violation> {
     Some(report(scene, redis, place, &fault, "clients with the real password get WRONGPASS").severity(Severity::Medium))
 }
 
-/// Returns the `requirepass` line, if it alone decides the password in every way to start.
+/// Returns the `requirepass` line and its place, if that line alone sets the password on every execution path of the
+/// container's start script.
 fn find_password<'a>(redis: &'a Container, container: &Value) -> Option<(&'a Applied, Place)> {
     if !is_known_image(&redis.image) && list(container, "/command").is_empty() {
         return None;
     }
     let first = StartVariant::all(redis).next()?;
     let line = first.lines("requirepass")?.last()?;
-    for way in StartVariant::all(redis) {
-        let has_users = way.lines("user")?.chain(way.lines("aclfile")?).next().is_some();
-        if has_users || way.is_scripted_by_image(container) || way.lines("requirepass")?.last()?.words != line.words {
+    for variant in StartVariant::all(redis) {
+        let has_users = variant.lines("user")?.chain(variant.lines("aclfile")?).next().is_some();
+        if has_users
+            || variant.is_scripted_by_image(container)
+            || variant.lines("requirepass")?.last()?.words != line.words
+        {
             return None;
         }
     }
     (line.password()? != Password::Empty).then_some((line, first.place(line)))
 }
 
-/// Returns true if an item of `command` or `args` is the password as the server gets it.
-fn is_argument(line: &Applied, container: &Value) -> bool {
+/// Returns true if an item of the container's `command` or `args` is literally the password of the `requirepass` line.
+fn is_argument(requirepass: &Applied, container: &Value) -> bool {
     let mut words = said(container, "/command").chain(said(container, "/args"));
-    words.any(|word| line.has_password(word.trim_start_matches("--requirepass ").trim_matches('"')))
+    words.any(|word| requirepass.has_password(word.trim_start_matches("--requirepass ").trim_matches('"')))
 }
 
-/// Returns true if the kubelet leaves a `$(NAME)` as it is written.
-fn has_undeclared_reference(line: &Applied, container: &Value) -> bool {
+/// Returns true if the password is a `$(NAME)` in `command` or `args` that the kubelet leaves unexpanded.
+fn has_undeclared_reference(requirepass: &Applied, container: &Value) -> bool {
     let mut words = said(container, "/command").chain(said(container, "/args"));
-    words.any(|word| word.starts_with("$(") && word.ends_with(')') && line.has_password(&word))
+    words.any(|word| word.starts_with("$(") && word.ends_with(')') && requirepass.has_password(&word))
 }
 
-/// Finds the container's variable whose name is the password. Any other name may be filled in before the manifest is applied.
-fn find_named_variable<'a>(line: &Applied, container: &'a Value) -> Option<&'a str> {
+/// Returns the name of the container's environment variable whose unexpanded reference, such as `${NAME}`, is the
+/// password. Other names are ignored, because a tool may substitute them before the manifest is applied.
+fn find_named_variable<'a>(requirepass: &Applied, container: &'a Value) -> Option<&'a str> {
     let entries =
         list(container, "/env").iter().filter(|entry| !is_password_placeholder(text(entry, "/value").as_bytes()));
     entries.map(|entry| text(entry, "/name")).find(|name| {
-        [format!("${name}"), format!("${{{name}}}"), format!("$({name})")].iter().any(|form| line.has_password(form))
+        [format!("${name}"), format!("${{{name}}}"), format!("$({name})")]
+            .iter()
+            .any(|form| requirepass.has_password(form))
     })
 }
 
-/// Returns the password of a probe that fails unless it logs in to this server.
+/// Returns the password that a probe sends; `None` if that is unknown, or if the probe may pass without logging in to
+/// this server.
 fn read_sent(scene: &Scene, redis: &Container, probe: &Probe) -> Option<Sent> {
     if runs_bitnami_script(probe) {
         return None;
@@ -182,7 +191,8 @@ fn read_sent(scene: &Scene, redis: &Container, probe: &Probe) -> Option<Sent> {
     let script = scene.probe_script(redis, probe);
     let [call] = script.calls.as_slice() else { return None };
     let is_own = call.host == Host::OwnPod && scene.auth(redis).ports().any(|port| Some(port) == call.port);
-    // To a shell, `$(NAME)` runs a program of that name.
+    // A shell runs `$(NAME)` as a command, so an unknown program with the name of a Secret's variable is such a
+    // reference.
     let is_understood = script.unknown_programs().all(|name| scene.variable(container, name) == Variable::Secret);
     if !is_own || !is_understood || !script.fails_on_reply("noauth") || script.mentions("wrongpass") {
         return None;
@@ -197,9 +207,9 @@ fn read_sent(scene: &Scene, redis: &Container, probe: &Probe) -> Option<Sent> {
         return (scene.variable(container, name.trim_end_matches(')')) == Variable::Secret)
             .then_some(Sent::NotExpanded);
     }
-    // The script's outline does not show an operator, as in `${NAME%?}`.
+    // The parsed script omits parameter expansion operators, as in `${NAME%?}`, so they are searched in the raw probe.
     let is_changed =
-        ['%', '#', '/', ':'].iter().any(|sign| json::mentions(&probe.declared, &format!("{{{name}{sign}")));
+        ['%', '#', '/', ':'].iter().any(|operator| json::mentions(&probe.declared, &format!("{{{name}{operator}")));
     if is_changed || script.assigned(name).is_some() {
         return None;
     }
@@ -218,11 +228,12 @@ fn read_text(password: &str) -> Option<Sent> {
     is_plain.then_some(Sent::Text(password.to_owned()))
 }
 
-/// Returns whether a probe's own text has the password's variable in quotes; `None` if a mounted script names it.
-fn is_quoted(probe: &Probe, name: &str) -> Option<bool> {
+/// Returns whether the probe's command quotes the variable that it passes to `-a` or `--pass`; `None` if the command
+/// has no such option, as when a mounted script passes the password.
+fn is_quoted(probe: &Probe, variable_name: &str) -> Option<bool> {
     for option in ["-a", "--pass"] {
         for quote in ["\"", ""] {
-            let forms = [format!("{option} {quote}${name}"), format!("{option} {quote}${{{name}}}")];
+            let forms = [format!("{option} {quote}${variable_name}"), format!("{option} {quote}${{{variable_name}}}")];
             if forms.iter().any(|form| json::mentions(&probe.declared, form)) {
                 return Some(!quote.is_empty());
             }
@@ -231,7 +242,8 @@ fn is_quoted(probe: &Probe, name: &str) -> Option<bool> {
     None
 }
 
-/// Follows the server's start with a stand-in for the Secret's value, if that ends in a line break.
+/// Returns a fault if the password in the Secret ends in a line break and only one of the server and the probe keeps
+/// it. The workload is parsed again with a dummy password to find out what the server gets.
 fn compare_line_break(
     scene: &Scene,
     redis: &Container,
@@ -260,7 +272,7 @@ fn compare_line_break(
         .then_some(Fault::LineBreak { is_kept_by_probe })
 }
 
-fn report(scene: &Scene, redis: &Container, at: Place, fault: &Fault, outcome: &str) -> Violation {
+fn report(scene: &Scene, redis: &Container, place: Place, fault: &Fault, outcome: &str) -> Violation {
     let (cause, fix) = match fault {
         Fault::NotExpanded(name) => (
             format!("nothing expands the variable {name} here, so its name is the password"),
@@ -288,7 +300,7 @@ fn report(scene: &Scene, redis: &Container, at: Place, fault: &Fault, outcome: &
         ),
     };
     let message = Message::in_container(&redis.name, format!("{outcome}: {cause}"));
-    let finding = PasswordMismatch::finding(scene.workload(), &redis.name, at, message).fix(Fix::display(&fix));
+    let finding = PasswordMismatch::finding(scene.workload(), &redis.name, place, message).fix(Fix::display(&fix));
     if matches!(fault, Fault::NotExpandedInProbe) {
         finding
     } else {

@@ -1,4 +1,4 @@
-//! A probe that fails on a healthy server.
+//! The rule that reports a probe which fails even on a healthy server.
 
 use serde_json::Value;
 
@@ -93,7 +93,7 @@ impl Fault {
     }
 }
 
-/// The part of a subject that marks a fault of the certificate or the user.
+/// The suffix of a finding's subject if the probe fails because of its client certificate or its ACL user.
 const LOGIN: &str = "/login";
 
 impl SceneRule for ProbeCannotPass {
@@ -104,7 +104,8 @@ impl SceneRule for ProbeCannotPass {
             for (name, probe) in redis.probes.declared() {
                 failing.extend(find_fault(scene, redis, probe).map(|fault| (name, probe, fault)));
             }
-            // A fault of an older ruleset may be denied, and must not be hidden.
+            // Login faults sort last. The other faults belong to an older ruleset and may be denied, so they must not
+            // be hidden.
             failing.sort_by_key(|(_, _, fault)| fault.is_of_login());
             let Some(&(_, probe, fault)) = failing.first() else { continue };
             let names: Vec<&str> = failing.iter().filter(|other| other.2 == fault).map(|other| other.0).collect();
@@ -137,7 +138,7 @@ pub(super) fn always_fails(scene: &Scene, redis: &Container, probe: &Probe) -> b
 }
 
 fn find_fault(scene: &Scene, redis: &Container, probe: &Probe) -> Option<Fault> {
-    // An operator gives its probes the port and the password by means that a resource does not show.
+    // An operator passes the port and the password to its probes by means that its custom resource does not show.
     if scene.operator_kind().is_some() {
         return None;
     }
@@ -146,7 +147,7 @@ fn find_fault(scene: &Scene, redis: &Container, probe: &Probe) -> Option<Fault> 
             return find_socket_fault(scene, redis, probe, target, handler == "httpGet");
         }
     }
-    // Bitnami's scripts take port and password from the variables that its server gets.
+    // Bitnami's probe scripts read the port and the password from the same variables as the server, so they match.
     if runs_bitnami_script(probe) {
         return None;
     }
@@ -154,7 +155,7 @@ fn find_fault(scene: &Scene, redis: &Container, probe: &Probe) -> Option<Fault> 
     if !script.is_understood() {
         return None;
     }
-    // One call may stand in for another, so all have to fail.
+    // One `redis-cli` call may be the fallback for another, so the probe fails only if all calls fail.
     let faults: Option<Vec<Fault>> =
         script.calls.iter().map(|call| find_call_fault(scene, redis, &script, call)).collect();
     let faults = faults?;
@@ -169,7 +170,8 @@ fn find_socket_fault(scene: &Scene, redis: &Container, probe: &Probe, target: &V
         Value::String(name) if name.parse::<u16>().is_err() => {
             let ports = list(scene.container(redis), "/ports");
             let Some(port) = ports.iter().find(|port| text(port, "/name") == name) else {
-                // The kubelet ignores a liveness probe that it can't run.
+                // The kubelet ignores a liveness probe whose port name it can't resolve, so only other probes block the
+                // Pod.
                 let blocks = !probe.at.as_str().ends_with("livenessProbe") && !name.contains(['$', '{']);
                 return blocks.then_some(Fault::UndeclaredPortName);
             };
@@ -197,14 +199,14 @@ fn find_call_fault(scene: &Scene, redis: &Container, script: &ProbeScript, call:
         _ if is_open && lacks_password(scene, redis, script, call) => return Some(Fault::NoPassword),
         Some(Refusal::NoCertificate) => Fault::NoCertificate,
         Some(Refusal::DefaultUser(_) | Refusal::NamedUser(_)) => {
-            // The client exits with 0 on an error. After a failed login it goes on as the user `default`.
+            // `redis-cli` exits with 0 on an error reply. After a failed login, it continues as the user `default`.
             let fails = ["noauth", "noperm", "wrongpass"].iter().all(|error| script.fails_on_reply(error));
             return (fails && auth.password == Answer::Yes).then_some(Fault::UnfitUser);
         }
         _ if is_closed(scene, port) => Fault::ClosedPort(port),
         _ => return None,
     };
-    // A script that tests for something else than PONG may be content with an empty reply.
+    // A script that tests for something other than `PONG` may accept the empty output of a failed call.
     (script.demands("pong") || script.ends_with(call)).then_some(fault)
 }
 
@@ -216,27 +218,29 @@ fn lacks_password(scene: &Scene, redis: &Container, script: &ProbeScript, call: 
 /// Returns true if no container of the Pod can be listening on a port.
 fn is_closed(scene: &Scene, port: u16) -> bool {
     scene.pod_spec()["hostNetwork"] != true
-        && !scene.workload().containers.iter().any(|one| may_listen(scene, one, port))
+        && !scene.workload().containers.iter().any(|container| may_listen(scene, container, port))
 }
 
 fn may_listen(scene: &Scene, container: &Container, port: u16) -> bool {
-    let written = scene.container(container);
+    let raw_container = scene.container(container);
     match container.role {
         Role::Sentinel if has_left_default_port(scene, container, port) => false,
         Role::Server | Role::Sentinel => {
             let auth = scene.auth(container);
-            // The cluster bus is 10000 above the port, and `cluster-port` may move it anywhere.
+            // The Redis Cluster bus listens 10000 above the server's port, and `cluster-port` can move it to any port.
             let may_be_bus = matches!(scene.workload().topology, Topology::Cluster | Topology::Unknown) && port != 6379;
             may_be_bus
-                || [auth.port, auth.tls_port].iter().any(|own| [Port::Unknown, Port::Open(port)].contains(own))
-                || ["socat", "stunnel"].iter().any(|forwarder| json::mentions(written, forwarder))
+                || [auth.port, auth.tls_port]
+                    .iter()
+                    .any(|server_port| [Port::Unknown, Port::Open(port)].contains(server_port))
+                || ["socat", "stunnel"].iter().any(|forwarder| json::mentions(raw_container, forwarder))
         }
         Role::Exporter => ![6379, 26379].contains(&port),
         Role::Client | Role::Proxy | Role::Other | Role::Unknown => true,
     }
 }
 
-/// Returns true for a default port, if the script that writes a Sentinel's file names another.
+/// Returns true if `port` is 6379 or 26379, but the script that writes the Sentinel's configuration sets another port.
 fn has_left_default_port(scene: &Scene, sentinel: &Container, port: u16) -> bool {
     [6379, 26379].contains(&port)
         && scene.auth(sentinel).port == Port::Unknown
@@ -244,7 +248,7 @@ fn has_left_default_port(scene: &Scene, sentinel: &Container, port: u16) -> bool
         && scene.scripts(Commands::All).lack(&["socat", "stunnel"])
 }
 
-/// Returns true if the client may find a password in its environment.
+/// Returns true if the probe's `redis-cli` may read a password from an environment variable such as `REDISCLI_AUTH`.
 fn may_have_password(scene: &Scene, redis: &Container, script: &ProbeScript) -> bool {
     let container = scene.container(redis);
     let is_valkey = redis.image.contains("valkey") || script.mentions("valkey-cli");
@@ -254,10 +258,10 @@ fn may_have_password(scene: &Scene, redis: &Container, script: &ProbeScript) -> 
         || scene.is_injected()
 }
 
-/// Returns the reason and the fix.
+/// Returns two texts for the finding: the reason why the probe fails, and the advice.
 fn describe(scene: &Scene, redis: &Container, fault: Fault) -> (String, String) {
     let auth = scene.auth(redis);
-    let own_port = match (auth.port, auth.tls_port) {
+    let port_advice = match (auth.port, auth.tls_port) {
         (Port::Open(port), _) => format!("probe port {port}"),
         (_, Port::Open(port)) => format!("probe port {port}; redis-cli needs --tls and the certificates there"),
         _ => match scene.find_written_sentinel_port() {
@@ -266,8 +270,8 @@ fn describe(scene: &Scene, redis: &Container, fault: Fault) -> (String, String) 
         },
     };
     match fault {
-        Fault::ClosedPort(port) => (format!("nothing listens on port {port}"), own_port),
-        Fault::UndeclaredPortName => ("the container declares no port of that name".to_owned(), own_port),
+        Fault::ClosedPort(port) => (format!("nothing listens on port {port}"), port_advice),
+        Fault::UndeclaredPortName => ("the container declares no port of that name".to_owned(), port_advice),
         Fault::PlainToTls(port) => {
             (format!("port {port} takes only TLS"), "give redis-cli --tls and the certificates".to_owned())
         }
@@ -290,7 +294,7 @@ fn describe(scene: &Scene, redis: &Container, fault: Fault) -> (String, String) 
     }
 }
 
-/// Points the failing probes at the server's port, if all of them only open a connection.
+/// Returns a suggestion that sets the failing probes to the server's port; `None` unless all are `tcpSocket` probes.
 fn suggest_port(scene: &Scene, redis: &Container, failing: &[(&str, &Probe, Fault)]) -> Option<Remedy> {
     let port = scene.auth(redis).ports().next()?;
     let mut steps = Vec::new();
@@ -310,7 +314,7 @@ mod tests {
     const PONG: &str = "redis-cli ping | grep -q PONG";
     const SECRET: &str = "{name: PASSWORD, valueFrom: {secretKeyRef: {name: a, key: b}}}";
 
-    fn ready(fields: &str, script: &str) -> String {
+    fn with_readiness_script(fields: &str, script: &str) -> String {
         format!("{{{fields}, readinessProbe: {{exec: {{command: [sh, -c, '{script}']}}}}}}")
     }
 
@@ -327,7 +331,10 @@ mod tests {
     #[test]
     fn a_port_must_be_listened_on() {
         let moved = "args: [--port, '6380']";
-        finds::<Rule>(&ready(moved, "redis-cli ping"), "nothing listens on port 6379, so the Pod never gets ready");
+        finds::<Rule>(
+            &with_readiness_script(moved, "redis-cli ping"),
+            "nothing listens on port 6379, so the Pod never gets ready",
+        );
         finds::<Rule>(
             "{args: [--port, '6380'], ports: [{name: redis, containerPort: 6379}], \
              livenessProbe: {tcpSocket: {port: redis}}, readinessProbe: {tcpSocket: {port: 6379}}}",
@@ -336,10 +343,10 @@ mod tests {
         finds::<Rule>("readinessProbe: {tcpSocket: {port: redis}}", "declares no port of that name");
         finds::<Rule>("readinessProbe: {httpGet: {path: /, port: 6379}}", "does not speak HTTP");
         for script in ["redis-cli -p 6380 ping", "redis-cli -p $PORT ping", "redis-cli", "redis-cli -s /r.sock ping"] {
-            passes::<Rule>(&ready(moved, script));
+            passes::<Rule>(&with_readiness_script(moved, script));
         }
-        passes::<Rule>(&ready(moved, "redis-cli ping || redis-cli -p 6380 ping"));
-        passes::<Rule>(&ready("args: [/unseen/redis.conf]", "redis-cli -p 7000 ping"));
+        passes::<Rule>(&with_readiness_script(moved, "redis-cli ping || redis-cli -p 6380 ping"));
+        passes::<Rule>(&with_readiness_script("args: [/unseen/redis.conf]", "redis-cli -p 7000 ping"));
         passes::<Rule>("{args: [--cluster-enabled, 'yes'], livenessProbe: {tcpSocket: {port: 16379}}}");
     }
 
@@ -350,28 +357,34 @@ mod tests {
              {name: redis, image: 'redis:7.4', args: [--port, '6380'], readinessProbe: {tcpSocket: {port: 6379}}}]}}",
         );
         let bitnami = "image: 'bitnami/redis:7.4', env: [{name: REDIS_PORT_NUMBER, value: '7000'}]";
-        passes::<Rule>(&ready(bitnami, "redis-cli -p 7000 ping"));
+        passes::<Rule>(&with_readiness_script(bitnami, "redis-cli -p 7000 ping"));
     }
 
     #[test]
     fn tls_must_match() {
         let tls = "args: [--port, '0', --tls-port, '6379']";
-        finds::<Rule>(&ready(tls, PONG), "port 6379 takes only TLS");
-        finds::<Rule>(&ready("args: []", "redis-cli --tls ping"), "does not take TLS");
-        finds::<Rule>(&ready(tls, "redis-cli --tls --cacert /tls/ca.crt ping"), "demands a client certificate");
-        passes::<Rule>(&ready(tls, "redis-cli --tls --cacert /tls/ca.crt --cert /tls/crt --key /tls/key ping"));
-        passes::<Rule>(&ready(tls, "redis-cli $TLS_OPTIONS ping"));
+        finds::<Rule>(&with_readiness_script(tls, PONG), "port 6379 takes only TLS");
+        finds::<Rule>(&with_readiness_script("args: []", "redis-cli --tls ping"), "does not take TLS");
+        finds::<Rule>(
+            &with_readiness_script(tls, "redis-cli --tls --cacert /tls/ca.crt ping"),
+            "demands a client certificate",
+        );
+        passes::<Rule>(&with_readiness_script(
+            tls,
+            "redis-cli --tls --cacert /tls/ca.crt --cert /tls/crt --key /tls/key ping",
+        ));
+        passes::<Rule>(&with_readiness_script(tls, "redis-cli $TLS_OPTIONS ping"));
         passes::<Rule>(&format!("{{{tls}, readinessProbe: {{tcpSocket: {{port: 6379}}}}}}"));
     }
 
     #[test]
-    fn pong_takes_the_password() {
+    fn reports_a_probe_that_requires_pong_without_the_password() {
         let locked = |env: &str| format!("args: [--requirepass, $(PASSWORD)], env: [{SECRET}, {env}]");
-        finds::<Rule>(&ready(&locked(""), PONG), "gets NOAUTH");
-        finds::<Rule>(&ready("args: [--requirepass, hunter2]", "redis-cli -e ping"), "gets NOAUTH");
-        finds::<Rule>(&ready(&locked("{name: VALKEYCLI_AUTH, value: a}"), PONG), "gets NOAUTH");
+        finds::<Rule>(&with_readiness_script(&locked(""), PONG), "gets NOAUTH");
+        finds::<Rule>(&with_readiness_script("args: [--requirepass, hunter2]", "redis-cli -e ping"), "gets NOAUTH");
+        finds::<Rule>(&with_readiness_script(&locked("{name: VALKEYCLI_AUTH, value: a}"), PONG), "gets NOAUTH");
         let bitnami = "image: 'bitnami/redis:7.4', env: [{name: REDIS_PASSWORD, value: a}]";
-        finds::<Rule>(&ready(bitnami, PONG), "gets NOAUTH");
+        finds::<Rule>(&with_readiness_script(bitnami, PONG), "gets NOAUTH");
         for script in [
             "redis-cli ping",
             "redis-cli -a \"$PASSWORD\" ping | grep PONG",
@@ -379,20 +392,20 @@ mod tests {
             "redis-cli ping | grep -E \"PONG|NOAUTH\"",
             ". /unseen.sh; redis-cli ping | grep PONG",
         ] {
-            passes::<Rule>(&ready(&locked(""), script));
+            passes::<Rule>(&with_readiness_script(&locked(""), script));
         }
-        passes::<Rule>(&ready(&locked("{name: REDISCLI_AUTH, value: a}"), PONG));
-        passes::<Rule>(&ready(
+        passes::<Rule>(&with_readiness_script(&locked("{name: REDISCLI_AUTH, value: a}"), PONG));
+        passes::<Rule>(&with_readiness_script(
             &format!("image: 'valkey/valkey:9.0', {}", locked("{name: VALKEYCLI_AUTH, value: a}")),
             PONG,
         ));
-        passes::<Rule>(&ready("args: [--requirepass, a], envFrom: [{secretRef: {name: a}}]", PONG));
-        passes::<Rule>(&ready("args: [--requirepass, '']", PONG));
-        passes::<Rule>(&ready("args: [--requirepass, a, --user, default, 'on', nopass, +@all]", PONG));
+        passes::<Rule>(&with_readiness_script("args: [--requirepass, a], envFrom: [{secretRef: {name: a}}]", PONG));
+        passes::<Rule>(&with_readiness_script("args: [--requirepass, '']", PONG));
+        passes::<Rule>(&with_readiness_script("args: [--requirepass, a, --user, default, 'on', nopass, +@all]", PONG));
     }
 
     #[test]
-    fn an_operator_knows_its_own_password() {
+    fn skips_the_probes_of_an_operators_resource() {
         passes::<Rule>(
             "{apiVersion: databases.spotahome.com/v1, kind: RedisFailover, metadata: {name: a, namespace: shop}, \
              spec: {auth: {secretPath: a}, redis: {port: 7000}}}",

@@ -1,4 +1,4 @@
-//! A liveness probe that starts before the server could.
+//! The rule that reports a liveness probe whose `initialDelaySeconds` is too short for the server to start.
 
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -93,8 +93,8 @@ impl ModelRule for ProbeDelayShort {
                 format!("livenessProbe starts after {delay} s, below {minimum} s, and there is no startupProbe"),
             );
             let step = Step::ProbeTiming { at: at.clone(), seconds: minimum, command: None };
-            let declared = probe.declared.get("initialDelaySeconds").is_some_and(|value| !value.is_null());
-            let fix = Proposal::of_step(Applicability::Safe, step).replacing(declared);
+            let is_declared = probe.declared.get("initialDelaySeconds").is_some_and(|value| !value.is_null());
+            let fix = Proposal::of_step(Applicability::Safe, step).replacing(is_declared);
             #[expect(clippy::cast_precision_loss, reason = "delays are small")]
             let gap = (minimum - delay) as f64 / minimum.max(1) as f64;
             let retries = probe.period_seconds.saturating_mul(probe.failure_threshold.saturating_sub(1));
@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn a_startup_probe_holds_it_back() {
+    fn accepts_a_short_delay_with_a_startup_probe() {
         passes::<ProbeDelayShort>(
             "{livenessProbe: {tcpSocket: {port: 6379}}, startupProbe: {tcpSocket: {port: 6379}, timeoutSeconds: 5}}",
         );

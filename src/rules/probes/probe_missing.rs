@@ -1,4 +1,4 @@
-//! A server or Sentinel without a readiness probe.
+//! The rule that reports a server or Sentinel without a readiness probe.
 
 use crate::kubernetes::list;
 use crate::rules::chart_fix::ChartTopic;
@@ -74,13 +74,13 @@ impl SceneRule for ProbeMissing {
         let role = if workload.servers().next().is_some() { Role::Server } else { Role::Sentinel };
         for redis in workload.containers.iter().filter(|redis| redis.role == role && redis.probes.readiness.is_none()) {
             let port = scene.auth(redis).ports().next().filter(|_| binds_pod_address(redis));
-            let trust = if port.is_some() { Applicability::Unsafe } else { Applicability::Display };
+            let applicability = if port.is_some() { Applicability::Unsafe } else { Applicability::Display };
             let known_port = find_plain_port(scene, redis);
             let is_guessed = port.is_none() && known_port.is_none() && role == Role::Sentinel;
             let ping_port =
                 if is_guessed { Some(SENTINEL_PORT) } else { known_port.filter(|port| *port != SERVER_PORT) };
             let step = Step::ReadinessProbe { at: redis.at.key("readinessProbe"), port, ping_port };
-            let mut fix = Proposal::of_step(trust, step);
+            let mut fix = Proposal::of_step(applicability, step);
             if is_guessed {
                 fix = fix.remark(Remark::FixAssumption("if that is its port".to_owned()));
             }
@@ -95,7 +95,7 @@ impl SceneRule for ProbeMissing {
     }
 }
 
-/// Returns the port of the configuration, or else the only one that the container declares.
+/// Returns the non-TLS port from the Redis configuration, or else the container's only declared `containerPort`.
 fn find_plain_port(scene: &Scene, redis: &Container) -> Option<u16> {
     if let Some(port) = scene.auth(redis).port.number().or_else(|| scene.find_written_sentinel_port()) {
         return Some(port);
@@ -104,7 +104,7 @@ fn find_plain_port(scene: &Scene, redis: &Container) -> Option<u16> {
     u16::try_from(declared["containerPort"].as_u64()?).ok()
 }
 
-/// Returns true if the kubelet can connect to it: it dials the Pod's address.
+/// Returns true if Redis is known to listen on the Pod's IP address, to which the kubelet connects for a TCP probe.
 fn binds_pod_address(redis: &Container) -> bool {
     match redis.config.as_ref().map(|config| config.directive("bind")) {
         Some(Fact::Set(addresses)) => addresses.value.split(' ').any(|address| matches!(address, "*" | "0.0.0.0")),
@@ -120,7 +120,7 @@ mod tests {
     use crate::rules::testing::{advises, finds, passes, shows};
 
     #[test]
-    fn only_readiness_is_asked_for() {
+    fn requires_only_a_readiness_probe() {
         finds::<ProbeMissing>("{}", "has no readinessProbe");
         finds::<ProbeMissing>("command: [redis-sentinel, /etc/sentinel.conf]", "has no readinessProbe");
         passes::<ProbeMissing>("readinessProbe: {tcpSocket: {port: 6379}}");
@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn a_ping_names_its_port() {
+    fn the_advised_ping_command_includes_the_port() {
         advises::<ProbeMissing>("args: [--bind, 127.0.0.1]", "`redis-cli ping`");
         advises::<ProbeMissing>("args: [--bind, 127.0.0.1, --port, '6380']", "`redis-cli -p 6380 ping`");
         advises::<ProbeMissing>("{args: [/unseen/redis.conf], ports: [{containerPort: 7000}]}", "-p 7000 ping");

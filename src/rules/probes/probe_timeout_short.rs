@@ -1,4 +1,4 @@
-//! A probe that gives up before a busy server could answer.
+//! The rule that reports a probe which times out before a busy server can answer.
 
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -104,14 +104,14 @@ impl ModelRule for ProbeTimeoutShort {
                 if effective >= minimum {
                     continue;
                 }
-                let by = match probe.mesh() {
+                let timeout_source = match probe.mesh() {
                     _ if inner >= probe.timeout_seconds => String::new(),
                     Some(mesh) => format!(" in the sidecar of {mesh}"),
                     None => " in its own command".to_owned(),
                 };
                 let message = Message::in_container(
                     &redis.name,
-                    format!("{kind} times out after {effective}s{by}; the minimum is {minimum}s"),
+                    format!("{kind} times out after {effective}s{timeout_source}; the minimum is {minimum}s"),
                 );
                 let subject = format!("{}/{kind}", redis.name);
                 #[expect(clippy::cast_precision_loss, reason = "timeouts are small")]
@@ -128,26 +128,26 @@ impl ModelRule for ProbeTimeoutShort {
     }
 }
 
-fn choose_severity(kind: &str, probe: &Probe, seconds: i64) -> Severity {
-    match kind {
+fn choose_severity(probe_kind: &str, probe: &Probe, timeout_seconds: i64) -> Severity {
+    match probe_kind {
         _ if probe.declared.get("tcpSocket").is_some_and(|socket| !socket.is_null()) => Severity::Info,
         "startupProbe" => Severity::Low,
-        "readinessProbe" if seconds >= 3 => Severity::Low,
+        "readinessProbe" if timeout_seconds >= 3 => Severity::Low,
         _ => Severity::Medium,
     }
 }
 
-fn raise_timeout(probe: &Probe, minimum: i64) -> Proposal {
+fn raise_timeout(probe: &Probe, minimum_seconds: i64) -> Proposal {
     if let Some(mesh) = probe.mesh() {
         return Fix::display(&format!(
-            "{mesh} has rewritten this probe and keeps its own timeout: set timeoutSeconds to {minimum} before the sidecar is \
+            "{mesh} has rewritten this probe and keeps its own timeout: set timeoutSeconds to {minimum_seconds} before the sidecar is \
              injected"
         )).into();
     }
-    let short_inner = probe.inner.as_ref().filter(|inner| inner.seconds < minimum);
+    let short_inner = probe.inner.as_ref().filter(|inner| inner.seconds < minimum_seconds);
     let wanted = match &probe.inner {
-        Some(inner) => inner.seconds.max(minimum) + 1,
-        None => minimum,
+        Some(inner) => inner.seconds.max(minimum_seconds) + 1,
+        None => minimum_seconds,
     };
     let is_declared = probe.declared.get("timeoutSeconds").is_some_and(|value| !value.is_null());
     let raise = |command: Option<(Pointer, Value)>| {
@@ -156,14 +156,14 @@ fn raise_timeout(probe: &Probe, minimum: i64) -> Proposal {
         Proposal::of_step(Applicability::Safe, step).replacing(replaces)
     };
     if let Some(script) = short_inner.and_then(InnerTimeout::script) {
-        let by_hand = format!("raise the `timeout` in {script} to {minimum} s");
-        if probe.timeout_seconds >= minimum {
-            return Fix::display(&by_hand).into();
+        let manual_step = format!("raise the `timeout` in {script} to {minimum_seconds} s");
+        if probe.timeout_seconds >= minimum_seconds {
+            return Fix::display(&manual_step).into();
         }
-        return raise(None).remark(Remark::Caveat(format!("the script keeps its own timeout: {by_hand}")));
+        return raise(None).remark(Remark::Caveat(format!("the script keeps its own timeout: {manual_step}")));
     }
-    match short_inner.map(|inner| (inner.at.clone(), Value::from(inner.raised(minimum)))) {
-        // The kubelet waits long enough already.
+    match short_inner.map(|inner| (inner.at.clone(), Value::from(inner.raised(minimum_seconds)))) {
+        // `timeoutSeconds` is already long enough, so only the timeout inside the probe's command is raised.
         Some((at, text)) if probe.timeout_seconds >= wanted => {
             let both = raise(Some((at.clone(), text.clone())));
             Fix::safe(&both.fix.description).taking(Step::field(at, text)).replacing(true)
@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn a_timeout_that_is_filled_in_is_not_judged() {
+    fn skips_a_timeout_that_is_a_placeholder() {
         passes::<ProbeTimeoutShort>("livenessProbe: {tcpSocket: {port: 6379}, timeoutSeconds: '${TIMEOUT}'}");
     }
 
@@ -214,13 +214,13 @@ mod tests {
         passes::<ProbeTimeoutShort>("livenessProbe: {tcpSocket: {port: 6379}, timeoutSeconds: 30, periodSeconds: 1}");
     }
 
-    /// A Pod whose probe Istio has rewritten: the timeouts of the kubelet and of the sidecar.
-    fn with_istio(outer: u8, inner: u8) -> String {
+    /// Returns a Pod whose probe Istio has rewritten, with these timeouts in seconds for the kubelet and the sidecar.
+    fn with_istio(kubelet_timeout: u8, sidecar_timeout: u8) -> String {
         format!(
             "{{apiVersion: v1, kind: Pod, metadata: {{name: a}}, spec: {{containers: [{{name: redis, image: 'redis:7.4', \
-             livenessProbe: {{httpGet: {{path: /app-health/redis/livez, port: 15020}}, timeoutSeconds: {outer}}}}}, \
+             livenessProbe: {{httpGet: {{path: /app-health/redis/livez, port: 15020}}, timeoutSeconds: {kubelet_timeout}}}}}, \
              {{name: istio-proxy, image: istio/proxyv2, env: [{{name: ISTIO_KUBE_APP_PROBERS, \
-             value: '{{\"/app-health/redis/livez\": {{\"timeoutSeconds\": {inner}}}}}'}}]}}]}}}}"
+             value: '{{\"/app-health/redis/livez\": {{\"timeoutSeconds\": {sidecar_timeout}}}}}'}}]}}]}}}}"
         )
     }
 

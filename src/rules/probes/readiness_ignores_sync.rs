@@ -1,4 +1,4 @@
-//! A replica that is ready before it has the master's data.
+//! The rule that reports a replica which becomes ready before it has synced the master's data.
 
 use crate::kubernetes::{json, text};
 use crate::rules::chart_fix::{Advice, ChartFix};
@@ -15,7 +15,7 @@ use crate::rules::step::Step;
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{ChartRelease, Container, Fact, Topology, tag_numbers};
 
-/// The shortest `minReadySeconds` that counts as a pause for the sync.
+/// The shortest `minReadySeconds` that is taken to give a replica time to sync before a rollout continues.
 const SHORTEST_PAUSE: u64 = 30;
 
 rule! {
@@ -67,7 +67,7 @@ rule! {
         since: (0, 2),
     }
     RuleTraits {
-        in_values: Some(in_values),
+        in_values: Some(advise_chart_values),
     }
 }
 
@@ -92,8 +92,8 @@ impl SceneRule for ReadinessIgnoresSync {
                 continue;
             };
             let script = scene.probe_script(server, readiness);
-            let is_blind = readiness.declared.get("httpGet").is_none() && only_pings(&script);
-            if !is_blind || refuses_stale_ping(server, &script) || waits_otherwise(scene, server) {
+            let ignores_link = readiness.declared.get("httpGet").is_none() && only_pings(&script);
+            if !ignores_link || refuses_stale_ping(server, &script) || waits_otherwise(scene, server) {
                 continue;
             }
             let outcome = if workload.is_plain_replica(server) {
@@ -105,18 +105,19 @@ impl SceneRule for ReadinessIgnoresSync {
                 &server.name,
                 format!("readinessProbe passes before a replica has synced: {outcome}"),
             );
-            let mut remedies = vec![Remedy::decision(CHECK_LINK)];
-            // The reply MASTERDOWN must not restart a replica.
+            let mut options = vec![Remedy::decision(CHECK_LINK)];
+            // `replica-serve-stale-data no` is advised only if the resulting `MASTERDOWN` reply passes the liveness
+            // probe.
             let liveness = server.probes.liveness.as_ref().filter(|probe| !runs_bitnami_script(probe));
             let restarts = liveness.is_some_and(|probe| scene.probe_script(server, probe).fails_on_reply("masterdown"));
             if fails_on_stale_ping(server, &script) && !restarts {
-                remedies.push(
+                options.push(
                     Step::directive("replica-serve-stale-data", "no")
                         .only_if("a replica without its master may refuse reads")
                         .into(),
                 );
             }
-            let fix = Proposal::by_hand(remedies);
+            let fix = Proposal::by_hand(options);
             let is_of_chart =
                 runs_bitnami_script(readiness) || ChartRelease::of(scene.object(), &server.name).is_some();
             let finding = Self::finding(workload, &server.name, workload.place(readiness.at.clone()), message);
@@ -128,7 +129,7 @@ impl SceneRule for ReadinessIgnoresSync {
 }
 
 fn only_pings(script: &ProbeScript) -> bool {
-    // A script without a call may test a file that a sidecar writes.
+    // A script that never calls `redis-cli` may test a file that a sidecar writes, so it may detect the sync.
     let asks_server = script.is_empty() || !script.calls.is_empty();
     asks_server
         && script.is_understood()
@@ -136,7 +137,7 @@ fn only_pings(script: &ProbeScript) -> bool {
         && !["link_status", "sync_in_progress", "role"].iter().any(|word| script.mentions(word))
 }
 
-/// Returns true if the probe fails on a replica without a link, or may.
+/// Returns true if the probe fails, or may fail, on a replica that has no link to its master.
 fn refuses_stale_ping(server: &Container, script: &ProbeScript) -> bool {
     let refuses = match server.config.as_ref().map(|config| config.directive("replica-serve-stale-data")) {
         Some(Fact::Set(setting)) => setting.value == "no",
@@ -146,12 +147,13 @@ fn refuses_stale_ping(server: &Container, script: &ProbeScript) -> bool {
     refuses && fails_on_stale_ping(server, script)
 }
 
-/// Returns true if `replica-serve-stale-data no` makes the probe fail. Before 7.0, PING is answered all the same.
+/// Returns true if `replica-serve-stale-data no` would make the probe fail on a replica without a link to its master.
+/// Before Redis 7.0, such a replica still answers `PING`.
 fn fails_on_stale_ping(server: &Container, script: &ProbeScript) -> bool {
     script.fails_on_reply("masterdown") && tag_numbers(&server.image).next().is_none_or(|major| major >= 7)
 }
 
-/// Returns true if the startupProbe or `minReadySeconds` holds the rollout back.
+/// Returns true if the `startupProbe` or `minReadySeconds` may delay a rollout until the replica has synced.
 fn waits_otherwise(scene: &Scene, server: &Container) -> bool {
     let pause = json::at(scene.object(), "/spec/minReadySeconds").and_then(serde_json::Value::as_u64).unwrap_or(0);
     let sync = scene.full_data_set(server).map_or(0, |bytes| scene.disk_speed(server).seconds_for(bytes));
@@ -159,13 +161,13 @@ fn waits_otherwise(scene: &Scene, server: &Container) -> bool {
         || server.probes.startup.as_ref().is_some_and(|startup| !only_pings(&scene.probe_script(server, startup)))
 }
 
-/// Names the values of a chart that fix it.
-fn in_values(chart: &ChartFix) -> Option<Advice> {
+/// Returns the Helm values that keep a replica unready until it has synced, for charts with Bitnami's probe scripts.
+fn advise_chart_values(chart: &ChartFix) -> Option<Advice> {
     if !chart.keys.chart.has_probe_scripts {
         return None;
     }
-    // Bitnami's livenessProbe accepts the reply MASTERDOWN, which would restart the replicas of other charts.
-    if let Some(advice) = chart.finding.remedies.iter().find_map(|remedy| chart.advise(remedy.clone())) {
+    // Bitnami's liveness probe accepts the reply `MASTERDOWN`, which would restart the replicas of other charts.
+    if let Some(advice) = chart.finding.remedies.iter().find_map(|option| chart.advise(option.clone())) {
         return Some(advice);
     }
     Some(chart.point_to(&format!("{}customReadinessProbe", chart.keys.section.probes?)))
@@ -178,8 +180,8 @@ mod tests {
 
     const PONG: &str = "redis-cli ping | grep -q PONG";
 
-    /// Three Pods, of which the first is the master.
-    fn trio(options: &str, script: &str, set: &str) -> String {
+    /// Returns a StatefulSet of three Pods, of which the first is the master, with `script` as the readiness probe.
+    fn master_with_two_replicas(options: &str, script: &str, set: &str) -> String {
         format!(
             "{{command: [sh, -c, 'if [ $HOSTNAME = cache-0 ]; then exec redis-server {options}; \
              else exec redis-server {options} --replicaof cache-0.cache 6379; fi'], \
@@ -188,31 +190,34 @@ mod tests {
     }
 
     #[test]
-    fn a_ping_says_nothing_of_the_link() {
-        finds::<Rule>(&trio("", PONG, ""), "a rollout may stop the last Pod that has the data");
+    fn reports_a_probe_that_only_pings_or_connects() {
+        finds::<Rule>(&master_with_two_replicas("", PONG, ""), "a rollout may stop the last Pod that has the data");
         finds::<Rule>("{args: [--replicaof, m, '6379'], readinessProbe: {tcpSocket: {port: 6379}}}", "clients read");
         for script in [
             "redis-cli info | grep -E \"role:master|master_link_status:up\"",
             "redis-cli role | grep connected",
             "/unseen.sh",
         ] {
-            passes::<Rule>(&trio("", script, ""));
+            passes::<Rule>(&master_with_two_replicas("", script, ""));
         }
     }
 
     #[test]
     fn a_replica_that_refuses_stale_reads_fails_a_test_for_pong() {
         let strict = "--replica-serve-stale-data no";
-        passes::<Rule>(&trio(strict, PONG, ""));
-        finds::<Rule>(&trio(strict, "redis-cli ping", ""), "before a replica has synced");
-        finds::<Rule>(&trio(strict, PONG, "").replacen('{', "{image: 'redis:6.2', ", 1), "before a replica has synced");
+        passes::<Rule>(&master_with_two_replicas(strict, PONG, ""));
+        finds::<Rule>(&master_with_two_replicas(strict, "redis-cli ping", ""), "before a replica has synced");
+        finds::<Rule>(
+            &master_with_two_replicas(strict, PONG, "").replacen('{', "{image: 'redis:6.2', ", 1),
+            "before a replica has synced",
+        );
     }
 
     #[test]
     fn a_rollout_that_waits_and_servers_without_replicas_pass() {
-        passes::<Rule>(&trio("", PONG, "updateStrategy: {type: OnDelete}"));
-        passes::<Rule>(&trio("", PONG, "minReadySeconds: 60"));
-        passes::<Rule>(&trio("", PONG, "").replace("replicas: 3", "replicas: 1"));
+        passes::<Rule>(&master_with_two_replicas("", PONG, "updateStrategy: {type: OnDelete}"));
+        passes::<Rule>(&master_with_two_replicas("", PONG, "minReadySeconds: 60"));
+        passes::<Rule>(&master_with_two_replicas("", PONG, "").replace("replicas: 3", "replicas: 1"));
         passes::<Rule>("{readinessProbe: {tcpSocket: {port: 6379}}, set: {replicas: 3}}");
         passes::<Rule>(
             "{args: [--cluster-enabled, 'yes'], readinessProbe: {tcpSocket: {port: 6379}}, set: {replicas: 6}}",

@@ -1,4 +1,4 @@
-//! A grace period that ends before the server has stopped.
+//! The rule that reports a termination grace period which ends before the server has shut down.
 
 use crate::kubernetes::member;
 use crate::rules::finding::Severity;
@@ -66,7 +66,7 @@ impl SceneRule for TerminationGraceShort {
         let written = member(scene.pod_spec(), FIELD).filter(|seconds| !seconds.is_null());
         let Some(grace) = written.map_or(Some(disk::DEFAULT_GRACE_SECONDS), serde_json::Value::as_u64) else { return };
         for server in workload.servers() {
-            // An operator writes its own hook.
+            // An operator writes its own `preStop` hook, so no sleep is counted for its workloads.
             let sleep = if scene.operator_kind().is_some() { 0 } else { scene.pre_stop_sleep(server) };
             let saved = final_snapshot(scene, server);
             let speed = scene.disk_speed(server);
@@ -97,7 +97,8 @@ impl SceneRule for TerminationGraceShort {
     }
 }
 
-/// Returns the bytes that a full server writes on SIGTERM; `None` if it saves nothing, or that is unknown.
+/// Returns the size in bytes of the snapshot that a full server saves on SIGTERM; `None` if the server saves none, or
+/// if that is unknown.
 fn final_snapshot(scene: &Scene, server: &Container) -> Option<u64> {
     let has_save_points = matches!(Scene::kept_persistence(server)?, Persistence::Rdb | Persistence::Both);
     let saves = has_save_points
@@ -145,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn the_hook_takes_its_time_first() {
+    fn adds_the_sleep_of_the_pre_stop_hook_to_the_save_time() {
         let hook =
             "lifecycle: {preStop: {exec: {command: [sh, -c, 'redis-cli -p 26379 sentinel failover m; sleep 45']}}}";
         finds::<Rule>(hook, "its preStop hook sleeps for 45 s");
