@@ -1,4 +1,4 @@
-//! A `${NAME}` that Flux replaces with nothing.
+//! The rule that reports a `${NAME}` which Flux replaces with an empty string, because the variable is undefined.
 
 use serde_json::Value;
 
@@ -96,7 +96,8 @@ impl SceneRule for FluxVariableUndefined {
     }
 }
 
-/// Finds a variable in the workload, its ConfigMaps, or the values of a chart that installs only servers.
+/// Returns the first place that uses a Flux variable: in the workload, in its ConfigMaps, or in the Helm values of a
+/// chart that installs only Redis servers.
 fn locate(scene: &Scene, variable: &UndefinedVariable) -> Option<Place> {
     let workload = scene.workload();
     let mut objects = vec![(&workload.object, scene.object())];
@@ -116,8 +117,8 @@ fn locate(scene: &Scene, variable: &UndefinedVariable) -> Option<Place> {
     {
         let keys = release.prefix.split_terminator('.');
         let at = keys.clone().fold(Pointer::root().key(HELM_VALUES), |at, key| at.key(key));
-        let own = keys.fold(&release.values, |values, key| &values[key]);
-        return find_use(own, &at, &variable.name).map(|at| workload.place(at));
+        let chart_values = keys.fold(&release.values, |values, key| &values[key]);
+        return find_use(chart_values, &at, &variable.name).map(|at| workload.place(at));
     }
     objects.retain(|(name, _)| is_in_release || variable.is_in(name));
     objects.into_iter().find_map(|(name, object)| {
@@ -126,16 +127,20 @@ fn locate(scene: &Scene, variable: &UndefinedVariable) -> Option<Place> {
     })
 }
 
-fn find_use(value: &Value, at: &Pointer, name: &str) -> Option<Pointer> {
+fn find_use(value: &Value, pointer: &Pointer, variable_name: &str) -> Option<Pointer> {
     match value {
-        Value::Array(items) => items.iter().enumerate().find_map(|(index, item)| find_use(item, &at.key(index), name)),
-        Value::Object(fields) => fields.iter().find_map(|(key, field)| find_use(field, &at.key(key), name)),
+        Value::Array(items) => {
+            items.iter().enumerate().find_map(|(index, item)| find_use(item, &pointer.key(index), variable_name))
+        }
+        Value::Object(fields) => {
+            fields.iter().find_map(|(key, field)| find_use(field, &pointer.key(key), variable_name))
+        }
         Value::String(text) => {
             let mut names = text
                 .split("${")
                 .skip(1)
                 .filter_map(|rest| rest.split(|c: char| !c.is_ascii_alphanumeric() && c != '_').next());
-            if names.any(|used| used == name) { Some(at.clone()) } else { None }
+            if names.any(|used| used == variable_name) { Some(pointer.clone()) } else { None }
         }
         _ => None,
     }

@@ -1,4 +1,4 @@
-//! A Helm value under a key that the server's chart does not read.
+//! The rule that reports a Helm value under a key which the server's chart does not read.
 
 use serde_json::Value;
 
@@ -118,18 +118,18 @@ impl SceneRule for HelmValueIgnored {
     }
 }
 
-/// The way in which a server differs from what a value asks for.
+/// A difference between the rendered server and the server that an ignored Helm value was meant to produce.
 #[derive(PartialEq)]
 struct Effect {
-    /// Completes "the server has".
+    /// The text that follows "so the server has" in the finding's message, such as "no password".
     lack: String,
     severity: Severity,
 }
 
-/// Returns `None` if the server is as the value asks, or may be.
+/// Returns how the rendered server differs from the intent of a Helm value; `None` if it matches, or may match.
 fn find_effect(scene: &Scene, server: &Container, values: &ReleaseValues, intent: &Intent) -> Option<Effect> {
-    let high = |lack: &str| Some(Effect { lack: lack.to_owned(), severity: Severity::High });
-    let medium = |lack: &str| Some(Effect { lack: lack.to_owned(), severity: Severity::Medium });
+    let high = |description: &str| Some(Effect { lack: description.to_owned(), severity: Severity::High });
+    let medium = |description: &str| Some(Effect { lack: description.to_owned(), severity: Severity::Medium });
     let password = scene.auth(server).password;
     let resources = &scene.container(server)["resources"];
     let topology = scene.workload().topology;
@@ -171,7 +171,7 @@ fn find_effect(scene: &Scene, server: &Container, values: &ReleaseValues, intent
             high("the chart's default memory")
         }
         Intent::Directive { name, argument } => match server.config.as_ref()?.directive(name) {
-            // These are the server's defaults.
+            // An unset directive is no difference if the wanted argument is one of these Redis defaults.
             Fact::Unset if !["no", "0", "noeviction", "everysec"].contains(&argument.as_str()) => {
                 medium(&format!("no `{name}`"))
             }
@@ -185,7 +185,7 @@ fn find_effect(scene: &Scene, server: &Container, values: &ReleaseValues, intent
     }
 }
 
-/// Finds the claim of a workload, or its template.
+/// Returns the workload's first volume claim template, or else the first PersistentVolumeClaim among its volumes.
 fn find_claim<'a>(scene: &Scene<'a>) -> Option<&'a Value> {
     if let Some(template) = list(scene.object(), "/spec/volumeClaimTemplates").first() {
         return Some(template);
@@ -199,20 +199,21 @@ fn find_claim<'a>(scene: &Scene<'a>) -> Option<&'a Value> {
         .found()
 }
 
-/// Returns true if `wanted` is a quantity, and `rendered` is not the same.
+/// Returns true if `wanted` is a Kubernetes quantity and `rendered` is not an equal quantity.
 fn differs(wanted: &str, rendered: &str) -> bool {
     let bytes = |text: &str| Quantity::parse(text).ok().and_then(Quantity::bytes);
     bytes(wanted).is_some() && bytes(wanted) != bytes(rendered)
 }
 
-/// Compares the arguments of a directive that takes one word. Others have many spellings.
+/// Returns true if a directive that takes a single keyword has different arguments in `wanted` and `rendered`. Other
+/// directives are not compared, because one value has many spellings.
 fn is_other_word(directive: &str, wanted: &str, rendered: &str) -> bool {
     ["appendonly", "appendfsync", "maxmemory-policy"].contains(&directive)
         && wanted.starts_with(char::is_alphabetic)
         && !wanted.eq_ignore_ascii_case(rendered)
 }
 
-/// Returns true if a name stands at one of these pointers, from any depth.
+/// Returns true if `value`, or any object nested in it, has the string `name` at one of the JSON pointers.
 fn refers_to(value: &Value, pointers: &[&str], name: &str) -> bool {
     match value {
         Value::Array(items) => items.iter().any(|item| refers_to(item, pointers, name)),

@@ -1,4 +1,4 @@
-//! Rules on the way in which Helm, Flux and Argo CD turn the user's files into a workload.
+//! Rules on how Helm, Flux and Argo CD render the user's files into a workload.
 
 mod flux_variable_undefined;
 mod helm_value_ignored;
@@ -6,7 +6,7 @@ mod password_regenerated;
 
 use super::registry::Entry;
 
-/// The rules of this group, in the order of every table that we print.
+/// The rules on Helm, Flux and Argo CD releases, in the order in which Plimsoll prints them.
 pub(crate) const RULES: &[Entry] = &[
     Entry::with_scene::<helm_value_ignored::HelmValueIgnored>(),
     Entry::with_scene::<password_regenerated::PasswordRegenerated>(),

@@ -1,4 +1,4 @@
-//! A chart's random password, which Argo CD replaces at each rendering.
+//! The rule that reports a chart's random password, which changes each time that Argo CD renders the chart.
 
 use serde_json::Value;
 
@@ -78,7 +78,7 @@ impl SceneRule for PasswordRegenerated {
         if facts.random_keys.is_empty() || scene.auth(server).password == Answer::No {
             return;
         }
-        // Init containers often write the password into the configuration.
+        // Init containers are searched too, because they often write the password into the Redis configuration.
         let mut containers = vec![scene.container(server)];
         if workload.containers.first().is_some_and(|first| first.name == server.name) {
             containers.extend(list(scene.pod_spec(), "/initContainers"));
@@ -106,7 +106,8 @@ impl SceneRule for PasswordRegenerated {
     }
 }
 
-/// Returns true if a container reads a key as its password. A Secret may also hold certificates and other passwords.
+/// Returns true if a container reads this key of a Secret as its Redis password. The Secret may also contain
+/// certificates and other passwords.
 fn takes_password(scene: &Scene, container: &Value, SecretKey { secret, key }: &SecretKey) -> bool {
     let has_word = |name: &str, words: &[&str]| words.iter().any(|word| name.to_ascii_lowercase().contains(word));
     let is_password = |name: &str| has_word(name, &["pass", "pw", "auth", "secret", ".acl", ".conf"]);
@@ -123,8 +124,8 @@ fn takes_password(scene: &Scene, container: &Value, SecretKey { secret, key }: &
             && (items.is_empty() || items.iter().any(|item| item["key"] == *key))
             && list(container, "/volumeMounts").iter().any(|mount| mount["name"] == volume["name"])
     });
-    let is_servers = key == "password"
+    let is_redis_key = key == "password"
         || has_word(key, &["redis", "valkey", "keydb", "default", ".acl"])
         || json::mentions(container, key);
-    is_in_variable || ((is_in_environment || is_mounted) && is_password(key) && is_servers)
+    is_in_variable || ((is_in_environment || is_mounted) && is_password(key) && is_redis_key)
 }
