@@ -1,4 +1,4 @@
-//! The directives that go with a maxmemory: `save ""` and the limits on output buffers.
+//! Fixes that add the directives which accompany a maxmemory: `save ""` and the limits on client output buffers.
 
 use super::lists::Scene;
 use crate::rules::context::{Context, Lifecycle};
@@ -9,24 +9,29 @@ use crate::rules::proposal::Proposal;
 use crate::workload::Container;
 
 impl Scene<'_> {
-    /// Returns true if a server is new, or has had this directive. The policy's `existing` gives it to no other.
-    pub(crate) fn is_new_or_had(&self, server: &Container, name: &str) -> bool {
+    /// Returns true if a server is being created, or already had this directive. The policy's `existing` setting does
+    /// not give the directive to any other server.
+    pub(crate) fn is_new_or_had(&self, server: &Container, directive_name: &str) -> bool {
         let Context { lifecycle, owned, .. } = self.context();
-        let last_run = self.last_run.and_then(|ran| ran.servers().find(|ran| ran.name == server.name));
+        let last_run =
+            self.last_run.and_then(|previous| previous.servers().find(|previous| previous.name == server.name));
         *lifecycle == Lifecycle::Creating
-            || owned.contains(&server.name, name)
-            || owned.is_waiting(&server.name, name)
-            || last_run.and_then(|ran| ran.config.as_ref()).is_some_and(|ran| ran.directive(name).value().is_some())
+            || owned.contains(&server.name, directive_name)
+            || owned.is_waiting(&server.name, directive_name)
+            || last_run
+                .and_then(|previous| previous.config.as_ref())
+                .is_some_and(|previous| previous.directive(directive_name).value().is_some())
     }
 
-    /// Returns the fix that gives a server a directive as if it were new.
-    pub(crate) fn add_directive(&self, server: &Container, name: &str, value: DirectiveValue) -> Proposal {
+    /// Returns the fix that adds a directive to a server, treating the server as if it were being created.
+    pub(crate) fn add_directive(&self, server: &Container, directive_name: &str, value: DirectiveValue) -> Proposal {
         let context = self.context();
         let as_new = Context::new(context.door, Lifecycle::Creating, context.derivation);
-        Proposal::directive(&as_new, server, name, value, Vec::new())
+        Proposal::directive(&as_new, server, directive_name, value, Vec::new())
     }
 
-    /// Returns the Safe fix that sizes a buffer to the memory limit; `None` if somebody sets it, or Plimsoll may not.
+    /// Returns the safe fix that sizes a Redis buffer as a share of the memory limit; `None` if the buffer's directive
+    /// is already set, or if Plimsoll may not set it.
     pub(crate) fn size_buffer(&self, server: &Container, buffer: Buffer) -> Option<Proposal> {
         let name = buffer.directive();
         let (value, derived) = buffer.derive(server)?;
@@ -39,6 +44,6 @@ impl Scene<'_> {
         let share = format!("1/{} of the limit", buffer.divisor());
         let value = DirectiveValue::from(value).because(share).derived(derived.limit, derived.by);
         Some(self.add_directive(server, name, value))
-            .filter(|proposal| proposal.fix.applicability == Applicability::Safe)
+            .filter(|proposed| proposed.fix.applicability == Applicability::Safe)
     }
 }

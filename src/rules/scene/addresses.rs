@@ -1,4 +1,5 @@
-//! The addresses that a client is certain to be given. A mention of a host is only a hint: it may be overridden, or no host at all.
+//! The Service addresses that a client workload is certainly configured with. A mere mention of a host name is only a
+//! hint, because the value may be overridden or may not be a host at all.
 
 use serde_json::Value;
 
@@ -7,25 +8,25 @@ use super::lists::Scene;
 use super::variables::Variable;
 use crate::kubernetes::{Client, Mention, NamedClient, Place, Pointer, list, text, words};
 
-/// Words in the name of a setting that holds an address.
+/// Substrings which suggest that an environment variable or a command-line option contains an address.
 const ADDRESS_WORDS: [&str; 7] = ["host", "addr", "url", "uri", "server", "endpoint", "connection"];
 
-/// A Service, as one container of a client names it.
+/// The address of a Service, as it is configured in one container of a client workload.
 pub(crate) struct Address<'a> {
     pub(crate) service: String,
     pub(crate) port: Option<u16>,
-    /// True if its setting, scheme, name or port speaks of Redis.
+    /// True if the name of the setting, the URL scheme, the host name or the port suggests Redis.
     pub(crate) is_of_redis: bool,
     pub(crate) at: Place,
-    /// `None` in an audit, which keeps only a summary of each client.
+    /// The client's container and its JSON pointer; `None` in an audit, which keeps only a summary of each client.
     pub(crate) container: Option<(Pointer, &'a Value)>,
 }
 
-/// A variable or an option that names a host.
+/// An environment variable or a command-line option whose value is a host.
 struct HostSetting {
     name: String,
     value: String,
-    /// The value of its sibling for the port.
+    /// The value of the matching port setting, such as `REDIS_PORT` for `REDIS_HOST`.
     port: Option<u16>,
 }
 
@@ -39,7 +40,7 @@ impl<'a> Scene<'a> {
         let at = client.place_of(mention);
         let service = mention.host.service.clone();
         if Client::is_summary(object) {
-            // A low number may be an image's tag, as in `redis:7`.
+            // A low number may be an image tag, as in `redis:7`, rather than a port.
             let port = mention.host.port.filter(|port| *port > 1024 && *port != 26379)?;
             let address = Address { service, port: Some(port), is_of_redis: port == 6379, at, container: None };
             return (address.at.object == client.name).then_some(address);
@@ -57,10 +58,10 @@ impl<'a> Scene<'a> {
             let Some(HostSetting { name, value, port }) = setting else { continue };
             let name = name.to_ascii_lowercase();
             let is_address = value.contains("://") || ADDRESS_WORDS.iter().any(|word| name.contains(word));
-            // The mention may be that of a namesake in another stage.
+            // The mention may come from an object of the same name in another environment, so this value must match it.
             let is_same =
                 value.contains(&service) && mention.host.port.is_none_or(|port| value.contains(&format!(":{port}")));
-            // Charts write the settings for Sentinel whether or not it is in use.
+            // Sentinel settings are skipped, because charts write them whether or not Sentinel is in use.
             if !is_address || !is_same || name.contains("sentinel") {
                 continue;
             }
@@ -72,12 +73,13 @@ impl<'a> Scene<'a> {
         None
     }
 
-    /// Finds the variable of a container that gets its value from an entry of `env`, or from a key of a ConfigMap.
-    fn find_variable(&self, namespace: &str, container: &'a Value, at: &Place) -> Option<HostSetting> {
-        let written = at.at.find(self.inventory().object(&at.object).found()?)?;
+    /// Returns the container's environment variable whose value is written at `value_place`, which is an `env` entry or
+    /// a key of a ConfigMap.
+    fn find_variable(&self, namespace: &str, container: &'a Value, value_place: &Place) -> Option<HostSetting> {
+        let written = value_place.at.find(self.inventory().object(&value_place.object).found()?)?;
         let value = written.as_str().unwrap_or(text(written, "/value"));
         let name = if written.is_string() {
-            let key = at.at.segments().last()?;
+            let key = value_place.at.segments().last()?;
             let entry =
                 list(container, "/env").iter().find(|entry| text(entry, "/valueFrom/configMapKeyRef/key") == key);
             entry.map_or(key, |entry| text(entry, "/name").to_owned())
@@ -96,20 +98,22 @@ impl<'a> Scene<'a> {
     }
 }
 
-/// Finds the option whose value names a Service, written with `=` or as the next word.
-fn find_option(container: &Value, service: &str) -> Option<HostSetting> {
+/// Returns the container's command-line option whose value names a Service, as `--host=NAME` or `--host NAME`.
+fn find_option(container: &Value, service_name: &str) -> Option<HostSetting> {
     let line = [words(container, "/command"), words(container, "/args")].concat().join(" ");
     let words: Vec<&str> = line.split([' ', '\n', '=']).collect();
     let options = || {
         words.iter().zip(words.iter().skip(1)).filter(|(name, value)| name.starts_with('-') && !value.starts_with('-'))
     };
-    let (name, value) = options().find(|(_, value)| value.split(['/', '@', ':', '.']).any(|part| part == service))?;
+    let (name, value) =
+        options().find(|(_, value)| value.split(['/', '@', ':', '.']).any(|part| part == service_name))?;
     let port_option = name_port_setting(name).unwrap_or_default();
     let port = options().find(|(name, _)| **name == port_option).and_then(|(_, port)| port.parse().ok());
     Some(HostSetting { name: (*name).to_owned(), value: (*value).to_owned(), port })
 }
 
-/// Returns `REDIS_PORT` for `REDIS_HOST`. A bare `PORT` is the client's own.
+/// Returns the name of the port setting that matches a host setting, such as `REDIS_PORT` for `REDIS_HOST`. Returns
+/// `None` for a bare `HOST`, because a bare `PORT` is the client's own listening port.
 fn name_port_setting(host_setting: &str) -> Option<String> {
     for (host, port) in [("HOST", "PORT"), ("HOSTNAME", "PORT"), ("Host", "Port"), ("host", "port")] {
         if let Some(prefix) = host_setting.strip_suffix(host).filter(|prefix| prefix.contains(char::is_alphabetic)) {

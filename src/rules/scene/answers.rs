@@ -1,8 +1,8 @@
-//! The ports and credentials of a server, each known or unknown.
+//! Types for the ports, passwords and TLS settings of a server, each of which may be unknown.
 
 use super::ways::Written;
 
-/// An answer that may be unknown.
+/// A boolean that may be unknown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Answer {
     Yes,
@@ -10,7 +10,7 @@ pub(crate) enum Answer {
     Unknown,
 }
 
-/// A port that a server may listen on.
+/// The state of a server's port: open with a number, closed, or unknown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Port {
     Open(u16),
@@ -39,13 +39,13 @@ impl Port {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[expect(clippy::struct_field_names, reason = "`masterauth` is the name of the directive")]
 pub(crate) struct Auth {
-    /// Whether a client that does not log in gets `NOAUTH`, by `requirepass` or by an ACL.
+    /// `Yes` if a client that does not log in gets `NOAUTH`, because of `requirepass` or an ACL.
     pub(crate) password: Answer,
-    /// Whether it has a password for its master: `masterauth`, or a Sentinel's `auth-pass`.
+    /// `Yes` if the server or Sentinel has a password for its master: `masterauth`, or a Sentinel's `auth-pass`.
     pub(crate) master_auth: Answer,
-    /// Whether it has a TLS port.
+    /// `Yes` if the server or Sentinel has a TLS port.
     pub(crate) tls: Answer,
-    /// Whether its TLS port demands a certificate from clients.
+    /// `Yes` if the TLS port requires a certificate from clients.
     pub(crate) client_certificates: Answer,
     /// The port without TLS.
     pub(crate) port: Port,
@@ -67,7 +67,7 @@ impl Auth {
         [self.port, self.tls_port].into_iter().filter_map(Port::number)
     }
 
-    /// Keeps the answers that both share.
+    /// Returns the settings on which `self` and `other` agree; every other field becomes unknown.
     pub(super) fn shared_with(self, other: Self) -> Self {
         Self {
             password: same_or(self.password, other.password, Answer::Unknown),
@@ -80,16 +80,17 @@ impl Auth {
     }
 }
 
-fn same_or<T: Copy + PartialEq>(one: T, other: T, unknown: T) -> T {
-    if one == other { one } else { unknown }
+fn same_or<T: Copy + PartialEq>(first: T, second: T, unknown: T) -> T {
+    if first == second { first } else { unknown }
 }
 
-/// `tls-auth-clients` is `yes` by default.
-pub(super) fn demands_certificates(tls: Answer, written: Written) -> Answer {
-    match (tls, written) {
+/// Returns whether clients need a certificate, given whether TLS is on and the value of `tls-auth-clients`, which is
+/// `yes` by default.
+pub(super) fn demands_certificates(has_tls: Answer, tls_auth_clients: Written) -> Answer {
+    match (has_tls, tls_auth_clients) {
         (Answer::No, _) => Answer::No,
         (Answer::Unknown, _) | (_, Written::Open(_) | Written::Unknown) => Answer::Unknown,
-        (Answer::Yes, written) if written == Written::Unset || written.is("yes") => Answer::Yes,
+        (Answer::Yes, value) if value == Written::Unset || value.is("yes") => Answer::Yes,
         (Answer::Yes, _) => Answer::No,
     }
 }

@@ -1,4 +1,4 @@
-//! How a client reaches a server or Sentinel: its ports, its password and TLS.
+//! Reads the ports, the password and the TLS settings with which clients connect to a server or Sentinel.
 
 use serde_json::Value;
 
@@ -11,77 +11,89 @@ use crate::redis::{Anonymous, Applied, Password, anonymous_rights, read_acl_file
 use crate::workload::{Container, Role};
 
 impl<'a> Scene<'a> {
-    /// Returns the answers that all ways to start a server or Sentinel share.
+    /// Returns the ports, password and TLS settings of a server or Sentinel. A setting is unknown if it differs between
+    /// the execution paths of the start script.
     pub(crate) fn auth(&self, redis: &Container) -> Auth {
         let containers = &self.workload().containers;
         let auths = self.auths.get_or_init(|| containers.iter().map(|container| self.read_auth(container)).collect());
-        let own = containers.iter().zip(auths).find(|(container, _)| std::ptr::eq(*container, redis));
-        own.map_or_else(|| self.read_auth(redis), |(_, auth)| *auth)
+        let cached = containers.iter().zip(auths).find(|(container, _)| std::ptr::eq(*container, redis));
+        cached.map_or_else(|| self.read_auth(redis), |(_, auth)| *auth)
     }
 
     fn read_auth(&self, redis: &Container) -> Auth {
         StartVariant::all(redis)
-            .map(|way| self.auth_of_way(redis, way))
+            .map(|variant| self.auth_of_way(redis, variant))
             .reduce(Auth::shared_with)
             .unwrap_or(Auth::UNKNOWN)
     }
 
-    /// Returns the answers for one way to start.
-    pub(crate) fn auth_of_way(&self, redis: &Container, way: StartVariant) -> Auth {
+    /// Returns the ports, password and TLS settings for one execution path of the container's start script.
+    pub(crate) fn auth_of_way(&self, redis: &Container, variant: StartVariant) -> Auth {
         let container = self.container(redis);
         let is_sentinel = redis.role == Role::Sentinel;
-        let tls_port = read_port(way.value("tls-port"), Port::Closed);
+        let tls_port = read_port(variant.value("tls-port"), Port::Closed);
         let tls = match tls_port {
             Port::Open(_) => Answer::Yes,
             Port::Closed => Answer::No,
             Port::Unknown => Answer::Unknown,
         };
         let written = Auth {
-            password: self.wants_password(container, way),
-            master_auth: if is_sentinel { self.has_auth_pass(way) } else { self.has_password(way, "masterauth") },
+            password: self.wants_password(container, variant),
+            master_auth: if is_sentinel {
+                self.has_auth_pass(variant)
+            } else {
+                self.has_password(variant, "masterauth")
+            },
             tls,
-            client_certificates: demands_certificates(tls, way.value("tls-auth-clients")),
-            port: read_port(way.value("port"), Port::Open(if is_sentinel { 26379 } else { 6379 })),
+            client_certificates: demands_certificates(tls, variant.value("tls-auth-clients")),
+            port: read_port(variant.value("port"), Port::Open(if is_sentinel { 26379 } else { 6379 })),
             tls_port,
         };
-        if way.is_scripted_by_image(container) { ImageVariables::of(self, redis, way).apply(written) } else { written }
+        if variant.is_scripted_by_image(container) {
+            ImageVariables::of(self, redis, variant).apply(written)
+        } else {
+            written
+        }
     }
 
-    /// Reads the ACL file of a way as `user` lines; `None` if it has none, or if the text is unknown.
-    pub(crate) fn acl_file(&self, container: &'a Value, way: StartVariant) -> Option<Vec<Applied>> {
-        let Written::Text(path) = way.value("aclfile") else { return None };
+    /// Reads the file that `aclfile` names as `user` directives; `None` if there is no such file, or if its text is
+    /// unknown.
+    pub(crate) fn acl_file(&self, container: &'a Value, variant: StartVariant) -> Option<Vec<Applied>> {
+        let Written::Text(path) = variant.value("aclfile") else { return None };
         self.read_users(container, path)
     }
 
-    /// Reads a mounted ACL file as `user` lines.
+    /// Reads the ACL file that is mounted at `path` as `user` directives; `None` if its text is unknown.
     pub(super) fn read_users(&self, container: &'a Value, path: &str) -> Option<Vec<Applied>> {
         let file = self.mounted_files(container).into_iter().rfind(|file| file.path == path)?;
         Some(read_acl_file(path, file.text()?))
     }
 
-    fn wants_password(&self, container: &'a Value, way: StartVariant) -> Answer {
-        let rights = match way.value("aclfile") {
-            // An ACL file replaces the user `default` even if it does not declare it: `requirepass` is lost then.
-            Written::Text(path) if !path.is_empty() => match self.acl_file(container, way) {
+    fn wants_password(&self, container: &'a Value, variant: StartVariant) -> Answer {
+        let rights = match variant.value("aclfile") {
+            // An ACL file resets the user `default` even if the file does not declare that user, so `requirepass` is
+            // lost.
+            Written::Text(path) if !path.is_empty() => match self.acl_file(container, variant) {
                 Some(users) => anonymous_rights(users.iter()).or(Some(Anonymous::Admitted)),
                 None => Some(Anonymous::Unclear),
             },
             Written::Open(_) => Some(Anonymous::Unclear),
-            Written::Text(_) | Written::Unset | Written::Unknown => way.lines("user").and_then(anonymous_rights),
+            Written::Text(_) | Written::Unset | Written::Unknown => variant.lines("user").and_then(anonymous_rights),
         };
         let answer = match rights {
             Some(Anonymous::Refused) => Answer::Yes,
             Some(Anonymous::Admitted) => Answer::No,
             Some(Anonymous::Unclear) => Answer::Unknown,
-            None => match self.has_password(way, "requirepass") {
-                Answer::No if way.lines("user").is_none() => Answer::Unknown,
+            None => match self.has_password(variant, "requirepass") {
+                Answer::No if variant.lines("user").is_none() => Answer::Unknown,
                 answer => answer,
             },
         };
         if answer == Answer::No && self.sets_users_later() { Answer::Unknown } else { answer }
     }
 
-    /// Returns true if a hook or another container runs `ACL SETUSER`. The model notices only `CONFIG SET`.
+    /// Returns true if a lifecycle hook or a container's command mentions `ACL SETUSER`. Of the commands that change a
+    /// running server, the model detects only `CONFIG SET`.
     fn sets_users_later(&self) -> bool {
         let fields =
             self.all_containers().flat_map(|container| ["lifecycle", "command", "args"].map(|name| &container[name]));
@@ -90,12 +102,12 @@ impl<'a> Scene<'a> {
             .any(|field| ["setuser", "SETUSER"].iter().any(|word| json::mentions(field, word)))
     }
 
-    fn has_password(&self, way: StartVariant, name: &str) -> Answer {
-        way.lines(name).map_or(Answer::Unknown, |lines| self.gives_password(lines.last()))
+    fn has_password(&self, variant: StartVariant, directive_name: &str) -> Answer {
+        variant.lines(directive_name).map_or(Answer::Unknown, |lines| self.gives_password(lines.last()))
     }
 
-    fn has_auth_pass(&self, way: StartVariant) -> Answer {
-        let Some(mut lines) = way.lines("sentinel") else { return Answer::Unknown };
+    fn has_auth_pass(&self, variant: StartVariant) -> Answer {
+        let Some(mut lines) = variant.lines("sentinel") else { return Answer::Unknown };
         self.gives_password(lines.find(|line| line.is_sentinel("auth-pass")))
     }
 
@@ -160,7 +172,7 @@ mod tests {
         }
     }
 
-    /// Redis 7.0, 8.8 and Valkey 9.1 answer so.
+    /// The expected values are the behaviour of Redis 7.0, Redis 8.8 and Valkey 9.1.
     #[test]
     fn the_default_user_wins_over_requirepass() {
         for (lines, password) in [
@@ -180,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn ways_that_differ_give_no_answer() {
+    fn a_setting_is_unknown_if_the_execution_paths_differ() {
         let script = "[ \"$(hostname)\" = a-0 ] && exec redis-server --requirepass x; \
                       exec redis-server --requirepass x --masterauth x";
         let auth = auth(&format!("command: [sh, -c, '{script}']"));

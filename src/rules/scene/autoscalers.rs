@@ -1,4 +1,4 @@
-//! The autoscalers that change a workload's replicas or memory.
+//! Finds the HorizontalPodAutoscalers and VerticalPodAutoscalers that change a workload's replicas or memory.
 
 use std::sync::Arc;
 
@@ -11,9 +11,9 @@ use crate::workload::Container;
 /// A VerticalPodAutoscaler that sets a container's memory.
 pub(crate) struct MemoryScaler<'a> {
     pub(crate) autoscaler: &'a Value,
-    /// The lowest request that it sets, in bytes.
+    /// The lowest memory request that the VerticalPodAutoscaler sets (`minAllowed`), in bytes.
     pub(crate) floor: Option<u64>,
-    /// True if the limit follows the request.
+    /// True if the VerticalPodAutoscaler scales the memory limit along with the request.
     pub(crate) moves_limit: bool,
 }
 
@@ -24,8 +24,8 @@ impl<'a> Scene<'a> {
         let autoscaler = autoscalers
             .iter()
             .find(|autoscaler| is_target(autoscaler, "/spec/scaleTargetRef", &self.workload().object))?;
-        let fewest = json::at(autoscaler, "/spec/minReplicas").filter(|fewest| !fewest.is_null());
-        Some((autoscaler, fewest.map_or(Some(1), Value::as_u64)?))
+        let min_replicas = json::at(autoscaler, "/spec/minReplicas").filter(|min_replicas| !min_replicas.is_null());
+        Some((autoscaler, min_replicas.map_or(Some(1), Value::as_u64)?))
     }
 
     /// Returns the VerticalPodAutoscaler that sets a container's memory.
@@ -36,19 +36,20 @@ impl<'a> Scene<'a> {
 }
 
 impl<'a> MemoryScaler<'a> {
-    /// Finds the one that sets the memory of a container in any of these workloads. Its floor has to be a quantity.
-    pub(crate) fn find(autoscalers: &'a [Arc<Value>], workloads: &[ObjectRef], container: &str) -> Option<Self> {
-        let mut own = autoscalers.iter().filter(|autoscaler| {
+    /// Returns the VerticalPodAutoscaler that sets the memory of the named container in any of these workloads. An
+    /// autoscaler whose `minAllowed.memory` is not a valid quantity is skipped.
+    pub(crate) fn find(autoscalers: &'a [Arc<Value>], workloads: &[ObjectRef], container_name: &str) -> Option<Self> {
+        let mut active = autoscalers.iter().filter(|autoscaler| {
             workloads.iter().any(|workload| is_target(autoscaler, "/spec/targetRef", workload))
                 && !is_off(autoscaler, "/spec/updatePolicy/updateMode")
         });
-        own.find_map(|autoscaler| Self::read(autoscaler, container))
+        active.find_map(|autoscaler| Self::read(autoscaler, container_name))
     }
 
-    fn read(autoscaler: &'a Value, container: &str) -> Option<Self> {
-        // A policy for the container's name replaces the one for `*`.
+    fn read(autoscaler: &'a Value, container_name: &str) -> Option<Self> {
+        // A container policy with the container's name takes precedence over the policy for `*`.
         let policies = list(autoscaler, "/spec/resourcePolicy/containerPolicies");
-        let named = [container, "*"].map(|name| policies.iter().find(|policy| policy["containerName"] == name));
+        let named = [container_name, "*"].map(|name| policies.iter().find(|policy| policy["containerName"] == name));
         let policy = named.into_iter().flatten().next().unwrap_or(&Value::Null);
         let controlled = policy["controlledResources"].as_array();
         if is_off(policy, "/mode") || controlled.is_some_and(|resources| !resources.iter().any(|name| name == "memory"))
@@ -68,7 +69,7 @@ fn is_target(autoscaler: &Value, pointer: &str, workload: &ObjectRef) -> bool {
         .is_some_and(|target| text(target, "/name") == workload.name && text(target, "/kind") == workload.kind)
 }
 
-/// An unquoted `Off` is `false` in YAML 1.1.
-fn is_off(holder: &Value, pointer: &str) -> bool {
-    json::at(holder, pointer).is_some_and(|mode| mode == "Off" || mode == false)
+/// Returns true if the autoscaler mode at `pointer` is `Off`. YAML 1.1 parses an unquoted `Off` as `false`.
+fn is_off(object: &Value, pointer: &str) -> bool {
+    json::at(object, pointer).is_some_and(|mode| mode == "Off" || mode == false)
 }

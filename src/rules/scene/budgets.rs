@@ -7,7 +7,7 @@ use crate::kubernetes::{Kind, ObjectRef, Place, Pointer, controller, json, selec
 use crate::rules::remedy::Remedy;
 use crate::rules::step::Step;
 
-/// A budget that selects the workload's Pods.
+/// A PodDisruptionBudget that selects the workload's Pods.
 #[derive(Clone, Copy)]
 pub(crate) struct DisruptionBudget<'a> {
     object: &'a Value,
@@ -18,23 +18,23 @@ impl DisruptionBudget<'_> {
         text(self.object, "/metadata/name")
     }
 
-    /// Returns the place of `maxUnavailable` or `minAvailable`.
+    /// Returns the place of the budget's `maxUnavailable` or `minAvailable`, or of its `spec` if neither is set.
     pub(crate) fn place(self) -> Place {
         let field = if self.field("maxUnavailable").is_some() { "maxUnavailable" } else { "minAvailable" };
         let at = if self.field(field).is_some() { Pointer::new("/spec").key(field) } else { Pointer::new("/spec") };
         Place::new(ObjectRef::of(self.object), at)
     }
 
-    /// Returns how many of so many healthy Pods may be evicted at once; `None` if the budget gives no number.
-    pub(crate) fn evictions(self, pods: u64) -> Option<u64> {
+    /// Returns how many of the healthy Pods may be evicted at once; `None` if the budget has no usable number.
+    pub(crate) fn evictions(self, healthy_pods: u64) -> Option<u64> {
         match (self.field("maxUnavailable"), self.field("minAvailable")) {
-            (Some(most), None) => Some(scale(most, pods)?.min(pods)),
-            (None, Some(fewest)) => Some(pods.saturating_sub(scale(fewest, pods)?)),
+            (Some(max_unavailable), None) => Some(scale(max_unavailable, healthy_pods)?.min(healthy_pods)),
+            (None, Some(min_available)) => Some(healthy_pods.saturating_sub(scale(min_available, healthy_pods)?)),
             _ => None,
         }
     }
 
-    /// Returns true if it allows the same number of evictions however many Pods it selects.
+    /// Returns true if the budget allows the same number of evictions however many Pods it selects.
     fn is_absolute(self) -> bool {
         self.field("maxUnavailable").is_some_and(Value::is_u64)
     }
@@ -49,30 +49,32 @@ impl DisruptionBudget<'_> {
     }
 }
 
-/// Reads a number, or a percentage of the Pods. Kubernetes rounds both kinds of percentages up.
-fn scale(amount: &Value, pods: u64) -> Option<u64> {
-    let Some(percent) = amount.as_str() else { return amount.as_u64() };
-    Some(percent.strip_suffix('%')?.parse::<u64>().ok()?.saturating_mul(pods).div_ceil(100))
+/// Converts a budget's number or percentage into a number of Pods. Kubernetes rounds a percentage up, for both
+/// `minAvailable` and `maxUnavailable`.
+fn scale(number_or_percent: &Value, total_pods: u64) -> Option<u64> {
+    let Some(percent) = number_or_percent.as_str() else { return number_or_percent.as_u64() };
+    Some(percent.strip_suffix('%')?.parse::<u64>().ok()?.saturating_mul(total_pods).div_ceil(100))
 }
 
-/// The Pods that a budget is known to count.
+/// The numbers of Pods that a PodDisruptionBudget is known to select.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct CountedPods {
-    /// Those of this workload.
+    /// The number of Pods of the workload that is being judged.
     pub(crate) own: u64,
-    /// Those of all Redis workloads, if the budget's allowance depends on them.
+    /// The number of Pods of all Redis workloads that the budget selects. Only this workload is counted if the budget
+    /// has a numeric `maxUnavailable`.
     pub(crate) all: u64,
-    /// True if the selector is so wide that it may select Pods without Redis.
+    /// True if the budget's selector is so wide that it may also select Pods without Redis.
     pub(crate) may_be_more: bool,
 }
 
 impl<'a> Scene<'a> {
-    /// Lists the budgets that select the Pods, except those that an operator maintains.
+    /// Lists the PodDisruptionBudgets that select the workload's Pods, except those that an operator controls.
     pub(crate) fn disruption_budgets(&self) -> Vec<DisruptionBudget<'a>> {
         let workload = self.workload();
         let mut budgets = Vec::new();
         if workload.replicas.value().is_some_and(|replicas| *replicas > 1) {
-            // The model has found them already.
+            // For a workload with several replicas, the model already lists the names of the budgets.
             let names = workload.disruption_budgets.value().into_iter().flatten();
             budgets.extend(names.filter_map(|name| self.inventory().object(name).found()));
         } else {
@@ -85,9 +87,11 @@ impl<'a> Scene<'a> {
         budgets.into_iter().map(|object| DisruptionBudget { object }).collect()
     }
 
-    /// Lets a drain evict one Pod at a time. The budget keeps its field, because a server-side apply can leave the old field
-    /// beside a new one, and the API server refuses that. A `minAvailable` lets a drain evict more Pods after a scale-up, so
-    /// it has a condition, and `fix` leaves it to the user.
+    /// Returns the advice that makes a PodDisruptionBudget allow one eviction at a time.
+    ///
+    /// The budget keeps the field that it uses, because a server-side apply can leave the old field beside a new one,
+    /// which the API server refuses. A fixed `minAvailable` allows more evictions after a scale-up, so that suggestion
+    /// has a condition and `plimsoll fix` leaves it to the user.
     pub(crate) fn allow_one_eviction(&self, budget: DisruptionBudget) -> Remedy {
         let set = |field, number: u64| Step::field_of(&ObjectRef::of(budget.object), Pointer::new(field), number);
         let condition = "you raise the number whenever you add Pods";
@@ -95,13 +99,15 @@ impl<'a> Scene<'a> {
         match (budget.field("minAvailable"), self.counted_pods(budget).filter(|pods| !pods.may_be_more)) {
             (None, _) => set("/spec/maxUnavailable", 1).into(),
             (_, None) => Remedy::decision("narrow the budget's selector to Redis, and let it allow one eviction"),
-            // No minAvailable fits every number of Pods. A Pod with two budgets is not evicted, but one with none is.
+            // With an autoscaler, no `minAvailable` fits every number of Pods, so the budget must be replaced. The new
+            // budget comes first, because a Pod with two budgets is not evicted, but a Pod with none is.
             _ if self.horizontal_autoscaler().is_some() => Remedy::decision(replacement),
             (_, Some(pods)) => set("/spec/minAvailable", pods.all.saturating_sub(1)).only_if(condition).into(),
         }
     }
 
-    /// Returns true for a budget whose numbers the user can't write: OpsTree's resources have a `pdb` block, others have none.
+    /// Returns true if an operator sets the budget's numbers and the user can't change them. Only OpsTree's custom
+    /// resources have a `pdb` block for these numbers.
     fn is_decided_by_operator(&self, budget: &Value) -> bool {
         let Some(component) = self.component else {
             return self.workload().operator.is_some() && controller(budget).is_some();
@@ -110,11 +116,13 @@ impl<'a> Scene<'a> {
         component.makes(&place.object) && !component.locate(&place).at.as_str().ends_with("/pdb")
     }
 
-    /// Counts the Pods of a budget; `None` if a number is unknown. An autoscaled workload counts with its `minReplicas`.
+    /// Counts the Pods that a budget selects; `None` if a replica count is unknown. An autoscaled workload counts with
+    /// its `minReplicas`.
     pub(crate) fn counted_pods(&self, budget: DisruptionBudget) -> Option<CountedPods> {
         let workload = self.workload();
         let declared = if workload.object.kind == "Pod" { 1 } else { *workload.replicas.value()? };
-        let own = self.horizontal_autoscaler().filter(|_| declared > 0).map_or(declared, |(_, fewest)| fewest);
+        let own =
+            self.horizontal_autoscaler().filter(|_| declared > 0).map_or(declared, |(_, min_replicas)| min_replicas);
         if budget.is_absolute() {
             return Some(CountedPods { own, all: own, may_be_more: false });
         }
@@ -131,7 +139,8 @@ impl<'a> Scene<'a> {
         Some(CountedPods { own, all, may_be_more: !self.is_only_for_redis(budget) })
     }
 
-    /// Returns true if the budget's selector demands all that the workload's own does, or a label that names Redis.
+    /// Returns true if the budget's selector is at least as narrow as the workload's own selector, or requires a label
+    /// whose value mentions Redis or Valkey.
     fn is_only_for_redis(&self, budget: DisruptionBudget) -> bool {
         let Some(wanted) = json::at(budget.object, "/spec/selector/matchLabels").and_then(Value::as_object) else {
             return json::at(budget.object, "/spec/selector") == json::at(self.object(), "/spec/selector");
