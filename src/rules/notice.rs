@@ -1,36 +1,36 @@
-//! Findings that no rule makes: what could not be seen, and what has become of exceptions and annotations. No policy sets
-//! an action for them: they are reported and never deny.
+//! Notices, which are findings that come from no rule: unknown facts, expired or unused exceptions, and unused ignore
+//! annotations. No policy sets an action for a notice, so a notice is reported but never denies a request.
 
 use super::finding::Severity;
 use super::info::Doors;
 
-/// The id of a finding about what could not be seen.
+/// The id of a finding about a fact that Plimsoll could not determine.
 pub const UNKNOWN_FACT: &str = "unknown-fact";
-/// The id of a finding about an exception whose time is over.
+/// The id of a finding about an exception that has expired.
 pub const EXCEPTION_EXPIRED: &str = "exception-expired";
-/// The id of a finding about an exception whose time is over in a week.
+/// The id of a finding about an exception that expires within a week.
 pub const EXCEPTION_EXPIRING: &str = "exception-expiring";
-/// The id of a finding about an exception that lets nothing through.
+/// The id of a finding about an exception that matches no finding.
 pub const EXCEPTION_UNUSED: &str = "exception-unused";
-/// The id of a finding about an annotation that suppresses nothing.
+/// The id of a finding about a `plimsoll.dev/ignore` annotation that suppresses no finding.
 pub const IGNORE_UNUSED: &str = "ignore-unused";
 
-/// What `explain` prints of such a finding.
+/// The documentation that `plimsoll explain` prints for a kind of finding that comes from no rule.
 #[derive(Debug, Clone, Copy)]
 pub struct Notice {
-    /// The id, in kebab-case.
+    /// The notice's id, in kebab-case.
     pub id: &'static str,
-    /// The highest severity.
+    /// The highest severity with which the notice is reported.
     pub severity: Severity,
-    /// Where it is reported.
+    /// The doors at which the notice is reported.
     pub doors: Doors,
-    /// One line: what it says.
+    /// A summary of the notice in one line.
     pub summary: &'static str,
-    /// The whole page in Markdown.
+    /// The notice's full documentation, in Markdown.
     pub page: &'static str,
 }
 
-/// All of them.
+/// All kinds of findings that come from no rule.
 pub const NOTICES: [Notice; 5] = [
     Notice {
         id: UNKNOWN_FACT,
@@ -120,7 +120,7 @@ Take the rule's id out of the annotation.
     },
 ];
 
-/// The notice of this id.
+/// Returns the notice with this id; `None` if there is none.
 #[must_use]
 pub fn notice(id: &str) -> Option<&'static Notice> {
     NOTICES.iter().find(|notice| notice.id == id)

@@ -1,4 +1,4 @@
-//! Types of the parameters that rules take.
+//! Value types for the parameters that a `RedisPolicy` gives to rules.
 
 use std::borrow::Cow;
 
@@ -15,7 +15,7 @@ pub(crate) struct QuantityParam {
 }
 
 impl QuantityParam {
-    /// The amount in bytes.
+    /// Returns the amount of memory in bytes.
     pub(crate) fn bytes(self) -> u64 {
         self.bytes
     }

@@ -1,47 +1,53 @@
-//! The steps that make a suggestion safe for a server that runs already. `tests/it/node/rehearsals` takes each on a real node.
+//! Precautions: the steps that a user must take before applying a suggestion to a server that is already running. The
+//! tests in `tests/it/node/rehearsals` run each precaution on a real node.
 
 use super::step::Step;
 use crate::kubernetes::{ObjectRef, shell_word};
 
-/// A step that comes before the edits.
+/// A step that the user must take before applying the edits of a suggestion to a running server.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Precaution {
-    /// Deletes an object, since a field of it is immutable.
+    /// Deletes an object, because the edits change one of its immutable fields.
     Delete(ObjectRef, Cascade),
-    /// Removes the `rollingUpdate` that the API server gave a Deployment. Server-side apply leaves it, and is refused.
+    /// Removes the `rollingUpdate` field that the API server defaulted on a Deployment. A server-side apply of `type:
+    /// Recreate` keeps that field, so the API server would refuse the apply.
     DropRollingUpdate(ObjectRef),
-    /// Writes the data set into an append-only file. A server that first gets one at its start ignores its snapshot.
+    /// Turns on the append-only file in the running server. A server that is first given `appendonly yes` at a restart
+    /// ignores its snapshot.
     TurnOnAof,
     AllowExpansion,
-    /// Empties a queue, whose jobs don't move to a new claim.
+    /// Empties a job queue, because its jobs are not copied to a new PersistentVolumeClaim.
     Drain,
-    /// Parks the keys, which end with the old Pod. `docs/moving-data.md` has the commands.
+    /// Copies the keys to a spare server, because they are lost with the old Pod. `docs/moving-data.md` has the
+    /// commands.
     CopyData,
-    /// Announces the loss of keys that can't be parked: Sentinels would make a spare server a replica of the empty master.
+    /// Warns that the keys will be lost. They can't be kept in a spare server, because Sentinels would make that server
+    /// a replica of the empty master.
     GiveUpKeys,
-    /// Announces the same for a Cluster, whose nodes also forget each other.
+    /// Warns that a Redis Cluster will lose its keys, and that its nodes will also forget each other.
     GiveUpCluster,
-    /// A server that holds more than its new maxmemory refuses writes.
+    /// Checks that the data fits the new maxmemory, because a server that uses more memory refuses writes.
     MeasureData,
 }
 
-/// The effect of a deletion on Pods.
+/// The effect that deleting a workload has on its Pods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Cascade {
-    /// They go with the object. A StatefulSet can't give a claim to a Pod that it adopts, and then replaces no Pod any more.
+    /// The Pods are deleted too. This is needed to add a claim: a StatefulSet can't give a claim to a Pod that it
+    /// adopts, and then stops replacing Pods.
     Delete,
     Orphan,
-    /// They stay, with their names under the old governing Service.
+    /// The Pods keep running, and keep their DNS names under the old governing Service.
     OrphanWithOldNames,
 }
 
 impl Precaution {
-    /// Returns the deletion of a workload whose containers can't be updated.
+    /// Returns the precaution of deleting a bare Pod, whose containers can't be updated; `None` for other workloads.
     pub(crate) fn for_replacement(workload: &ObjectRef) -> Option<Self> {
         (workload.kind == "Pod").then(|| Self::Delete(workload.clone(), Cascade::Delete))
     }
 
-    /// Returns the one without which the API server refuses a step.
+    /// Returns the precaution without which the API server would refuse the edit of `step`; `None` if none is needed.
     pub(super) fn for_update(step: &Step, workload: &ObjectRef) -> Option<Self> {
         let replace = Self::for_replacement(workload);
         let recreate = |cascade| (workload.kind == "StatefulSet").then(|| Self::Delete(workload.clone(), cascade));
@@ -65,7 +71,8 @@ impl Precaution {
         }
     }
 
-    /// Leaves the names in its command to the user, since a guessed name may be that of another server.
+    /// Replaces the namespace and name in the precaution's kubectl command with `NAMESPACE` and `NAME`, because a
+    /// guessed name may belong to another server.
     pub(super) fn use_placeholders(&mut self) {
         if let Self::Delete(object, _) | Self::DropRollingUpdate(object) = self {
             "NAMESPACE".clone_into(&mut object.namespace);
@@ -73,9 +80,10 @@ impl Precaution {
         }
     }
 
-    /// Words it. A warning of the webhook has no room for a whole command, and gets the brief form.
+    /// Formats the precaution as an instruction. The brief form is for webhook warnings, which are too short for a
+    /// whole command.
     pub(crate) fn word(&self, is_brief: bool) -> String {
-        let words = match self {
+        let instruction = match self {
             Self::Delete(object, cascade) => return word_deletion(object, *cascade, is_brief),
             Self::DropRollingUpdate(_) if is_brief => "drop rollingUpdate by a patch",
             Self::DropRollingUpdate(deployment) => {
@@ -96,7 +104,7 @@ impl Precaution {
             Self::Drain if is_brief => "drain the queue",
             Self::Drain => "drain the queue (keep its producers stopped until the new Pods run)",
         };
-        words.to_owned()
+        instruction.to_owned()
     }
 }
 
@@ -122,7 +130,7 @@ fn run_kubectl(verb: &str, object: &ObjectRef, options: &str) -> String {
         "" => "kubectl".to_owned(),
         namespace => format!("kubectl -n {}", shell_word(namespace)),
     };
-    // kubectl would take a name such as `--all` for an option.
+    // Without `--`, kubectl would parse an object name such as `--all` as an option.
     if object.name.starts_with('-') {
         return format!("run `{kubectl} {verb}{options} -- {name}`");
     }
@@ -136,9 +144,9 @@ mod tests {
 
     const REHEARSALS: &str = include_str!("../../tests/it/node/rehearsals/precautions.rs");
 
-    /// Returns words that a rehearsal must find in the advice that it follows. Give a new precaution a rehearsal, an arm here,
-    /// and a place in the list below.
-    fn rehearsed_words(precaution: &Precaution) -> &'static str {
+    /// Returns the phrase that the precaution's test in `tests/it/node/rehearsals` must expect in the advice. A new
+    /// precaution needs such a test, a match arm here, and an entry in `each_precaution_is_rehearsed`.
+    fn expected_phrase(precaution: &Precaution) -> &'static str {
         match precaution {
             Precaution::Delete(object, Cascade::Delete) => match object.kind.as_str() {
                 "Service" => "delete service",
@@ -176,10 +184,10 @@ mod tests {
             Precaution::GiveUpCluster,
             Precaution::MeasureData,
         ] {
-            let words = rehearsed_words(&precaution);
-            assert!(precaution.word(false).contains(words), "{precaution:?} does not say `{words}`");
+            let phrase = expected_phrase(&precaution);
+            assert!(precaution.word(false).contains(phrase), "{precaution:?} does not say `{phrase}`");
             let mut expectations = REHEARSALS.lines().filter(|line| line.trim_start().starts_with("says:"));
-            assert!(expectations.any(|line| line.contains(words)), "no rehearsal expects `{words}`");
+            assert!(expectations.any(|line| line.contains(phrase)), "no rehearsal expects `{phrase}`");
         }
     }
 }

@@ -1,46 +1,46 @@
-//! What the shipped profiles do about a rule's findings. `policies/*.yaml` are written from this.
+//! The actions that the built-in profiles take on each rule's findings. `policies/*.yaml` are generated from these.
 
 use super::finding::Severity;
 
-/// What a profile does about a finding.
+/// The action that a profile takes on a finding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ProfileAction {
-    /// `mutate`; what can't be fixed is denied.
+    /// Applies the fix (`mutate`), and denies the request if the finding can't be fixed.
     MutateOrDeny,
-    /// `mutate`; what can't be fixed is warned of.
+    /// Applies the fix (`mutate`), and warns if the finding can't be fixed.
     MutateOrWarn,
-    /// `deny`.
+    /// Denies the request.
     Deny,
-    /// `warn`.
+    /// Admits the request with a warning.
     Warn,
-    /// `audit`.
+    /// Only reports the finding.
     Audit,
-    /// `off`.
+    /// Does not run the rule.
     Off,
 }
 
-/// The line of a rule in a profile.
+/// The action and the parameters of one rule in one profile.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ProfileSetting {
-    /// What is done.
+    /// The action for the rule's findings.
     pub action: ProfileAction,
-    /// What is done about findings of one severity instead.
+    /// The actions that replace the rule's default action for findings of particular severities.
     pub severities: &'static [(Severity, ProfileAction)],
-    /// The parameters, each with its value in YAML.
+    /// The rule's parameters, as pairs of a name and a YAML value.
     pub params: &'static [(&'static str, &'static str)],
 }
 
-/// Fixed where that is safe, else denied.
+/// Applies a finding's fix if that is safe, and otherwise denies the request.
 pub(crate) const MUTATE_OR_DENY: ProfileSetting = ProfileSetting::new(ProfileAction::MutateOrDeny);
-/// Fixed where that is safe, else warned of.
+/// Applies a finding's fix if that is safe, and otherwise warns.
 pub(crate) const MUTATE_OR_WARN: ProfileSetting = ProfileSetting::new(ProfileAction::MutateOrWarn);
-/// Denied.
+/// Denies a request that has a finding of the rule.
 pub(crate) const DENY: ProfileSetting = ProfileSetting::new(ProfileAction::Deny);
-/// Warned of.
+/// Warns about a finding of the rule.
 pub(crate) const WARN: ProfileSetting = ProfileSetting::new(ProfileAction::Warn);
-/// Reported only.
+/// Only reports a finding of the rule.
 pub(crate) const AUDIT: ProfileSetting = ProfileSetting::new(ProfileAction::Audit);
-/// Not checked.
+/// Turns the rule off.
 pub(crate) const OFF: ProfileSetting = ProfileSetting::new(ProfileAction::Off);
 
 impl ProfileSetting {
@@ -48,44 +48,44 @@ impl ProfileSetting {
         Self { action, severities: &[], params: &[] }
     }
 
-    /// The same with other actions for findings of some severities.
+    /// Returns this setting with different actions for findings of the given severities.
     #[must_use]
     pub const fn by_severity(self, severities: &'static [(Severity, ProfileAction)]) -> Self {
         Self { severities, ..self }
     }
 
-    /// The same with these parameters of the rule.
+    /// Returns this setting with the given rule parameters, as pairs of a name and a YAML value.
     #[must_use]
     pub const fn params(self, params: &'static [(&'static str, &'static str)]) -> Self {
         Self { params, ..self }
     }
 }
 
-/// The line of a rule in each profile.
+/// The settings of one rule in each built-in profile.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Profiles {
-    /// For everybody.
+    /// The rule's setting in the profile `baseline`, which suits every workload.
     pub baseline: ProfileSetting,
-    /// For data sets that must survive.
+    /// The rule's setting in the profile `production`, for data that must not be lost.
     pub production: ProfileSetting,
-    /// For caches whose loss is acceptable.
+    /// The rule's setting in the profile `cache`, for data that may be lost.
     pub cache: ProfileSetting,
 }
 
 impl Profiles {
-    /// The same line in all profiles.
+    /// Uses the same setting in all profiles.
     #[must_use]
     pub const fn all(setting: ProfileSetting) -> Self {
         Self { baseline: setting, production: setting, cache: setting }
     }
 
-    /// Another line in `production`.
+    /// Replaces the setting for the profile `production`.
     #[must_use]
     pub const fn production(self, production: ProfileSetting) -> Self {
         Self { production, ..self }
     }
 
-    /// Another line in `cache`.
+    /// Replaces the setting for the profile `cache`.
     #[must_use]
     pub const fn cache(self, cache: ProfileSetting) -> Self {
         Self { cache, ..self }

@@ -1,4 +1,5 @@
-//! The released traits of rules, which return worded findings, and their conversions to and from the engine's own.
+//! The public rule traits, whose findings have formatted messages, and adapters to and from the engine's internal
+//! trait.
 
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
@@ -13,54 +14,57 @@ use super::violation::Violation;
 use crate::kubernetes::{ObjectRef, Place};
 use crate::workload::Workload;
 
-/// A rule. The implementing type holds its parameters, as a `RedisPolicy` writes them.
+/// A rule. The fields of the implementing type are the rule's parameters, deserialized from a `RedisPolicy`.
 pub trait Rule: Described + Default + DeserializeOwned + JsonSchema + std::fmt::Debug + Send + Sync + 'static {
-    /// Adds what is wrong with `workload`. What the model does not know is left alone: the engine reports it.
+    /// Adds the rule's findings on `workload`. Unknown facts give no finding here, because the engine reports them.
     fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload);
 
-    /// Adds what is wrong with an object of the kind in [`fixes_kind`](crate::rules::RuleInfo::fixes_kind) that is created while no workload names it:
-    /// Helm sends Services first. A Safe fix is applied silently; other findings are reported.
+    /// Adds the findings on an object of the kind [`fixes_kind`](crate::rules::RuleInfo::fixes_kind) that is created
+    /// before any workload refers to it, as happens when Helm sends Services first. A safe fix is applied silently, and
+    /// other findings are reported.
     fn check_unnamed(&self, _findings: &mut Vec<Finding>, _object: &Value) {}
 
-    /// Adds the findings on a workload in its surroundings. A rule that works without them may know better with them.
+    /// Adds the findings on the scene's workload. A rule overrides this if other objects can refine its findings.
     #[doc(hidden)]
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         Rule::check(self, scene.context(), findings, scene.workload());
     }
 
-    /// Describes a fix to the user of an operator's resource; `None` if the usual description fits, followed by the field.
+    /// Describes a fix in terms of an operator's custom resource; `None` if the usual description, followed by the
+    /// resource's field, is enough.
     #[doc(hidden)]
     fn describe_in_resource(&self, _fix: &ResourceFix) -> Option<String> {
         None
     }
 
-    /// A finding of this rule on a workload, with the rule's severity.
+    /// Returns a finding of this rule on a workload, with the rule's severity.
     #[must_use]
     fn finding(workload: &Workload, subject: &str, at: Place, message: String) -> Finding {
         Self::finding_on(&workload.object, subject, at, message)
     }
 
-    /// The same on an object that no workload names.
+    /// Returns a finding of this rule on an object to which no workload refers.
     #[must_use]
     fn finding_on(object: &ObjectRef, subject: &str, at: Place, message: String) -> Finding {
         Violation::of_rule(&Self::INFO, object, subject, at, message.into()).into_finding()
     }
 }
 
-/// A rule with its parameters set.
+/// A rule that has its parameters and is ready to run, as an object-safe trait.
 pub trait Check: std::fmt::Debug + Send + Sync {
-    /// See [`Rule::check`]. Rules that read more than the model find nothing here; [`judge`](crate::engine::judge) runs all.
+    /// Adds the findings on `workload`, as [`Rule::check`] does. A rule that reads more than the model adds none here;
+    /// use [`judge`](crate::engine::judge) to run every rule.
     fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload);
-    /// See [`Rule::check_unnamed`].
+    /// Adds the findings on a new object to which no workload refers yet, as [`Rule::check_unnamed`] does.
     fn check_unnamed(&self, findings: &mut Vec<Finding>, object: &Value);
 
-    /// Adds the findings on a workload in its surroundings.
+    /// Adds the findings on the scene's workload, and may read other objects to do so.
     #[doc(hidden)]
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         self.check(scene.context(), findings, scene.workload());
     }
 
-    /// See [`Rule::describe_in_resource`].
+    /// Describes a fix in terms of an operator's custom resource, as [`Rule::describe_in_resource`] does.
     #[doc(hidden)]
     fn describe_in_resource(&self, _fix: &ResourceFix) -> Option<String> {
         None
@@ -89,50 +93,50 @@ impl<R: Rule> Check for R {
     }
 }
 
-/// A [`ConfiguredRule`] as a [`Check`].
+/// An adapter that exposes an internal [`ConfiguredRule`] through the public trait [`Check`].
 #[derive(Debug)]
 pub(super) struct Exported(pub(super) Box<dyn ConfiguredRule>);
 
 impl Check for Exported {
     fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
-        let mut own = Vec::new();
-        self.0.check_model(context, &mut own, workload);
-        findings.extend(own.into_iter().map(Violation::into_finding));
+        let mut violations = Vec::new();
+        self.0.check_model(context, &mut violations, workload);
+        findings.extend(violations.into_iter().map(Violation::into_finding));
     }
 
     fn check_unnamed(&self, findings: &mut Vec<Finding>, object: &Value) {
-        let mut own = Vec::new();
-        self.0.check_unnamed(&mut own, object);
-        findings.extend(own.into_iter().map(Violation::into_finding));
+        let mut violations = Vec::new();
+        self.0.check_unnamed(&mut violations, object);
+        findings.extend(violations.into_iter().map(Violation::into_finding));
     }
 
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Finding>) {
-        let mut own = Vec::new();
-        self.0.check_scene(scene, &mut own);
-        findings.extend(own.into_iter().map(Violation::into_finding));
+        let mut violations = Vec::new();
+        self.0.check_scene(scene, &mut violations);
+        findings.extend(violations.into_iter().map(Violation::into_finding));
     }
 }
 
-/// A [`Check`] as a [`ConfiguredRule`].
+/// An adapter that lets the engine run a public [`Check`] as an internal [`ConfiguredRule`].
 #[derive(Debug)]
 pub(super) struct Imported(pub(super) Box<dyn Check>);
 
 impl ConfiguredRule for Imported {
     fn check_model(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
-        let mut own = Vec::new();
-        self.0.check(context, &mut own, workload);
-        findings.extend(own.into_iter().map(Violation::from));
+        let mut public_findings = Vec::new();
+        self.0.check(context, &mut public_findings, workload);
+        findings.extend(public_findings.into_iter().map(Violation::from));
     }
 
     fn check_unnamed(&self, findings: &mut Vec<Violation>, object: &Value) {
-        let mut own = Vec::new();
-        self.0.check_unnamed(&mut own, object);
-        findings.extend(own.into_iter().map(Violation::from));
+        let mut public_findings = Vec::new();
+        self.0.check_unnamed(&mut public_findings, object);
+        findings.extend(public_findings.into_iter().map(Violation::from));
     }
 
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        let mut own = Vec::new();
-        self.0.check_scene(scene, &mut own);
-        findings.extend(own.into_iter().map(Violation::from));
+        let mut public_findings = Vec::new();
+        self.0.check_scene(scene, &mut public_findings);
+        findings.extend(public_findings.into_iter().map(Violation::from));
     }
 }

@@ -1,4 +1,5 @@
-//! The table of rules. A rule's doc comment is its page: `rule!` captures it.
+//! The entries of the rule registry, and the `rule!` macro, which turns a rule's doc comment into its documentation
+//! page.
 
 use schemars::{Schema, SchemaGenerator};
 use serde::de::DeserializeOwned;
@@ -10,15 +11,15 @@ use super::public_rule::{Check, Exported, Imported, Rule};
 use super::rule::{ConfiguredRule, ModelRule, SceneCheck, SceneRule};
 use super::traits::{HasTraits, RuleTraits};
 
-/// Parameters that a rule does not take: the text says which, and what it takes.
+/// The error for invalid rule parameters. Its message names the invalid parameter and what the rule accepts.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub struct ParamError(String);
 
-/// A line of the table of rules.
+/// One rule in the registry: its metadata, its constructor and the schema of its parameters.
 #[derive(Debug, Clone, Copy)]
 pub struct Entry {
-    /// What is known of it.
+    /// The rule's metadata, such as its id and severity.
     pub info: &'static RuleInfo,
     build: Build,
     schema: fn(&mut SchemaGenerator) -> Schema,
@@ -28,23 +29,23 @@ pub struct Entry {
 type Build = fn(Option<&Value>) -> Result<Box<dyn ConfiguredRule>, ParamError>;
 
 impl Entry {
-    /// The line of a rule.
+    /// Returns the registry entry for the rule `R`.
     #[must_use]
     pub const fn new<R: Rule>() -> Self {
         Self { info: &R::INFO, traits: &RuleTraits::DEFAULT, build: build_public::<R>, schema: R::json_schema }
     }
 
-    /// Returns the line of a rule that needs only the model.
+    /// Returns the registry entry for a rule that needs only the model.
     pub(crate) const fn with_model<R: ModelRule + HasTraits>() -> Self {
         Self { info: &R::INFO, traits: &R::TRAITS, build: build_with_model::<R>, schema: R::json_schema }
     }
 
-    /// Returns the line of a rule that reads a scene.
+    /// Returns the registry entry for a rule that reads a scene.
     pub(crate) const fn with_scene<R: SceneRule + HasTraits>() -> Self {
         Self { info: &R::INFO, traits: &R::TRAITS, build: build_with_scene::<R>, schema: R::json_schema }
     }
 
-    /// Returns the values that fix a finding of this rule.
+    /// Returns advice on the Helm values that fix a finding of this rule; `None` if there is none for the chart.
     pub(crate) fn in_values(&self, fix: &ChartFix) -> Option<Advice> {
         match self.traits.in_values {
             Some(in_values) => in_values(fix),
@@ -52,20 +53,20 @@ impl Entry {
         }
     }
 
-    /// The rule with these parameters, or with its defaults.
+    /// Builds the rule with these parameters, or with its defaults if `params` is `None`.
     ///
     /// # Errors
-    /// When a parameter is unknown or of the wrong type.
+    /// Fails if a parameter is unknown or has the wrong type.
     pub fn build(&self, params: Option<&Value>) -> Result<Box<dyn Check>, ParamError> {
         Ok(Box::new(Exported(self.configure(params)?)))
     }
 
-    /// Returns the same rule as the engine runs it.
+    /// Builds the rule with these parameters, as the internal trait object that the engine runs.
     pub(crate) fn configure(&self, params: Option<&Value>) -> Result<Box<dyn ConfiguredRule>, ParamError> {
         (self.build)(params)
     }
 
-    /// The JSON Schema of its parameters.
+    /// Returns the JSON Schema of the rule's parameters.
     #[must_use]
     pub fn schema(&self, generator: &mut SchemaGenerator) -> Schema {
         (self.schema)(generator)
@@ -91,9 +92,11 @@ fn read_params<R: Default + DeserializeOwned>(params: Option<&Value>) -> Result<
     }
 }
 
-/// Declares a rule: the doc comment becomes its page, and its first line the summary. The first five fields of [`RuleInfo`]
-/// are required; its others and the block of [`RuleTraits`] have defaults. `struct` before the name makes the type of a
-/// rule without parameters; with parameters the type is declared above.
+/// Declares a rule. The doc comment becomes the rule's documentation page, and its first line the summary.
+///
+/// The first five fields of [`RuleInfo`] are required; the other fields and the [`RuleTraits`] block have defaults.
+/// With `struct` before the name, the macro also defines an empty type for a rule without parameters. A rule with
+/// parameters declares its type above the macro call.
 macro_rules! rule {
     (
         $(#[doc = $doc:literal])*

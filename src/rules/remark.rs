@@ -1,4 +1,4 @@
-//! The facts that a finding mentions beside its fault and its advice, and the one place that joins them into sentences.
+//! The remarks that accompany a finding's message and advice, and the functions that join them into sentences.
 
 use std::fmt;
 
@@ -7,48 +7,48 @@ use super::maxmemory::headroom::BorneRate;
 use super::maxmemory::size;
 use super::rule_id::RuleId;
 
-// The risks that several rules name.
+// Descriptions of risks that the advice of several rules shares.
 pub(super) const OUTSIDE_CUT_OFF: &str = "clients outside the cluster are cut off until they follow the change";
 pub(super) const NEW_PASSWORD: &str = "a new password cuts off each client and replica until it has that one";
 pub(super) const NAMED_MASTER: &str = "the Pod that you name must be the master now";
 
-/// A fact that the engine or a rule adds to a finding.
+/// A reason, cost or caveat that the engine or a rule adds to a finding.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Remark {
-    /// The key of a value that the user has set and that the chart ignores.
+    /// The key of a Helm value that the user has set and that the chart ignores.
     IgnoredValue(String),
-    /// The chart's preset that the server's size comes from.
+    /// The name of the Helm chart's resource preset that sets the server's requests and limits.
     Preset(&'static str),
-    /// The assumptions on which the fault rests, as a clause.
+    /// The assumptions on which the finding rests, as a clause for its message.
     Assumption(String),
-    /// A further clause on the fault.
+    /// A further clause that is appended to the finding's message.
     Detail(String),
-    /// The origin of the value that the fix writes.
+    /// An explanation of how the value that the fix writes was derived.
     Reason(String),
-    /// The bytes that the fix adds to the request of each Pod.
+    /// The bytes that the fix adds to the memory request of each Pod, and the number of Pods.
     MoreToSchedule {
         bytes: u64,
         pods: Option<u64>,
     },
-    /// The writes that a snapshot bears with the fix.
+    /// The write rate that the server can sustain during a snapshot once the fix is applied.
     WriteRate(BorneRate),
     Cost(Cost),
-    /// The assumptions on which the fix rests, as a clause.
+    /// The assumptions on which the fix rests, as a clause for the advice.
     FixAssumption(String),
-    /// The condition on which an operator applies the field that the fix sets.
+    /// The condition under which an operator applies the custom resource's field that the fix sets.
     Condition {
         field: String,
         condition: &'static str,
     },
-    /// A fact that the user needs before applying the fix.
+    /// A fact that the user needs to know before applying the fix.
     Caveat(String),
     /// The harm that following the advice can do to a running server, as a clause.
     Risk(String),
-    /// The rules whose findings arise once the advice is followed.
+    /// The rules that may report new findings once the user has followed the advice.
     Next(Vec<RuleId>),
 }
 
-/// The position of a remark.
+/// The position at which a remark is printed, relative to a finding's message and advice.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Position {
     Message,
@@ -71,12 +71,13 @@ impl Remark {
         self.position() != Position::Message
     }
 
-    /// Returns true if a finding whose fix is only advice shows it.
+    /// Returns true if the remark is shown even when the fix is only advised, not applied. Of the costs, only a silent
+    /// loss of data is shown then.
     pub(crate) fn is_shown_with_advice(&self) -> bool {
         self.cost().is_none_or(Cost::is_silent_loss)
     }
 
-    /// Returns true if it only explains the value that a fix writes.
+    /// Returns true if the remark only explains the value that a fix writes.
     pub(super) fn is_derivation(&self) -> bool {
         matches!(self, Self::Reason(_) | Self::WriteRate(_))
     }
@@ -119,15 +120,15 @@ impl fmt::Display for Remark {
     }
 }
 
-/// The way in which reasons and costs follow a piece of advice.
+/// The punctuation with which reasons and costs are appended to a piece of advice.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum ReasonStyle {
     Parenthesis,
-    /// For advice that ends with a parenthesis of its own.
+    /// Appends the reasons after a semicolon, for advice that already ends with a parenthesis.
     Clause,
 }
 
-/// Joins the description of a fault with its remarks.
+/// Returns a finding's message, joined with those remarks that describe the problem rather than the fix.
 pub(super) fn word_message(mut message: String, remarks: &[Remark]) -> String {
     for remark in remarks {
         message = match remark {
@@ -141,7 +142,7 @@ pub(super) fn word_message(mut message: String, remarks: &[Remark]) -> String {
     message
 }
 
-/// Joins a piece of advice with its remarks.
+/// Returns a piece of advice, joined with those remarks that describe the fix.
 pub(super) fn word_advice(mut advice: String, remarks: &[Remark], style: ReasonStyle) -> String {
     let reasons = word_reasons(remarks);
     if !reasons.is_empty() {
@@ -161,7 +162,7 @@ pub(super) fn word_advice(mut advice: String, remarks: &[Remark], style: ReasonS
     advice
 }
 
-/// Lists the reasons and costs of a fix.
+/// Joins the reasons and costs among the remarks with semicolons.
 pub(super) fn word_reasons(remarks: &[Remark]) -> String {
     let reasons = remarks.iter().filter(|remark| remark.position() == Position::Parenthesis);
     reasons.map(Remark::to_string).collect::<Vec<String>>().join("; ")

@@ -1,4 +1,4 @@
-//! The alternatives that a rule advises, as data.
+//! The options that a rule advises for a finding, as data: suggestions with edits, and decisions for the user.
 
 use super::context::{Context, Lifecycle};
 use super::info::Door;
@@ -7,48 +7,49 @@ use super::step::{Step, name_resources, word_steps};
 use crate::kubernetes::ObjectRef;
 use crate::operators::Component;
 
-/// One way to mend a finding.
+/// One option for resolving a finding: a suggestion with concrete edits, or a decision that the user has to make.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Remedy {
     Suggestion(Suggestion),
     Decision(Decision),
 }
 
-/// Edits that end a finding.
+/// Concrete edits that resolve a finding, with the precautions to take first.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(crate) struct Suggestion {
     pub(crate) steps: Vec<Step>,
     pub(crate) precautions: Vec<Precaution>,
-    /// A fact that must hold, and that only the user knows. `fix` applies no suggestion that has one.
+    /// A condition that only the user can confirm. `plimsoll fix` never applies a suggestion that has a condition.
     pub(crate) condition: Option<String>,
-    /// True if it is sound advice, but no change that `fix` should make unasked.
+    /// True if the suggestion is sound advice, but `plimsoll fix` should not apply it on its own.
     pub(crate) is_left_to_user: bool,
-    /// A reason or a cost.
+    /// A reason or a cost, which is printed in parentheses after the suggestion.
     pub(super) note: Option<String>,
     audience: Audience,
 }
 
-/// The reader of a suggestion's precautions.
+/// The kind of user who reads a suggestion's precautions, which decides how they are phrased.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 enum Audience {
-    /// Files don't show whether the server is deployed.
+    /// The author of manifest files. Files don't show whether the server is deployed, so precautions are conditional.
     #[default]
     Author,
     Operator,
-    /// The webhook answers an update.
+    /// The sender of an admission request, who gets the brief form of the precautions.
     Sender,
 }
 
 /// A change for which the user has to supply something: a size, a Secret, an image, or knowledge of the application.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Decision {
-    /// A memory limit; `amount` says how to choose it. `is_first` if other fixes wait for it.
+    /// The user must choose a memory limit. `amount` describes how, and `is_first` is true if other fixes need the
+    /// limit.
     ChooseLimit { amount: String, is_first: bool },
-    /// A change of the memory limit that has to come before the fix.
+    /// The user must change the memory limit before the fix can be applied.
     MendLimit { verb: &'static str, explanation: String },
-    /// A memory request and limit of the same size.
+    /// The user must set the memory request and limit to the same size.
     EqualMemory,
-    /// Any other, which reads the same everywhere.
+    /// Any other decision, as a fixed text that does not depend on the kind of object.
     Other(String),
 }
 
@@ -67,7 +68,8 @@ impl Suggestion {
         self
     }
 
-    /// Adds the precautions that an update of this workload needs. A server that is being created needs none.
+    /// Adds the precautions that are needed to apply the suggestion to the running workload, and sets their audience.
+    /// For a create at admission, the precautions that concern only a running server are dropped.
     pub(super) fn fit_precautions(&mut self, context: &Context, workload: Option<&ObjectRef>) {
         self.precautions.extend(self.steps.iter().filter_map(|step| Precaution::for_update(step, workload?)));
         self.precautions.dedup();
@@ -84,36 +86,39 @@ impl Suggestion {
         }
     }
 
-    /// Words the edits alone.
+    /// Formats the suggestion's edits, without its condition, precautions and note.
     pub(crate) fn word_steps(&self, component: Option<&Component>) -> String {
         word_steps(&self.steps, component)
     }
 
-    /// Words all but the note.
+    /// Formats the suggestion's condition, precautions and edits, without its note.
     pub(super) fn word_instructions(&self, component: Option<&Component>) -> String {
         let mut conditions = Vec::from_iter(self.condition.as_ref().map(|condition| format!("if {condition}")));
         let mut instructions = self.word_steps(component);
         if !self.precautions.is_empty() {
-            let first: Vec<String> =
-                self.precautions.iter().map(|it| it.word(self.audience == Audience::Sender)).collect();
+            let precautions: Vec<String> =
+                self.precautions.iter().map(|precaution| precaution.word(self.audience == Audience::Sender)).collect();
             if self.audience == Audience::Author {
                 conditions.push("if it is deployed".to_owned());
             }
-            instructions = format!("first {}; then {instructions}", first.join(" and "));
+            instructions = format!("first {}; then {instructions}", precautions.join(" and "));
         }
         if conditions.is_empty() { instructions } else { format!("{}, {instructions}", conditions.join(": ")) }
     }
 }
 
 impl Decision {
-    /// Words it for an object that holds the container's requests and limits in the field `resources`.
-    pub(super) fn word(&self, resources: &str) -> String {
+    /// Formats the decision as an instruction. `resources_field` is the path of the field that has the container's
+    /// requests and limits.
+    pub(super) fn word(&self, resources_field: &str) -> String {
         match self {
-            Self::ChooseLimit { amount, is_first: true } => format!("first set {resources}.limits.memory to {amount}"),
-            Self::ChooseLimit { amount, is_first: false } => format!("set {resources}.limits.memory to {amount}"),
+            Self::ChooseLimit { amount, is_first: true } => {
+                format!("first set {resources_field}.limits.memory to {amount}")
+            }
+            Self::ChooseLimit { amount, is_first: false } => format!("set {resources_field}.limits.memory to {amount}"),
             Self::MendLimit { verb, explanation } => format!("first {verb} the memory limit{explanation}"),
             Self::EqualMemory => {
-                format!("set {resources}.requests.memory and {resources}.limits.memory to the same amount")
+                format!("set {resources_field}.requests.memory and {resources_field}.limits.memory to the same amount")
             }
             Self::Other(text) => text.clone(),
         }
@@ -167,11 +172,12 @@ impl From<Decision> for Remedy {
     }
 }
 
-/// Words a choice of remedies for the author of a manifest, or of a component's resource.
-pub(crate) fn word_remedies(remedies: &[Remedy], component: Option<&Component>) -> String {
+/// Formats advice options as one sentence. With a `component`, the sentence names the fields of the operator's custom
+/// resource.
+pub(crate) fn word_remedies(options: &[Remedy], component: Option<&Component>) -> String {
     let mut choices = Vec::new();
-    for remedy in remedies {
-        choices.push(match remedy {
+    for option in options {
+        choices.push(match option {
             Remedy::Suggestion(suggestion) => match &suggestion.note {
                 Some(note) => format!("{} ({note})", suggestion.word_instructions(component)),
                 None => suggestion.word_instructions(component),
@@ -179,12 +185,14 @@ pub(crate) fn word_remedies(remedies: &[Remedy], component: Option<&Component>) 
             Remedy::Decision(decision) => decision.word(&name_resources(component)),
         });
     }
-    choices.join(choose_separator(remedies))
+    choices.join(choose_separator(options))
 }
 
-/// Sets alternatives further apart if they have several parts themselves.
-pub(super) fn choose_separator(remedies: &[Remedy]) -> &'static str {
-    let mut suggestions = remedies.iter().filter_map(Remedy::suggestion);
-    let has_parts = suggestions.any(|it| it.steps.len() > 1 || it.condition.is_some() || !it.precautions.is_empty());
+/// Returns the separator between advice options: "; or " if any option has several parts itself, otherwise ", or ".
+pub(super) fn choose_separator(options: &[Remedy]) -> &'static str {
+    let mut suggestions = options.iter().filter_map(Remedy::suggestion);
+    let has_parts = suggestions.any(|suggestion| {
+        suggestion.steps.len() > 1 || suggestion.condition.is_some() || !suggestion.precautions.is_empty()
+    });
     if has_parts { "; or " } else { ", or " }
 }

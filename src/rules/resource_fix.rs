@@ -1,15 +1,16 @@
-//! The names by which the user of an operator's resource knows a workload, for the rules that word a fix with them.
+//! The input for rules that describe a fix in terms of an operator's custom resource.
 
 use super::context::Context;
 use super::violation::Violation;
 use crate::workload::{Container, Workload};
 
-/// A finding on a component. The type is public for [`Check`](crate::rules::Check), but has no public path.
+/// A finding on a component of an operator's custom resource, with the context needed to describe its fix. The type is
+/// `pub` because [`Check`](crate::rules::Check) mentions it, but it is not exported.
 pub struct ResourceFix<'a> {
     pub(crate) context: &'a Context<'a>,
     pub(crate) workload: &'a Workload,
     pub(crate) finding: &'a Violation,
-    /// True if a new maxmemory would reach the old Pods before their higher limit does.
+    /// True if the operator would apply a new maxmemory to the running Pods before they get their higher memory limit.
     pub(crate) is_early: bool,
 }
 

@@ -1,4 +1,5 @@
-//! The two kinds of built-in rules, and the one interface through which the engine runs them.
+//! The traits for built-in rules, [`ModelRule`] and [`SceneRule`], and [`ConfiguredRule`], through which the engine
+//! runs both kinds.
 
 use std::fmt::Debug;
 
@@ -15,41 +16,44 @@ use super::violation::{Message, Violation};
 use crate::kubernetes::{ObjectRef, Place};
 use crate::workload::{Container, Workload};
 
-/// What is known of a rule; `rule!` implements it.
+/// A type that carries the metadata of a rule. The `rule!` macro implements this trait.
 pub trait Described {
-    /// What is known of it.
+    /// The rule's metadata, such as its id and severity.
     const INFO: RuleInfo;
 }
 
-/// A rule that needs only the model. The implementing type holds its parameters, as a `RedisPolicy` writes them.
+/// A rule that needs only the model. The fields of the implementing type are the rule's parameters, deserialized from a
+/// `RedisPolicy`.
 pub(crate) trait ModelRule:
     Described + Default + DeserializeOwned + JsonSchema + Debug + Send + Sync + 'static
 {
-    /// Adds the findings on a workload. Unknown facts give none: the engine reports them.
+    /// Adds the rule's findings on a workload. Unknown facts give no finding here, because the engine reports them.
     fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload);
 
-    /// Adds the findings on an object of the kind in [`RuleInfo::fixes_kind`] that is created while no workload names it.
+    /// Adds the findings on an object of the kind [`RuleInfo::fixes_kind`] that is created before any workload refers
+    /// to it.
     fn check_unnamed(&self, _findings: &mut Vec<Violation>, _object: &Value) {}
 
-    /// Adds the findings on a workload in its surroundings, where the rule knows better with them.
+    /// Adds the findings of [`Self::check`], and refines their advice with the other objects of the scene.
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        let earlier = findings.len();
+        let earlier_count = findings.len();
         self.check(scene.context(), findings, scene.workload());
-        for finding in findings.iter_mut().skip(earlier) {
+        for finding in findings.iter_mut().skip(earlier_count) {
             if let Some(server) = scene.workload().servers().find(|server| server.name == finding.subject)
-                && let Some(proposal) = Self::advise(scene, server, finding)
+                && let Some(fix) = Self::advise(scene, server, finding)
             {
-                finding.set_fix(proposal);
+                finding.set_fix(fix);
             }
         }
     }
 
-    /// Returns better advice for a server's finding than the model alone gives.
+    /// Returns a fix that uses the scene to improve on the model-only fix of a finding; `None` to keep that fix.
     fn advise(_scene: &Scene, _server: &Container, _finding: &Violation) -> Option<Proposal> {
         None
     }
 
-    /// Describes a fix to the user of an operator's resource; `None` if the usual description fits, followed by the field.
+    /// Describes a fix in terms of an operator's custom resource; `None` if the usual description, followed by the
+    /// resource's field, is enough.
     fn describe_in_resource(&self, _fix: &ResourceFix) -> Option<String> {
         None
     }
@@ -59,17 +63,18 @@ pub(crate) trait ModelRule:
         new_violation(&Self::INFO, workload, subject, at, message.into())
     }
 
-    /// Returns the same on an object that no workload names.
+    /// Returns a finding of this rule on an object to which no workload refers.
     fn finding_on(object: &ObjectRef, subject: &str, at: Place, message: String) -> Violation {
         Violation::of_rule(&Self::INFO, object, subject, at, message.into())
     }
 }
 
-/// A rule that reads more than the model: fields of the Pod, or the objects around it.
+/// A rule that reads more than the model, such as raw fields of the Pod template or other objects.
 pub(crate) trait SceneRule:
     Described + Default + DeserializeOwned + JsonSchema + Debug + Send + Sync + 'static
 {
-    /// Adds the findings on the scene's workload. Unknown facts and unknown lists give none.
+    /// Adds the findings on the scene's workload. Unknown facts and object lists that could not be read give no
+    /// finding.
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>);
 
     /// Returns a finding of this rule, with the rule's severity.
@@ -92,29 +97,29 @@ pub(super) fn new_violation(
     violation
 }
 
-/// A rule of any kind, with its parameters set.
+/// A rule of either kind that has its parameters and is ready for the engine to run.
 pub(crate) trait ConfiguredRule: Debug + Send + Sync {
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>);
 
-    /// Adds the findings that the model alone gives.
+    /// Adds the findings that need only the model. A rule that reads a scene adds none.
     fn check_model(&self, _context: &Context, _findings: &mut Vec<Violation>, _workload: &Workload) {}
 
-    /// See [`ModelRule::check_unnamed`].
+    /// Adds the findings on a new object to which no workload refers yet, as [`ModelRule::check_unnamed`] does.
     fn check_unnamed(&self, _findings: &mut Vec<Violation>, _object: &Value) {}
 
-    /// See [`ModelRule::describe_in_resource`].
+    /// Describes a fix in terms of an operator's custom resource, as [`ModelRule::describe_in_resource`] does.
     fn describe_in_resource(&self, _fix: &ResourceFix) -> Option<String> {
         None
     }
 }
 
-/// Returns false for a rule of Redis' on another server: that has the group of rules with its flavour's name,
-/// and the rules on changes and on operators, which judge objects.
+/// Returns true if the rule applies to the workload. A Dragonfly workload gets only the rules of the group `dragonfly`,
+/// and of the groups `changes` and `operators`, which judge Kubernetes objects rather than Redis.
 pub(super) fn applies_to(rule: &RuleInfo, workload: &Workload) -> bool {
     !workload.is_dragonfly() || rule.group == workload.flavour.name() || matches!(rule.group, "changes" | "operators")
 }
 
-/// A [`SceneRule`] as a [`ConfiguredRule`].
+/// An adapter that lets the engine run a [`SceneRule`] as a [`ConfiguredRule`].
 #[derive(Debug)]
 pub(super) struct SceneCheck<R>(pub(super) R);
 

@@ -1,4 +1,4 @@
-//! The id of a rule, as findings, policies and reports name it.
+//! The id by which findings, policies and reports refer to a rule.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -6,7 +6,7 @@ use std::ops::Deref;
 
 use serde::Serialize;
 
-/// The id of a rule: a built-in one, or `custom/<policy>/<name>` for a rule that a policy brings along. It reads as text.
+/// The id of a built-in rule, or `custom/<policy>/<name>` for a rule that a policy defines. Dereferences to `str`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 #[serde(transparent)]
 pub struct RuleId(Cow<'static, str>);
@@ -14,19 +14,19 @@ pub struct RuleId(Cow<'static, str>);
 impl RuleId {
     const CUSTOM: &'static str = "custom/";
 
-    /// The id of a custom rule.
+    /// Returns the id of the custom rule `name` that the policy `policy` defines.
     #[must_use]
     pub fn custom(policy: &str, name: &str) -> Self {
         Self(Cow::Owned(format!("{}{policy}/{name}", Self::CUSTOM)))
     }
 
-    /// Whether a policy brought the rule along: then `explain` knows nothing of it.
+    /// Returns true if a policy defines the rule. `plimsoll explain` has no page for such a rule.
     #[must_use]
     pub fn is_custom(&self) -> bool {
         self.0.starts_with(Self::CUSTOM)
     }
 
-    /// The id as text.
+    /// Returns the id as a string slice.
     #[must_use]
     pub fn as_str(&self) -> &str {
         &self.0

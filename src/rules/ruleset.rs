@@ -1,52 +1,56 @@
-//! Rulesets, and the behaviour that each turns on.
+//! Rulesets, which are the numbered versions of Plimsoll's behaviour that a user opts into.
 //!
-//! A rule states its own ruleset, and so does a finding that is newer than its rule. Every other behaviour has a gate here: a
-//! function of the ruleset that the user has named.
+//! A rule declares the ruleset that introduced it, and so does a finding that is newer than its rule. Every other new
+//! behaviour has a gate here: a function that takes the ruleset which the user has configured, and returns true if the
+//! behaviour is on.
 
 use std::fmt;
 use std::str::FromStr;
 
 const LATEST: &str = "latest";
 
-/// A function that tells whether the named ruleset turns a behaviour on.
+/// A function that returns true if the configured ruleset (`None` if the user set none) turns a behaviour on.
 pub(crate) type RulesetGate = fn(Option<Ruleset>) -> bool;
 
-/// Major and minor of a version.
+/// A version of Plimsoll's rules and behaviour that a user opts into, as a major and a minor number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Ruleset(pub(crate) (u16, u16));
 
 impl Ruleset {
-    /// The rules of the first release, which a policy without a ruleset enforces.
+    /// The ruleset of the first release, which applies to a policy that sets no ruleset.
     pub(crate) const FIRST: Self = Self((0, 1));
     pub(crate) const V0_2: Self = Self((0, 2));
     pub(crate) const V0_3: Self = Self((0, 3));
     pub(crate) const V0_4: Self = Self((0, 4));
-    /// There is no ruleset 0.5: that version brought none.
+    /// Ruleset 0.6 follows 0.4, because version 0.5 introduced no ruleset.
     pub(crate) const V0_6: Self = Self((0, 6));
     pub(crate) const V0_7: Self = Self((0, 7));
-    /// The rules of this version. No behaviour may depend on it, or a release would change what an older ruleset does.
+    /// The newest ruleset. No behaviour may depend on this constant, or a new release would change what an older
+    /// ruleset does.
     pub(crate) const CURRENT: Self = Self::V0_7;
-    /// The default of the Helm chart.
+    /// The ruleset with which Plimsoll's Helm chart installs the webhook by default.
     pub(crate) const CHART: Self = Self::V0_2;
-    /// The ruleset that `check --before` counts as naming.
+    /// The ruleset under which `check --before` judges a change, as if the user had configured it.
     pub(crate) const OF_CHANGES: Self = Self::V0_4;
-    /// The newest ruleset whose findings count for the exit code although nobody named it.
+    /// The newest ruleset whose findings affect the exit code even if the user has not opted into it.
     pub(crate) const LAST_COUNTED: Self = Self::V0_2;
 
-    /// The rulesets that have to be named before their rules deny or patch, oldest first.
+    /// The rulesets that a user must opt into before their rules deny or patch, oldest first.
     pub(crate) const AFTER_FIRST: [Self; 5] = [Self::V0_2, Self::V0_3, Self::V0_4, Self::V0_6, Self::V0_7];
 
-    /// Reads the `since` of a dated fact. A misspelt one counts as the newest, so that it denies nothing by surprise.
+    /// Parses the `since` field of an entry in the built-in data on images, such as a known vulnerability. An invalid
+    /// value counts as the newest ruleset, so that the entry causes no unexpected denial.
     pub(crate) fn of_dated_fact(since: &str) -> Self {
         since.parse().unwrap_or(Self::CURRENT)
     }
 
-    /// Reads a number or `latest`. Whatever configures a webhook uses [`FromStr`], which takes only numbers.
+    /// Parses a ruleset number or `latest`. The webhook's settings use [`FromStr`] instead, which accepts only numbers.
     pub(crate) fn parse_or_latest(text: &str) -> Result<Self, BadRuleset> {
         if text == LATEST { Ok(Self::CURRENT) } else { text.parse() }
     }
 
-    /// Returns a warning if this version has no such ruleset. It is no error, since a later version may have written it.
+    /// Returns a warning if this version of Plimsoll has no such ruleset. This is not an error, because a later version
+    /// may have written the number.
     pub(crate) fn warn_if_unknown(self) -> Option<String> {
         if self > Self::CURRENT {
             let effect = format!("it acts as {}, and an upgrade may start to deny more", Self::CURRENT);
@@ -59,214 +63,230 @@ impl Ruleset {
         (known != self).then(|| format!("ruleset {self} is unknown: it acts as {known}; {}", list_rulesets()))
     }
 
-    /// Returns the newest ruleset up to this number, or the first one.
+    /// Returns the newest known ruleset that is not newer than `self`, or else the first ruleset.
     pub(crate) fn nearest_known(self) -> Self {
         Self::AFTER_FIRST.into_iter().rfind(|known| *known <= self).unwrap_or(Self::FIRST)
     }
 
-    /// Returns the oldest ruleset that opens a gate.
+    /// Returns the oldest ruleset for which `gate` returns true.
     pub(crate) fn first_with(gate: RulesetGate) -> Self {
         Self::AFTER_FIRST.into_iter().find(|ruleset| gate(Some(*ruleset))).unwrap_or(Self::CURRENT)
     }
 }
 
-/// Returns true if `check` and `audit` fail for a Redis that they could not judge.
-pub(crate) fn fails_on_unjudged(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_3)
+/// Returns true if `check` and `audit` fail when they find a Redis that they could not judge.
+pub(crate) fn fails_on_unjudged(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_3)
 }
 
-/// Returns true if findings count that rest on a configuration behind a symbolic link.
-pub(crate) fn follows_links(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_4)
+/// Returns true if a finding is enforced even when it depends on a configuration file behind a symbolic link.
+pub(crate) fn follows_links(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_4)
 }
 
-/// Returns true if the paths of `[[ignore]]` also match the file that a finding points at, such as a base.
-pub(crate) fn ignores_by_file_of_finding(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_4)
+/// Returns true if the paths of an `[[ignore]]` entry in `plimsoll.toml` also match the file that a finding points at,
+/// such as a Kustomize base.
+pub(crate) fn ignores_by_file_of_finding(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_4)
 }
 
-/// Returns true if `check` and `audit` print findings in short, unless details are asked for.
-pub(crate) fn prints_briefly(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_4)
+/// Returns true if `check` and `audit` print findings in the brief form unless the user asks for details.
+pub(crate) fn prints_briefly(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_4)
 }
 
-/// Returns true if the webhook sums up its changes, their costs and the lesser findings, and says each cause once.
-pub(crate) fn answers_briefly(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_4)
+/// Returns true if the webhook's warnings summarise its changes, their costs and the minor findings, and mention each
+/// cause only once.
+pub(crate) fn answers_briefly(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_4)
 }
 
-/// Returns true if the CPU limit of a small server, and a memory request that an autoscaler sets, are low findings.
-pub(crate) fn lowers_minor_resources(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_4)
+/// Returns true if two findings have low severity: a CPU limit on a small server, and a memory request that an
+/// autoscaler sets.
+pub(crate) fn lowers_minor_resources(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_4)
 }
 
-/// Returns true if a server without any exporter is a low finding.
-pub(crate) fn lowers_missing_exporter(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_6)
+/// Returns true if the finding on a server without a metrics exporter has low severity.
+pub(crate) fn lowers_missing_exporter(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_6)
 }
 
-/// Returns true if `fix --suggested` prints the lines of an exporter, and writes none.
-pub(crate) fn leaves_exporter_to_user(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_7)
+/// Returns true if `fix --suggested` only prints the YAML for a metrics exporter, and does not write it.
+pub(crate) fn leaves_exporter_to_user(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_7)
 }
 
-/// Returns true if a chart is rendered although it lacks values that its pipeline passes.
-pub(crate) fn renders_without_all_values(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_6)
+/// Returns true if a Helm chart is rendered even though values that the deployment pipeline would pass are missing.
+pub(crate) fn renders_without_all_values(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_6)
 }
 
-/// Returns true if `check` and `fix` leave out what nobody deploys.
-pub(crate) fn follows_deployments(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_4)
+/// Returns true if `check` and `fix` skip the files and charts of a repository that are not deployed.
+pub(crate) fn follows_deployments(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_4)
 }
 
-/// Returns true if `--fail-on deny` counts all that the policy denies, also where only files show it.
-pub(crate) fn counts_denials_in_files(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_3)
+/// Returns true if `--fail-on deny` counts every finding that the policy denies, including findings that show only in
+/// files and not at admission.
+pub(crate) fn counts_denials_in_files(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_3)
 }
 
-/// Returns true if `--fail-on` counts the webhook's warnings about Services that a workload does not name.
-pub(crate) fn counts_unnamed_services(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_3)
+/// Returns true if `--fail-on` counts the webhook's warnings about Services other than a workload's governing Service.
+pub(crate) fn counts_unnamed_services(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_3)
 }
 
-/// Returns true if the unknown facts of a Dragonfly count for the exit code.
-pub(crate) fn counts_unknown_facts_of_other_servers(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_3)
+/// Returns true if unknown facts of a Dragonfly server affect the exit code.
+pub(crate) fn counts_unknown_facts_of_other_servers(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_3)
 }
 
-/// Returns true if a policy gets the installation's profile, ruleset and `writeTo` where it names none.
-pub(crate) fn policies_inherit(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_4)
+/// Returns true if a policy that sets no profile, ruleset or `writeTo` inherits them from the installation.
+pub(crate) fn policies_inherit(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_4)
 }
 
-/// Returns true if `try`, `audit` and `adopt` take the ruleset and the profile from a plimsoll.toml that names it.
-pub(crate) fn shares_settings(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_4)
+/// Returns true if the commands `try`, `audit` and `adopt` use the ruleset and the profile from `plimsoll.toml`.
+pub(crate) fn shares_settings(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_4)
 }
 
-/// Returns true if the whole story of `try` runs under the named ruleset, and not only its first part.
-pub(crate) fn covers_whole_demo(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_4)
+/// Returns true if the whole demo of `plimsoll try` runs under the configured ruleset, not only its first part.
+pub(crate) fn covers_whole_demo(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_4)
 }
 
-/// Returns true if purposes are inferred, and if older rules and their fixes follow a server's purpose.
-pub(crate) fn follows_purposes(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_4)
+/// Returns true if a server's purpose is inferred, and older rules and their fixes take the purpose into account.
+pub(crate) fn follows_purposes(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_4)
 }
 
-/// Returns true if `derive: resilient` judges a written maxmemory by its own line, not only by the ratio.
-pub(crate) fn judges_by_resilient_line(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_4)
+/// Returns true if, under `derive: resilient`, a user's maxmemory is compared with the resilient derivation's own
+/// threshold, not only with the allowed ratio of the memory limit.
+pub(crate) fn judges_by_resilient_line(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_4)
 }
 
-/// Returns true if a written maxmemory between that line and the ratio is never denied.
-pub(crate) fn admits_up_to_ratio(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_6)
+/// Returns true if a user's maxmemory is never denied while it is within the allowed ratio of the memory limit, even
+/// above the threshold of `derive: resilient`.
+pub(crate) fn admits_up_to_ratio(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_6)
 }
 
-/// Returns true if subscribers' buffers are limited only where a derivation or a policy's `rules` asks for it.
-pub(crate) fn limits_subscribers_on_request(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_4)
+/// Returns true if the output buffers of Pub/Sub clients are limited only when the maxmemory derivation or the policy's
+/// `rules` require it.
+pub(crate) fn limits_subscribers_on_request(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_4)
 }
 
-/// Returns true if a server with a written `noeviction` is neither given `save ""` nor advised to set it.
-pub(crate) fn keeps_snapshots_under_noeviction(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_4)
+/// Returns true if `save ""` is neither applied nor advised for a server that explicitly sets `noeviction`.
+pub(crate) fn keeps_snapshots_under_noeviction(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_4)
 }
 
-/// Returns true if the webhook refuses a ConfigMap with a line that ends a server, or lets it outgrow its limit.
-pub(crate) fn refuses_bad_config_maps(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_6)
+/// Returns true if the webhook denies a ConfigMap with a directive that makes a server exit or outgrow its memory
+/// limit.
+pub(crate) fn refuses_bad_config_maps(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_6)
 }
 
-/// Returns true if `audit` and `adopt` take the settings of a webhook with this ruleset, unless the user gives others.
-pub(crate) fn lends_settings(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_6)
+/// Returns true if `audit` and `adopt` default to the settings of the installed webhook, which has this ruleset.
+pub(crate) fn lends_settings(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_6)
 }
 
-/// Returns true if `report diff` takes its gate from the later report, unless a flag gives one.
-pub(crate) fn keeps_gate(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_6)
+/// Returns true if `report diff` uses the failure threshold saved in the later report, unless a flag sets a threshold.
+pub(crate) fn keeps_gate(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_6)
 }
 
-/// Returns true if a new server is refused while its ConfigMap is missing, or if its volume only may hold data.
-pub(crate) fn bounds_every_new_server(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_7)
+/// Returns true if the webhook denies a new server that it can't give a maxmemory, because the server's ConfigMap is
+/// missing or because its volume might already contain data.
+pub(crate) fn bounds_every_new_server(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_7)
 }
 
-/// Returns true if the webhook refuses every edit of a ConfigMap after which a server would start unbounded or not at all.
-pub(crate) fn refuses_harmful_edits(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_7)
+/// Returns true if the webhook denies every edit of a ConfigMap after which a server would start without a maxmemory,
+/// or fail to start.
+pub(crate) fn refuses_harmful_edits(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_7)
 }
 
-/// Returns true if the mark records the denied findings of each rollout, so that a ConfigMap can't add old problems.
-pub(crate) fn records_findings(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_7)
+/// Returns true if the mark records the denied findings of each rollout, so that a problem which a ConfigMap adds later
+/// does not pass as an existing one.
+pub(crate) fn records_findings(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_7)
 }
 
-/// Returns true if a denial comes without warnings, and with the lines to write.
-pub(crate) fn denies_alone(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_7)
+/// Returns true if the webhook's denial includes the lines that fix the problem, and comes without separate warnings.
+pub(crate) fn denies_alone(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_7)
 }
 
-/// Returns true if a cache gets `save ""` under every profile, and no denial for losing its data.
-pub(crate) fn spares_caches_denials(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_7)
+/// Returns true if a cache gets `save ""` under every profile, and is never denied because it could lose its data.
+pub(crate) fn spares_caches_denials(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_7)
 }
 
-/// Returns true if the story of `try` goes on under the profile `bounded`, and not under `production`.
-pub(crate) fn shows_bounded(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_7)
+/// Returns true if the stricter part of the `plimsoll try` demo uses the profile `bounded` instead of `production`.
+pub(crate) fn shows_bounded(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_7)
 }
 
-/// Returns true if findings count that rest on a file beside a Secret in a projected volume.
-pub(crate) fn reads_beside_secrets(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_7)
+/// Returns true if a finding is enforced even when it depends on a file in a projected volume that also has a Secret.
+pub(crate) fn reads_beside_secrets(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_7)
 }
 
-/// Returns true if a probe has to wait for an append-only file, however small the data set is.
-pub(crate) fn waits_for_append_only_files(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_7)
+/// Returns true if probes must allow time for loading an append-only file, however small the data set is.
+pub(crate) fn waits_for_append_only_files(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_7)
 }
 
-/// Returns true if the webhook keeps Plimsoll's annotations on an operator's resource out of its Pod templates.
-pub(crate) fn hides_annotations_from_pods(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_7)
+/// Returns true if the webhook keeps an operator from copying Plimsoll's annotations from a custom resource into its
+/// Pod templates.
+pub(crate) fn hides_annotations_from_pods(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_7)
 }
 
-/// Returns true if the mark records the first limits of a resource whose operator raises its generation.
-pub(crate) fn records_first_limits(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_7)
+/// Returns true if the mark records the memory limits with which a custom resource was created, for operators that
+/// increment the resource's `generation` themselves.
+pub(crate) fn records_first_limits(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_7)
 }
 
-/// Returns true if `check --before` fails for the restart of a Cluster whose nodes lose their nodes.conf.
-pub(crate) fn finds_dissolved_clusters(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_7)
+/// Returns true if `check --before` fails for a change that restarts a Redis Cluster whose nodes lose their
+/// `nodes.conf`.
+pub(crate) fn finds_dissolved_clusters(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_7)
 }
 
-/// Returns true if `fix - --suggested` holds back the same restarts as for files. Helm pipes a release through it at every
-/// upgrade, so a change that is newly held back would itself restart the server.
-pub(crate) fn spares_streams_restarts(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_7)
+/// Returns true if `fix - --suggested` withholds the same restart-causing changes on standard input as in files. This
+/// needs a ruleset, because Helm pipes a release through the command at every upgrade, so newly withholding a change
+/// would itself restart the server.
+pub(crate) fn spares_streams_restarts(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_7)
 }
 
-/// Returns true if `check --before` fails for a first memory limit that is small, or below the old request.
-pub(crate) fn doubts_first_limits(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_7)
+/// Returns true if `check --before` fails when a change adds a first memory limit that is small or below the old memory
+/// request.
+pub(crate) fn doubts_first_limits(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_7)
 }
 
-/// Returns true if a maxmemory that a profile allows, but does not advise, is a low finding.
-pub(crate) fn lowers_allowed_maxmemory(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_7)
+/// Returns true if the finding on a maxmemory that a profile allows, but does not advise, has low severity.
+pub(crate) fn lowers_allowed_maxmemory(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_7)
 }
 
-/// Returns true if a helmfile release without templates is rendered.
-pub(crate) fn reads_helmfiles(named: Option<Ruleset>) -> bool {
-    named >= Some(Ruleset::V0_7)
+/// Returns true if Plimsoll renders the releases of a helmfile that uses no templating.
+pub(crate) fn reads_helmfiles(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_7)
 }
 
-/// A text that is no number of a ruleset.
+/// The error for a string that is not a ruleset number.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum BadRuleset {
     #[error("{}; a new project should use {}", list_rulesets(), Ruleset::CURRENT)]

@@ -1,15 +1,15 @@
-//! The ways in which the findings of a rule share a cause with others. Reports for people show them as one.
+//! The relations between findings that share one cause. Human-readable reports show such findings as one.
 
-/// Declared in a rule's `RuleTraits`.
+/// The relation between a rule's findings and other findings with the same cause. A rule declares it in `RuleTraits`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum SameCause {
-    /// Its finding follows from this rule's finding on the same container.
+    /// The finding is a consequence of the named rule's finding on the same container.
     AsInContainer(&'static str),
-    /// Its finding follows from this rule's finding on the same workload.
+    /// The finding is a consequence of the named rule's finding on the same workload.
     AsInWorkload(&'static str),
-    /// Its finding matters once this rule's finding on the same container is fixed, and needs a fix of its own.
-    /// Only the webhook's short answer leaves it out.
+    /// The finding matters only after the named rule's finding on the same container is fixed, and needs its own fix.
+    /// Only the webhook's brief response omits the finding.
     After(&'static str),
-    /// Its findings on one workload are one fault, in several places.
+    /// All findings of the rule on one workload are one problem that occurs in several places.
     AmongItself,
 }
