@@ -66,7 +66,10 @@ rule! {
 impl SceneRule for GoverningServiceSelectsOthers {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        let Some(service) = scene.governing_service().filter(|_| scene.operator_kind().is_none()) else { return };
+        let Some(service) = scene.governing_service() else { return };
+        if scene.operator_kind().is_some() {
+            return;
+        }
         let is_only_pod = scene.selects_single_pod(service) && workload.replicas.value().is_none_or(|pods| *pods <= 1);
         if service_selects(service, scene.pod_labels()) || is_only_pod || has_open_label(scene, service) {
             return;

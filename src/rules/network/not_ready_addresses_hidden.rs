@@ -94,9 +94,10 @@ impl SceneRule for NotReadyAddressesHidden {
         let workload = scene.workload();
         let has_peers = matches!(workload.topology, Topology::Sentinel | Topology::Cluster)
             && workload.replicas.value().is_some_and(|pods| *pods > 1);
-        let Some(service) = scene.governing_service().filter(|_| has_peers && scene.operator_kind().is_none()) else {
+        let Some(service) = scene.governing_service() else { return };
+        if !has_peers || scene.operator_kind().is_some() {
             return;
-        };
+        }
         if service["spec"]["publishNotReadyAddresses"] == true || !is_headless(service) {
             return;
         }

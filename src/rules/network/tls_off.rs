@@ -51,7 +51,10 @@ impl SceneRule for TlsOff {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         // An operator's custom resource is skipped, because its model lacks the TLS settings.
-        for redis in workload.redis_containers().filter(|_| scene.operator_kind().is_none()) {
+        if scene.operator_kind().is_some() {
+            return;
+        }
+        for redis in workload.redis_containers() {
             if scene.auth(redis).tls == Answer::No && scene.local_only(redis).is_none() {
                 let message = Message::of_container(&redis.name, "has no TLS port: its traffic is not encrypted");
                 let fix = Fix::display(

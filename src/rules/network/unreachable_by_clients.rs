@@ -189,14 +189,20 @@ fn find_wrong_target(scene: &Scene, redis: &Container) -> Option<Violation> {
         return None;
     }
     let auth = scene.auth(redis);
-    let port = auth.ports().next().filter(|_| !has_unknown_port(auth))?;
+    if has_unknown_port(auth) {
+        return None;
+    }
+    let port = auth.ports().next()?;
     let reaches = |service: &Value| auth.ports().any(|port| scene.leads_to(service, port));
     let has_working_service = scene.services().iter().any(|service| reaches(service));
     let mut mistargeted = Vec::new();
     for service in scene.services().iter().filter(|service| !reaches(service)) {
         let index = list(service, "/spec/ports").iter().position(|entry| leads_nowhere(scene, redis, port, entry));
-        mistargeted
-            .extend(index.filter(|_| !(is_headless(service) && has_working_service)).map(|index| (*service, index)));
+        if let Some(index) = index
+            && !(is_headless(service) && has_working_service)
+        {
+            mistargeted.push((*service, index));
+        }
     }
     let (service, index) = mistargeted.into_iter().min_by_key(|(service, _)| is_headless(service))?;
     let place = Place::new(ObjectRef::of(service), Pointer::new("/spec/ports").key(index));

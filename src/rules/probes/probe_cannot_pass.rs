@@ -93,6 +93,15 @@ impl Fault {
     }
 }
 
+/// A probe that can never pass, with the reason.
+#[derive(Clone, Copy)]
+struct FailingProbe<'a> {
+    /// The probe's field in the container, such as `readinessProbe`.
+    name: &'a str,
+    probe: &'a Probe,
+    fault: Fault,
+}
+
 /// The suffix of a finding's subject if the probe fails because of its client certificate or its ACL user.
 const LOGIN: &str = "/login";
 
@@ -102,13 +111,14 @@ impl SceneRule for ProbeCannotPass {
         for redis in workload.redis_containers() {
             let mut failing = Vec::new();
             for (name, probe) in redis.probes.declared() {
-                failing.extend(find_fault(scene, redis, probe).map(|fault| (name, probe, fault)));
+                failing.extend(find_fault(scene, redis, probe).map(|fault| FailingProbe { name, probe, fault }));
             }
             // Login faults sort last. The other faults belong to an older ruleset and may be denied, so they must not
             // be hidden.
-            failing.sort_by_key(|(_, _, fault)| fault.is_of_login());
-            let Some(&(_, probe, fault)) = failing.first() else { continue };
-            let names: Vec<&str> = failing.iter().filter(|other| other.2 == fault).map(|other| other.0).collect();
+            failing.sort_by_key(|failure| failure.fault.is_of_login());
+            let Some(&FailingProbe { probe, fault, .. }) = failing.first() else { continue };
+            let names: Vec<&str> =
+                failing.iter().filter(|other| other.fault == fault).map(|other| other.name).collect();
             let restarts = names != ["readinessProbe"] && fault != Fault::UndeclaredPortName;
             let outcome = if restarts { "the container is restarted in a loop" } else { "the Pod never gets ready" };
             let (reason, fix) = describe(scene, redis, fault);
@@ -295,10 +305,10 @@ fn describe(scene: &Scene, redis: &Container, fault: Fault) -> (String, String) 
 }
 
 /// Returns a suggestion that sets the failing probes to the server's port; `None` unless all are `tcpSocket` probes.
-fn suggest_port(scene: &Scene, redis: &Container, failing: &[(&str, &Probe, Fault)]) -> Option<Remedy> {
+fn suggest_port(scene: &Scene, redis: &Container, failing: &[FailingProbe]) -> Option<Remedy> {
     let port = scene.auth(redis).ports().next()?;
     let mut steps = Vec::new();
-    for (_, probe, _) in failing {
+    for FailingProbe { probe, .. } in failing {
         member(&probe.declared, "tcpSocket")?;
         steps.push(Step::field(probe.at.join("tcpSocket/port"), port));
     }

@@ -79,8 +79,8 @@ impl SceneRule for ReadinessIgnoresSync {
         let workload = scene.workload();
         let rolls_by_itself =
             scene.operator_kind().is_none() && text(scene.object(), "/spec/updateStrategy/type") != "OnDelete";
-        let Some(&pods) = workload.replicas.value().filter(|_| rolls_by_itself) else { return };
-        if !matches!(workload.topology, Topology::Replication | Topology::Sentinel) {
+        let Some(&pods) = workload.replicas.value() else { return };
+        if !rolls_by_itself || !matches!(workload.topology, Topology::Replication | Topology::Sentinel) {
             return;
         }
         for server in workload.servers() {
@@ -88,9 +88,10 @@ impl SceneRule for ReadinessIgnoresSync {
                 server.config.as_ref().is_some_and(|config| config.master_hosts().all(|host| host.is_some()));
             let may_be_replica = workload.may_be_replica(server) || workload.watched_by.is_some();
             let has_partner = pods > 1 || (pods == 1 && follows_another);
-            let Some(readiness) = server.probes.readiness.as_ref().filter(|_| may_be_replica && has_partner) else {
+            if !may_be_replica || !has_partner {
                 continue;
-            };
+            }
+            let Some(readiness) = &server.probes.readiness else { continue };
             let script = scene.probe_script(server, readiness);
             let ignores_link = readiness.declared.get("httpGet").is_none() && only_pings(&script);
             if !ignores_link || refuses_stale_ping(server, &script) || waits_otherwise(scene, server) {

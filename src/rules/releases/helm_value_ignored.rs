@@ -126,61 +126,108 @@ struct Effect {
     severity: Severity,
 }
 
+impl Effect {
+    fn with_high_severity(description: &str) -> Self {
+        Self { lack: description.to_owned(), severity: Severity::High }
+    }
+
+    fn with_medium_severity(description: &str) -> Self {
+        Self { lack: description.to_owned(), severity: Severity::Medium }
+    }
+}
+
 /// Returns how the rendered server differs from the intent of a Helm value; `None` if it matches, or may match.
 fn find_effect(scene: &Scene, server: &Container, values: &ReleaseValues, intent: &Intent) -> Option<Effect> {
-    let high = |description: &str| Some(Effect { lack: description.to_owned(), severity: Severity::High });
-    let medium = |description: &str| Some(Effect { lack: description.to_owned(), severity: Severity::Medium });
-    let password = scene.auth(server).password;
-    let resources = &scene.container(server)["resources"];
-    let topology = scene.workload().topology;
+    find_unmet_storage_intent(scene, intent)
+        .or_else(|| find_unmet_password_intent(scene, server, values, intent))
+        .or_else(|| find_unmet_memory_directive_or_topology_intent(scene, server, intent))
+}
+
+fn find_unmet_storage_intent(scene: &Scene, intent: &Intent) -> Option<Effect> {
     match intent {
         Intent::Claim(true) | Intent::ClaimSize(_) | Intent::StorageClass(_) | Intent::ExistingClaim(_)
             if !scene.may_have_lasting_volume() =>
         {
-            high("no claim for its data")
+            Some(Effect::with_high_severity("no claim for its data"))
         }
-        Intent::Claim(false) if find_claim(scene).is_some() => medium("a claim"),
+        Intent::Claim(false) if find_claim(scene).is_some() => Some(Effect::with_medium_severity("a claim")),
         Intent::ClaimSize(size) if differs(size, text(find_claim(scene)?, "/spec/resources/requests/storage")) => {
-            medium("a claim of another size")
+            Some(Effect::with_medium_severity("a claim of another size"))
         }
         Intent::StorageClass(class)
             if class.trim_start_matches('-') != text(find_claim(scene)?, "/spec/storageClassName") =>
         {
-            medium("a claim without that storage class")
+            Some(Effect::with_medium_severity("a claim without that storage class"))
         }
-        Intent::ExistingClaim(name) if !refers_to(scene.pod_spec(), &["/claimName"], name) => high("another claim"),
-        Intent::Login(true) | Intent::Password | Intent::Secret(_) if password == Answer::No => high("no password"),
-        Intent::Login(false) if password == Answer::Yes => medium("a password"),
-        Intent::Password if values.makes_secret => medium("another password"),
+        Intent::ExistingClaim(name) if !refers_to(scene.pod_spec(), &["/claimName"], name) => {
+            Some(Effect::with_high_severity("another claim"))
+        }
+        _ => None,
+    }
+}
+
+fn find_unmet_password_intent(
+    scene: &Scene,
+    server: &Container,
+    values: &ReleaseValues,
+    intent: &Intent,
+) -> Option<Effect> {
+    let password = scene.auth(server).password;
+    match intent {
+        Intent::Login(true) | Intent::Password | Intent::Secret(_) if password == Answer::No => {
+            Some(Effect::with_high_severity("no password"))
+        }
+        Intent::Login(false) if password == Answer::Yes => Some(Effect::with_medium_severity("a password")),
+        Intent::Password if values.makes_secret => Some(Effect::with_medium_severity("another password")),
         Intent::Secret(name)
             if !refers_to(scene.pod_spec(), &["/secretName", "/secretKeyRef/name", "/secretRef/name"], name) =>
         {
-            medium("another password")
+            Some(Effect::with_medium_severity("another password"))
         }
         Intent::SecretKey(key) if !json::holds(scene.pod_spec(), key) => {
-            medium("its password from another key of the Secret")
+            Some(Effect::with_medium_severity("its password from another key of the Secret"))
         }
+        _ => None,
+    }
+}
+
+fn find_unmet_memory_directive_or_topology_intent(
+    scene: &Scene,
+    server: &Container,
+    intent: &Intent,
+) -> Option<Effect> {
+    let resources = &scene.container(server)["resources"];
+    let topology = scene.workload().topology;
+    match intent {
         Intent::Resources(wanted)
             if ["limits", "requests"]
                 .iter()
                 .any(|kind| differs(&plain(&wanted[kind]["memory"]), &plain(&resources[kind]["memory"]))) =>
         {
-            high("the chart's default memory")
+            Some(Effect::with_high_severity("the chart's default memory"))
         }
         Intent::Preset if resources["limits"].is_null() || find_preset(resources, false) == Some("nano") => {
-            high("the chart's default memory")
+            Some(Effect::with_high_severity("the chart's default memory"))
         }
         Intent::Directive { name, argument } => match server.config.as_ref()?.directive(name) {
             // An unset directive is no difference if the wanted argument is one of these Redis defaults.
             Fact::Unset if !["no", "0", "noeviction", "everysec"].contains(&argument.as_str()) => {
-                medium(&format!("no `{name}`"))
+                Some(Effect::with_medium_severity(&format!("no `{name}`")))
             }
-            Fact::Set(set) if is_other_word(name, argument, &set.value) => medium(&format!("another `{name}`")),
+            Fact::Set(set) if is_other_word(name, argument, &set.value) => {
+                Some(Effect::with_medium_severity(&format!("another `{name}`")))
+            }
             _ => None,
         },
-        Intent::Replication(true) if topology == Topology::Standalone => medium("no replicas"),
-        Intent::Replication(false) if topology == Topology::Replication => medium("replicas"),
-        Intent::Sentinels if matches!(topology, Topology::Standalone | Topology::Replication) => medium("no Sentinels"),
+        Intent::Replication(true) if topology == Topology::Standalone => {
+            Some(Effect::with_medium_severity("no replicas"))
+        }
+        Intent::Replication(false) if topology == Topology::Replication => {
+            Some(Effect::with_medium_severity("replicas"))
+        }
+        Intent::Sentinels if matches!(topology, Topology::Standalone | Topology::Replication) => {
+            Some(Effect::with_medium_severity("no Sentinels"))
+        }
         _ => None,
     }
 }
