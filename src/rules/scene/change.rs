@@ -1,4 +1,4 @@
-//! The workload before a change, and the objects that change with it.
+//! Reads the workload as it was before a change, and the related objects that may change with the workload.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +14,7 @@ impl<'a> Scene<'a> {
         self
     }
 
-    /// Returns the scene before the change; `None` if nothing is compared.
+    /// Returns the scene of the workload before the change; `None` if no change is being evaluated.
     pub(crate) fn old_scene(&self) -> Option<Scene<'a>> {
         let before = self.before?;
         Some(Scene::new(self.context(), before.workload, before.object, before.inventory))
@@ -24,7 +24,7 @@ impl<'a> Scene<'a> {
         self.before.is_some_and(|before| before.is_removed)
     }
 
-    /// Returns true if the change updates the stored workload, and does not put another in its place.
+    /// Returns true if the change updates the stored workload, and neither removes, renames nor moves it.
     pub(crate) fn is_updated(&self) -> bool {
         let Some(before) = self.before else { return false };
         let old = &before.workload.object;
@@ -36,9 +36,9 @@ impl<'a> Scene<'a> {
             && is_same_namespace(&old.namespace, &new.namespace)
     }
 
-    /// Finds this scene's version of an object of the other side, where the namespace may be left out.
-    pub(crate) fn find_counterpart(&self, other: &ObjectRef) -> Option<&'a Value> {
-        let mut name = other.clone();
+    /// Finds this scene's version of an object from the other side of a change. Either side may omit the namespace.
+    pub(crate) fn find_counterpart(&self, object_ref: &ObjectRef) -> Option<&'a Value> {
+        let mut name = object_ref.clone();
         let own_namespace = &self.workload().object.namespace;
         if is_same_namespace(&name.namespace, own_namespace) {
             name.namespace.clone_from(own_namespace);
@@ -46,7 +46,8 @@ impl<'a> Scene<'a> {
         self.inventory().object(&name).found()
     }
 
-    /// Names the ConfigMaps and claims that the Pods use, and the Services, NetworkPolicies and budgets that select them.
+    /// Lists the ConfigMaps and claims that the Pods use, and the Services, NetworkPolicies and PodDisruptionBudgets
+    /// that select the Pods.
     pub(crate) fn name_neighbours(&self) -> BTreeSet<ObjectRef> {
         let namespace = &self.workload().object.namespace;
         let mut names = BTreeSet::new();

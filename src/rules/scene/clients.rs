@@ -9,28 +9,30 @@ use crate::kubernetes::{
     ClientRole, Kind, Mention, NamedClient, ProxiedClient, find_proxied_clients, service_key, text,
 };
 
-/// A client with its mentions of the Redis under review.
+/// A client workload, with the settings in which the client names the address of this Redis.
 pub(crate) struct Connection {
     pub(crate) from: NamedClient,
     pub(crate) mentions: Vec<Mention>,
 }
 
 impl<'a> Scene<'a> {
-    /// Returns the clients that connect in this role, in any namespace that was read. Admission has none.
+    /// Returns the clients that connect in `role`, from every namespace that was read. The list is empty at admission.
     pub(crate) fn connections(&self, role: ClientRole) -> Vec<Connection> {
         self.connections_among(&self.list_clients(), &[role])
     }
 
-    /// Lists the clients of all roles, each once.
+    /// Lists the workload's clients of all roles, without duplicates.
     pub(crate) fn list_all_clients(&self) -> Vec<NamedClient> {
         let roles = [ClientRole::Application, ClientRole::Gateway, ClientRole::Exporter, ClientRole::Backup];
-        let mut clients: Vec<NamedClient> = self.connections_anywhere(&roles).into_iter().map(|it| it.from).collect();
-        clients.sort_by(|one, other| one.name.cmp(&other.name));
-        clients.dedup_by(|one, other| one.name == other.name);
+        let mut clients: Vec<NamedClient> =
+            self.connections_anywhere(&roles).into_iter().map(|connection| connection.from).collect();
+        clients.sort_by(|first, second| first.name.cmp(&second.name));
+        clients.dedup_by(|first, second| first.name == second.name);
         clients
     }
 
-    /// Returns the clients that connect in one of these roles, also to its Sentinels and from the repository's other releases and files.
+    /// Returns the clients that connect in one of `roles`, including clients in the repository's other releases and
+    /// files. Applications that connect to the workload's Sentinels are included too.
     pub(crate) fn connections_anywhere(&self, roles: &[ClientRole]) -> Vec<Connection> {
         let mut summaries = self.list_clients();
         summaries.extend(self.repository.iter().flat_map(|repository| &repository.clients));
@@ -43,27 +45,28 @@ impl<'a> Scene<'a> {
         connections
     }
 
-    /// Returns the applications that name a Service of the namespace, whether or not it exists.
-    pub(crate) fn connections_to(&self, service: &str) -> Vec<Connection> {
+    /// Returns the applications that refer to a Service of the workload's namespace, even if the Service does not
+    /// exist.
+    pub(crate) fn connections_to(&self, service_name: &str) -> Vec<Connection> {
         let namespace = &self.workload().object.namespace;
         let mut connections = Vec::new();
-        for summary in self.list_in(&Kind::CLIENTS, &service_key(namespace, service)).unwrap_or_default() {
+        for summary in self.list_in(&Kind::CLIENTS, &service_key(namespace, service_name)).unwrap_or_default() {
             let from = NamedClient::read(summary);
             let mut mentions = from.client.mentions.clone();
             mentions.retain(|Mention { host, role, .. }| {
-                *role == ClientRole::Application && host.namespace == *namespace && host.service == service
+                *role == ClientRole::Application && host.namespace == *namespace && host.service == service_name
             });
             connections.push(Connection { from, mentions });
         }
         connections
     }
 
-    /// Names the Services that select the Pods.
+    /// Returns the names of the Services that select the workload's Pods.
     pub(crate) fn service_names(&self) -> Vec<&'a str> {
         self.services().iter().map(|service| text(service, "/metadata/name")).collect()
     }
 
-    /// Lists the summaries of the clients that name one of those Services.
+    /// Lists the inventory's summaries of the clients that refer to a Service that selects the workload's Pods.
     pub(super) fn list_clients(&self) -> Vec<&'a Arc<Value>> {
         let mut summaries = Vec::new();
         for service in self.service_names() {
@@ -73,26 +76,27 @@ impl<'a> Scene<'a> {
         summaries
     }
 
-    /// Names the Services that select the Pods or one of them. A proxy that looks for the master names each Pod.
+    /// Returns the names of the Services that select all of the workload's Pods or a single Pod. A proxy that searches
+    /// for the master addresses each Pod by its own Service.
     pub(crate) fn all_service_names(&self) -> Vec<&'a str> {
         let mut names = self.service_names();
         names.extend(self.single_pod_services().map(|service| text(service, "/metadata/name")));
         names
     }
 
-    /// Lists the clients that keep a queue or a store here through a proxy.
+    /// Lists the clients that reach this Redis through a proxy and use it as a queue or a store.
     pub(super) fn list_proxied_clients(&self) -> Vec<ProxiedClient> {
         find_proxied_clients(&self.workload().object.namespace, &self.all_service_names(), |namespace, service| {
             self.list_in(&Kind::CLIENTS, &service_key(namespace, service)).unwrap_or_default().iter().collect()
         })
     }
 
-    /// Picks the clients that connect in one of these roles.
-    pub(super) fn connections_among(&self, summaries: &[&Arc<Value>], roles: &[ClientRole]) -> Vec<Connection> {
+    /// Selects the clients in `summaries` that connect to this workload in one of `roles`.
+    pub(super) fn connections_among(&self, client_summaries: &[&Arc<Value>], roles: &[ClientRole]) -> Vec<Connection> {
         let own = &self.workload().object;
         let services = self.service_names();
         let mut connections: Vec<Connection> = Vec::new();
-        for summary in summaries {
+        for summary in client_summaries {
             let from = NamedClient::read(summary);
             let mut mentions = from.client.mentions.clone();
             mentions.retain(|Mention { host, role, .. }| {

@@ -1,4 +1,4 @@
-//! Finds the Cluster nodes that Redis refuses to start because their bus has no TLS.
+//! Finds the Redis Cluster nodes that refuse to start because their cluster bus has no TLS.
 //!
 //! Source: redis/redis, pull request 15722 and its tests. The protection is on by default from Redis 8.12.
 
@@ -10,43 +10,44 @@ use crate::workload::Container;
 
 const PROTECTED_BY_DEFAULT: [u16; 3] = [8, 12, 0];
 
-/// A Cluster node without `tls-cluster` that exits at its start, or may.
+/// A Redis Cluster node that exits at startup, or may exit, because `tls-cluster` is off.
 pub(crate) struct RefusedBus {
     pub(crate) cause: BusProtection,
     pub(crate) place: Place,
 }
 
-/// The reason why the protection is on.
+/// The reason why Redis requires TLS on the cluster bus.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum BusProtection {
-    /// The configuration turns it on.
+    /// The configuration turns the bus protection on explicitly.
     Written,
-    /// It is the default of the image's release.
+    /// The bus protection is on by default in the image's release.
     ByDefault,
-    /// It is the default of some release that the image can hold.
+    /// The image's exact release is unknown, and may have the bus protection on by default.
     PerhapsByDefault,
 }
 
 impl Scene<'_> {
-    /// Returns `None` unless each way to start is refused, and no script may mend it or start another server.
+    /// Returns the failure if every execution path starts a server that exits over its unencrypted cluster bus. Returns
+    /// `None` if a script may correct the configuration or start another server.
     pub(crate) fn find_refused_bus(&self, server: &Container) -> Option<RefusedBus> {
-        // An operator adds directives that its resource does not show.
+        // An operator adds directives that its custom resource does not show.
         if self.operator_kind().is_some() {
             return None;
         }
-        let mut found: Option<RefusedBus> = None;
-        for way in StartVariant::all(server) {
-            let tls = way.value("tls-cluster");
-            let is_plain_node = way.value("cluster-enabled").is("yes") && (tls == Written::Unset || tls.is("no"));
-            if !is_plain_node || !(way.is_main_process() || way.is_awaited()) {
+        let mut failure: Option<RefusedBus> = None;
+        for variant in StartVariant::all(server) {
+            let tls = variant.value("tls-cluster");
+            let is_plain_node = variant.value("cluster-enabled").is("yes") && (tls == Written::Unset || tls.is("no"));
+            if !is_plain_node || !(variant.is_main_process() || variant.is_awaited()) {
                 return None;
             }
             let reaches = reaches_redis(&server.image, PROTECTED_BY_DEFAULT);
-            // The entrypoint of a private image is never known, so its tag leads to a warning at most.
-            if way.is_scripted_by_image(self.container(server)) && reaches != Reaches::IfNumberedAlike {
+            // The entrypoint of a private image is unknown, so the tag of such an image causes at most a warning.
+            if variant.is_scripted_by_image(self.container(server)) && reaches != Reaches::IfNumberedAlike {
                 return None;
             }
-            let (cause, line) = match (way.value(BUS_PROTECTION), reaches) {
+            let (cause, directive) = match (variant.value(BUS_PROTECTION), reaches) {
                 (written, _) if written.is("yes") => (BusProtection::Written, BUS_PROTECTION),
                 (Written::Unset, Reaches::Always) => (BusProtection::ByDefault, "cluster-enabled"),
                 (Written::Unset, Reaches::ByMovingTag | Reaches::IfNumberedAlike) => {
@@ -54,8 +55,8 @@ impl Scene<'_> {
                 }
                 _ => return None,
             };
-            found.get_or_insert_with(|| RefusedBus { cause, place: way.place_of(line) });
+            failure.get_or_insert_with(|| RefusedBus { cause, place: variant.place_of(directive) });
         }
-        found
+        failure
     }
 }

@@ -1,4 +1,4 @@
-//! The commands that a probe or a hook runs, through shells and mounted scripts.
+//! Expands the command of a probe or a lifecycle hook into shell statements, following `sh -c` and mounted scripts.
 
 use std::sync::LazyLock;
 
@@ -9,11 +9,12 @@ use crate::kubernetes::said;
 use crate::shell::{Link, Stmt, base_name, outline};
 use crate::workload::{Container, Probe};
 
-/// Scripts that are read for one command, with those that they call.
+/// The maximum number of scripts that are parsed for one command, including nested scripts.
 const MAX_SCRIPTS: usize = 8;
 const MAX_SCRIPT_BYTES: usize = 16 << 10;
 
-/// The checks of Bitnami's probe scripts. They are known by name, so that admission need not look them up.
+/// The file names of Bitnami's probe scripts, each with an equivalent command. The scripts are recognised by name, so
+/// that admission does not have to look up their ConfigMap.
 const BITNAMI_SCRIPTS: [(&[&str], &str); 4] = [
     (&["ping_liveness_local.sh"], "redis-cli -a $A -p $P ping | grep -e PONG -e LOADING -e MASTERDOWN"),
     (&["ping_readiness_local.sh", "ping_sentinel.sh"], "redis-cli -a $A -p $P ping | grep PONG"),
@@ -31,14 +32,23 @@ static BITNAMI_STEPS: LazyLock<[Option<Vec<Stmt>>; 4]> =
     LazyLock::new(|| BITNAMI_SCRIPTS.map(|(_, script)| outline(script)));
 
 impl Scene<'_> {
-    /// Lists the steps of a command, with the steps of its scripts in their place. A script that can't be read stays one step,
-    /// and so does a mounted script without the text `wanted`.
-    pub(super) fn steps_of(&self, container: &Container, command: Vec<String>, wanted: &'static str) -> Vec<Stmt> {
-        let mut reader =
-            StepReader { scene: self, container: self.container(container), wanted, scripts_left: MAX_SCRIPTS };
-        let mut steps = Vec::new();
-        reader.add(&mut steps, Stmt { words: command, link: Link::Sequence, is_substituted: false }, "");
-        steps
+    /// Lists the shell statements that `command` runs, with each script call replaced by the script's statements. A
+    /// call is not expanded if the script can't be read, or if it is a mounted script that lacks `required_text`.
+    pub(super) fn steps_of(
+        &self,
+        container: &Container,
+        command: Vec<String>,
+        required_text: &'static str,
+    ) -> Vec<Stmt> {
+        let mut reader = StepReader {
+            scene: self,
+            container: self.container(container),
+            wanted: required_text,
+            scripts_left: MAX_SCRIPTS,
+        };
+        let mut statements = Vec::new();
+        reader.add(&mut statements, Stmt { words: command, link: Link::Sequence, is_substituted: false }, "");
+        statements
     }
 }
 
@@ -56,40 +66,41 @@ struct StepReader<'s, 'a> {
 }
 
 impl StepReader<'_, '_> {
-    /// Adds a step of a script in `folder`.
-    fn add(&mut self, steps: &mut Vec<Stmt>, mut step: Stmt, folder: &str) {
-        step.words.drain(..count_wrapper_words(&step.words));
-        let Some((inner, folder)) = self.read_script(&step.words, folder) else {
-            steps.push(step);
+    /// Appends `statement` to `statements`, or the statements of the script that it calls. `script_folder` is the
+    /// folder of the script that contains `statement`.
+    fn add(&mut self, statements: &mut Vec<Stmt>, mut statement: Stmt, script_folder: &str) {
+        statement.words.drain(..count_wrapper_words(&statement.words));
+        let Some((inner, script_folder)) = self.read_script(&statement.words, script_folder) else {
+            statements.push(statement);
             return;
         };
         let first = inner.iter().position(|inner| !inner.is_substituted);
         for (index, mut inner) in inner.into_iter().enumerate() {
-            inner.is_substituted |= step.is_substituted;
+            inner.is_substituted |= statement.is_substituted;
             if Some(index) == first {
-                inner.link = step.link;
+                inner.link = statement.link;
             }
-            self.add(steps, inner, &folder);
+            self.add(statements, inner, &script_folder);
         }
     }
 
-    /// Returns the steps of the script that a command runs, and the script's folder.
-    fn read_script(&mut self, words: &[String], folder: &str) -> Option<(Vec<Stmt>, String)> {
-        let (program, arguments) = words.split_first()?;
+    /// Returns the statements and the folder of the script that a command runs; `None` if it runs no readable script.
+    fn read_script(&mut self, command_words: &[String], caller_folder: &str) -> Option<(Vec<Stmt>, String)> {
+        let (program, arguments) = command_words.split_first()?;
         let mut path = program;
         if matches!(base_name(program), "sh" | "bash" | "dash" | "ash" | "." | "source") {
             let operand = arguments.iter().position(|word| !word.starts_with('-') && word != "pipefail")?;
             path = arguments.get(operand)?;
             if arguments.iter().take(operand).any(|option| !option.starts_with("--") && option.contains('c')) {
-                return Some((self.parse(path)?, folder.to_owned()));
+                return Some((self.parse(path)?, caller_folder.to_owned()));
             }
         }
         let (directory, name) = path.rsplit_once('/')?;
         if let Some(index) = BITNAMI_SCRIPTS.iter().position(|(names, _)| names.contains(&name)) {
             return Some((BITNAMI_STEPS.get(index)?.clone()?, String::new()));
         }
-        // `"$(dirname "$0")/other.sh"` is the usual way to call a neighbour.
-        let directory = if directory.starts_with('$') { folder } else { directory };
+        // Scripts usually call another script in their own folder as `"$(dirname "$0")/other.sh"`.
+        let directory = if directory.starts_with('$') { caller_folder } else { directory };
         let path = format!("{directory}/{name}");
         let script = self.scene.mounted_files(self.container).into_iter().rfind(|file| file.path == path)?.text()?;
         if !script.contains(self.wanted) {
@@ -104,7 +115,7 @@ impl StepReader<'_, '_> {
     }
 }
 
-/// Counts the words before the program that a command really runs, such as `exec timeout -s 15 5`.
+/// Counts the leading words of a command that only wrap the real program, such as `exec timeout -s 15 5`.
 fn count_wrapper_words(words: &[String]) -> usize {
     let mut index = 0;
     while let Some(word) = words.get(index) {

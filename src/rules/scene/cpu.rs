@@ -28,21 +28,21 @@ impl fmt::Display for Millicores {
     }
 }
 
-/// The CPU that a container gets in its Pod.
+/// The CPU request and limit of a container.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Cpu {
     pub(crate) request: Option<Millicores>,
     pub(crate) limit: Option<Millicores>,
-    /// Whether a LimitRange that was not looked up may give it a request.
+    /// True if a LimitRange that was not looked up may give the container a default CPU request.
     pub(crate) may_get_default: bool,
 }
 
 impl Scene<'_> {
-    /// Returns a container's CPU; `None` if an amount is not a quantity.
+    /// Returns a container's CPU request and limit after defaulting; `None` if an amount is not a valid quantity.
     pub(crate) fn cpu(&self, container: &Container) -> Option<Cpu> {
         let own = read_resources(self.container(container))?;
         let pod = read_resources(self.pod_spec())?;
-        // A lone limit is copied to the request before any LimitRange applies.
+        // If only a limit is set, the API server copies it to the request before any LimitRange applies.
         let mut cpu = Cpu { request: own.request.or(own.limit), ..own };
         if cpu.limit.is_none() {
             let lookup = Lookup::All(&Kind::LIMIT_RANGE, self.workload().object.namespace.clone());
@@ -56,23 +56,23 @@ impl Scene<'_> {
     }
 }
 
-/// Reads `resources` of a container or a Pod.
-fn read_resources(holder: &Value) -> Option<Cpu> {
+/// Reads the CPU request and limit from the `resources` of a container or a Pod spec.
+fn read_resources(container_or_pod: &Value) -> Option<Cpu> {
     let mut cpu = Cpu::default();
     for (pointer, amount) in [("/resources/requests/cpu", &mut cpu.request), ("/resources/limits/cpu", &mut cpu.limit)]
     {
-        if let Some(written) = json::at(holder, pointer).filter(|written| !written.is_null()) {
+        if let Some(written) = json::at(container_or_pod, pointer).filter(|written| !written.is_null()) {
             *amount = Some(Millicores::parse(&plain(written))?);
         }
     }
-    // A limit of 0 is no limit.
+    // A CPU limit of 0 means unlimited.
     cpu.limit = cpu.limit.filter(|limit| limit.0 > 0);
     Some(cpu)
 }
 
-/// Fills in a LimitRange's defaults, which fall back as the API server's defaulting has it.
-fn add_defaults(cpu: &mut Cpu, range: &Value) {
-    for item in list(range, "/spec/limits").iter().filter(|item| text(item, "/type") == "Container") {
+/// Fills in a missing CPU request or limit from a LimitRange, with the same fallbacks as the API server.
+fn add_defaults(cpu: &mut Cpu, limit_range: &Value) {
+    for item in list(limit_range, "/spec/limits").iter().filter(|item| text(item, "/type") == "Container") {
         let limit = amount_at(item, "/default/cpu").or(amount_at(item, "/max/cpu"));
         cpu.limit = cpu.limit.or(limit);
         cpu.request = cpu.request.or(amount_at(item, "/defaultRequest/cpu")).or(limit).or(amount_at(item, "/min/cpu"));

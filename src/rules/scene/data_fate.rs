@@ -1,4 +1,4 @@
-//! The fate of each server's data when the Pods start after a change.
+//! Predicts what happens to each server's data when the Pods start after a change.
 
 use super::data_home::DataHome;
 use super::deletion::ClaimDeletion;
@@ -6,31 +6,31 @@ use super::lists::Scene;
 use super::ways::{StartVariant, Written};
 use crate::workload::{Container, Persistence, Role, Workload};
 
-/// A server before a change, with its successor.
+/// A server before and after a change, with the effect of the change on the server's data.
 pub(crate) struct Succession<'a> {
     pub(crate) old: &'a Container,
-    /// `None` if it is removed.
+    /// The server after the change; `None` if the change removes the server.
     pub(crate) new: Option<&'a Container>,
     pub(crate) fate: DataFate,
 }
 
 #[derive(Debug, Clone)]
 pub(crate) enum DataFate {
-    /// The old server kept nothing beyond its Pod.
+    /// The old server stored no data that outlives its Pod.
     NeverKept,
-    /// It is a replica, and its master has the data.
+    /// The server is a replica, so its master still has the data.
     WithMaster,
     Loaded(DataHome),
-    /// The change deletes the claim, or may.
+    /// The change deletes, or may delete, the claim that contains the data.
     Deleted(ClaimDeletion),
-    /// The volume stays, but it is unknown what the servers write to it.
+    /// The volume is kept, but the persistence settings or the data folder are unknown.
     VolumeKept(DataHome),
-    /// The new server uses another place, or none that lasts.
+    /// The old files are no longer used: the new server has another data location, or no persistent one.
     LeftBehind {
         from: DataHome,
         to: Option<DataHome>,
     },
-    /// The directive gives the files another name.
+    /// The new server looks for another file name, because the given directive (such as `dbfilename`) has changed.
     FileRenamed(DataHome, &'static str),
     /// There is only an append-only file, and the new server looks for a snapshot.
     AofIgnored(DataHome),
@@ -41,7 +41,8 @@ pub(crate) enum DataFate {
 }
 
 impl<'a> Scene<'a> {
-    /// Lists the servers before the change, those of unknown images too. It is empty if nothing is compared.
+    /// Pairs each server before the change with its replacement, including servers with unknown images. The list is
+    /// empty if no change is being evaluated.
     pub(crate) fn successions(&self) -> Vec<Succession<'a>> {
         let Some(old_scene) = self.old_scene() else { return Vec::new() };
         let old_servers = list_servers(old_scene.workload());
@@ -63,52 +64,55 @@ impl<'a> Scene<'a> {
         if is_replica {
             return DataFate::WithMaster;
         }
-        let old_homes = old_scene.data_homes(old);
-        let Some(from) = old_homes.first().cloned() else { return DataFate::NeverKept };
+        let old_locations = old_scene.data_homes(old);
+        let Some(old_location) = old_locations.first().cloned() else { return DataFate::NeverKept };
         if persistence_of(old) == Some(Persistence::None) {
             return DataFate::NeverKept;
         }
-        let deletion = self.find_deletion(old_scene, &from);
-        let fate = self.find_fate_of_files(&old_homes, from, old, new);
+        let deletion = self.find_deletion(old_scene, &old_location);
+        let outcome = self.find_fate_of_files(&old_locations, old_location, old, new);
         match deletion {
             Some(deletion)
-                if deletion.is_certain() || matches!(fate, DataFate::Loaded(_) | DataFate::VolumeKept(_)) =>
+                if deletion.is_certain() || matches!(outcome, DataFate::Loaded(_) | DataFate::VolumeKept(_)) =>
             {
                 DataFate::Deleted(deletion)
             }
-            _ => fate,
+            _ => outcome,
         }
     }
 
-    /// Finds the fate of the files in `from`, the first of the old homes, if their volume stays.
+    /// Predicts whether the new server loads the old server's files, assuming that their volume is not deleted.
+    /// `old_location` is the first of `old_locations`.
     fn find_fate_of_files(
         &self,
-        old_homes: &[DataHome],
-        from: DataHome,
+        old_locations: &[DataHome],
+        old_location: DataHome,
         old: &Container,
         new: Option<&Container>,
     ) -> DataFate {
-        let Some(new) = new else { return DataFate::LeftBehind { from, to: None } };
-        let new_homes = self.data_homes(new);
-        let mut reachable = new_homes.iter().filter(|home| self.relocation().is_none_or(|to| home.is_shared_with(to)));
-        let Some(home) = reachable.find(|home| old_homes.iter().any(|old| old.may_be(home))).cloned() else {
-            return DataFate::LeftBehind { from, to: new_homes.into_iter().next() };
+        let Some(new) = new else { return DataFate::LeftBehind { from: old_location, to: None } };
+        let new_locations = self.data_homes(new);
+        let mut reachable =
+            new_locations.iter().filter(|location| self.relocation().is_none_or(|to| location.is_shared_with(to)));
+        let Some(location) = reachable.find(|location| old_locations.iter().any(|old| old.may_be(location))).cloned()
+        else {
+            return DataFate::LeftBehind { from: old_location, to: new_locations.into_iter().next() };
         };
         match (persistence_of(old), persistence_of(new)) {
-            (None, _) | (_, None) => DataFate::VolumeKept(home),
-            (Some(Persistence::Aof), Some(Persistence::Rdb | Persistence::None)) => DataFate::AofIgnored(home),
-            (Some(Persistence::Rdb), Some(Persistence::Aof | Persistence::Both)) => DataFate::SnapshotIgnored(home),
-            (_, Some(Persistence::None)) => DataFate::NoLongerSaved(home),
+            (None, _) | (_, None) => DataFate::VolumeKept(location),
+            (Some(Persistence::Aof), Some(Persistence::Rdb | Persistence::None)) => DataFate::AofIgnored(location),
+            (Some(Persistence::Rdb), Some(Persistence::Aof | Persistence::Both)) => DataFate::SnapshotIgnored(location),
+            (_, Some(Persistence::None)) => DataFate::NoLongerSaved(location),
             (_, Some(persistence)) => match find_renamed_file(old, new, persistence) {
-                Some(directive) => DataFate::FileRenamed(home, directive),
-                None if home.folder.is_none() || from.folder.is_none() => DataFate::VolumeKept(home),
-                None => DataFate::Loaded(home),
+                Some(directive) => DataFate::FileRenamed(location, directive),
+                None if location.folder.is_none() || old_location.folder.is_none() => DataFate::VolumeKept(location),
+                None => DataFate::Loaded(location),
             },
         }
     }
 }
 
-/// Lists the containers that hold data. Those of an unknown role count only if no other is known to.
+/// Lists the containers that are Redis servers. If there is none, lists the containers whose role is unknown.
 fn list_servers(workload: &Workload) -> Vec<&Container> {
     let has_known = workload.containers.iter().any(|container| container.shown_role() == Role::Server);
     let role = if has_known { Role::Server } else { Role::Unknown };
@@ -119,7 +123,7 @@ fn persistence_of(server: &Container) -> Option<Persistence> {
     server.config.as_ref()?.persistence.value().copied()
 }
 
-/// Returns the directive by which the new server looks for another file than the old one wrote.
+/// Returns the file name directive, such as `dbfilename`, whose value differs between the old and the new server.
 fn find_renamed_file(old: &Container, new: &Container, persistence: Persistence) -> Option<&'static str> {
     let directives: &[(&str, &str)] = match persistence {
         Persistence::Rdb => &[("dbfilename", "dump.rdb")],

@@ -1,4 +1,4 @@
-//! The place outside the Pod where a server keeps its files.
+//! Finds the volume and folder in which a server stores the files that outlive its Pod.
 
 use std::fmt;
 
@@ -9,7 +9,7 @@ use crate::kubernetes::{ObjectRef, is_same_namespace, json, list, text, without_
 use crate::rules::transition::Relocation;
 use crate::workload::{Container, Fact};
 
-/// The kinds of volumes that end with their Pod, and the field that names a volume.
+/// The keys of a `volumes` entry that are no persistent source: `name`, and the sources that are deleted with the Pod.
 const PASSING: [&str; 8] =
     ["name", "configMap", "secret", "projected", "downwardAPI", "emptyDir", "ephemeral", "image"];
 
@@ -17,19 +17,20 @@ const PASSING: [&str; 8] =
 #[derive(Debug, Clone)]
 pub(crate) struct DataHome {
     pub(crate) volume: LastingVolume,
-    /// The folder in the volume, without slashes around it; `None` if it is unknown.
+    /// The folder in the volume, without leading and trailing slashes; `None` if the folder is unknown.
     pub(crate) folder: Option<String>,
 }
 
 #[derive(Debug, Clone)]
 pub(crate) enum LastingVolume {
-    /// For a claim template, the claim of the first Pod. `bound_to` is empty unless it names its volume.
+    /// A PersistentVolumeClaim; for a claim template, the first Pod's claim. `bound_to` is the claim's `volumeName`, or
+    /// empty.
     Claim {
         claim: ObjectRef,
         bound_to: String,
     },
     HostPath(String),
-    /// A volume of a driver, such as NFS.
+    /// A volume that the Pod spec defines inline for a storage driver, such as NFS.
     Inline {
         name: String,
         source: Value,
@@ -52,16 +53,16 @@ impl DataHome {
         }
     }
 
-    /// Returns true if the same volume may be meant in another namespace or cluster.
-    pub(crate) fn is_shared_with(&self, other: Relocation) -> bool {
+    /// Returns true if the workload may still reach this volume after a move to another namespace or cluster.
+    pub(crate) fn is_shared_with(&self, relocation: Relocation) -> bool {
         match &self.volume {
-            LastingVolume::Claim { bound_to, .. } => !bound_to.is_empty() && other == Relocation::Namespace,
-            LastingVolume::HostPath(_) => other == Relocation::Namespace,
+            LastingVolume::Claim { bound_to, .. } => !bound_to.is_empty() && relocation == Relocation::Namespace,
+            LastingVolume::HostPath(_) => relocation == Relocation::Namespace,
             LastingVolume::Inline { .. } => true,
         }
     }
 
-    /// Returns true unless the two are known to be different places.
+    /// Returns true if both locations are on the same volume, and their folders are equal or unknown.
     pub(crate) fn may_be(&self, other: &Self) -> bool {
         self.is_on_volume_of(other) && (self.folder == other.folder || self.folder.is_none() || other.folder.is_none())
     }
@@ -78,17 +79,18 @@ impl fmt::Display for DataHome {
 }
 
 impl Scene<'_> {
-    /// Lists the lasting places that may hold a server's files. If its directory is unknown, those are all claims that it mounts.
+    /// Lists the persistent locations that may contain a server's files. If the server's data directory is unknown,
+    /// every writable claim counts, and so does a persistent volume with `data` in its mount path.
     pub(crate) fn data_homes(&self, server: &Container) -> Vec<DataHome> {
-        let mut homes = Vec::new();
+        let mut locations = Vec::new();
         match server.storage.as_ref().map(|storage| &storage.volume) {
             Some(Fact::Unset) => {}
             Some(Fact::Set(volume)) => {
-                // The model names the folder of the append-only files, which lies in the server's directory.
+                // The model may point to `appendonlydir`, which is a subfolder of the server's data directory.
                 let folder = volume.folder.trim_end_matches("appendonlydir").trim_matches('/');
                 let per_pod = volume.mount.find(self.object()).map_or("", |mount| text(mount, "/subPathExpr"));
                 let folder = Some(format!("{per_pod}/{folder}").trim_matches('/').to_owned());
-                homes.extend(self.find_lasting_volume(&volume.name).map(|volume| DataHome { volume, folder }));
+                locations.extend(self.find_lasting_volume(&volume.name).map(|volume| DataHome { volume, folder }));
             }
             Some(Fact::Unknown(_)) | None => {
                 for mount in list(self.container(server), "/volumeMounts") {
@@ -96,22 +98,22 @@ impl Scene<'_> {
                     let may_hold_data =
                         matches!(volume, LastingVolume::Claim { .. }) || text(mount, "/mountPath").contains("data");
                     if may_hold_data && mount["readOnly"] != true {
-                        homes.push(DataHome { volume, folder: None });
+                        locations.push(DataHome { volume, folder: None });
                     }
                 }
             }
         }
-        homes
+        locations
     }
 
-    fn find_lasting_volume(&self, name: &str) -> Option<LastingVolume> {
+    fn find_lasting_volume(&self, volume_name: &str) -> Option<LastingVolume> {
         let templates = list(self.object(), "/spec/volumeClaimTemplates");
-        if let Some(template) = templates.iter().find(|template| text(template, "/metadata/name") == name) {
+        if let Some(template) = templates.iter().find(|template| text(template, "/metadata/name") == volume_name) {
             let first = json::at(self.object(), "/spec/ordinals/start").and_then(Value::as_u64).unwrap_or(0);
-            let claim = self.name_claim(&format!("{name}-{}-{first}", self.workload().object.name));
+            let claim = self.name_claim(&format!("{volume_name}-{}-{first}", self.workload().object.name));
             return Some(LastingVolume::Claim { claim, bound_to: text(template, "/spec/volumeName").to_owned() });
         }
-        let volume = list(self.pod_spec(), "/volumes").iter().find(|volume| text(volume, "/name") == name)?;
+        let volume = list(self.pod_spec(), "/volumes").iter().find(|volume| text(volume, "/name") == volume_name)?;
         let mut sources = volume.as_object()?.iter();
         let (kind, source) = sources.find(|(kind, source)| !PASSING.contains(&kind.as_str()) && !source.is_null())?;
         Some(match kind.as_str() {
@@ -122,11 +124,11 @@ impl Scene<'_> {
                 LastingVolume::Claim { claim, bound_to: bound_to.to_owned() }
             }
             "hostPath" => LastingVolume::HostPath(text(source, "/path").trim_end_matches('/').to_owned()),
-            _ => LastingVolume::Inline { name: name.to_owned(), source: without_defaults(source) },
+            _ => LastingVolume::Inline { name: volume_name.to_owned(), source: without_defaults(source) },
         })
     }
 
-    fn name_claim(&self, name: &str) -> ObjectRef {
-        ObjectRef::new("v1", "PersistentVolumeClaim", &self.workload().object.namespace, name)
+    fn name_claim(&self, claim_name: &str) -> ObjectRef {
+        ObjectRef::new("v1", "PersistentVolumeClaim", &self.workload().object.namespace, claim_name)
     }
 }

@@ -1,4 +1,4 @@
-//! The ways in which a change deletes the claim that holds a server's data. `tests/it/changes/deletions.rs` runs them.
+//! Detects that a change deletes the claim with a server's data. `tests/it/changes/deletions.rs` tests each cause.
 
 use std::fmt;
 use std::ops::Range;
@@ -11,10 +11,10 @@ use super::refusals::Removal;
 use crate::kubernetes::{ObjectRef, list, text};
 use crate::workload::Topology;
 
-/// A claim that goes with a change. Its `Display` gives the reason.
+/// The deletion of one or more claims by a change. `Display` prints the cause.
 #[derive(Debug, Clone)]
 pub(crate) struct ClaimDeletion {
-    /// Such as `claim data-0`, or `claims data-3 to data-5`.
+    /// The deleted claims as text for a message, such as `claim data-0` or `claims data-3 to data-5`.
     pub(crate) claims: String,
     pub(crate) cause: DeletionCause,
 }
@@ -25,16 +25,16 @@ pub(crate) enum DeletionCause {
     Namespace(Removal),
     /// The StatefulSet is deleted under `whenDeleted: Delete`.
     WithStatefulSet(Removal),
-    /// Pods go under `whenScaled: Delete`.
+    /// The StatefulSet is scaled in under `whenScaled: Delete`, which deletes the claims of the removed Pods.
     Scaling,
-    /// An operator's resource is deleted, and the operator decides about its claims.
+    /// An operator's custom resource is deleted, and the operator may delete the claims too.
     WithResource(Removal),
 }
 
 impl ClaimDeletion {
     pub(crate) fn is_certain(&self) -> bool {
         match &self.cause {
-            // Somebody deletes a StatefulSet that has left the manifests, sooner or later.
+            // A StatefulSet that was removed from the manifests is deleted eventually, even without automatic pruning.
             DeletionCause::Scaling | DeletionCause::WithStatefulSet(Removal::Pruned { .. }) => true,
             DeletionCause::Claim(removal)
             | DeletionCause::Namespace(removal)
@@ -66,10 +66,10 @@ impl fmt::Display for ClaimDeletion {
 }
 
 impl Scene<'_> {
-    /// Finds the most certain way in which the change deletes the old server's claim.
-    pub(super) fn find_deletion(&self, old_scene: &Scene, home: &DataHome) -> Option<ClaimDeletion> {
+    /// Finds out whether the change deletes the claim of `location`. Of several causes, a certain cause is preferred.
+    pub(super) fn find_deletion(&self, old_scene: &Scene, location: &DataHome) -> Option<ClaimDeletion> {
         let transition = self.transition()?;
-        let LastingVolume::Claim { claim, .. } = &home.volume else { return None };
+        let LastingVolume::Claim { claim, .. } = &location.volume else { return None };
         let mut causes = Vec::from_iter(self.find_removal_of(old_scene, claim).map(DeletionCause::Claim));
         for dropped in &transition.dropped {
             let removal = Removal::by_pruning(dropped.applier, &dropped.object);
@@ -90,14 +90,14 @@ impl Scene<'_> {
             causes.extend(self.find_deletion_with_owner(old_scene));
             deletions.extend(self.find_scaling(old_scene, prefix));
         }
-        deletions.extend(causes.into_iter().map(|cause| ClaimDeletion { claims: home.to_string(), cause }));
+        deletions.extend(causes.into_iter().map(|cause| ClaimDeletion { claims: location.to_string(), cause }));
         deletions.into_iter().max_by_key(ClaimDeletion::is_certain)
     }
 
     fn find_removal_of(&self, old_scene: &Scene, claim: &ObjectRef) -> Option<Removal> {
         let old = old_scene.find_counterpart(claim)?;
         let new = self.find_counterpart(claim).filter(|_| self.relocation().is_none());
-        // A dump of the cluster also holds the claims that no manifest ever had.
+        // A cluster dump also contains claims that were never in a manifest, so their absence is no removal.
         if new.is_none() && !text(old, "/metadata/uid").is_empty() {
             return None;
         }
@@ -112,20 +112,20 @@ impl Scene<'_> {
         self.operator_kind().map(|_| DeletionCause::WithResource(removal))
     }
 
-    fn find_scaling(&self, old_scene: &Scene, prefix: &str) -> Option<ClaimDeletion> {
+    fn find_scaling(&self, old_scene: &Scene, claim_prefix: &str) -> Option<ClaimDeletion> {
         if !self.is_updated() || !deletes_claims(self.object(), "whenScaled") {
             return None;
         }
         let old = old_scene.ordinals()?;
         let new = self.ordinals()?;
-        let gone = find_gone(&old, &new);
+        let removed = find_gone(&old, &new);
         let keeps_a_copy =
-            gone != old && !matches!(old_scene.workload().topology, Topology::Standalone | Topology::Cluster);
-        let claims = match gone.end.saturating_sub(gone.start) {
+            removed != old && !matches!(old_scene.workload().topology, Topology::Standalone | Topology::Cluster);
+        let claims = match removed.end.saturating_sub(removed.start) {
             0 => return None,
             _ if keeps_a_copy => return None,
-            1 => format!("claim {prefix}-{}", gone.start),
-            _ => format!("claims {prefix}-{} to {prefix}-{}", gone.start, gone.end - 1),
+            1 => format!("claim {claim_prefix}-{}", removed.start),
+            _ => format!("claims {claim_prefix}-{} to {claim_prefix}-{}", removed.start, removed.end - 1),
         };
         Some(ClaimDeletion { claims, cause: DeletionCause::Scaling })
     }
@@ -136,7 +136,7 @@ impl Scene<'_> {
     }
 }
 
-/// Returns the first run of old ordinals that the new ones lack.
+/// Returns the first contiguous range of Pod ordinals that are in `old` but not in `new`.
 fn find_gone(old: &Range<u64>, new: &Range<u64>) -> Range<u64> {
     if new.is_empty() {
         old.clone()
@@ -147,13 +147,13 @@ fn find_gone(old: &Range<u64>, new: &Range<u64>) -> Range<u64> {
     }
 }
 
-fn deletes_claims(statefulset: &Value, when: &str) -> bool {
-    statefulset["spec"]["persistentVolumeClaimRetentionPolicy"][when] == "Delete"
+fn deletes_claims(statefulset: &Value, policy_field: &str) -> bool {
+    statefulset["spec"]["persistentVolumeClaimRetentionPolicy"][policy_field] == "Delete"
 }
 
-/// Returns a claim's name without its ordinal, if a claim template of the workload makes it.
-fn find_template_prefix<'n>(workload: &Value, claim: &'n str) -> Option<&'n str> {
-    let (prefix, _) = claim.rsplit_once('-')?;
+/// Returns a claim's name without the Pod ordinal; `None` unless the claim comes from a claim template of `workload`.
+fn find_template_prefix<'n>(workload: &Value, claim_name: &'n str) -> Option<&'n str> {
+    let (prefix, _) = claim_name.rsplit_once('-')?;
     let name = prefix.strip_suffix(text(workload, "/metadata/name"))?.strip_suffix('-')?;
     list(workload, "/spec/volumeClaimTemplates")
         .iter()
@@ -166,7 +166,7 @@ mod tests {
     use super::find_gone;
 
     #[test]
-    fn pods_go_at_either_end() {
+    fn finds_removed_ordinals_at_either_end_of_the_range() {
         assert_eq!(find_gone(&(0..3), &(0..1)), 1..3);
         assert_eq!(find_gone(&(0..3), &(1..4)), 0..1);
         assert_eq!(find_gone(&(5..8), &(0..3)), 5..8);

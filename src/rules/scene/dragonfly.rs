@@ -1,4 +1,5 @@
-//! A Dragonfly as it starts: its maxmemory, threads, ports and password, and the keys that its user edits.
+//! Reads the settings that a Dragonfly server starts with (maxmemory, threads, ports and password), and the names of
+//! the fields in which the user changes them.
 //!
 //! The facts are from dragonflydb/dragonfly f8eca6d, `src/server/dfly_main.cc`, and from that file's history.
 
@@ -12,11 +13,11 @@ use crate::rules::remedy::Remedy;
 use crate::rules::step::Step;
 use crate::workload::{Container, DragonflyFlags, Fact, split_image};
 
-/// The first release in which `--proactor_threads` wins over the CPU limit.
+/// The first Dragonfly release in which `--proactor_threads` takes precedence over the CPU limit.
 const FLAG_WINS: (u16, u16) = (1, 38);
-/// The first release whose memcached port ignores the password.
+/// The first Dragonfly release whose memcached port ignores the password.
 const MEMCACHED_IS_OPEN: (u16, u16) = (1, 31);
-/// The newest release whose source was read.
+/// The newest Dragonfly release whose source code these checks were compared with.
 const LAST_READ: (u16, u16) = (1, 40);
 
 /// One container that runs Dragonfly.
@@ -26,50 +27,52 @@ pub(crate) struct Dragonfly<'a> {
     pub(crate) keys: Keys,
 }
 
-/// The names by which its user sets things: fields of a resource, values of its chart, or fields of the container.
+/// The field names that advice uses for a Dragonfly's settings: fields of a custom resource, Helm values, or fields of
+/// the container.
 pub(crate) struct Keys {
     pub(crate) args: String,
     pub(crate) resources: String,
-    /// The prefix of `livenessProbe` and the other probes.
+    /// The path prefix of `livenessProbe` and the other probe fields, such as `probes.` in the Helm chart.
     pub(crate) probes: &'static str,
-    /// The way to give it a password, in the imperative.
+    /// The advice on how to give the server a password, as an imperative phrase.
     pub(crate) password: &'static str,
-    /// The way to keep its port inside the cluster, in the imperative.
+    /// The advice on how to make the server's port reachable only inside the cluster, as an imperative phrase.
     pub(crate) inside: &'static str,
     pub(crate) is_of_chart: bool,
 }
 
-/// The maxmemory in force.
+/// The maxmemory that a Dragonfly server runs with.
 pub(crate) struct Maxmemory {
     pub(crate) bytes: u64,
-    /// The place of the flag; `None` if the server derives it from its limit.
+    /// The place of the `--maxmemory` flag; `None` if the server derives maxmemory from its memory limit.
     pub(crate) flag: Option<Place>,
 }
 
-/// The number of threads, by what decides it.
+/// The number of threads of a Dragonfly server. The variant is the setting that determines the number.
 pub(crate) enum Threads {
     Flag(u64, Place),
-    /// The flag, unless a LimitRange that can't be seen gives a CPU limit.
+    /// `--proactor_threads` sets the count, unless a LimitRange that could not be read adds a default CPU limit.
     FlagUnlessDefault(u64, Place),
     CpuLimit(u64),
-    /// The CPU limit, although a flag says otherwise.
+    /// The CPU limit sets the count, and overrides `--proactor_threads`.
     CpuLimitOverFlag(u64),
-    /// One for each core of the node.
+    /// The server runs one thread for each core of the node.
     Node,
     Unknown,
 }
 
 impl<'a> Scene<'a> {
     pub(crate) fn dragonflies(&self) -> Vec<Dragonfly<'a>> {
-        let mut found = Vec::new();
+        let mut servers = Vec::new();
         for container in self.workload().dragonflies() {
             let Some(flags) = DragonflyFlags::read(self.object(), &container.at, self.inventory()) else { continue };
-            found.push(Dragonfly { container, flags, keys: self.dragonfly_keys(container) });
+            servers.push(Dragonfly { container, flags, keys: self.dragonfly_keys(container) });
         }
-        found
+        servers
     }
 
-    /// Counts a Dragonfly's threads. Where its release decides and is unknown, the lower number counts.
+    /// Counts a Dragonfly server's threads. If the flag and the CPU limit disagree and the release is unknown, returns
+    /// the lower number.
     pub(crate) fn dragonfly_threads(&self, server: &Dragonfly) -> Threads {
         let flag = match server.flags.get("proactor_threads") {
             Fact::Unset => None,
@@ -101,21 +104,21 @@ impl<'a> Scene<'a> {
         }
     }
 
-    /// Finds a Service for which the kubelet gives the Pods variables such as `DFLY_SERVICE_HOST`.
+    /// Returns the name of a Service for which the kubelet gives the Pods variables such as `DFLY_SERVICE_HOST`.
     pub(crate) fn find_dfly_service(&self) -> Option<&str> {
         let links = self.workload().template.join("spec/enableServiceLinks").find(self.object());
         if links.and_then(serde_json::Value::as_bool) == Some(false) {
             return None;
         }
-        let made = self.component.into_iter().flat_map(|component| component.made_of(&Kind::SERVICE));
+        let operator_services = self.component.into_iter().flat_map(|component| component.made_of(&Kind::SERVICE));
         let listed = self.list(&Kind::SERVICE).unwrap_or_default().iter().map(|service| &**service);
         let mut names = Vec::new();
-        for service in made.chain(self.governing_service()).chain(listed) {
+        for service in operator_services.chain(self.governing_service()).chain(listed) {
             if text(service, "/spec/clusterIP") != "None" && text(service, "/spec/type") != "ExternalName" {
                 names.push(text(service, "/metadata/name"));
             }
         }
-        // Files lack the Services that the operator makes for its other resources.
+        // Manifest files don't contain the Services that the operator creates for other `Dragonfly` resources.
         for other in self.list(&Kind::REDIS_CANDIDATES).unwrap_or_default() {
             if text(other, "/kind") == "Dragonfly" {
                 names.push(field(other, "/spec/serviceSpec", "name").unwrap_or(text(other, "/metadata/name")));
@@ -161,32 +164,34 @@ impl<'a> Scene<'a> {
 }
 
 impl Dragonfly<'_> {
-    /// The least maxmemory for each thread, in bytes.
+    /// The minimum maxmemory that Dragonfly requires for each thread, in bytes.
     pub(crate) const THREAD_BYTES: u64 = 256 << 20;
 
-    /// Returns the limit from which the server would derive this maxmemory: it takes 80%.
+    /// Returns the memory limit from which Dragonfly would derive `maxmemory`. Dragonfly uses 80% of the limit.
     pub(crate) fn limit_for(maxmemory: u64) -> u64 {
         maxmemory.saturating_add(maxmemory.div_ceil(4))
     }
 
-    /// Returns major and minor of a tag such as `v1.38.1`.
+    /// Returns the major and minor version from an image tag such as `v1.38.1`.
     pub(crate) fn release(&self) -> Option<(u16, u16)> {
         let mut numbers = split_image(&self.container.image).1?.strip_prefix('v')?.split('.');
         Some((numbers.next()?.parse().ok()?, numbers.next()?.parse().ok()?))
     }
 
-    /// Returns true if its tag names a release, and none newer than those whose source was read.
+    /// Returns true if the image tag is a version, and the version is not newer than `NEWEST_KNOWN_RELEASE`.
     pub(crate) fn is_known_release(&self) -> bool {
         self.release().is_some_and(|release| release <= LAST_READ)
     }
 
-    /// Returns the port on which it serves the memcached protocol to other Pods. That shares the main port's address.
+    /// Returns the port on which the server offers the memcached protocol to other Pods. This port has the same bind
+    /// address as the main port.
     pub(crate) fn memcached_port(&self) -> Option<u16> {
         self.port("")?;
         self.flags.get("memcached_port").value()?.value.parse().ok().filter(|port| *port > 0)
     }
 
-    /// Returns that port if it admits anybody. The protocol has no login, so only client certificates protect it.
+    /// Returns the memcached port if any client can use it. The memcached protocol has no login, so only client
+    /// certificates protect the port.
     pub(crate) fn open_memcached_port(&self) -> Option<u16> {
         let lacks_authority = ["tls_ca_cert_file", "tls_ca_cert_dir"].iter().all(|name| self.has(name) == Answer::No);
         let ignores_password = self.release().is_none_or(|release| release >= MEMCACHED_IS_OPEN);
@@ -196,7 +201,7 @@ impl Dragonfly<'_> {
         None
     }
 
-    /// Returns the maxmemory in force; `None` if it is unknown, or if the node's free memory decides.
+    /// Returns the server's effective maxmemory; `None` if it is unknown or depends on the node's free memory.
     pub(crate) fn maxmemory(&self) -> Option<Maxmemory> {
         match self.flags.get("maxmemory") {
             Fact::Unknown(_) => return None,
@@ -210,7 +215,7 @@ impl Dragonfly<'_> {
         Some(Maxmemory { bytes: limit - limit.div_ceil(5), flag: None })
     }
 
-    /// Returns the place of a maxmemory that the server can't parse.
+    /// Returns the place of a `--maxmemory` flag whose value the server can't parse.
     pub(crate) fn refused_maxmemory(&self) -> Option<Place> {
         let Fact::Set(flag) = self.flags.get("maxmemory") else { return None };
         let unit = flag.value.trim_start_matches(|letter: char| letter.is_ascii_digit() || "+. ".contains(letter));
@@ -219,36 +224,38 @@ impl Dragonfly<'_> {
         (unit.len() == flag.value.len() || !has_unit).then_some(flag.origin)
     }
 
-    /// Says whether a flag has a value that is not empty.
-    pub(crate) fn has(&self, name: &str) -> Answer {
-        match self.flags.get(name) {
+    /// Returns `Yes` if the flag is set to a value that is not empty.
+    pub(crate) fn has(&self, flag_name: &str) -> Answer {
+        match self.flags.get(flag_name) {
             Fact::Set(flag) if !flag.value.is_empty() => Answer::Yes,
             Fact::Set(_) | Fact::Unset => Answer::No,
             Fact::Unknown(_) => Answer::Unknown,
         }
     }
 
-    pub(crate) fn is_on(&self, switch: &str) -> Answer {
-        match self.flags.get(switch) {
+    pub(crate) fn is_on(&self, flag_name: &str) -> Answer {
+        match self.flags.get(flag_name) {
             Fact::Set(flag) if flag.value.starts_with(['t', 'T', 'y', 'Y', '1']) => Answer::Yes,
             Fact::Set(_) | Fact::Unset => Answer::No,
             Fact::Unknown(_) => Answer::Unknown,
         }
     }
 
-    /// Returns true if it surely has no `requirepass`, also by the variable of old releases.
+    /// Returns true if the server certainly has no password, from `requirepass` or from the variable of old releases.
     pub(crate) fn lacks_requirepass(&self) -> bool {
         self.has("requirepass") == Answer::No && self.flags.variable("PASSWORD").is_unset()
     }
 
-    /// Returns true if its main port surely admits anybody. With TLS it starts only if clients have to authenticate.
+    /// Returns true if the main port certainly accepts clients without authentication. TLS rules this out, because
+    /// Dragonfly starts with TLS only if clients have to authenticate.
     pub(crate) fn is_open(&self) -> bool {
         self.lacks_requirepass() && self.has("aclfile") == Answer::No && self.is_on("tls") == Answer::No
     }
 
-    /// Returns a port that it serves to other Pods. `prefix` is `admin_` for the admin port, and empty for the main one.
-    pub(crate) fn port(&self, prefix: &str) -> Option<u16> {
-        match self.flags.get(&format!("{prefix}bind")) {
+    /// Returns the port that the server offers to other Pods. `flag_prefix` is `admin_` for the admin port, and empty
+    /// for the main port.
+    pub(crate) fn port(&self, flag_prefix: &str) -> Option<u16> {
+        match self.flags.get(&format!("{flag_prefix}bind")) {
             Fact::Set(bind)
                 if bind.value.starts_with("127.") || ["::1", "localhost"].contains(&bind.value.as_str()) =>
             {
@@ -256,25 +263,25 @@ impl Dragonfly<'_> {
             }
             Fact::Set(_) | Fact::Unset | Fact::Unknown(_) => {}
         }
-        match self.flags.get(&format!("{prefix}port")) {
+        match self.flags.get(&format!("{flag_prefix}port")) {
             Fact::Set(port) => port.value.parse().ok().filter(|port| *port > 0),
-            Fact::Unset | Fact::Unknown(_) => prefix.is_empty().then_some(6379),
+            Fact::Unset | Fact::Unknown(_) => flag_prefix.is_empty().then_some(6379),
         }
     }
 
-    /// Returns the step that sets a flag.
+    /// Returns the suggestion step that sets the Dragonfly flag `name` to `value`.
     pub(crate) fn set_flag(&self, name: &'static str, value: &impl ToString) -> Step {
         Step::Flag { list: self.keys.args.clone(), name, value: value.to_string() }
     }
 
-    /// Returns suggestions, and names the chart if their fields are values.
-    pub(crate) fn suggest(&self, remedies: Vec<Remedy>) -> Proposal {
-        let mut proposal = Proposal::by_hand(remedies);
-        proposal.fix = self.advise(&proposal.fix.description);
-        proposal
+    /// Combines suggestions into advice that the user applies manually. The text names the Helm chart if there is one.
+    pub(crate) fn suggest(&self, suggestions: Vec<Remedy>) -> Proposal {
+        let mut advice = Proposal::by_hand(suggestions);
+        advice.fix = self.advise(&advice.fix.description);
+        advice
     }
 
-    /// Returns a manual fix, which names the chart if its keys are values.
+    /// Returns a manual fix with the text `advice`. The text names the Helm chart if the settings are Helm values.
     pub(crate) fn advise(&self, advice: &str) -> Fix {
         let chart = if self.keys.is_of_chart { " (Helm values of dragonfly)" } else { "" };
         Fix::display(&format!("{advice}{chart}"))

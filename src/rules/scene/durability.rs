@@ -1,4 +1,5 @@
-//! The two ways out for a server whose data does not last: to keep the data, or to stop writing it.
+//! Builds the two kinds of advice for a server that loses its data on restart: store the data durably, or turn
+//! persistence off.
 
 use super::lists::Scene;
 use super::replication::keeps_nothing;
@@ -21,7 +22,7 @@ use crate::workload::{Container, Persistence, Strategy, Topology, VolumeSource};
 const GIB: u64 = 1 << 30;
 
 impl Scene<'_> {
-    /// Returns true if a server's files are known to end with its Pod.
+    /// Returns true if a server's files are known to be deleted with its Pod.
     pub(crate) fn loses_files(&self, server: &Container) -> bool {
         match server.storage.as_ref().and_then(|storage| storage.volume.value()).map(|volume| &volume.source) {
             Some(VolumeSource::EmptyDir | VolumeSource::Memory | VolumeSource::EphemeralClaim(_)) => true,
@@ -29,31 +30,35 @@ impl Scene<'_> {
         }
     }
 
-    /// Offers a way to keep a server's data, and the way of a cache where that does no harm. The fitting one comes first.
-    pub(crate) fn keep_or_stop_saving(&self, server: &Container, keep: Remedy) -> Proposal {
-        let Some(stop) = self.stop_saving(server) else { return keep.into() };
+    /// Returns `keep_data_advice`, the suggestion to turn persistence off, or both with the better fit first. Turning
+    /// persistence off is offered only if it is harmless.
+    pub(crate) fn keep_or_stop_saving(&self, server: &Container, keep_data_advice: Remedy) -> Proposal {
+        let Some(stop_saving) = self.stop_saving(server) else { return keep_data_advice.into() };
         Proposal::by_hand(match self.deciding_purpose() {
-            Some(purpose) if purpose.may_lose_keys() => vec![stop.into()],
-            _ if Self::is_cache(self.workload(), server) && self.loses_files(server) => vec![stop.into(), keep],
-            _ => vec![keep, stop.only_if("it is a cache").into()],
+            Some(purpose) if purpose.may_lose_keys() => vec![stop_saving.into()],
+            _ if Self::is_cache(self.workload(), server) && self.loses_files(server) => {
+                vec![stop_saving.into(), keep_data_advice]
+            }
+            _ => vec![keep_data_advice, stop_saving.only_if("it is a cache").into()],
         })
     }
 
-    /// Suggests all that a server lacks to keep its data over a restart.
+    /// Suggests every change that a server needs to keep its data across a restart.
     pub(crate) fn keep_data(&self, server: &Container) -> Remedy {
         let workload = self.workload();
         let durable = self.find_durable_purpose();
-        let appends = keeps_nothing(server) || (durable.is_some() && persistence_of(server) == Some(Persistence::Rdb));
+        let enables_aof =
+            keeps_nothing(server) || (durable.is_some() && persistence_of(server) == Some(Persistence::Rdb));
         let mut suggestion = Suggestion::default();
         if self.loses_files(server) {
             let is_single = workload.object.kind == "Pod" || workload.replicas.value().is_some_and(|pods| *pods <= 1);
             if workload.object.kind != "StatefulSet" && (!is_single || workload.object.kind == "Rollout") {
-                let also = if appends { ", and turn persistence on" } else { "" };
+                let also = if enables_aof { ", and turn persistence on" } else { "" };
                 return Remedy::decision(format!(
                     "move to a StatefulSet with a claim at the data directory{also} (it starts empty)"
                 ));
             }
-            suggestion.steps.push(Step::Claim(self.size_claim(server, appends)));
+            suggestion.steps.push(Step::Claim(self.size_claim(server, enables_aof)));
             if matches!(workload.strategy, Some(Strategy::Rolling { .. })) {
                 suggestion.steps.push(Step::Recreate);
             }
@@ -63,28 +68,29 @@ impl Scene<'_> {
         } else {
             suggestion.precautions.push(Precaution::TurnOnAof);
         }
-        if appends {
+        if enables_aof {
             suggestion.steps.push(Step::directive("appendonly", "yes"));
             suggestion.steps.extend(self.make_room_to_fork(server));
         }
         suggestion.into()
     }
 
-    /// Returns the claim that `volume-too-small` accepts, in whole Gi. `appends` is true if the advice turns AOF on.
-    fn size_claim(&self, server: &Container, appends: bool) -> String {
+    /// Returns a claim size that the rule `volume-too-small` accepts, in whole Gi. `enables_aof` is true if the advice
+    /// also turns the append-only file on.
+    fn size_claim(&self, server: &Container, enables_aof: bool) -> String {
         let config = server.config.as_ref();
-        let persistence = match (config.and_then(|config| config.persistence.value().copied()), appends) {
+        let persistence = match (config.and_then(|config| config.persistence.value().copied()), enables_aof) {
             (Some(Persistence::None), true) => Persistence::Aof,
             (Some(Persistence::Rdb), true) => Persistence::Both,
             (persistence, _) => persistence.unwrap_or(Persistence::Rdb),
         };
         let maxmemory = config.and_then(|config| config.maxmemory.value()).map(|setting| setting.value);
-        let most = maxmemory.filter(|bytes| *bytes > 0).or(server.memory.limit_bytes()).unwrap_or(1);
-        let files = self.full_data_set(server).unwrap_or(0).saturating_mul(copies_on_disk(persistence));
-        format!("{}Gi", files.max(most.saturating_mul(2)).div_ceil(GIB))
+        let memory_bytes = maxmemory.filter(|bytes| *bytes > 0).or(server.memory.limit_bytes()).unwrap_or(1);
+        let file_bytes = self.full_data_set(server).unwrap_or(0).saturating_mul(copies_on_disk(persistence));
+        format!("{}Gi", file_bytes.max(memory_bytes.saturating_mul(2)).div_ceil(GIB))
     }
 
-    /// Makes the folder of a mount the data directory.
+    /// Suggests setting the `dir` directive to the `mountPath` of the volume mount at `mount`.
     pub(crate) fn move_directory(&self, server: &Container, mount: &Pointer) -> Option<Suggestion> {
         let folder = mount.key("mountPath").find(self.object())?.as_str()?;
         let mut suggestion = Suggestion::new(vec![Step::directive("dir", folder)]);
@@ -92,7 +98,8 @@ impl Scene<'_> {
         Some(suggestion)
     }
 
-    /// Returns the step without which a server loses its keys on the way to a volume. A replica or a cache needs none.
+    /// Returns the precaution to take before a server's data directory moves to a volume, which would lose its keys.
+    /// Returns `None` for a replica or a cache.
     pub(crate) fn rescue_keys(&self, server: &Container) -> Option<Precaution> {
         if self.workload().topology == Topology::Cluster {
             return Some(Precaution::GiveUpCluster);
@@ -108,7 +115,8 @@ impl Scene<'_> {
         }
     }
 
-    /// Begins advice in words with the step that a running server needs first.
+    /// Prefixes the text of `advice` with the precaution that the user must take first if the server is already
+    /// running.
     pub(crate) fn begin_with(&self, precaution: Option<Precaution>, advice: String) -> String {
         let context = self.context();
         let Some(precaution) = precaution else { return advice };
@@ -119,7 +127,8 @@ impl Scene<'_> {
         }
     }
 
-    /// Raises the limit of a server whose own maxmemory fits only while it never forks. A lower one could evict its keys.
+    /// Suggests a higher memory limit if the user's maxmemory fits the limit only as long as the server never forks.
+    /// Lowering maxmemory instead could evict keys.
     fn make_room_to_fork(&self, server: &Container) -> Option<Step> {
         let context = self.context();
         let (maxmemory, limit) = (server.config.as_ref()?.maxmemory.value()?.value, server.memory.limit_bytes()?);
@@ -129,11 +138,12 @@ impl Scene<'_> {
             .then(|| Step::RaiseLimit(size::quantity(context.derivation.limit_for(maxmemory))))
     }
 
-    /// Returns `None` if the keys must stay, or if replicas would copy a master that has restarted empty.
+    /// Suggests turning persistence off. Returns `None` if the keys must be kept, or if replicas would copy a master
+    /// that has restarted empty.
     fn stop_saving(&self, server: &Container) -> Option<Suggestion> {
         let may_be_followed = self.has_followers() || (!self.knows_partners() && self.is_named_as_part());
         let keeps_keys = self.wants_data_kept(server) || self.purpose().is_some_and(KnownPurpose::keeps_keys);
-        // Somebody wrote `noeviction` for a declared cache, so only the user knows which of the two holds.
+        // The server is declared a cache but sets `noeviction`. Only the user knows which of the two is intended.
         let is_disputed = keeps_keys
             && self.deciding_purpose().is_some_and(|purpose| purpose.is_declared() && purpose.may_lose_keys());
         if (keeps_keys && !is_disputed) || self.workload().topology != Topology::Standalone || may_be_followed {
@@ -143,7 +153,7 @@ impl Scene<'_> {
         let mut steps = Vec::new();
         if follows_purposes(self.ruleset()) && !self.purpose().is_some_and(KnownPurpose::is_declared) {
             steps.push(Step::Purpose(Purpose::Cache));
-            // The webhook writes the directives of a new cache itself.
+            // The webhook adds the directives to a new cache automatically, so the purpose annotation is enough.
             let Context { door, lifecycle, .. } = self.context();
             if *door == Door::Admission && *lifecycle == Lifecycle::Creating && spares_caches_denials(self.ruleset()) {
                 return Some(Suggestion::new(steps));

@@ -1,4 +1,4 @@
-//! The addresses that a client should be given.
+//! Finds the addresses that a client should use to connect to the workload.
 
 use std::fmt;
 
@@ -10,7 +10,7 @@ use super::services::is_headless;
 use crate::kubernetes::{list, text};
 use crate::workload::{Container, Role, Topology};
 
-/// Pods of a Cluster that are named as seeds.
+/// The maximum number of Pods of a Redis Cluster that are listed as seed addresses for a client.
 const SEEDS: u64 = 3;
 
 /// Where a client connects.
@@ -33,7 +33,8 @@ impl fmt::Display for Endpoint {
 }
 
 impl Scene<'_> {
-    /// Returns the endpoint; `None` without a Service, and for servers that clients must not use directly.
+    /// Returns the addresses that clients should use; `None` if there is no Service, or if clients must not connect to
+    /// these servers directly.
     pub(crate) fn endpoint(&self) -> Option<Endpoint> {
         let workload = self.workload();
         if let Some(sentinel) = workload.containers.iter().find(|container| container.role == Role::Sentinel) {
@@ -53,7 +54,7 @@ impl Scene<'_> {
         (!addresses.is_empty()).then_some(Endpoint { client, addresses, master: None })
     }
 
-    /// Returns the address of a Service that leads to a container, preferring one with a cluster IP.
+    /// Returns `host:port` of a Service that forwards to the container. A Service with a cluster IP is preferred.
     fn service_address(&self, container: &Container) -> Option<String> {
         let target = self.client_port(container);
         let mut services = self.services().to_vec();
@@ -82,10 +83,10 @@ impl Scene<'_> {
         auth.tls_port.number().or(auth.port.number()).unwrap_or(default)
     }
 
-    fn qualify(&self, service: &str) -> String {
+    fn qualify(&self, service_name: &str) -> String {
         match self.workload().object.namespace.as_str() {
-            "" => service.to_owned(),
-            namespace => format!("{service}.{namespace}.svc"),
+            "" => service_name.to_owned(),
+            namespace => format!("{service_name}.{namespace}.svc"),
         }
     }
 }

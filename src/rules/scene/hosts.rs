@@ -1,23 +1,23 @@
-//! The Pod or Service of the namespace that a host in `replicaof` or `sentinel monitor` stands for.
+//! Resolves a host from `replicaof` or `sentinel monitor` to a Pod or Service of the workload's namespace.
 
 use serde_json::{Map, Value};
 
 use super::lists::Scene;
 use crate::kubernetes::{Kind, json, service_selects, text};
 
-/// A host name, resolved among the objects at hand.
+/// A host name, resolved to the objects in the inventory that it may refer to.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Host<'a, 'h> {
-    /// The Service of that name or cluster IP.
+    /// The Service whose name or cluster IP is the host.
     pub(crate) service: Option<&'a Value>,
-    /// The name that the Service has, or would have.
+    /// The Service name in the host name, even if no such Service was found.
     service_name: Option<&'h str>,
-    /// The StatefulSet in a Pod's name: `cart` of `cart-0.cart`.
+    /// The StatefulSet's name if the host looks like a Pod name: `cart` for `cart-0.cart`.
     pub(super) set: Option<&'h str>,
 }
 
 impl Host<'_, '_> {
-    /// Returns true if the host may be a Pod of this workload.
+    /// Returns true if the host may resolve to a Pod of `workload`.
     pub(crate) fn reaches(&self, workload: &Value) -> bool {
         if let Some(service) = self.service {
             return service_selects(service, pod_labels_of(workload));
@@ -28,7 +28,7 @@ impl Host<'_, '_> {
 }
 
 impl<'a> Scene<'a> {
-    /// Resolves a host as the workload's Pods would. A host of another namespace reaches nothing.
+    /// Resolves a host name as the workload's Pods would. A host in another namespace resolves to no object.
     pub(crate) fn resolve_host<'h>(&self, host: &'h str) -> Host<'a, 'h> {
         if let Some(service) = self.service_by_address(host) {
             return Host { service: Some(service), ..Host::default() };
@@ -38,16 +38,21 @@ impl<'a> Scene<'a> {
         let service_name = Some(*first).filter(|_| self.is_own_domain(rest));
         let is_pod_name = rest.split_first().is_none_or(|(_, domain)| self.is_own_domain(domain));
         let set = first.rsplit_once('-').filter(|(_, ordinal)| is_pod_name && ordinal.parse::<u32>().is_ok());
-        Host { service: service_name.and_then(|name| self.service_named(name)), service_name, set: set.map(|it| it.0) }
+        Host {
+            service: service_name.and_then(|name| self.service_named(name)),
+            service_name,
+            set: set.map(|name_and_ordinal| name_and_ordinal.0),
+        }
     }
 
-    /// Returns true if the labels after a Service's name mean this namespace: none, `shop`, `shop.svc.cluster.local`.
-    fn is_own_domain(&self, labels: &[&str]) -> bool {
+    /// Returns true if the DNS labels after a Service's name refer to the workload's namespace, as `shop` or
+    /// `shop.svc.cluster.local` do. An empty list also counts.
+    fn is_own_domain(&self, dns_labels: &[&str]) -> bool {
         let namespace = self.workload().object.namespace.as_str();
-        match labels {
+        match dns_labels {
             [] => true,
             [named] => *named == namespace,
-            // Files often leave the namespace to `kubectl apply -n`.
+            // Manifests often omit the namespace, which `kubectl apply -n` then sets.
             [named, "svc", ..] => *named == namespace || namespace.is_empty(),
             _ => false,
         }
@@ -60,7 +65,7 @@ impl<'a> Scene<'a> {
         self.governing_service().filter(|service| text(service, "/metadata/name") == name)
     }
 
-    /// Finds a Service by its cluster IP, or by the variable in which the kubelet passes that.
+    /// Finds a Service by its cluster IP, or by the kubelet's variable for that IP, such as `${CART_SERVICE_HOST}`.
     fn service_by_address(&self, host: &str) -> Option<&'a Value> {
         if let Some(name) = host.strip_prefix("${").and_then(|rest| rest.strip_suffix("_SERVICE_HOST}")) {
             return self.service_named(&name.to_ascii_lowercase().replace('_', "-"));
@@ -76,7 +81,7 @@ pub(super) fn pod_labels_of(workload: &Value) -> Option<&Map<String, Value>> {
     json::at(pod_template_of(workload), "/metadata/labels")?.as_object()
 }
 
-/// Returns a workload's Pod template; a Pod is its own.
+/// Returns a workload's Pod template. For a bare Pod, returns the Pod itself.
 pub(super) fn pod_template_of(workload: &Value) -> &Value {
     json::at(workload, "/spec/template").unwrap_or(workload)
 }

@@ -1,4 +1,4 @@
-//! The connection that a replica or Sentinel makes to its master, and the workload at its other end.
+//! Describes the connection that a replica or Sentinel makes to its master, and finds the master's workload.
 
 use super::answers::Answer;
 use super::auth_variables::ImageVariables;
@@ -14,24 +14,24 @@ use crate::kubernetes::{Place, list};
 use crate::redis::{Applied, Job, Word, has_placeholder};
 use crate::workload::{Config, Container, Role, Topology};
 
-/// The most nodes that a Cluster without replicas is taken to have.
+/// A Redis Cluster with at most this many nodes is assumed to have only masters.
 const ONLY_MASTERS: u64 = 3;
 
-/// The host that the model gives a line that may be absent.
+/// The placeholder that the model uses as the master's host if a script may or may not write the `replicaof` line.
 pub(super) const UNKNOWN_HOST: &str = "${unknown}";
 
-/// A connection to the master, in one way to start.
+/// The connection from a replica or Sentinel to its master, on one execution path of the container's start.
 pub(crate) struct Link<'a> {
-    /// `None` for a server that is given its master later, by Sentinels or by its Cluster.
+    /// The master's host; `None` if Sentinels or the Redis Cluster assign the master at run time.
     pub(crate) host: Option<&'a str>,
-    /// The port as it is written, which may be that of a Service.
+    /// The master's port as configured, which may be a Service port rather than the Pod's port.
     pub(super) port: Option<u16>,
     pub(crate) at: Place,
     way: StartVariant<'a>,
 }
 
 impl Link<'_> {
-    /// Describes the outcome if the link of a server or Sentinel fails.
+    /// Describes the consequence if a server or Sentinel can't connect to its master.
     pub(crate) fn harm(&self, role: Role) -> &'static str {
         match (role, self.host) {
             (Role::Sentinel, _) => "the Sentinels never fail over",
@@ -41,38 +41,49 @@ impl Link<'_> {
     }
 }
 
-/// The workload at the other end of a link.
+/// The workload that runs the master: the scene's own workload or another.
 pub(crate) enum Master<'a> {
     Own,
     Other(Box<Partner<'a>>),
 }
 
 impl<'a> Scene<'a> {
-    /// Lists the links of a server or Sentinel. A way that starts a master for good has none.
+    /// Lists the connections that a server or Sentinel makes to its master, at most one for each execution path. A
+    /// server that starts as a master and always stays one has none.
     pub(crate) fn links(&self, redis: &'a Container) -> Vec<Link<'a>> {
         let mut links = Vec::new();
-        for (way, host) in StartVariant::all(redis).zip(redis.config.iter().flat_map(Config::master_hosts)) {
+        for (variant, host) in StartVariant::all(redis).zip(redis.config.iter().flat_map(Config::master_hosts)) {
             let variables =
-                way.is_scripted_by_image(self.container(redis)).then(|| ImageVariables::of(self, redis, way));
+                variant.is_scripted_by_image(self.container(redis)).then(|| ImageVariables::of(self, redis, variant));
             let port_of_image = variables.as_ref().and_then(ImageVariables::master_port);
-            let mut lines = way.lines_read().iter();
+            let mut lines = variant.lines_read().iter();
             if redis.role == Role::Sentinel {
                 if let Some(line) = lines.find(|line| line.is_sentinel("monitor")) {
-                    links.push(Link { host: word(line, 2), port: port_in(line, 3), at: way.place(line), way });
+                    links.push(Link {
+                        host: word(line, 2),
+                        port: port_in(line, 3),
+                        at: variant.place(line),
+                        way: variant,
+                    });
                 } else if let Some(host) = variables.as_ref().and_then(ImageVariables::master_host) {
-                    links.push(Link { host: Some(host), port: port_of_image, at: way.place_of("sentinel"), way });
+                    links.push(Link {
+                        host: Some(host),
+                        port: port_of_image,
+                        at: variant.place_of("sentinel"),
+                        way: variant,
+                    });
                 }
             } else if host.is_some() {
                 let port = lines.rfind(|line| line.name == "replicaof").map_or(port_of_image, master_port);
-                links.push(Link { host, port, at: way.place_of("replicaof"), way });
+                links.push(Link { host, port, at: variant.place_of("replicaof"), way: variant });
             } else if self.may_be_demoted() {
-                links.push(Link { host: None, port: None, at: way.place_of("cluster-enabled"), way });
+                links.push(Link { host: None, port: None, at: variant.place_of("cluster-enabled"), way: variant });
             }
         }
         links
     }
 
-    /// Returns true if a master of the workload comes back from a failover as a replica.
+    /// Returns true if a master of this workload may rejoin as a replica after a failover.
     pub(crate) fn may_be_demoted(&self) -> bool {
         match self.workload().topology {
             Topology::Sentinel => self.feeds_replicas(),
@@ -84,7 +95,7 @@ impl<'a> Scene<'a> {
         }
     }
 
-    /// Finds the workload at the other end of a link. Admission finds no other than its own.
+    /// Finds the workload of the master that `link` connects to. At admission, only the scene's own workload is found.
     pub(crate) fn master_of(&self, link: &Link) -> Option<Master<'a>> {
         let starts_as = self.starts_as();
         let partner = match (link.host, starts_as) {
@@ -98,7 +109,7 @@ impl<'a> Scene<'a> {
         Some(Master::Other(Box::new(partner)))
     }
 
-    /// Returns the scene of a master.
+    /// Returns the scene of the workload that runs the master.
     pub(crate) fn of_master<'b>(&'b self, master: &'b Master) -> Scene<'b> {
         match master {
             Master::Own => self.with_model(self.workload()),
@@ -106,7 +117,8 @@ impl<'a> Scene<'a> {
         }
     }
 
-    /// Returns the port of the master's Pod at which a link arrives; `None` if it is unknown.
+    /// Returns the port on the master's Pod that `link` reaches, after any Service mapping; `None` if the port is
+    /// unknown.
     pub(super) fn arrival_port(&self, link: &Link, master: &Scene) -> Option<u16> {
         let (host, port) = (link.host?, link.port?);
         let resolved = self.resolve_host(host);
@@ -114,51 +126,52 @@ impl<'a> Scene<'a> {
             Some(service) if !is_headless(service) => {
                 master.target_port(list(service, "/spec/ports").iter().find(|entry| entry["port"] == port)?)
             }
-            // A Service that is not at hand may lead to any port.
+            // The host may be a Service that is not in the inventory, and such a Service may forward to any port.
             None if resolved.set.is_none() && self.classify_host(host) != Host::OwnPod => None,
             _ => Some(port),
         }
     }
 
-    /// Returns why the master refuses a link.
+    /// Returns the reason why the master refuses the login of this replica or Sentinel.
     pub(crate) fn link_refusal(&self, redis: &'a Container, link: &Link<'a>) -> Option<Refusal> {
         let master = self.master_of(link)?;
         let master = self.of_master(&master);
-        // An operator adds directives that its resource does not show.
+        // An operator adds directives that its custom resource does not show.
         if master.operator_kind().is_some() {
             return None;
         }
         master.refusal_by_master(self.caller(redis, link.way, self.arrival_port(link, &master)))
     }
 
-    fn caller(&self, redis: &'a Container, way: StartVariant<'a>, port: Option<u16>) -> Caller<'a> {
-        let mut uses_tls = match way.value("tls-replication") {
+    fn caller(&self, redis: &'a Container, variant: StartVariant<'a>, port: Option<u16>) -> Caller<'a> {
+        let mut uses_tls = match variant.value("tls-replication") {
             written if written.is("yes") => Answer::Yes,
             Written::Unset | Written::Text(_) => Answer::No,
             Written::Open(_) | Written::Unknown => Answer::Unknown,
         };
-        let mut user = self.master_user(redis, way);
-        if way.is_scripted_by_image(self.container(redis)) {
-            let variables = ImageVariables::of(self, redis, way);
+        let mut user = self.master_user(redis, variant);
+        if variant.is_scripted_by_image(self.container(redis)) {
+            let variables = ImageVariables::of(self, redis, variant);
             uses_tls = variables.calls_with_tls(uses_tls);
             user = variables.master_user(user);
         }
-        let user = match self.auth_of_way(redis, way).master_auth {
+        let user = match self.auth_of_way(redis, variant).master_auth {
             Answer::Yes => user,
-            // Without a password no user is named.
+            // A replica or Sentinel without a password sends no user name.
             Answer::No => Some(DEFAULT_USER),
             Answer::Unknown => user.filter(|user| *user == DEFAULT_USER),
         };
         let job = if redis.role == Role::Sentinel { Job::Watch } else { Job::Replicate };
-        // A server shows its own certificate to its master.
+        // A server presents its own TLS certificate to its master as the client certificate.
         Caller { job, port, uses_tls, has_certificate: Answer::Yes, user }
     }
 
-    /// Returns the user of `masteruser` or `sentinel auth-user`; `None` if it is unknown.
-    fn master_user(&self, redis: &Container, way: StartVariant<'a>) -> Option<&'a [u8]> {
+    /// Returns the user name from `masteruser` or `sentinel auth-user`, or else `default`; `None` if the user is
+    /// unknown.
+    fn master_user(&self, redis: &Container, variant: StartVariant<'a>) -> Option<&'a [u8]> {
         let line = if redis.role == Role::Server {
-            way.lines("masteruser")?.last()
-        } else if let Some(mut lines) = way.lines("sentinel") {
+            variant.lines("masteruser")?.last()
+        } else if let Some(mut lines) = variant.lines("sentinel") {
             lines.find(|line| line.is_sentinel("auth-user"))
         } else {
             return self.lacks_sentinel_line(redis, "auth-user").then_some(DEFAULT_USER);
@@ -184,7 +197,8 @@ fn port_in(line: &Applied, index: usize) -> Option<u16> {
     word(line, index)?.parse().ok()
 }
 
-/// Returns the port of a `replicaof` line. The model gives a line that may be absent the usual port, whichever it names.
+/// Returns the port of a `replicaof` line; `None` for a line that a script may omit, because the model gives such a
+/// line the default port.
 fn master_port(line: &Applied) -> Option<u16> {
     if word(line, 0)? == UNKNOWN_HOST { None } else { port_in(line, 1) }
 }

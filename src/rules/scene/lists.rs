@@ -1,4 +1,4 @@
-//! The `Scene` itself, and the lists of objects that all readers build on.
+//! Defines `Scene`, and its methods that list objects from the inventory. The other files of this module build on them.
 
 use std::cell::OnceCell;
 use std::sync::Arc;
@@ -17,34 +17,35 @@ use crate::rules::maxmemory::headroom::Writes;
 use crate::rules::ruleset::Ruleset;
 use crate::workload::{RenderingFacts, Workload};
 
-/// One workload with its surroundings. The type is public for [`Check`](crate::rules::Check), but has no public path.
+/// The context of a rule: one workload with the objects around it. The type is `pub` because
+/// [`Check`](crate::rules::Check) uses it, but it is not exported.
 pub struct Scene<'a> {
     context: &'a Context<'a>,
     workload: &'a Workload,
     object: &'a Value,
-    /// The Pod template, or null.
+    /// The workload's Pod template, or JSON null if it has none.
     pub(super) template: &'a Value,
     inventory: &'a dyn Inventory,
-    /// The part of an operator's resource that the workload is.
+    /// The component that this workload represents, if an operator makes the workload from a custom resource.
     pub(super) component: Option<&'a Component>,
     rendering: Option<&'a RenderingFacts>,
     /// The objects of the repository's other files and releases that concern the workload.
     pub(super) repository: Option<&'a RepositoryEvidence>,
     writes: Option<Writes>,
-    /// The limit for a new server that names no memory, in bytes.
+    /// The memory limit in bytes for a new server that specifies no memory.
     default_memory: Option<u64>,
     may_go_back: bool,
-    /// The ruleset that the policy names.
+    /// The version of the rules that the policy pins.
     ruleset: Option<Ruleset>,
     pub(super) purpose: Option<KnownPurpose>,
-    /// The workload as it ran on the same data before it was deleted.
+    /// The model of a deleted workload that last ran on the same data.
     pub(super) last_run: Option<&'a Workload>,
-    /// The workload before the change that is judged.
+    /// The state of the workload before the change that is being evaluated.
     pub(super) before: Option<Before<'a>>,
-    /// One for each container of the workload.
+    /// The cached port and credential settings, with one entry for each container of the workload.
     pub(super) auths: OnceCell<Vec<Auth>>,
     pub(super) services: OnceCell<Vec<&'a Value>>,
-    /// One for each variant of `Commands`.
+    /// The cached script texts, with one entry for each variant of `CommandScope`.
     pub(super) scripts: [OnceCell<Scripts>; 3],
 }
 
@@ -93,7 +94,7 @@ impl<'a> Scene<'a> {
         }
     }
 
-    /// Returns the same scene as part of an operator's resource.
+    /// Marks the scene's workload as a component of an operator's custom resource.
     pub(crate) fn in_resource(self, component: &'a Component) -> Self {
         Self { component: Some(component), ..self }
     }
@@ -102,31 +103,33 @@ impl<'a> Scene<'a> {
         Self { rendering, ..self }
     }
 
-    /// Admission is given none, also where `check` simulates it.
+    /// Sets the related objects from the repository's other files. They are dropped at admission, even if the `check`
+    /// command only simulates admission.
     pub(crate) fn in_repository(self, repository: Option<&'a RepositoryEvidence>) -> Self {
         Self { repository: repository.filter(|_| self.context.door != Door::Admission), ..self }
     }
 
-    /// Returns `None` unless the workload is judged among files.
+    /// Returns the facts about how the manifest was rendered; `None` unless the workload was read from files.
     pub(crate) fn rendering(&self) -> Option<&'a RenderingFacts> {
         self.rendering
     }
 
-    /// Says whether the request may restore an earlier state of the workload.
-    pub(crate) fn going_back(self, may_go_back: bool) -> Self {
-        Self { may_go_back, ..self }
+    /// Records whether the request may restore an earlier state of the workload, as a rollback does.
+    pub(crate) fn going_back(self, may_restore_earlier_state: bool) -> Self {
+        Self { may_go_back: may_restore_earlier_state, ..self }
     }
 
     pub(crate) fn may_go_back(&self) -> bool {
         self.may_go_back
     }
 
-    /// Sets the writes that the policy expects during a snapshot.
+    /// Sets the write load that the policy expects while the server saves a snapshot.
     pub(crate) fn with_writes(self, writes: Option<Writes>) -> Self {
         Self { writes, ..self }
     }
 
-    /// Returns the writes that the policy expects during a snapshot; `None` if it says nothing of them.
+    /// Returns the write load that the policy expects while the server saves a snapshot; `None` if the policy sets
+    /// none.
     pub(crate) fn writes(&self) -> Option<Writes> {
         self.writes
     }
@@ -143,7 +146,7 @@ impl<'a> Scene<'a> {
         Self { ruleset, ..self }
     }
 
-    /// Returns the ruleset that the policy names, for a gate.
+    /// Returns the version of the rules that the policy pins. Rules use it to enable behaviour that was added later.
     pub(crate) fn ruleset(&self) -> Option<Ruleset> {
         self.ruleset
     }
@@ -166,30 +169,32 @@ impl<'a> Scene<'a> {
 
     /// Lists the objects of a kind in the workload's namespace; `None` if the list is unknown.
     ///
-    /// The rule names the kind in [`RuleInfo::needs`](crate::rules::RuleInfo::needs). A kind that is not installed is empty.
+    /// The calling rule must declare the kind in [`RuleInfo::needs`](crate::rules::RuleInfo::needs). The list is empty
+    /// if the kind is not installed.
     pub(crate) fn list(&self, kind: &'static Kind) -> Option<&'a [Arc<Value>]> {
         self.list_in(kind, &self.workload.object.namespace)
     }
 
-    /// Lists the objects of a kind in all namespaces; `None` if only some were read, and at admission.
+    /// Lists the objects of a kind in all namespaces; `None` at admission, or if only some namespaces were read.
     pub(crate) fn list_everywhere(&self, kind: &'static Kind) -> Option<&'a [Arc<Value>]> {
         self.list_in(kind, Lookup::ALL_NAMESPACES).filter(|_| self.context.door != Door::Admission)
     }
 
-    /// Returns the workloads of the namespace that may run Redis, this one included. Admission has none.
+    /// Returns the workloads of the namespace that may run Redis, including this workload. The list is empty at
+    /// admission.
     pub(crate) fn workloads_at_hand(&self) -> &'a [Arc<Value>] {
         self.list(&Kind::REDIS_CANDIDATES).unwrap_or_default()
     }
 
-    /// Returns true if the lists come from a cluster or its dump, so that an object missing from them does not exist.
-    /// Files prove no absence: the object may be deployed by other means.
+    /// Returns true if the inventory comes from a cluster or a cluster dump, so that a missing object does not exist.
+    /// An object that is missing from manifest files may still be deployed by other means.
     pub(crate) fn is_whole_cluster(&self) -> bool {
         let namespace = ObjectRef::new("v1", "Namespace", "", &self.workload.object.namespace);
         self.context.door == Door::Cluster && self.inventory.object(&namespace) != Seen::Absent
     }
 
     pub(super) fn list_in(&self, kind: &'static Kind, namespace: &str) -> Option<&'a [Arc<Value>]> {
-        // `check` simulates admission over all files, and must not know more than the webhook would.
+        // The `check` command simulates admission with all files loaded, and must not see more than the webhook would.
         if self.context.door == Door::Admission && !(kind.listed && kind.role == KindRole::Neighbour) {
             return None;
         }

@@ -1,4 +1,4 @@
-//! The Services and ports that a change takes from a workload, and the clients on both of its sides.
+//! Finds the Services and ports that a change removes from a workload, and the clients before and after the change.
 
 use std::sync::Arc;
 
@@ -11,21 +11,21 @@ use crate::kubernetes::{
     ClientRole, Kind, Mention, NamedClient, ObjectRef, is_same_namespace, list, service_key, service_selects, text,
 };
 
-/// An address that led to the workload before a change.
+/// A Service address that reached the workload before a change, and no longer does.
 pub(crate) struct LostAddress {
     pub(crate) service: ObjectRef,
     pub(crate) loss: AddressLoss,
-    /// The clients that use it after the change.
+    /// The clients that still use the address after the change.
     pub(crate) remaining_clients: Vec<ObjectRef>,
-    /// True if a client among the files used it before.
+    /// True if a client in the manifests used the address before the change.
     pub(crate) had_clients: bool,
-    /// True for a headless Service beside one with an address.
+    /// True if the Service is not meant for clients, such as a headless Service beside a Service with a cluster IP.
     pub(crate) is_for_peers: bool,
-    /// True if another Service for clients stays.
+    /// True if another Service for clients still works after the change.
     pub(crate) has_alternative: bool,
 }
 
-/// The part of an address that is gone.
+/// The part of an address that a change removes: the Service, one of its ports, or the Pods behind it.
 #[derive(Clone, Copy)]
 pub(crate) enum AddressLoss {
     Service,
@@ -33,11 +33,11 @@ pub(crate) enum AddressLoss {
     Pods,
 }
 
-/// An application that connects to the workload, and exists on both sides of a change.
+/// An application that connects to the workload, and exists both before and after a change.
 pub(crate) struct StayingClient<'a> {
     pub(crate) old: &'a Value,
     pub(crate) new: &'a Value,
-    /// True if its own spec differs, or a ConfigMap that names the server.
+    /// True if the change modifies the client's spec, or a ConfigMap that gives the client the server's address.
     pub(crate) is_changed: bool,
 }
 
@@ -47,7 +47,8 @@ impl<'a> Scene<'a> {
         self.is_removed() || self.workload().replicas.value() == Some(&0)
     }
 
-    /// Lists the Services that lead to a server or Sentinel. Headless ones count only if there is no other.
+    /// Lists the Services that forward to a server or Sentinel. Headless Services are listed only if there are no
+    /// others.
     pub(crate) fn client_services(&self) -> Vec<&'a Value> {
         let mut services = self.services().to_vec();
         services.retain(|service| !self.list_served_ports(service).is_empty());
@@ -67,7 +68,7 @@ impl<'a> Scene<'a> {
         for old_service in old_scene.services().iter().copied().chain(old_scene.single_pod_services()) {
             let service = ObjectRef::of(old_service);
             let is_moved = elsewhere.is_some_and(|elsewhere| elsewhere.moved_services.contains(&service.name));
-            // A namesake in another folder belongs to another environment.
+            // A Service with the same name in another folder belongs to another environment.
             if is_moved || old_scene.find_counterpart(&service) != Some(old_service) {
                 continue;
             }
@@ -111,7 +112,8 @@ impl<'a> Scene<'a> {
         Some(AddressLoss::Pods)
     }
 
-    /// Lists the ports of a Service that lead to a server or Sentinel; all of them if those ports are unknown.
+    /// Lists the ports of a Service that forward to a server or Sentinel. If the Redis ports are unknown, lists all
+    /// ports except those for metrics.
     fn list_served_ports(&self, service: &Value) -> Vec<u64> {
         let own_ports = self.redis_ports();
         let mut served = Vec::new();
@@ -127,8 +129,8 @@ impl<'a> Scene<'a> {
         served
     }
 
-    /// Names the clients of an address, among this scene's and `others`.
-    fn list_users(&self, service: &ObjectRef, loss: AddressLoss, others: &[Arc<Value>]) -> Vec<ObjectRef> {
+    /// Lists the clients that use a lost address, from this scene's inventory and from `other_clients`.
+    fn list_users(&self, service: &ObjectRef, loss: AddressLoss, other_clients: &[Arc<Value>]) -> Vec<ObjectRef> {
         let own_namespace = &self.workload().object.namespace;
         let namespace =
             if is_same_namespace(&service.namespace, own_namespace) { own_namespace } else { &service.namespace };
@@ -140,14 +142,14 @@ impl<'a> Scene<'a> {
             has_port && mention.host.service == service.name && mention.role != ClientRole::Exporter
         };
         let own = self.list_in(&Kind::CLIENTS, &service_key(namespace, &service.name)).unwrap_or_default();
-        let mut users = Vec::new();
-        for summary in own.iter().chain(others) {
+        let mut clients = Vec::new();
+        for summary in own.iter().chain(other_clients) {
             let NamedClient { name, client } = NamedClient::read(summary);
-            if client.mentions.iter().any(is_use) && name != self.workload().object && !users.contains(&name) {
-                users.push(name);
+            if client.mentions.iter().any(is_use) && name != self.workload().object && !clients.contains(&name) {
+                clients.push(name);
             }
         }
-        users
+        clients
     }
 
     pub(crate) fn staying_clients(&self, old_scene: &Scene<'a>) -> Vec<StayingClient<'a>> {
@@ -157,9 +159,9 @@ impl<'a> Scene<'a> {
             let (Some(old), Some(new)) = (old_scene.find_counterpart(name), self.find_counterpart(name)) else {
                 continue;
             };
-            let mut holders = connection.mentions.iter().map(|mention| connection.from.place_of(mention).object);
+            let mut sources = connection.mentions.iter().map(|mention| connection.from.place_of(mention).object);
             let is_changed = old["spec"] != new["spec"]
-                || holders.any(|holder| old_scene.find_counterpart(&holder) != self.find_counterpart(&holder));
+                || sources.any(|source| old_scene.find_counterpart(&source) != self.find_counterpart(&source));
             clients.push(StayingClient { old, new, is_changed });
         }
         clients

@@ -1,4 +1,4 @@
-//! The service mesh whose proxy receives the connections to a workload's Pods.
+//! Detects the service mesh whose proxy receives the connections to a workload's Pods.
 //!
 //! Sources: the annotation references of Istio, Linkerd, Kuma and Consul.
 
@@ -7,17 +7,17 @@ use serde_json::Value;
 use super::lists::Scene;
 use crate::kubernetes::{ObjectRef, field, text};
 
-/// A mesh that puts a proxy into each Pod.
+/// A service mesh that injects a proxy container into each Pod.
 pub(crate) struct Mesh {
     pub(crate) name: &'static str,
-    /// The label or annotation of a Pod that turns injection on or off.
+    /// The label or annotation of a Pod that turns proxy injection on or off.
     switch: &'static str,
-    /// Labels or annotations that turn it on for a Pod or a namespace with any value but "off".
+    /// The labels or annotations that turn proxy injection on for a Pod or a namespace, unless their value means "off".
     defaults: &'static [&'static str],
     proxy: &'static str,
     /// The annotation that lists inbound ports which bypass the proxy.
     pub(crate) excluded: &'static str,
-    /// The annotation that lists the only inbound ports which the proxy gets.
+    /// The annotation that restricts the proxy to the listed inbound ports.
     included: Option<&'static str>,
 }
 
@@ -57,10 +57,10 @@ const MESHES: [Mesh; 4] = [
 ];
 
 impl<'a> Scene<'a> {
-    /// Returns the mesh that the Pod template or its Namespace asks for.
+    /// Returns the service mesh that the Pod template or its Namespace enables.
     pub(crate) fn mesh(&self) -> Option<&'static Mesh> {
         if self.pod_spec()["hostNetwork"] == true {
-            return None; // No mesh injects there.
+            return None; // No mesh injects a proxy into a Pod on the host network.
         }
         let namespace = self.namespace();
         MESHES.iter().find(|mesh| {
@@ -72,7 +72,7 @@ impl<'a> Scene<'a> {
         })
     }
 
-    /// Returns true if connections to this port go through the proxy.
+    /// Returns true if inbound connections to `port` go through the mesh's proxy.
     pub(crate) fn is_proxied(&self, mesh: &Mesh, port: u16) -> bool {
         let excluded = tag(self.pod_template(), mesh.excluded).or_else(|| tag(self.namespace(), mesh.excluded));
         let included = mesh.included.and_then(|key| tag(self.pod_template(), key));
@@ -89,7 +89,7 @@ impl<'a> Scene<'a> {
     }
 }
 
-/// Returns a label, else the annotation of that name.
+/// Returns the value of the label `key`, or else of the annotation `key`.
 fn tag<'a>(object: &'a Value, key: &str) -> Option<&'a str> {
     field(object, "/metadata/labels", key).or_else(|| field(object, "/metadata/annotations", key))
 }
@@ -98,9 +98,9 @@ fn is_on(value: &str) -> bool {
     !["", "false", "disabled", "no", "off"].iter().any(|off| value.eq_ignore_ascii_case(off))
 }
 
-/// Reads lists such as `6379, 26000-27000` and `*`.
-fn lists_port(ports: &str, port: u16) -> bool {
-    ports.split(',').map(str::trim).any(|entry| {
+/// Returns true if a port list such as `6379, 26000-27000` or `*` includes `port`.
+fn lists_port(port_list: &str, port: u16) -> bool {
+    port_list.split(',').map(str::trim).any(|entry| {
         let (first, last) = entry.split_once('-').unwrap_or((entry, entry));
         entry == "*" || matches!((first.parse(), last.parse()), (Ok(first), Ok(last)) if (first..=last).contains(&port))
     })

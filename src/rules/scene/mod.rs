@@ -1,6 +1,6 @@
 //! Everything that a rule may read: the model, the workload's own object and the objects around it.
 //!
-//! A fact that the model lacks gets a small reader here, one file a topic. Readers run only when a rule asks.
+//! Each file adds methods to `Scene` for one topic that the model lacks. A method runs only when a rule calls it.
 
 mod added;
 mod addresses;

@@ -1,4 +1,4 @@
-//! The exporter of a workload, and what makes Prometheus scrape it.
+//! Finds a workload's metrics exporter, and the configuration that makes Prometheus scrape the exporter.
 
 use std::sync::Arc;
 
@@ -8,28 +8,29 @@ use super::lists::Scene;
 use crate::kubernetes::{Kind, ObjectRef, Place, Pointer, field, json, list, selects, text};
 use crate::workload::{Container, Role};
 
-/// How an exporter is scraped.
+/// The result of checking whether Prometheus scrapes an exporter.
 #[derive(Debug, PartialEq)]
 pub(crate) enum Scraping {
-    /// A ServiceMonitor or PodMonitor reaches it.
+    /// A ServiceMonitor or PodMonitor scrapes the exporter.
     Monitored,
-    /// The monitor at this place selects it, but names a port that does not exist. The exporter's port has this name.
+    /// A monitor selects the exporter but has the wrong port name. The fields are the place of that name and the
+    /// correct name.
     WrongPort(Place, Option<String>),
-    /// An annotation asks for it.
+    /// The annotation `prometheus.io/scrape` requests scraping.
     Annotated,
-    /// Nothing does.
+    /// No monitor or annotation makes Prometheus scrape the exporter.
     Missing,
-    /// Not all monitors could be read.
+    /// No monitor for the exporter was found, but some monitors could not be read.
     Unknown,
 }
 
 impl<'a> Scene<'a> {
-    /// Returns the exporter beside the server.
+    /// Returns the Pod's metrics exporter container.
     pub(crate) fn exporter(&self) -> Option<&'a Container> {
         self.workload().containers.iter().find(|container| container.role == Role::Exporter)
     }
 
-    /// Finds out how the exporter is scraped.
+    /// Determines whether a PodMonitor, a ServiceMonitor or an annotation makes Prometheus scrape the exporter.
     pub(crate) fn scraping(&self, exporter: &Container) -> Scraping {
         let ports = list(self.container(exporter), "/ports");
         let mut wrong = None;
@@ -64,7 +65,8 @@ impl<'a> Scene<'a> {
                 match offered.iter().find(|port| text(port, "/name") == name) {
                     _ if name.is_empty() => return Scraping::Monitored,
                     Some(port) if targets(port, ports) => return Scraping::Monitored,
-                    // A monitor for many Services may name a port that only others have.
+                    // A ServiceMonitor that selects many Services may refer to a port that only the other Services
+                    // have.
                     None if exported.is_none() => {}
                     _ => drop(wrong.get_or_insert_with(|| wrong_port(monitor, "endpoints", index, exported))),
                 }
@@ -85,26 +87,27 @@ impl<'a> Scene<'a> {
         }
     }
 
-    /// Returns the monitors of a kind that look into the workload's namespace.
+    /// Returns the PodMonitors or ServiceMonitors whose namespace selector includes the workload's namespace.
     fn monitors(&self, kind: &'static Kind) -> impl Iterator<Item = &'a Arc<Value>> {
         let namespace = &self.workload().object.namespace;
         let known = self.list_everywhere(kind).or_else(|| self.list(kind)).unwrap_or_default();
         known.iter().filter(move |monitor| match list(monitor, "/spec/namespaceSelector/matchNames") {
             _ if json::at(monitor, "/spec/namespaceSelector/any") == Some(&Value::Bool(true)) => true,
             [] => text(monitor, "/metadata/namespace") == namespace,
-            // A rendered chart may leave the namespace of its objects to the install.
+            // A rendered chart may omit the namespace of its objects, which is then set at installation.
             names => namespace.is_empty() || names.iter().any(|name| name == namespace),
         })
     }
 }
 
-/// Returns true if a Service's port leads to one of an exporter's ports; to its default port if it declares none.
-fn targets(service_port: &Value, ports: &[Value]) -> bool {
+/// Returns true if a Service port forwards to one of `exporter_ports`, or to the exporter's default port 9121.
+fn targets(service_port: &Value, exporter_ports: &[Value]) -> bool {
     let target = service_port.get("targetPort").unwrap_or(&service_port["port"]);
-    ports.iter().any(|port| port["name"] == *target || port["containerPort"] == *target) || *target == 9121
+    exporter_ports.iter().any(|port| port["name"] == *target || port["containerPort"] == *target) || *target == 9121
 }
 
-fn wrong_port(monitor: &Value, field: &str, index: usize, right: Option<&Value>) -> Scraping {
-    let place = Place::new(ObjectRef::of(monitor), Pointer::new("/spec").key(field).key(index).key("port"));
-    Scraping::WrongPort(place, right.and_then(|port| port["name"].as_str()).map(str::to_owned))
+fn wrong_port(monitor: &Value, endpoints_field: &str, endpoint_index: usize, correct_port: Option<&Value>) -> Scraping {
+    let place =
+        Place::new(ObjectRef::of(monitor), Pointer::new("/spec").key(endpoints_field).key(endpoint_index).key("port"));
+    Scraping::WrongPort(place, correct_port.and_then(|port| port["name"].as_str()).map(str::to_owned))
 }

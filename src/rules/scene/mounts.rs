@@ -1,4 +1,4 @@
-//! The files that ConfigMaps and Secrets put into a container, before any script has run.
+//! Lists the files that ConfigMaps and Secrets mount into a container, before any script has run.
 
 use serde_json::Value;
 
@@ -6,12 +6,12 @@ use super::lists::Scene;
 use crate::kubernetes::{Keys, Lookup, ObjectRef, Place, Pointer, field, json, list, text};
 use crate::rules::info::Door;
 
-/// A file from a ConfigMap or a Secret.
+/// A file that is mounted from a ConfigMap or a Secret.
 pub(crate) struct MountedFile<'a> {
     pub(crate) path: String,
-    /// The index of its mount in `volumeMounts`.
+    /// The index of the file's mount in the container's `volumeMounts`.
     pub(crate) mount: usize,
-    /// The ConfigMap and the key; `None` for a Secret, and for a ConfigMap that is unknown.
+    /// The ConfigMap and the key that provide the file; `None` for a Secret, or for a ConfigMap that is unknown.
     source: Option<(&'a Value, &'a str)>,
 }
 
@@ -25,7 +25,7 @@ impl<'a> MountedFile<'a> {
         field(config_map, "/data", key)
     }
 
-    /// Returns the place of its text.
+    /// Returns the place of the file's contents in its ConfigMap.
     pub(crate) fn place(&self) -> Option<Place> {
         let (config_map, key) = self.source?;
         Some(Place::new(ObjectRef::of(config_map), Pointer::new("/data").key(key)))
@@ -33,12 +33,14 @@ impl<'a> MountedFile<'a> {
 }
 
 impl<'a> Scene<'a> {
-    /// Returns a ConfigMap of the namespace. Admission has only those that the start reads.
+    /// Returns a ConfigMap of the workload's namespace. At admission, only the ConfigMaps that the server reads at
+    /// startup are available.
     pub(crate) fn config_map(&self, name: &str) -> Option<&'a Value> {
         self.config_map_in(&self.workload().object.namespace, name)
     }
 
-    /// Returns the keys of a `ConfigMap` or `Secret` of the namespace. No rule that runs at admission may ask.
+    /// Returns the keys of a `ConfigMap` or `Secret` in the workload's namespace. Rules that run at admission must not
+    /// call this method.
     pub(crate) fn keys_of(&self, kind: &str, name: &str) -> Option<Keys<'a>> {
         Keys::find(self.inventory(), kind, &self.workload().object.namespace, name)
     }
@@ -54,29 +56,37 @@ impl<'a> Scene<'a> {
         self.inventory().first(&lookup).found()
     }
 
-    /// Lists the mounted files whose paths are known: by the keys of a ConfigMap, by `items` or by `subPath`.
+    /// Lists a container's mounted files whose paths are known from the keys of a ConfigMap, from `items` or from
+    /// `subPath`.
     pub(crate) fn mounted_files(&self, container: &'a Value) -> Vec<MountedFile<'a>> {
         let mut files = Vec::new();
         for (index, mount) in list(container, "/volumeMounts").iter().enumerate() {
             let Some(volume) = self.volume_of(mount).filter(|_| text(mount, "/subPathExpr").is_empty()) else {
                 continue;
             };
-            for holder in list(volume, "/projected/sources").iter().chain([volume]) {
-                self.add_files(&mut files, holder, (index, mount));
+            for volume_source in list(volume, "/projected/sources").iter().chain([volume]) {
+                self.add_files(&mut files, volume_source, (index, mount));
             }
         }
         files
     }
 
-    /// Returns the entry of `volumes` that a mount names.
+    /// Returns the entry of the Pod's `volumes` that a volume mount refers to.
     pub(crate) fn volume_of(&self, mount: &Value) -> Option<&'a Value> {
         list(self.pod_spec(), "/volumes").iter().find(|volume| text(volume, "/name") == text(mount, "/name"))
     }
 
-    /// Adds the files of a volume, or of one source of a projected volume.
-    fn add_files(&self, files: &mut Vec<MountedFile<'a>>, holder: &'a Value, (index, mount): (usize, &'a Value)) {
-        let config_map = self.config_map(text(holder, "/configMap/name"));
-        let Some(source) = json::at(holder, "/configMap").or_else(|| json::at(holder, "/secret")) else { return };
+    /// Appends to `files` the files of a volume, or of one source of a projected volume.
+    fn add_files(
+        &self,
+        files: &mut Vec<MountedFile<'a>>,
+        volume_source: &'a Value,
+        (mount_index, mount): (usize, &'a Value),
+    ) {
+        let config_map = self.config_map(text(volume_source, "/configMap/name"));
+        let Some(source) = json::at(volume_source, "/configMap").or_else(|| json::at(volume_source, "/secret")) else {
+            return;
+        };
         let (folder, sub_path) = (text(mount, "/mountPath").trim_end_matches('/'), text(mount, "/subPath"));
         let items = list(source, "/items").iter();
         let mut keys: Vec<(&str, &str)> = items.map(|item| (text(item, "/key"), text(item, "/path"))).collect();
@@ -93,17 +103,17 @@ impl<'a> Scene<'a> {
                 Some(rest) if rest.is_empty() || rest.starts_with('/') => format!("{folder}{rest}"),
                 _ => continue,
             };
-            files.push(MountedFile { path, mount: index, source: config_map.map(|map| (map, key)) });
+            files.push(MountedFile { path, mount: mount_index, source: config_map.map(|map| (map, key)) });
         }
     }
 }
 
-/// Returns the mount that holds a path, with its index: the one with the longest `mountPath`.
+/// Returns the volume mount that contains `path`, with its index. Of nested mounts, the longest `mountPath` wins.
 pub(crate) fn mount_at<'a>(container: &'a Value, path: &str) -> Option<(usize, &'a Value)> {
     let mounts = list(container, "/volumeMounts").iter().enumerate();
-    let holding = mounts.filter(|(_, mount)| {
+    let containing = mounts.filter(|(_, mount)| {
         let folder = text(mount, "/mountPath").trim_end_matches('/');
         !folder.is_empty() && path.strip_prefix(folder).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
     });
-    holding.max_by_key(|(_, mount)| text(mount, "/mountPath").trim_end_matches('/').len())
+    containing.max_by_key(|(_, mount)| text(mount, "/mountPath").trim_end_matches('/').len())
 }

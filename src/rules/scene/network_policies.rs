@@ -6,7 +6,7 @@ use super::lists::Scene;
 use crate::kubernetes::{Kind, field, is_same_namespace, json, list, selects, text};
 use crate::workload::Container;
 
-/// The traffic that a NetworkPolicy restricts.
+/// The direction of the traffic that a NetworkPolicy restricts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Direction {
     Ingress,
@@ -14,27 +14,28 @@ pub(crate) enum Direction {
 }
 
 impl Direction {
-    /// Returns the field of a policy's `spec` with the rules.
+    /// Returns the name of the field in a NetworkPolicy's `spec` that lists the rules for this direction.
     pub(crate) fn field(self) -> &'static str {
         if self == Self::Ingress { "ingress" } else { "egress" }
     }
 
-    /// Returns the field of a rule with the other side.
+    /// Returns the name of the field in a NetworkPolicy rule that lists the peers: `from` or `to`.
     pub(crate) fn peers_field(self) -> &'static str {
         if self == Self::Ingress { "from" } else { "to" }
     }
 
-    fn isolates(self, policy: &Value, labels: Option<&Map<String, Value>>) -> bool {
-        // An omitted podSelector is the empty one, which selects all Pods.
+    fn isolates(self, policy: &Value, pod_labels: Option<&Map<String, Value>>) -> bool {
+        // An omitted `podSelector` equals the empty selector, which selects all Pods.
         let selector = json::at(policy, "/spec/podSelector").filter(|selector| !selector.is_null());
-        (selector.is_none() || selects(selector, labels)) && self.is_restricted_by(policy)
+        (selector.is_none() || selects(selector, pod_labels)) && self.is_restricted_by(policy)
     }
 
     pub(crate) fn rules(self, policy: &Value) -> &[Value] {
         list(policy, if self == Self::Ingress { "/spec/ingress" } else { "/spec/egress" })
     }
 
-    /// Without `policyTypes` a policy restricts ingress, and egress if it has rules for that.
+    /// Returns true if a NetworkPolicy applies to this direction. Without `policyTypes`, a policy always restricts
+    /// ingress, and restricts egress only if it has egress rules.
     fn is_restricted_by(self, policy: &Value) -> bool {
         match (list(policy, "/spec/policyTypes"), self) {
             ([], Self::Ingress) => true,
@@ -47,39 +48,43 @@ impl Direction {
 }
 
 impl<'a> Scene<'a> {
-    /// Returns the NetworkPolicies that isolate the Pods for ingress; `None` if the list is unknown. Their rules add up.
+    /// Returns the NetworkPolicies that isolate the workload's Pods for ingress; `None` if the policies can't be
+    /// listed. The rules of several policies are additive.
     pub(crate) fn ingress_policies(&self) -> Option<Vec<&'a Value>> {
         self.policies(Direction::Ingress)
     }
 
-    /// Returns the same for either direction.
+    /// Returns the NetworkPolicies that isolate the workload's Pods in `direction`; `None` if the policies can't be
+    /// listed.
     pub(crate) fn policies(&self, direction: Direction) -> Option<Vec<&'a Value>> {
         self.policies_for(direction, self.pod_labels())
     }
 
-    /// Returns the same for other Pods of the namespace.
+    /// Returns the NetworkPolicies of the namespace that isolate Pods with `pod_labels` in `direction`.
     pub(super) fn policies_for(
         &self,
         direction: Direction,
-        labels: Option<&Map<String, Value>>,
+        pod_labels: Option<&Map<String, Value>>,
     ) -> Option<Vec<&'a Value>> {
         let mut policies = Vec::new();
         for policy in self.list(&Kind::NETWORK_POLICY)? {
-            if direction.isolates(policy, labels) {
+            if direction.isolates(policy, pod_labels) {
                 policies.push(&**policy);
             }
         }
         Some(policies)
     }
 
-    /// Returns those of the repository's plain files that isolate the Pods of a Helm release for ingress.
+    /// Returns the NetworkPolicies from the repository's plain manifests that isolate this Helm release's Pods for
+    /// ingress.
     pub(crate) fn ingress_policies_beside_release(&self) -> Vec<&'a Value> {
         let beside = self.repository.filter(|_| self.rendering().is_some_and(|facts| facts.values.is_some()));
         let beside = beside.into_iter().flat_map(|repository| &repository.network_policies);
         beside.map(|policy| &**policy).filter(|policy| Direction::Ingress.isolates(policy, self.pod_labels())).collect()
     }
 
-    /// Returns true unless the other side of a rule is known to exclude the workload's own Pods.
+    /// Returns true unless the peers (`from` or `to`) of a NetworkPolicy rule are known to exclude the workload's own
+    /// Pods.
     pub(crate) fn may_admit_own_pods(&self, direction: Direction, rule: &Value) -> bool {
         let peers = rule[direction.peers_field()].as_array().map_or(&[][..], Vec::as_slice);
         let namespace = &self.workload().object.namespace;
@@ -88,14 +93,16 @@ impl<'a> Scene<'a> {
                 let named = field(peer, "/namespaceSelector/matchLabels", "kubernetes.io/metadata.name");
                 let is_elsewhere = named.is_some_and(|named| named != namespace && !namespace.is_empty());
                 let pods = &peer["podSelector"];
-                // The controller adds labels that the template lacks.
+                // The controller adds labels such as `statefulset.kubernetes.io/pod-name`, which the Pod template
+                // lacks.
                 let may_select =
                     pods.is_null() || selects(Some(pods), self.pod_labels()) || pods.to_string().contains("/pod-");
                 may_select && !is_elsewhere
             })
     }
 
-    /// Returns true unless the policies are known to keep a workload's Pods from the servers; for `None`, to keep everybody.
+    /// Returns true unless NetworkPolicies are known to block the Pods of the workload `client` from the servers. If
+    /// `client` is `None`, returns true unless the policies block all clients.
     pub(crate) fn may_admit(&self, client: Option<&Value>) -> bool {
         let policies = self.ingress_policies().unwrap_or_default();
         let ports = self.redis_ports();
@@ -111,14 +118,14 @@ impl<'a> Scene<'a> {
         policies.is_empty()
     }
 
-    /// Finds a policy that isolates the Pods with these labels, if no rule admits anybody to the ports of this container.
-    /// Without a container, any port counts.
+    /// Returns a NetworkPolicy that isolates the Pods with `pod_labels`, if no rule allows any ingress to the ports of
+    /// `container`. If `container` is `None`, a rule for any port allows ingress.
     pub(crate) fn find_closing_policy(
         &self,
-        labels: Option<&Map<String, Value>>,
+        pod_labels: Option<&Map<String, Value>>,
         container: Option<&Container>,
     ) -> Option<&'a Value> {
-        let policies = self.policies_for(Direction::Ingress, labels)?;
+        let policies = self.policies_for(Direction::Ingress, pod_labels)?;
         let first = *policies.first()?;
         let ports: Vec<u16> = container.into_iter().flat_map(|redis| self.auth(redis).ports()).collect();
         let mut rules = policies.iter().flat_map(|policy| Direction::Ingress.rules(policy));
@@ -144,7 +151,8 @@ impl<'a> Scene<'a> {
         self.list(&Kind::NETWORK_POLICY).is_some_and(|policies| !policies.is_empty())
     }
 
-    /// Returns true if the `ports` of a rule include this TCP port. A rule without `ports` includes all.
+    /// Returns true if the `ports` of a NetworkPolicy rule include this TCP port. A rule without `ports` includes all
+    /// ports.
     pub(crate) fn covers_port(&self, rule: &Value, port: u16) -> bool {
         let (entries, port) = (list(rule, "/ports"), u64::from(port));
         for entry in entries.iter().filter(|entry| matches!(text(entry, "/protocol"), "" | "TCP")) {

@@ -1,6 +1,7 @@
-//! The other workloads of one Redis: its master, its replicas, its Sentinels, the other shards of its Cluster.
+//! Finds the other workloads of one Redis installation: its master, replicas, Sentinels and Redis Cluster shards.
 //!
-//! Names, labels and texts choose the candidates, and only those are read as models. Admission knows no partners.
+//! Candidates are filtered by name, labels and text, and only then parsed into models. At admission no other workloads
+//! are visible.
 
 use std::sync::Arc;
 
@@ -14,45 +15,48 @@ use crate::redis::has_placeholder;
 use crate::rules::info::Door;
 use crate::workload::{Role, Topology, Workload, split_image};
 
-/// The largest namespace in which all workloads are candidates, for a search that most workloads may start.
+/// The maximum number of candidate workloads in a search that runs for most workloads. In a larger namespace, only
+/// workloads with the same name prefix are candidates.
 const QUICK_SEARCH: usize = 24;
-/// The same for a search that only a rare setting starts. In larger namespaces a partner's name must begin alike.
+/// The maximum number of candidate workloads in a search that only a rare setting triggers. In a larger namespace, only
+/// workloads with the same name prefix are candidates.
 const THOROUGH_SEARCH: usize = 256;
-/// The most models that one search reads.
+/// The maximum number of workloads that one search parses into models.
 const MAX_MODELS: usize = 16;
 
-/// The words by which the names of one Redis' workloads differ.
+/// The words that distinguish the workloads of one Redis installation by name, as in `cart-master` and `cart-replica`.
 const ROLE_WORDS: [&str; 11] =
     ["master", "primary", "leader", "main", "replica", "slave", "follower", "read", "sentinel", "shard", "node"];
-/// The texts of which a replica's manifest or configuration holds one.
+/// The keywords that indicate a replica. A replica's manifest or configuration contains at least one.
 const REPLICA_SIGNS: [&str; 5] = ["replicaof", "slaveof", "REPLICAOF", "SLAVEOF", "_REPLICATION_MODE"];
-/// The same for a node of a Cluster.
+/// The keywords that indicate a Redis Cluster node in a manifest or configuration.
 const CLUSTER_SIGNS: [&str; 3] = ["cluster-enabled", "REDIS_NODES", "SETUP_MODE"];
 
-/// Another workload of the same Redis.
+/// Another workload of the same Redis installation, such as its replicas or its Sentinels.
 pub(crate) struct Partner<'a> {
     pub(crate) workload: Workload,
     object: &'a Value,
 }
 
 impl<'a> Scene<'a> {
-    /// Returns the scene of a partner.
-    pub(crate) fn of<'b>(&'b self, partner: &'b Partner) -> Scene<'b> {
-        Scene::new(self.context(), &partner.workload, partner.object, self.inventory())
+    /// Returns the scene of another workload of the same Redis installation.
+    pub(crate) fn of<'b>(&'b self, peer: &'b Partner) -> Scene<'b> {
+        Scene::new(self.context(), &peer.workload, peer.object, self.inventory())
     }
 
-    /// Returns false at admission, and where the workloads of the namespace could not be listed.
+    /// Returns true if the other workloads of the namespace are known. They are unknown at admission, or if listing
+    /// failed.
     pub(crate) fn knows_partners(&self) -> bool {
         self.context().door != Door::Admission && !self.workloads_at_hand().is_empty()
     }
 
-    /// Returns true if the name marks the workload as one of several: `cart-master`, `cart-shard1`, `cart-2`.
+    /// Returns true if the workload's name suggests that it is one of several: `cart-master`, `cart-shard1`, `cart-2`.
     pub(crate) fn is_named_as_part(&self) -> bool {
         let name = &self.workload().object.name;
         stem(name) != name || name.rsplit_once('-').is_some_and(|(_, last)| is_index(last))
     }
 
-    /// Returns true if a workload of Sentinels nearby watches a master that is not written out.
+    /// Returns true if the namespace has a Sentinel-only workload whose master's host is unknown.
     pub(crate) fn may_have_unknown_sentinels(&self) -> bool {
         let candidates = self.candidates(stem(&self.workload().object.name), QUICK_SEARCH);
         let named = candidates.filter(|other| is_named_sentinel(other) && self.is_partner(other));
@@ -62,7 +66,7 @@ impl<'a> Scene<'a> {
         })
     }
 
-    /// Reads the other workloads of the namespace whose Pods or ConfigMaps hold one of these texts.
+    /// Parses the other workloads of the namespace whose Pod spec or ConfigMaps may contain one of `texts`.
     pub(super) fn neighbours(&self, texts: &[&str]) -> Vec<Partner<'a>> {
         if !self.knows_partners() {
             return Vec::new();
@@ -72,7 +76,8 @@ impl<'a> Scene<'a> {
         others.filter_map(|other| self.read(other)).take(MAX_MODELS).collect()
     }
 
-    /// Finds Sentinels in the namespace that may watch these servers, since their master is not written out.
+    /// Finds a Sentinel-only workload in the namespace that may watch these servers, because its master's host is
+    /// unknown.
     pub(crate) fn find_sentinels_of_unknown_master(&self) -> Option<ObjectRef> {
         let own = self.workload();
         if own.sentinels.is_some() || own.watched_by.is_some() || own.topology == Topology::Cluster {
@@ -80,49 +85,52 @@ impl<'a> Scene<'a> {
         }
         let candidates = self.candidates(stem(&own.object.name), QUICK_SEARCH);
         let candidates = candidates.filter(|other| json::mentions(other, "sentinel") && self.is_partner(other));
-        let found = candidates.take(MAX_MODELS).filter_map(|other| self.read(other)).find(|other| {
+        let watcher = candidates.take(MAX_MODELS).filter_map(|other| self.read(other)).find(|other| {
             let Some(sentinels) = &other.workload.sentinels else { return false };
             let is_unknown = sentinels.masters.iter().all(|master| has_placeholder(master.host.as_bytes()));
             is_unknown && other.workload.servers().next().is_none()
         })?;
-        (own.topology != Topology::Standalone || self.has_followers()).then_some(found.workload.object)
+        (own.topology != Topology::Standalone || self.has_followers()).then_some(watcher.workload.object)
     }
 
-    /// Lists the other workloads that a host reaches, as they are written.
+    /// Lists the manifests of the other workloads that `host` may resolve to.
     pub(crate) fn workloads_behind(&self, host: &str) -> Vec<&'a Value> {
         let host = self.resolve_host(host);
         let own = stem(&self.workload().object.name);
         let named = host.set.or(host.service.map(|service| text(service, "/metadata/name"))).map(stem);
-        let mut found: Vec<&Value> = Vec::new();
+        let mut workloads: Vec<&Value> = Vec::new();
         for stem in [Some(own), named.filter(|named| *named != own)].into_iter().flatten() {
             for other in self.candidates(stem, THOROUGH_SEARCH) {
-                let is_new = !found.iter().any(|known| std::ptr::eq(*known, other));
+                let is_new = !workloads.iter().any(|known| std::ptr::eq(*known, other));
                 if is_new && host.reaches(other) && self.is_partner(other) {
-                    found.push(other);
+                    workloads.push(other);
                 }
             }
         }
-        found
+        workloads
     }
 
-    /// Finds the workload whose master a host reaches.
+    /// Finds the other workload that `host` resolves to and that runs a master.
     pub(crate) fn master_at(&self, host: &str) -> Option<Partner<'a>> {
-        let mut partners = self.workloads_behind(host).into_iter().take(MAX_MODELS).filter_map(|it| self.read(it));
+        let mut partners =
+            self.workloads_behind(host).into_iter().take(MAX_MODELS).filter_map(|object| self.read(object));
         partners.find(|partner| matches!(self.of(partner).starts_as(), Some(StartsAs::Master | StartsAs::Both)))
     }
 
-    /// Returns true if another workload is known to replicate from this one.
+    /// Returns true if another workload is known to replicate from this workload.
     pub(crate) fn has_followers(&self) -> bool {
         let mut candidates = self.may_follow(QUICK_SEARCH).take(MAX_MODELS).filter_map(|other| self.read(other));
         candidates.any(|other| self.is_followed_by(&other) == Some(true))
     }
 
-    /// Lists all workloads that replicate from this one; `None` if there may be more.
+    /// Lists all workloads that replicate from this workload; `None` if the list may be incomplete.
     pub(crate) fn followers(&self) -> Option<Vec<Partner<'a>>> {
         let own = stem(&self.workload().object.name);
         let candidates = self.may_follow(THOROUGH_SEARCH);
-        // Another Redis has replicas too; they count only if they name this one.
-        let alike: Vec<&Value> = candidates.filter(|it| stem(name_of(it)) == own || self.is_named_by(it)).collect();
+        // The namespace may have replicas of another Redis. A candidate must share this workload's base name or refer
+        // to it.
+        let alike: Vec<&Value> =
+            candidates.filter(|other| stem(name_of(other)) == own || self.is_named_by(other)).collect();
         if !self.knows_partners() || alike.len() > MAX_MODELS {
             return None;
         }
@@ -135,7 +143,8 @@ impl<'a> Scene<'a> {
         Some(followers)
     }
 
-    /// Lists the other workloads whose Sentinels watch these servers, or the master that they follow.
+    /// Lists the other workloads whose Sentinels watch this workload's servers, or the master that these servers
+    /// replicate.
     pub(crate) fn sentinel_partners(&self) -> Vec<Partner<'a>> {
         if !self.knows_partners() {
             return Vec::new();
@@ -155,28 +164,30 @@ impl<'a> Scene<'a> {
         partners
     }
 
-    /// Counts the nodes of a Cluster over all its workloads, and stops at `enough`. `None` if a number is unknown.
+    /// Counts the nodes of a Redis Cluster across its workloads, up to `stop_at`; `None` if a replica count is unknown.
     ///
-    /// Nodes meet at run time, so every Cluster workload with the same image and a common label or name counts.
-    pub(crate) fn count_cluster_nodes(&self, enough: u64) -> Option<u64> {
+    /// Nodes join each other at run time, so the manifests don't show membership. Every Cluster workload with the same
+    /// image and a common label or name prefix is counted.
+    pub(crate) fn count_cluster_nodes(&self, stop_at: u64) -> Option<u64> {
         let mut nodes = self.server_count()?;
-        if nodes >= enough {
+        if nodes >= stop_at {
             return Some(nodes);
         }
         let name = stem(&self.workload().object.name);
         let shared = name.rsplit_once('-').filter(|(_, last)| is_index(last)).map_or(name, |(shared, _)| shared);
         for shard in self.candidates(shared, THOROUGH_SEARCH).filter(|other| self.is_shard(other, shared)) {
             nodes = nodes.saturating_add(count_pods(shard)?);
-            if nodes >= enough {
+            if nodes >= stop_at {
                 break;
             }
         }
         self.knows_partners().then_some(nodes)
     }
 
-    /// Counts the master and its replicas, or the nodes of a Cluster, over all their workloads; `None` if some are unseen.
+    /// Counts the master and its replicas, or the nodes of a Redis Cluster, across all their workloads; `None` if some
+    /// workloads are unknown.
     ///
-    /// A workload that runs no server itself counts 0.
+    /// Returns 0 for a workload that runs no server itself.
     pub(crate) fn count_all_servers(&self) -> Option<u64> {
         let workload = self.workload();
         if workload.containers.iter().any(|container| container.role == Role::Unknown) {
@@ -212,10 +223,11 @@ impl<'a> Scene<'a> {
         Some(servers)
     }
 
-    /// Lists all workloads of a namespace of at most `limit`; of a larger one, those whose names begin with `stem`.
-    fn candidates<'s>(&self, stem: &'s str, limit: usize) -> impl Iterator<Item = &'a Value> + use<'a, 's> {
+    /// Lists all workloads of the namespace if there are at most `limit`. Otherwise lists up to `limit` workloads whose
+    /// names begin with `base_name`.
+    fn candidates<'s>(&self, base_name: &'s str, limit: usize) -> impl Iterator<Item = &'a Value> + use<'a, 's> {
         let mut all: &'a [Arc<Value>] = self.workloads_at_hand();
-        let prefix = if all.len() > limit { stem } else { "" };
+        let prefix = if all.len() > limit { base_name } else { "" };
         if !prefix.is_empty() {
             // The list is sorted by name.
             all = all.get(all.partition_point(|other| name_of(other) < prefix)..).unwrap_or_default();
@@ -224,8 +236,8 @@ impl<'a> Scene<'a> {
         alike.take(limit).filter(move |other| prefix.is_empty() || ends_word_at(name_of(other), prefix.len()))
     }
 
-    /// Returns false for the workload itself, for the Pods and ReplicaSets of a controller, and for a namesake in the
-    /// folder of another stage.
+    /// Returns false for this workload itself, for a controller's Pods and ReplicaSets, for an object that is being
+    /// deleted, and for an object with the same name in another environment's folder.
     fn is_partner(&self, other: &Value) -> bool {
         let name = ObjectRef::of(other);
         let is_child = matches!(name.kind.as_str(), "Pod" | "ReplicaSet") && controller(other).is_some();
@@ -245,14 +257,14 @@ impl<'a> Scene<'a> {
         others.filter(|other| self.holds_any(other, &REPLICA_SIGNS) && self.is_partner(other))
     }
 
-    /// Returns true if a workload or its configuration names this one, or a Service that selects it.
+    /// Returns true if the Pod spec or ConfigMaps of `other` may mention this workload, or a Service that selects it.
     fn is_named_by(&self, other: &Value) -> bool {
         let mut names: Vec<&str> = self.services().iter().map(|service| name_of(service)).collect();
         names.extend([name_of(self.object()), "_SERVICE_HOST"]);
         self.holds_any(other, &names)
     }
 
-    /// Returns whether a workload replicates from this one; `None` if its master is unknown.
+    /// Returns `Some(true)` if `other` replicates from this workload; `None` if the master of `other` is unknown.
     fn is_followed_by(&self, other: &Partner) -> Option<bool> {
         if other.workload.containers.iter().any(|container| container.role == Role::Unknown) {
             return None;
@@ -278,7 +290,7 @@ impl<'a> Scene<'a> {
             && self.is_partner(other)
     }
 
-    /// Returns true if a workload's Pod spec, or a ConfigMap that it mounts or takes variables from, holds one of the texts.
+    /// Returns true if a workload's Pod spec, or a ConfigMap that the spec refers to, may contain one of `texts`.
     fn holds_any(&self, workload: &Value, texts: &[&str]) -> bool {
         let spec = &pod_template_of(workload)["spec"];
         if json::mentions_any(spec, texts) {
@@ -286,7 +298,7 @@ impl<'a> Scene<'a> {
         }
         let mut names = Vec::new();
         collect_config_maps(spec, &mut names);
-        // One that can't be read may hold anything.
+        // A ConfigMap that can't be read may contain any text.
         names.into_iter().any(|name| self.config_map(name).is_none_or(|config_map| data_holds_any(config_map, texts)))
     }
 }
@@ -296,7 +308,7 @@ fn data_holds_any(config_map: &Value, texts: &[&str]) -> bool {
     entries.any(|(key, value)| texts.iter().any(|wanted| key.contains(wanted) || json::mentions(value, wanted)))
 }
 
-/// Returns the number of a workload's Pods; `None` for a DaemonSet, or a number that is still to be filled in.
+/// Returns the number of a workload's Pods; `None` for a DaemonSet, or if `replicas` is a placeholder.
 pub(crate) fn count_pods(workload: &Value) -> Option<u64> {
     match json::at(workload, "/spec/replicas").filter(|replicas| !replicas.is_null()) {
         Some(replicas) => replicas.as_u64(),
@@ -304,7 +316,7 @@ pub(crate) fn count_pods(workload: &Value) -> Option<u64> {
     }
 }
 
-/// Returns true if a workload's name, or that of its first container, says that it runs Sentinels.
+/// Returns true if the name of a workload, or of its first container, contains `sentinel`.
 fn is_named_sentinel(workload: &Value) -> bool {
     let first = text(pod_template_of(workload), "/spec/containers/0/name");
     name_of(workload).contains("sentinel") || first.contains("sentinel")
@@ -314,11 +326,11 @@ fn name_of(object: &Value) -> &str {
     text(object, "/metadata/name")
 }
 
-/// Returns a name up to its first word for a role: `cart` of `cart-replicas` and of `cart-shard2-a`.
+/// Returns the part of a name before its first role word: `cart` for `cart-replicas` and for `cart-shard2-a`.
 fn stem(name: &str) -> &str {
     for (dash, _) in name.match_indices('-') {
         let (before, rest) = name.split_at(dash);
-        let word = rest.split('-').nth(1).unwrap_or_default().trim_end_matches(|it: char| it.is_ascii_digit());
+        let word = rest.split('-').nth(1).unwrap_or_default().trim_end_matches(|letter: char| letter.is_ascii_digit());
         if ROLE_WORDS.contains(&word.strip_suffix('s').unwrap_or(word)) {
             return before;
         }
@@ -326,13 +338,13 @@ fn stem(name: &str) -> &str {
     name
 }
 
-/// Returns true for the end of a shard's name: `2`, `s2`, `b`.
-fn is_index(word: &str) -> bool {
-    word.len() == 1 || word.ends_with(|letter: char| letter.is_ascii_digit())
+/// Returns true if the last segment of a name looks like a shard index: `2`, `s2`, `b`.
+fn is_index(name_segment: &str) -> bool {
+    name_segment.len() == 1 || name_segment.ends_with(|letter: char| letter.is_ascii_digit())
 }
 
-fn ends_word_at(name: &str, at: usize) -> bool {
-    name.as_bytes().get(at).is_none_or(|next| *next == b'-')
+fn ends_word_at(name: &str, offset: usize) -> bool {
+    name.as_bytes().get(offset).is_none_or(|next| *next == b'-')
 }
 
 fn collect_config_maps<'v>(tree: &'v Value, names: &mut Vec<&'v str>) {
@@ -356,7 +368,7 @@ mod tests {
     use super::stem;
 
     #[test]
-    fn a_stem_ends_before_the_role() {
+    fn strips_the_role_suffix_from_a_name() {
         for name in ["cart-db", "cart-db-master", "cart-db-replicas", "cart-db-shard2-a", "cart-db-sentinel"] {
             assert_eq!(stem(name), "cart-db");
         }

@@ -1,4 +1,4 @@
-//! Fields of the Pod template, as they are written.
+//! Reads fields of the Pod template directly from the manifest.
 
 use serde_json::{Map, Value};
 
@@ -8,7 +8,8 @@ use crate::operators::field_name;
 use crate::workload::Container;
 
 impl<'a> Scene<'a> {
-    /// Returns a workload's selector without a guessed release name: under another name, that would select nothing.
+    /// Returns a workload's selector without the labels that contain a guessed Helm release name. Those labels would
+    /// select no Pod if the real release has another name.
     pub(crate) fn find_selector(&self, workload: &Value) -> Option<Value> {
         const INSTANCE: [&str; 2] = ["app.kubernetes.io/instance", "release"];
         let mut selector = json::at(workload, "/spec/selector")?.clone();
@@ -16,7 +17,7 @@ impl<'a> Scene<'a> {
         let Some(name) = self.rendering().and_then(|facts| facts.guessed_name.as_deref()) else {
             return Some(selector);
         };
-        // The guess is the chart's name, which other labels hold in their own right.
+        // The guessed release name is the chart's name, which labels such as `app.kubernetes.io/name` contain anyway.
         let has_instance = INSTANCE.iter().any(|key| labels.contains_key(*key));
         labels.retain(|key, value| match value.as_str().unwrap_or_default() {
             _ if INSTANCE.contains(&key.as_str()) => false,
@@ -26,7 +27,7 @@ impl<'a> Scene<'a> {
         if labels.is_empty() { None } else { Some(selector) }
     }
 
-    /// Returns the Pod template's `spec`, or null.
+    /// Returns the Pod template's `spec`, or JSON null if there is none.
     pub(crate) fn pod_spec(&self) -> &'a Value {
         self.in_template("/spec").unwrap_or(&Value::Null)
     }
@@ -40,17 +41,17 @@ impl<'a> Scene<'a> {
         self.workload().template.join(path)
     }
 
-    /// Names the field of an operator's resource that sets a field of the Pod template, such as `spec/affinity`.
+    /// Returns the name of the custom resource's field that sets a field of the Pod template, such as `spec/affinity`.
     pub(crate) fn resource_field(&self, path: &str) -> Option<String> {
         Some(field_name(&self.component?.field_of(&self.pod_pointer(path))?))
     }
 
-    /// Returns a container as it is written, or null.
+    /// Returns a container's JSON from the manifest, or JSON null if it is not found.
     pub(crate) fn container(&self, container: &Container) -> &'a Value {
         container.at.find(self.object()).unwrap_or(&Value::Null)
     }
 
-    /// Lists the init containers and containers as they are written, with their places.
+    /// Lists the JSON of each init container and container, with its JSON pointer.
     pub(crate) fn placed_containers(&self) -> Vec<(Pointer, &'a Value)> {
         let mut containers = Vec::new();
         for field in ["initContainers", "containers"] {
@@ -61,7 +62,8 @@ impl<'a> Scene<'a> {
         containers
     }
 
-    /// Returns false if an operator adds to the Pod, and for a template without labels, which only a patch has.
+    /// Returns true if the Pod template describes the whole Pod. It does not if an operator adds to the Pod, or if the
+    /// template has no labels, which means that the manifest is only a patch.
     pub(crate) fn has_whole_pod(&self) -> bool {
         self.operator_kind().is_none() && (self.pod_labels().is_some() || self.workload().object.kind == "Pod")
     }

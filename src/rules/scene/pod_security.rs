@@ -1,4 +1,4 @@
-//! Security contexts, and the Pod Security level that the workload's Namespace enforces.
+//! Reads security contexts, and checks the Pod against the Pod Security level that its Namespace enforces.
 
 use serde_json::Value;
 
@@ -20,24 +20,25 @@ const BASELINE_CAPABILITIES: [&str; 13] = [
     "SETUID",
     "SYS_CHROOT",
 ];
-/// The minor version of Kubernetes from which `restricted` has all the controls that are checked here.
+/// The first minor version of Kubernetes in which the Pod Security level `restricted` has all the controls that this
+/// file checks.
 const RESTRICTED_SINCE: u32 = 23;
 
 /// The refusal of a Pod by Pod Security admission.
 pub(crate) struct PodSecurityRefusal<'a> {
     pub(crate) level: &'a str,
-    /// One for each control that the Pod breaks.
+    /// The advice for the user, with one entry for each Pod Security control that the Pod violates.
     pub(crate) remedies: Vec<&'static str>,
 }
 
 impl<'a> Scene<'a> {
-    /// Returns a field of the container's security context, or else of the Pod's, or null.
-    pub(crate) fn security_setting(&self, container: &'a Value, name: &str) -> &'a Value {
-        let own = &container["securityContext"][name];
-        if own.is_null() { &self.pod_spec()["securityContext"][name] } else { own }
+    /// Returns a field of the container's `securityContext`, or else of the Pod's; JSON null if neither sets the field.
+    pub(crate) fn security_setting(&self, container: &'a Value, field_name: &str) -> &'a Value {
+        let own = &container["securityContext"][field_name];
+        if own.is_null() { &self.pod_spec()["securityContext"][field_name] } else { own }
     }
 
-    /// Returns true if OpenShift completes the Pods' security context, or if they are known to run.
+    /// Returns true if OpenShift fills in the Pods' security context, or if the Pods are known to be running already.
     pub(crate) fn is_given_security_context(&self) -> bool {
         let is_running = json::at(self.object(), "/status/readyReplicas").and_then(Value::as_u64) > Some(0);
         let mut objects = self.namespace_object().into_iter().chain([self.object()]);
@@ -54,13 +55,13 @@ impl<'a> Scene<'a> {
         }
         let version = field(namespace, "/metadata/labels", "pod-security.kubernetes.io/enforce-version");
         let minor = version.and_then(|version| version.strip_prefix("v1.")?.parse::<u32>().ok());
-        let mut remedies = self.list_baseline_remedies();
+        let mut changes = self.list_baseline_remedies();
         if level == "restricted" && minor.is_none_or(|minor| minor >= RESTRICTED_SINCE) {
-            remedies.extend(self.all_containers().flat_map(|container| self.list_restricted_remedies(container)));
+            changes.extend(self.all_containers().flat_map(|container| self.list_restricted_remedies(container)));
         }
-        remedies.sort_unstable();
-        remedies.dedup();
-        (!remedies.is_empty()).then_some(PodSecurityRefusal { level, remedies })
+        changes.sort_unstable();
+        changes.dedup();
+        (!changes.is_empty()).then_some(PodSecurityRefusal { level, remedies: changes })
     }
 
     fn namespace_object(&self) -> Option<&'a Value> {
@@ -69,59 +70,60 @@ impl<'a> Scene<'a> {
 
     fn list_baseline_remedies(&self) -> Vec<&'static str> {
         let pod = self.pod_spec();
-        let mut remedies = Vec::new();
+        let mut changes = Vec::new();
         if ["hostNetwork", "hostPID", "hostIPC"].iter().any(|name| pod[name] == true) {
-            remedies.push("remove hostNetwork, hostPID and hostIPC");
+            changes.push("remove hostNetwork, hostPID and hostIPC");
         }
         if list(pod, "/volumes").iter().any(|volume| volume["hostPath"].is_object()) {
-            remedies.push("replace the hostPath volume");
+            changes.push("replace the hostPath volume");
         }
-        // The list of safe sysctls grows, but has none of these, which guides to Redis recommend.
+        // Kubernetes keeps extending its list of safe sysctls, but the list has none under `net.core` or `vm`, which
+        // Redis tuning guides recommend.
         let mut sysctls = list(pod, "/securityContext/sysctls").iter().map(|sysctl| text(sysctl, "/name"));
         if sysctls.any(|name| name.starts_with("net.core.") || name.starts_with("vm.")) {
-            remedies.push("remove the sysctls under net.core and vm");
+            changes.push("remove the sysctls under net.core and vm");
         }
         for container in self.all_containers() {
             if container["securityContext"]["privileged"] == true {
-                remedies.push("remove `privileged: true`");
+                changes.push("remove `privileged: true`");
             }
             if said(container, "/securityContext/capabilities/add").any(|name| !BASELINE_CAPABILITIES.contains(&&*name))
             {
-                remedies.push("remove capabilities.add");
+                changes.push("remove capabilities.add");
             }
             if list(container, "/ports").iter().any(|port| port["hostPort"].as_u64() > Some(0)) {
-                remedies.push("remove hostPort");
+                changes.push("remove hostPort");
             }
             if self.security_setting(container, "seccompProfile")["type"] == "Unconfined" {
-                remedies.push("set seccompProfile.type: RuntimeDefault");
+                changes.push("set seccompProfile.type: RuntimeDefault");
             }
         }
-        remedies
+        changes
     }
 
     fn list_restricted_remedies(&self, container: &'a Value) -> Vec<&'static str> {
-        let mut remedies = Vec::new();
+        let mut changes = Vec::new();
         if matches!(container["securityContext"]["allowPrivilegeEscalation"], Value::Null | Value::Bool(true)) {
-            remedies.push("set allowPrivilegeEscalation: false in each container");
+            changes.push("set allowPrivilegeEscalation: false in each container");
         }
         if !said(container, "/securityContext/capabilities/drop").any(|name| name == "ALL") {
-            remedies.push("set capabilities.drop: [ALL] in each container");
+            changes.push("set capabilities.drop: [ALL] in each container");
         }
         if said(container, "/securityContext/capabilities/add").any(|name| name != "NET_BIND_SERVICE") {
-            remedies.push("remove capabilities.add");
+            changes.push("remove capabilities.add");
         }
         if self.security_setting(container, "seccompProfile").is_null() {
-            remedies.push("set seccompProfile.type: RuntimeDefault");
+            changes.push("set seccompProfile.type: RuntimeDefault");
         }
         let may_be_root = matches!(self.security_setting(container, "runAsNonRoot"), Value::Null | Value::Bool(false))
             || *self.security_setting(container, "runAsUser") == 0;
-        // Newer releases allow root in a user namespace.
+        // Newer Kubernetes releases allow root if the Pod has its own user namespace (`hostUsers: false`).
         if may_be_root && self.pod_spec()["hostUsers"] != false {
-            remedies.push("set runAsNonRoot: true, with a user other than 0");
+            changes.push("set runAsNonRoot: true, with a user other than 0");
         }
         if list(self.pod_spec(), "/volumes").iter().any(|volume| volume["nfs"].is_object()) {
-            remedies.push("mount the NFS volume through a claim");
+            changes.push("mount the NFS volume through a claim");
         }
-        remedies
+        changes
     }
 }

@@ -1,6 +1,6 @@
-//! The questions that a probe asks, and the answers that make it pass.
+//! Analyses exec probes: the commands that a probe sends to Redis, and the replies that make the probe pass.
 //!
-//! Scripts are read, not run. Every method errs towards "this probe may pass".
+//! Scripts are parsed, never run. In case of doubt, every method assumes that the probe may pass.
 
 use std::net::IpAddr;
 
@@ -16,44 +16,44 @@ use crate::shell::{CLIENT_OPTIONS_WITH_VALUE, Link, Stmt, base_name};
 use crate::workload::{Container, Probe};
 
 const CLIENTS: [&str; 3] = ["redis-cli", "valkey-cli", "keydb-cli"];
-/// Programs that compare a reply.
+/// The shell commands that a probe uses to compare a reply with an expected text.
 const TESTS: [&str; 7] = ["grep", "egrep", "fgrep", "[", "[[", "test", "case"];
-/// Programs that neither reach a server nor decide anything.
+/// The shell commands that neither connect to a server nor compare a reply.
 const PLAIN_TOOLS: [&str; 21] = [
     "=", ":", "awk", "cat", "cut", "dirname", "echo", "exit", "false", "function", "head", "hostname", "printf",
     "return", "sed", "set", "sleep", "tail", "touch", "tr", "true",
 ];
 
-/// The command of an exec probe; empty for other probes.
+/// The parsed command of an exec probe. It is empty for other kinds of probes.
 pub(crate) struct ProbeScript {
     steps: Vec<Stmt>,
-    /// Its runs of `redis-cli` that send a command.
+    /// The probe's invocations of `redis-cli` that send a Redis command.
     pub(crate) calls: Vec<ClientCall>,
 }
 
-/// One run of `redis-cli`.
+/// One invocation of `redis-cli` in a probe.
 pub(crate) struct ClientCall {
     step: usize,
     pub(crate) host: Host,
-    /// `None` for a Unix socket, and if the port is unknown.
+    /// The TCP port that `redis-cli` connects to; `None` for a Unix socket, or if the port is unknown.
     pub(crate) port: Option<u16>,
-    /// `None` if a variable may hold options.
+    /// True with `--tls`; `None` if a shell variable may add options.
     pub(crate) uses_tls: Option<bool>,
-    /// True if an option gives a password, or may.
+    /// True if an option of `redis-cli` passes a password, or may pass one.
     pub(crate) may_authenticate: bool,
-    /// The value of `-a`, as the script writes it or the container declares it.
+    /// The password that is passed with `-a`: the text in the script, or the value of the container's variable.
     pub(crate) password: Option<String>,
-    /// Whether it shows a certificate, by `--cert`.
+    /// `Yes` if `redis-cli` presents a client certificate with `--cert`.
     has_certificate: Answer,
-    /// The user that it logs in as; `None` if a variable may name one.
+    /// The ACL user that `redis-cli` logs in as; `None` if a shell variable may set the user.
     user: Option<String>,
-    /// True with `-e`: an error reply ends the client with 1.
+    /// True with the option `-e`, which makes `redis-cli` exit with status 1 on an error reply.
     fails_on_error: bool,
-    /// The first word of the command, in lower case.
+    /// The name of the Redis command in lower case, such as `ping`.
     pub(crate) command: String,
 }
 
-/// The host that a probe connects to.
+/// The classification of a host that a container connects to: its own Pod, another host, or unknown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Host {
     OwnPod,
@@ -64,8 +64,8 @@ pub(crate) enum Host {
 impl<'a> Scene<'a> {
     pub(crate) fn probe_script(&self, container: &Container, probe: &Probe) -> ProbeScript {
         let command = words(&probe.declared, "/exec/command");
-        let steps = if command.is_empty() { Vec::new() } else { self.steps_of(container, command, "") };
-        let mut script = ProbeScript { steps, calls: Vec::new() };
+        let statements = if command.is_empty() { Vec::new() } else { self.steps_of(container, command, "") };
+        let mut script = ProbeScript { steps: statements, calls: Vec::new() };
         for index in 0..script.steps.len() {
             let call = self.read_call(self.container(container), &script, index);
             script.calls.extend(call);
@@ -95,18 +95,18 @@ impl<'a> Scene<'a> {
     pub(crate) fn pre_stop_sleep(&self, container: &Container) -> u64 {
         let Some(hook) = json::at(self.container(container), "/lifecycle/preStop") else { return 0 };
         let mut longest = json::at(hook, "/sleep/seconds").and_then(Value::as_u64).unwrap_or(0);
-        for step in self.steps_of(container, words(hook, "/exec/command"), "sleep") {
-            if let ("sleep", Some(duration)) = (program(&step), step.words.get(1)) {
+        for statement in self.steps_of(container, words(hook, "/exec/command"), "sleep") {
+            if let ("sleep", Some(duration)) = (program(&statement), statement.words.get(1)) {
                 longest = longest.max(duration.trim_end_matches('s').parse().unwrap_or(0));
             }
         }
         longest
     }
 
-    fn read_call(&self, container: &'a Value, script: &ProbeScript, index: usize) -> Option<ClientCall> {
-        let step = script.steps.get(index).filter(|step| CLIENTS.contains(&program(step)))?;
+    fn read_call(&self, container: &'a Value, script: &ProbeScript, statement_index: usize) -> Option<ClientCall> {
+        let statement = script.steps.get(statement_index).filter(|statement| CLIENTS.contains(&program(statement)))?;
         let mut call = ClientCall {
-            step: index,
+            step: statement_index,
             host: Host::OwnPod,
             port: Some(6379),
             uses_tls: Some(false),
@@ -118,7 +118,7 @@ impl<'a> Scene<'a> {
             command: String::new(),
         };
         let mut has_socket = false;
-        let mut words = step.words.iter().skip(1).map(|word| self.resolve(container, script, word));
+        let mut words = statement.words.iter().skip(1).map(|word| self.resolve(container, script, word));
         while let Some(word) = words.next() {
             let value = if CLIENT_OPTIONS_WITH_VALUE.contains(&word) { words.next()? } else { "" };
             match word {
@@ -135,11 +135,12 @@ impl<'a> Scene<'a> {
                 "--cert" => call.has_certificate = Answer::Yes,
                 "--user" => call.user = (!value.contains('$')).then(|| value.to_owned()),
                 "-u" => {
-                    let address = value.rsplit(['@', '/']).find(|part| part.parse::<u8>().is_err()).unwrap_or("$");
+                    let address =
+                        value.rsplit(['@', '/']).find(|segment| segment.parse::<u8>().is_err()).unwrap_or("$");
                     call.host = self.classify_host(address.rsplit_once(':').map_or(address, |(host, _)| host));
                     call.leave_open();
                 }
-                // A variable may hold any options.
+                // An unresolved shell variable may expand to any options.
                 _ if word.contains(['$', ' ']) => call.leave_open(),
                 _ if word.starts_with('-') => {}
                 _ => {
@@ -152,7 +153,8 @@ impl<'a> Scene<'a> {
         None
     }
 
-    /// Replaces a word that is one variable by the value that the container declares.
+    /// Returns the value that the container declares for a shell word such as `$PORT`. Any other word is returned
+    /// unchanged.
     fn resolve<'w>(&self, container: &'a Value, script: &ProbeScript, word: &'w str) -> &'w str
     where
         'a: 'w,
@@ -171,7 +173,7 @@ impl ClientCall {
         (self.has_certificate, self.user) = (Answer::Unknown, None);
     }
 
-    /// Returns the client that a server sees.
+    /// Returns the port, TLS settings and user with which this call logs in to the server.
     pub(crate) fn caller(&self) -> Caller<'_> {
         let uses_tls = self.uses_tls.map_or(Answer::Unknown, |is_on| if is_on { Answer::Yes } else { Answer::No });
         let user = self.user.as_deref().filter(|user| !user.is_empty() && self.command == "ping").map(str::as_bytes);
@@ -184,7 +186,7 @@ impl ProbeScript {
         self.steps.is_empty()
     }
 
-    /// Returns true if every program in it is known, so that nothing else can ask the server.
+    /// Returns true if the script runs only known programs, so that no unrecognised program can query the server.
     pub(crate) fn is_understood(&self) -> bool {
         self.unknown_programs().next().is_none()
     }
@@ -195,98 +197,109 @@ impl ProbeScript {
         })
     }
 
-    /// Returns true if a word outside of printed messages contains `text`, which is in lower case.
+    /// Returns true if a statement other than `echo` or `printf` contains `text`. `text` must be in lower case.
     pub(crate) fn mentions(&self, text: &str) -> bool {
-        let mut steps = self.steps.iter().filter(|step| !matches!(program(step), "echo" | "printf"));
-        steps.any(|step| step_mentions(step, text))
+        let mut statements = self.steps.iter().filter(|statement| !matches!(program(statement), "echo" | "printf"));
+        statements.any(|statement| step_mentions(statement, text))
     }
 
-    /// Returns true if the probe fails unless a reply holds `text`, or one of the other replies that it names.
+    /// Returns true if the probe fails unless the server's reply contains `text`, or an alternative that the script
+    /// accepts.
     pub(crate) fn demands(&self, text: &str) -> bool {
-        self.steps.iter().enumerate().any(|(index, step)| {
-            is_test(step) && !is_inverted_grep(step) && step_mentions(step, text) && self.decides(index)
+        self.steps.iter().enumerate().any(|(index, statement)| {
+            is_test(statement) && !is_inverted_grep(statement) && step_mentions(statement, text) && self.decides(index)
         })
     }
 
-    /// Returns true if it demands `text`, and tests for nothing but PONG besides: no other state makes it pass.
+    /// Returns true if the probe requires `text` in the reply and compares with no other text except `PONG`, so that no
+    /// other server state passes.
     pub(crate) fn always_demands(&self, text: &str) -> bool {
-        let mut tests = self.steps.iter().filter(|step| is_test(step));
-        self.demands(text) && tests.all(|step| step_mentions(step, text) || step_mentions(step, "pong"))
+        let mut tests = self.steps.iter().filter(|statement| is_test(statement));
+        self.demands(text) && tests.all(|statement| step_mentions(statement, text) || step_mentions(statement, "pong"))
     }
 
-    /// Returns true if the probe fails when `PING` gets this error, such as `loading` or `noauth`.
-    pub(crate) fn fails_on_reply(&self, error: &str) -> bool {
+    /// Returns true if the probe fails when the server answers `PING` with an error such as `loading` or `noauth`.
+    pub(crate) fn fails_on_reply(&self, error_name: &str) -> bool {
         let exits_on_error =
             |call: &ClientCall| call.fails_on_error && call.command == "ping" && self.decides(call.step);
-        (self.demands("pong") || self.calls.iter().any(exits_on_error)) && !self.mentions(error)
+        (self.demands("pong") || self.calls.iter().any(exits_on_error)) && !self.mentions(error_name)
     }
 
     /// Returns true if the probe fails when this call can't connect.
     pub(crate) fn needs(&self, call: &ClientCall) -> bool {
         let mut later = self.steps.iter().enumerate().skip(call.step);
-        let is_fallback = later.next().is_some_and(|(_, step)| step.link == Link::Or);
-        let is_tested = later.any(|(index, step)| is_test(step) && !is_inverted_grep(step) && self.decides(index));
+        let is_fallback = later.next().is_some_and(|(_, statement)| statement.link == Link::Or);
+        let is_tested =
+            later.any(|(index, statement)| is_test(statement) && !is_inverted_grep(statement) && self.decides(index));
         !is_fallback && (is_tested || self.decides(call.step))
     }
 
-    /// Returns true if the exit status of this call is that of the probe.
+    /// Returns true if the exit status of `call` becomes the exit status of the probe.
     pub(crate) fn ends_with(&self, call: &ClientCall) -> bool {
         self.decides(call.step) && !self.steps.iter().skip(call.step).any(is_test)
     }
 
-    /// Returns true if the probe fails when this step does.
-    fn decides(&self, index: usize) -> bool {
-        let Some((before, [step, later @ ..])) = self.steps.split_at_checked(index) else { return false };
-        let first_call = self.calls.first().map_or(index, |call| call.step);
-        let passes_early = before.iter().take(first_call).any(|step| program(step) == "exit" && !is_failure(step));
-        let is_forgiven = later.iter().any(|step| step.link == Link::Or && is_success(step));
-        let is_last =
-            !step.is_substituted && later.iter().all(|step| step.link == Link::And || step.link == Link::Pipe);
+    /// Returns true if the probe fails when the shell statement at `statement_index` fails.
+    fn decides(&self, statement_index: usize) -> bool {
+        let Some((before, [statement, later @ ..])) = self.steps.split_at_checked(statement_index) else {
+            return false;
+        };
+        let first_call = self.calls.first().map_or(statement_index, |call| call.step);
+        let passes_early =
+            before.iter().take(first_call).any(|statement| program(statement) == "exit" && !is_failure(statement));
+        let is_forgiven = later.iter().any(|statement| statement.link == Link::Or && is_success(statement));
+        let is_last = !statement.is_substituted
+            && later.iter().all(|statement| statement.link == Link::And || statement.link == Link::Pipe);
         let is_piped = later.first().is_some_and(|next| next.link == Link::Pipe);
         !passes_early && !is_forgiven && !is_piped && (is_last || later.iter().any(is_failure))
     }
 
     fn defines(&self, name: &str) -> bool {
-        self.steps
-            .iter()
-            .any(|step| matches!(step.words.as_slice(), [key, defined] if key == "function" && defined == name))
+        self.steps.iter().any(
+            |statement| matches!(statement.words.as_slice(), [key, defined] if key == "function" && defined == name),
+        )
     }
 
-    /// Returns the last value that the script gives a variable.
+    /// Returns the last value that the script assigns to the shell variable `name`.
     pub(crate) fn assigned(&self, name: &str) -> Option<&str> {
-        self.steps.iter().rev().find_map(|step| match step.words.as_slice() {
-            [sign, variable, value] if sign == "=" && variable == name => Some(value.as_str()),
+        self.steps.iter().rev().find_map(|statement| match statement.words.as_slice() {
+            [operator, variable, value] if operator == "=" && variable == name => Some(value.as_str()),
             _ => None,
         })
     }
 
     fn assigns(&self, name: &str) -> bool {
-        self.steps.iter().any(|step| program(step) == "=" && step.words.get(1).is_some_and(|set| set == name))
+        self.steps
+            .iter()
+            .any(|statement| program(statement) == "=" && statement.words.get(1).is_some_and(|set| set == name))
     }
 }
 
-fn program(step: &Stmt) -> &str {
-    step.words.first().map_or("", |word| base_name(word))
+fn program(statement: &Stmt) -> &str {
+    statement.words.first().map_or("", |word| base_name(word))
 }
 
-fn step_mentions(step: &Stmt, text: &str) -> bool {
-    step.words
+fn step_mentions(statement: &Stmt, text: &str) -> bool {
+    statement
+        .words
         .iter()
-        .any(|word| word.as_bytes().windows(text.len()).any(|part| part.eq_ignore_ascii_case(text.as_bytes())))
+        .any(|word| word.as_bytes().windows(text.len()).any(|window| window.eq_ignore_ascii_case(text.as_bytes())))
 }
 
-fn is_test(step: &Stmt) -> bool {
-    TESTS.contains(&program(step))
+fn is_test(statement: &Stmt) -> bool {
+    TESTS.contains(&program(statement))
 }
 
-fn is_inverted_grep(step: &Stmt) -> bool {
-    program(step).ends_with("grep") && step.words.iter().any(|word| word.starts_with('-') && word.contains('v'))
+fn is_inverted_grep(statement: &Stmt) -> bool {
+    program(statement).ends_with("grep")
+        && statement.words.iter().any(|word| word.starts_with('-') && word.contains('v'))
 }
 
-fn is_failure(step: &Stmt) -> bool {
-    program(step) == "false" || (program(step) == "exit" && step.words.get(1).is_none_or(|status| status != "0"))
+fn is_failure(statement: &Stmt) -> bool {
+    program(statement) == "false"
+        || (program(statement) == "exit" && statement.words.get(1).is_none_or(|status| status != "0"))
 }
 
-fn is_success(step: &Stmt) -> bool {
-    matches!(program(step), "true" | ":" | "echo" | "exit") && !is_failure(step)
+fn is_success(statement: &Stmt) -> bool {
+    matches!(program(statement), "true" | ":" | "echo" | "exit") && !is_failure(statement)
 }

@@ -1,4 +1,5 @@
-//! The purpose of the workload: the strictest declaration, or else the strictest sign.
+//! Determines the workload's purpose, such as cache or queue: the strictest declared purpose, or else the strictest
+//! inferred purpose.
 
 use super::lists::Scene;
 use crate::kubernetes::{ClientRole, ObjectRef, Pointer, command_line, field, list, member, text};
@@ -24,12 +25,14 @@ impl Scene<'_> {
         self.purpose.as_ref()
     }
 
-    /// Returns the purpose for a rule that is older than purposes; `None` under an older ruleset.
+    /// Returns the workload's purpose, for rules that were released before purposes existed. Returns `None` if the
+    /// policy pins a version of the rules from before that time.
     pub(crate) fn deciding_purpose(&self) -> Option<&KnownPurpose> {
         if follows_purposes(self.ruleset()) { self.purpose() } else { None }
     }
 
-    /// Returns true if a server must not be steered to `save ""`: it is a queue or store, or somebody wrote `noeviction`.
+    /// Returns true if advice must not suggest `save ""`: the server is a queue or a store, or the user set
+    /// `noeviction`.
     pub(crate) fn wants_data_kept(&self, server: &Container) -> bool {
         match self.deciding_purpose() {
             Some(purpose) if purpose.keeps_keys() => true,
@@ -37,28 +40,32 @@ impl Scene<'_> {
         }
     }
 
-    /// Returns the fix that gives a server an eviction policy. To declare a cache is to consent to that on running data.
-    pub(crate) fn add_eviction(&self, server: &Container, policy: &str) -> Proposal {
+    /// Returns the fix that sets a server's `maxmemory-policy`. A user who declares the server a cache consents to this
+    /// fix even if the server already has data.
+    pub(crate) fn add_eviction(&self, server: &Container, eviction_policy: &str) -> Proposal {
         let is_declared = self.purpose().is_some_and(|purpose| purpose.is_declared() && purpose.may_lose_keys());
         if is_declared && !is_unbounded(server) {
-            return self.add_directive(server, MAXMEMORY_POLICY, policy.into());
+            return self.add_directive(server, MAXMEMORY_POLICY, eviction_policy.into());
         }
-        Proposal::directive(self.context(), server, MAXMEMORY_POLICY, policy.into(), Vec::new())
+        Proposal::directive(self.context(), server, MAXMEMORY_POLICY, eviction_policy.into(), Vec::new())
     }
 
-    /// Finds `plimsoll.dev/purpose` in the `annotations` or `labels` of the workload and its Pod template.
-    pub(crate) fn purpose_places(&self, map: &str) -> Vec<Pointer> {
+    /// Returns the pointers to `plimsoll.dev/purpose` in the workload and its Pod template. `metadata_field` is
+    /// `annotations` or `labels`.
+    pub(crate) fn purpose_places(&self, metadata_field: &str) -> Vec<Pointer> {
         let mut places = Vec::new();
-        for holder in [&Pointer::root(), &self.workload().template] {
-            let entries = holder.find(self.object()).and_then(|holder| member(member(holder, "metadata")?, map));
+        for owner in [&Pointer::root(), &self.workload().template] {
+            let entries =
+                owner.find(self.object()).and_then(|owner| member(member(owner, "metadata")?, metadata_field));
             if entries.is_some_and(|entries| member(entries, PURPOSE).is_some()) {
-                places.push(holder.key("metadata").key(map).key(PURPOSE));
+                places.push(owner.key("metadata").key(metadata_field).key(PURPOSE));
             }
         }
         places
     }
 
-    /// Returns the strictest declaration. Of equal ones it is one that the webhook sees.
+    /// Returns the strictest declared purpose. Of equally strict declarations, one that the webhook can see is
+    /// preferred.
     pub(crate) fn find_declared_purpose(
         &self,
         by_policy: Option<Purpose>,
@@ -94,23 +101,26 @@ impl Scene<'_> {
         })
     }
 
-    /// Returns the purpose if it needs durable files under every profile: a queue, or a store with the only copy of its data.
+    /// Returns the purpose if it requires durable storage under every profile: a queue, or a store with the only copy
+    /// of its data.
     pub(crate) fn find_durable_purpose(&self) -> Option<KnownPurpose> {
         let purpose = self.purpose()?;
         if purpose.value == Purpose::Queue || purpose.only_copy_of.is_some() {
             return Some(purpose.clone());
         }
-        // Declaring such a server a store hides nothing.
+        // If the labels show that the server has the only copy of its data, declaring it a store does not override
+        // that.
         self.infer_from_labels().filter(|inferred| purpose.keeps_keys() && inferred.only_copy_of.is_some())
     }
 
-    /// Returns the harm that eviction does to the application that bundles the server. No declared purpose changes it.
+    /// Describes the harm that key eviction does to the application that ships this server, regardless of any declared
+    /// purpose.
     pub(crate) fn eviction_risk(&self) -> Option<&'static str> {
         self.infer_from_labels()?.eviction_risk
     }
 
-    /// A shared server is seldom a cache, and some of its clients may be out of sight. So a cache needs a server that is
-    /// named after the application, and no other client.
+    /// Infers purposes from the clients. A shared server is seldom a cache, and some clients may be unknown. So a cache
+    /// is inferred only if the server is named after the application and has no other client.
     fn infer_from_clients(&self, repository: Option<&RepositoryEvidence>) -> Vec<KnownPurpose> {
         let server = &self.workload().object;
         let clients = repository.map_or_else(|| self.list_clients(), |repository| repository.clients.iter().collect());
@@ -118,17 +128,18 @@ impl Scene<'_> {
         let (mut may_be_shared, mut others) = (false, Vec::new());
         for connection in self.connections_among(&clients, &[ClientRole::Application, ClientRole::Gateway]) {
             let client = &connection.from;
-            let signs = connection.mentions.iter().filter_map(|mention| client.client.signs.sign_for(&mention.usage));
-            let Some(sign) = signs.max_by_key(|sign| sign.purpose) else {
+            let heuristics =
+                connection.mentions.iter().filter_map(|mention| client.client.signs.sign_for(&mention.usage));
+            let Some(heuristic) = heuristics.max_by_key(|heuristic| heuristic.purpose) else {
                 may_be_shared = true;
                 others.extend((!self.hides(&client.name)).then(|| client.name.to_string()));
                 continue;
             };
-            may_be_shared |= !sign.is_named_in(&server.name) && !sign.is_named_in(&server.namespace);
+            may_be_shared |= !heuristic.is_named_in(&server.name) && !heuristic.is_named_in(&server.namespace);
             if self.hides(&client.name) {
-                purposes.push(sign.to_purpose(HIDDEN_CLIENT));
+                purposes.push(heuristic.to_purpose(HIDDEN_CLIENT));
             } else {
-                purposes.push(sign.to_purpose(&client.name.to_string()));
+                purposes.push(heuristic.to_purpose(&client.name.to_string()));
             }
         }
         if may_be_shared {
@@ -155,25 +166,25 @@ impl Scene<'_> {
         purposes
     }
 
-    /// Returns true if a report must not name an object: the server's team may have no right to see other namespaces.
+    /// Returns true if a report must not name `object`, because the server's team may lack access to other namespaces.
     fn hides(&self, object: &ObjectRef) -> bool {
         self.context().door == Door::Cluster && object.namespace != self.workload().object.namespace
     }
 
-    /// Finds an application that has the server as its sidecar.
+    /// Infers the purpose from an application container that runs the server as its sidecar.
     fn infer_from_own_pod(&self) -> Option<KnownPurpose> {
-        let mut signs = ClientSigns::default();
+        let mut heuristics = ClientSigns::default();
         for container in list(self.pod_spec(), "/containers") {
             if self.workload().redis_containers().all(|redis| redis.name != text(container, "/name")) {
-                signs.read_container(text(container, "/image"), &command_line(container));
+                heuristics.read_container(text(container, "/image"), &command_line(container));
             }
         }
-        let sign = signs.sign_for(&SettingUse::General)?;
-        Some(sign.to_purpose("its own Pod")).filter(KnownPurpose::keeps_keys)
+        let heuristic = heuristics.sign_for(&SettingUse::General)?;
+        Some(heuristic.to_purpose("its own Pod")).filter(KnownPurpose::keeps_keys)
     }
 }
 
-/// Returns a server's maxmemory-policy if that evicts keys.
+/// Returns a server's `maxmemory-policy` setting if the policy evicts keys.
 pub(crate) fn evicting_policy(server: &Container) -> Option<&Setting<String>> {
     let policy = server.config.as_ref()?.maxmemory_policy.value();
     policy.filter(|policy| {
@@ -181,7 +192,7 @@ pub(crate) fn evicting_policy(server: &Container) -> Option<&Setting<String>> {
     })
 }
 
-/// Returns true if somebody wrote `maxmemory-policy noeviction`, and so said that no key may be lost.
+/// Returns true if the user set `maxmemory-policy noeviction` explicitly, which signals that no key may be lost.
 fn writes_noeviction(server: &Container) -> bool {
     let policy = server.config.as_ref().and_then(|config| config.maxmemory_policy.value());
     policy.is_some_and(|policy| policy.value.eq_ignore_ascii_case("noeviction"))

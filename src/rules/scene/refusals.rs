@@ -1,4 +1,5 @@
-//! The objects that a change does not simply update: the API server refuses them, or the deployer deletes them.
+//! Finds the objects that a change can't update in place, because the API server refuses the update or the deployment
+//! tool deletes the object.
 
 use std::fmt;
 
@@ -8,23 +9,23 @@ use super::lists::Scene;
 use crate::kubernetes::{RefusalCause, RefusedChange, list_refused_changes};
 use crate::rules::transition::{Applier, ApplyMode, OnRefusal, Relocation, Teardown, TeardownCause, Tool, Transition};
 
-/// An object on both sides of a change.
+/// The versions of one object before and after a change.
 pub(crate) struct Update<'a> {
     pub(crate) old: &'a Value,
     pub(crate) new: &'a Value,
 }
 
-/// The reason why a deployer deletes an object.
+/// The reason why a deployment tool, such as Helm or Argo CD, deletes an object.
 #[derive(Debug, Clone)]
 pub(crate) enum Removal {
     Teardown(Teardown),
-    /// It creates the object again.
+    /// The deployment tool deletes and recreates the object to force the change.
     Forced {
         tool: Tool,
         kind: String,
         is_certain: bool,
     },
-    /// The object has left the manifests.
+    /// The deployment tool prunes the object, because it was removed from the manifests.
     Pruned {
         tool: Tool,
         kind: String,
@@ -33,7 +34,8 @@ pub(crate) enum Removal {
 }
 
 impl Removal {
-    /// Returns `None` if the tool leaves an object alone that is no longer among its manifests.
+    /// Returns the removal of an object that is no longer in the manifests; `None` if the deployment tool does not
+    /// prune it.
     pub(super) fn by_pruning(applier: Applier, object: &Value) -> Option<Self> {
         let (tool, prunes) = (applier.tool, applier.for_object(object).prunes);
         if prunes == Some(false) || tool.spares_at_pruning(object) {
@@ -77,7 +79,8 @@ impl<'a> Scene<'a> {
         self.transition().map(|transition| transition.applier).unwrap_or_default().for_object(object)
     }
 
-    /// Lists the workload and those of its neighbours that exist on both sides. An operator's objects are left to it.
+    /// Lists the old and new versions of the workload and of its related objects. The list is empty if an operator
+    /// manages the workload.
     pub(crate) fn list_updates(&self) -> Vec<Update<'a>> {
         let mut updates = Vec::new();
         let Some(old_scene) = self.old_scene() else { return updates };
@@ -96,7 +99,7 @@ impl<'a> Scene<'a> {
         updates
     }
 
-    /// Lists the refusals that the deployer's way of applying may meet.
+    /// Lists the changes from `old` to `new` that the API server may refuse, given the deployment tool's apply mode.
     pub(crate) fn list_refusals(&self, old: &Value, new: &Value) -> Vec<RefusedChange> {
         let mode = self.applier_of(new).mode;
         let mut refusals = list_refused_changes(old, new);
@@ -116,12 +119,13 @@ impl<'a> Scene<'a> {
         }
     }
 
-    /// Finds the reason why the deployer deletes an object. `new` is `None` if the change takes it out of the manifests.
+    /// Finds the reason why the deployment tool deletes an object. `new` is `None` if the change removes the object
+    /// from the manifests.
     pub(crate) fn find_removal(&self, old: &Value, new: Option<&Value>) -> Option<Removal> {
         let teardown = self.find_teardown();
         let own = match new {
             Some(new) => self.find_forcing(old, new),
-            // The new owner never had the object, so it does not prune it.
+            // After a teardown, the new owner of the manifests never managed the object, and so does not prune it.
             None if teardown.is_some() => None,
             None => Removal::by_pruning(self.transition()?.applier, old),
         };
@@ -133,7 +137,7 @@ impl<'a> Scene<'a> {
         }
     }
 
-    /// Finds the reason why the deployer deletes the old workload.
+    /// Finds the reason why the deployment tool deletes the old workload.
     pub(crate) fn find_own_removal(&self) -> Option<Removal> {
         self.find_removal(self.before?.object, self.is_updated().then(|| self.object()))
     }
@@ -151,7 +155,7 @@ impl<'a> Scene<'a> {
     }
 
     fn find_forcing(&self, old: &Value, new: &Value) -> Option<Removal> {
-        // Since 3.4, Argo CD also obeys the options of the live object.
+        // Since version 3.4, Argo CD also honours the sync options on the live object.
         let live = self.applier_of(old);
         let applier = if live.always_recreates() { live } else { self.applier_of(new) };
         if applier.on_refusal != OnRefusal::Force || self.operator_kind().is_some() {

@@ -1,4 +1,4 @@
-//! The part that one workload plays in a replication, as far as its own manifest tells.
+//! Determines the replication role of a workload's servers: master, replica or both.
 
 use super::lists::Scene;
 use super::scripts::Commands;
@@ -8,23 +8,24 @@ use crate::workload::{Config, Container, Persistence, Topology, Workload};
 /// The roles in which the servers of a workload start.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum StartsAs<'a> {
-    /// None follows a master.
+    /// No server of the workload replicates from a master.
     Master,
-    /// All follow this host, which may hold a placeholder.
+    /// All servers replicate from this host, which may contain a placeholder.
     Replica(&'a str),
-    /// One is the master, and the others follow it.
+    /// One server of the workload is the master, and the others are its replicas.
     Both,
 }
 
 impl<'a> Scene<'a> {
-    /// Returns the number of servers over all Pods; `None` if the workload does not say.
+    /// Returns the number of servers across all of the workload's Pods; `None` if the number of Pods is unknown.
     pub(crate) fn server_count(&self) -> Option<u64> {
         let workload = self.workload();
         let pods = if workload.object.kind == "Pod" { 1 } else { *workload.replicas.value()? };
         Some(pods.saturating_mul(u64::try_from(workload.servers().count()).ok()?))
     }
 
-    /// Returns the roles of the servers; `None` for a Cluster, a workload without servers, or an unknown start.
+    /// Returns the role in which the servers start; `None` for a Redis Cluster, an unknown topology, or a workload
+    /// without servers.
     pub(crate) fn starts_as(&self) -> Option<StartsAs<'a>> {
         let workload = self.workload();
         if matches!(workload.topology, Topology::Cluster | Topology::Unknown) || self.server_count() == Some(0) {
@@ -34,7 +35,7 @@ impl<'a> Scene<'a> {
         let hosts: Vec<Option<&str>> = configs.flat_map(Config::master_hosts).collect();
         let has_several = self.server_count().is_some_and(|count| count > 1);
         let Some(host) = hosts.iter().flatten().next().copied() else {
-            // Servers that don't follow from their start may be told to later, by a script or an operator.
+            // A script or an operator may later make replicas of servers that start without `replicaof`.
             let is_joined = has_several && workload.topology != Topology::Standalone;
             return hosts.first().map(|_| if is_joined { StartsAs::Both } else { StartsAs::Master });
         };
@@ -47,23 +48,24 @@ impl<'a> Scene<'a> {
         self.workload().topology == Topology::Sentinel || !self.sentinel_partners().is_empty()
     }
 
-    /// Returns true if replicas are known to follow a master of this workload, or to follow it after a failover.
+    /// Returns true if replicas are known to replicate from a server of this workload, now or after a failover.
     pub(crate) fn feeds_replicas(&self) -> bool {
         match self.starts_as() {
             Some(StartsAs::Both) => self.server_count().is_some_and(|count| count > 1) || self.has_followers(),
-            // A chart's master knows from its scripts that the release has replicas.
+            // The scripts in a chart's master workload reveal that the release also has replicas.
             Some(StartsAs::Master) => self.workload().topology == Topology::Replication || self.has_followers(),
             Some(StartsAs::Replica(_)) => self.workload().servers().any(is_promotable) && self.is_under_sentinel(),
             None => false,
         }
     }
 
-    /// Returns true if the workload reads as standalone, and replicas in another workload follow it.
+    /// Returns true if the workload's own manifest looks standalone, but another workload replicates from it.
     pub(crate) fn is_master_of_others(&self) -> bool {
         self.workload().topology == Topology::Standalone && self.has_followers()
     }
 
-    /// Returns the model of such a master, in which its servers need room for those replicas.
+    /// Returns a copy of the model in which the servers are marked as having replicas, which need extra memory. Returns
+    /// `None` unless the workload looks standalone and another workload replicates from it.
     pub(crate) fn model_with_followers(&self) -> Option<Workload> {
         let mut workload = self.is_master_of_others().then(|| self.workload().clone())?;
         for config in workload.containers.iter_mut().filter_map(|container| container.config.as_mut()) {
@@ -72,7 +74,8 @@ impl<'a> Scene<'a> {
         Some(workload)
     }
 
-    /// A `replicaof` line that a script writes for some Pods only reads as a placeholder.
+    /// Returns true if `host` may be a Pod of this workload. If a script writes `replicaof` for only some Pods, the
+    /// model has a placeholder as the host.
     fn may_be_own_pod(&self, host: &str) -> bool {
         let workload = self.workload();
         if !has_placeholder(host.as_bytes()) {

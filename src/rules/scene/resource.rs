@@ -1,4 +1,4 @@
-//! The operator's resource that the workload is made from.
+//! Reads the custom resource from which an operator makes the workload.
 
 use super::lists::Scene;
 use crate::kubernetes::{Place, Pointer};
@@ -18,12 +18,12 @@ impl Scene<'_> {
         self.component.is_some_and(|component| component.resource.kind == kind)
     }
 
-    /// Returns the field of the operator's resource that decides a place.
+    /// Returns the pointer to the custom resource's field that determines `place` in the generated workload.
     pub(crate) fn field_of_resource(&self, place: &Place) -> Option<Pointer> {
         Some(self.component?.locate(place).at)
     }
 
-    /// Returns true if the resource does not ask its operator for a feature.
+    /// Returns true if the custom resource leaves an optional feature of its operator, such as a claim, turned off.
     pub(crate) fn lacks_feature(&self, feature: Feature) -> bool {
         self.component.is_some_and(|component| component.switches.iter().any(|switch| switch.feature == feature))
     }
@@ -34,14 +34,15 @@ impl Scene<'_> {
         operator.is_some_and(|operator| operator.ignored_annotations().is_some())
     }
 
-    /// Returns the number of shards of a `ValkeyCluster`, on the component of its first node.
+    /// Returns the number of shards of a `ValkeyCluster`; `None` unless this component is the resource's first node.
     pub(crate) fn valkey_shards(&self) -> Option<u64> {
         let first =
             self.component.filter(|component| component.resource.kind == "ValkeyCluster" && !component.is_twin)?;
         u64::try_from(1 + first.twins.iter().filter(|name| name.ends_with("-0")).count()).ok()
     }
 
-    /// Returns the operator's notes of one kind as findings of a rule, on the resource.
+    /// Converts the component's operator notes of the given `kind` into violations of `rule`, placed on the custom
+    /// resource.
     pub(crate) fn note_findings(&self, rule: &RuleInfo, kind: NoteKind) -> Vec<Violation> {
         let Some(component) = self.component else { return Vec::new() };
         let mut findings = Vec::new();

@@ -1,4 +1,4 @@
-//! The changes that stop all Pods of a workload at once, so that none can take over from another.
+//! Detects the changes that stop all Pods of a workload at once, so that no Pod can take over from another.
 
 use std::fmt;
 
@@ -9,10 +9,10 @@ use super::refusals::Removal;
 use super::replication::StartsAs;
 use crate::workload::{Claim, Persistence, Strategy, Topology, Volume, VolumeSource, Workload};
 
-/// The reason why a restart is no rolling one.
+/// The reason why a change stops all Pods at once instead of one by one.
 #[derive(Debug, Clone)]
 pub(crate) enum FullStop {
-    /// The deployer deletes the workload, and creates it again.
+    /// The deployment tool deletes and recreates the workload.
     Removal(Removal),
     Recreate,
     MaxUnavailable,
@@ -29,7 +29,7 @@ impl fmt::Display for FullStop {
 }
 
 impl Scene<'_> {
-    /// Returns `None` for a rolling restart, and for a workload with a single Pod.
+    /// Returns the reason why the change stops all Pods at once; `None` for a rolling restart or a single Pod.
     pub(crate) fn find_full_stop(&self) -> Option<FullStop> {
         let transition = self.transition()?;
         let pods = *self.workload().replicas.value()?;
@@ -44,7 +44,7 @@ impl Scene<'_> {
         }
     }
 
-    /// Returns true if a change replaces the Pods of a Cluster, and each loses its nodes.conf.
+    /// Returns true if a change replaces the Pods of a Redis Cluster, and each Pod loses its `nodes.conf`.
     pub(crate) fn dissolves_cluster(&self) -> bool {
         let rolls_out = self.is_updated() && self.transition().is_some_and(|transition| transition.rolls_out);
         if !rolls_out || self.workload().topology != Topology::Cluster || self.workload().replicas.value() == Some(&0) {
@@ -53,11 +53,11 @@ impl Scene<'_> {
         let Some(old) = self.old_scene().filter(|old| old.workload().replicas.value() != Some(&0)) else {
             return false;
         };
-        // A script that comes with the change may join the new nodes.
+        // A script in the new version of the workload may join the new nodes to the Cluster again.
         old.find_unmended_nodes_file().is_some_and(|file| file.is_lost) && self.scripts_join_no_nodes()
     }
 
-    /// Returns true if the workload holds the master and the replicas that would take over from it.
+    /// Returns true if the workload contains both the master and the replicas that would take over in a failover.
     pub(crate) fn fails_over_within(&self) -> bool {
         matches!(self.workload().topology, Topology::Sentinel | Topology::Cluster)
             && !matches!(self.starts_as(), Some(StartsAs::Replica(_)))
@@ -79,16 +79,16 @@ pub(crate) fn find_overlapped_volume(workload: &Workload) -> Option<&Volume> {
     })
 }
 
-fn read_strategy(spec: &Value, pods: u64) -> Option<FullStop> {
+fn read_strategy(spec: &Value, pod_count: u64) -> Option<FullStop> {
     let strategy = spec.get("updateStrategy").unwrap_or(&spec["strategy"]);
     if strategy["type"] == "Recreate" {
         return Some(FullStop::Recreate);
     }
     let rolling = &strategy["rollingUpdate"];
     let covers_all = match &rolling["maxUnavailable"] {
-        // The controllers round a percentage down.
+        // The controllers round a percentage down, so only 100% stops all Pods.
         Value::String(share) => share == "100%",
-        count => count.as_u64() >= Some(pods),
+        count => count.as_u64() >= Some(pod_count),
     };
     (covers_all && rolling["partition"].as_u64().unwrap_or(0) == 0).then_some(FullStop::MaxUnavailable)
 }
@@ -100,7 +100,7 @@ mod tests {
     use super::read_strategy;
 
     #[test]
-    fn one_pod_that_stays_makes_a_rolling_restart() {
+    fn stops_all_pods_only_if_max_unavailable_covers_them() {
         for (rolling, stops_all) in [
             (json!({"maxUnavailable": 3}), true),
             (json!({"maxUnavailable": "100%"}), true),

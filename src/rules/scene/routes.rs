@@ -1,4 +1,4 @@
-//! The way through the network from a replica or Sentinel to its master: the name, the NetworkPolicies, the port.
+//! Checks the network path from a replica or Sentinel to its master: the host name, the NetworkPolicies and the port.
 
 use std::net::IpAddr;
 
@@ -14,13 +14,14 @@ use crate::kubernetes::{Seen, field, json, list, service_selects, text};
 use crate::redis::has_placeholder;
 use crate::workload::Topology;
 
-/// The ports of a cluster's DNS Pods. OpenShift's listen on the second.
+/// The ports of a cluster's DNS Pods. OpenShift's DNS Pods listen on 5353.
 const DNS_PORTS: [u64; 2] = [53, 5353];
 
-/// The reason why a connection does not arrive. A policy is one of those that isolate the Pods.
+/// The reason why a connection does not reach the master. In each variant, `policy` is a NetworkPolicy that isolates
+/// the Pods.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Obstacle<'a> {
-    /// `port` is the master's, if it is known.
+    /// No egress rule allows traffic to the master. `port` is the master's port, if it is known.
     Egress {
         policy: &'a Value,
         port: Option<u16>,
@@ -31,17 +32,18 @@ pub(crate) enum Obstacle<'a> {
     Ingress {
         policy: &'a Value,
     },
-    /// The master's Pod does not listen on the port.
+    /// The master's Pod does not listen on `port`. `open` is a port that the master does listen on.
     ClosedPort {
         port: u16,
         open: u16,
     },
-    /// The host is in a namespace without that Service, and the workload's own namespace has one of that name.
+    /// The host name refers to a Service in another namespace, but the Service exists only in the workload's own
+    /// namespace.
     OtherNamespace,
 }
 
 impl<'a> Scene<'a> {
-    /// Returns the first obstacle on the way of a link.
+    /// Returns the first problem that keeps a replica or Sentinel from connecting to its master.
     pub(crate) fn obstacle(&self, link: &Link) -> Option<Obstacle<'a>> {
         let name = self.master_name(link);
         if name.as_deref().is_some_and(|name| self.names_other_namespace(name)) {
@@ -61,7 +63,7 @@ impl<'a> Scene<'a> {
         } else {
             link.host.is_some_and(|host| self.classify_host(host) == Host::OwnPod)
         };
-        // Policies don't apply within a Pod, and most network plugins ignore Pods on the node's network.
+        // NetworkPolicies don't apply within a Pod, and most network plugins ignore Pods on the host network.
         if is_local || self.pod_spec()["hostNetwork"] == true {
             return None;
         }
@@ -78,14 +80,15 @@ impl<'a> Scene<'a> {
                 return Some(Obstacle::Dns { policy });
             }
         }
-        // The ports on which the Pods of one Sentinel set or Cluster talk have a rule of their own.
+        // A separate Plimsoll rule checks the ports between the Pods of one Sentinel setup or Redis Cluster.
         if is_own && self.workload().topology != Topology::Replication {
             return None;
         }
         self.find_closed_ingress(master.as_ref()?, port)
     }
 
-    /// Returns the host of a link. A line that a script writes for some Pods only has its host in that script.
+    /// Returns the master's host name. If a script writes `replicaof` for only some Pods, the host is read from the
+    /// script.
     fn master_name(&self, link: &Link) -> Option<String> {
         let host = link.host?;
         if host != UNKNOWN_HOST {
@@ -98,7 +101,8 @@ impl<'a> Scene<'a> {
         (name.contains('.') && !name.contains('$')).then(|| name.to_owned())
     }
 
-    /// Finds a policy that opens the master's port to some Pods, while none opens it to these.
+    /// Finds a NetworkPolicy that opens the master's port to some Pods, if no policy opens the port to this workload's
+    /// Pods.
     fn find_closed_ingress(&self, master: &Scene, port: Option<u16>) -> Option<Obstacle<'a>> {
         let mut closed = None;
         for policy in self.policies_for(Direction::Ingress, master.pod_labels())? {
@@ -112,7 +116,7 @@ impl<'a> Scene<'a> {
         closed
     }
 
-    /// Returns true if a rule's ports include this one; any port of a server, if it is unknown.
+    /// Returns true if a NetworkPolicy rule includes `port`. If `port` is `None`, any port of a server counts.
     fn may_cover(&self, rule: &Value, port: Option<u16>) -> bool {
         if let Some(port) = port {
             return self.covers_port(rule, port);
@@ -125,7 +129,7 @@ impl<'a> Scene<'a> {
         self.workload().servers().flat_map(|server| self.auth(server).ports()).collect()
     }
 
-    /// Returns a port that the servers listen on, if nothing in their Pod can be listening on this one.
+    /// Returns a port that the servers listen on, if no container in their Pod can be listening on `port`.
     fn other_port_than(&self, port: u16) -> Option<u16> {
         let has_host_port = self
             .all_containers()
@@ -150,7 +154,7 @@ impl<'a> Scene<'a> {
         else {
             return false;
         };
-        // Another domain may be that of another cluster.
+        // A host with another DNS domain may be in another cluster.
         let is_here = matches!(domain, [] | ["cluster", "local"] | ["cluster", "local", ""]);
         if !is_here || own.is_empty() || *namespace == own || has_placeholder(namespace.as_bytes()) {
             return false;
@@ -171,7 +175,7 @@ impl<'a> Scene<'a> {
             && !json::mentions(&pod["dnsConfig"], "use-vc")
     }
 
-    /// Returns true if an egress rule may let UDP reach the cluster's DNS Pods, which are in a namespace of the system.
+    /// Returns true if an egress rule may let UDP reach the cluster's DNS Pods, which run in a system namespace.
     fn may_reach_dns(&self, rule: &Value) -> bool {
         let (ports, peers) = (list(rule, "/ports"), list(rule, "/to"));
         let own = self.workload().object.namespace.as_str();
@@ -192,10 +196,10 @@ fn is_only_for_dns(rule: &Value) -> bool {
     !ports.is_empty() && ports.iter().all(|entry| entry["port"] == 53 && entry["endPort"].is_null())
 }
 
-fn may_be_dns_port(entry: &Value) -> bool {
-    let Some(first) = entry["port"].as_u64() else { return text(entry, "/protocol") == "UDP" };
-    let range = first..=entry["endPort"].as_u64().unwrap_or(first);
-    text(entry, "/protocol") == "UDP" && DNS_PORTS.iter().any(|port| range.contains(port))
+fn may_be_dns_port(rule_port: &Value) -> bool {
+    let Some(first) = rule_port["port"].as_u64() else { return text(rule_port, "/protocol") == "UDP" };
+    let range = first..=rule_port["endPort"].as_u64().unwrap_or(first);
+    text(rule_port, "/protocol") == "UDP" && DNS_PORTS.iter().any(|port| range.contains(port))
 }
 
 fn may_be_dns_peer(peer: &Value, own_namespace: &str) -> bool {

@@ -1,35 +1,35 @@
-//! The text in which rules search the commands and scripts of a Pod.
+//! The normalised text of a Pod's commands and scripts, which rules search for keywords.
 
-/// Commands and scripts as one text: in lower case, without comments and quotes, with one blank between words.
+/// A Pod's commands and scripts as one text: in lower case, without comments and quotes, with one space between words.
 pub(crate) struct Scripts {
     pub(super) text: String,
-    /// False if they run a script or an agent that can't be read.
+    /// False if the Pod also runs a script or a helper program whose contents can't be read.
     pub(crate) is_complete: bool,
 }
 
 impl Scripts {
-    /// Returns true if they hold these words, given in lower case.
-    pub(crate) fn mentions(&self, words: &str) -> bool {
-        self.text.contains(words)
+    /// Returns true if the scripts contain `phrase`, which must be in lower case.
+    pub(crate) fn mentions(&self, phrase: &str) -> bool {
+        self.text.contains(phrase)
     }
 
-    /// Returns true if they are complete and hold none of these.
-    pub(crate) fn lack(&self, words: &[&str]) -> bool {
-        self.is_complete && !words.iter().any(|words| self.mentions(words))
+    /// Returns true if all scripts could be read and they contain none of `phrases`.
+    pub(crate) fn lack(&self, phrases: &[&str]) -> bool {
+        self.is_complete && !phrases.iter().any(|phrase| self.mentions(phrase))
     }
 
     pub(crate) fn lines(&self) -> impl Iterator<Item = &str> {
         self.text.lines()
     }
 
-    /// Lists the numbers that follow a word, after a blank or `=`.
+    /// Lists the numbers that follow `word` in the scripts, after a space or `=`.
     pub(crate) fn numbers_after(&self, word: &str) -> impl Iterator<Item = u64> {
         self.text.split(word).skip(1).filter_map(|rest| {
             rest.strip_prefix([' ', '='])?.split(|letter: char| !letter.is_ascii_digit()).next()?.parse().ok()
         })
     }
 
-    /// Returns the number of replicas for each master with which they create a Cluster.
+    /// Returns the number of replicas per master with which the scripts create a Redis Cluster.
     pub(crate) fn cluster_replicas(&self) -> Option<u64> {
         self.numbers_after("--cluster-replicas").chain(self.numbers_after("_cluster_replicas")).next()
     }

@@ -1,4 +1,4 @@
-//! The commands of a Pod and the mounted scripts that they name, searched without running them.
+//! Collects the commands of a Pod and the mounted scripts that they call, so that rules can search them as text.
 
 use serde_json::Value;
 
@@ -8,15 +8,15 @@ use crate::kubernetes::{list, said, text};
 use crate::shell::base_name;
 use crate::workload::Role;
 
-/// The most mounted files that one search follows.
+/// The maximum number of mounted files that are considered as scripts.
 const MAX_FILES: usize = 64;
-/// The words that may come before the program of a command.
+/// The shells and wrappers that may come before the real program in a command.
 const WRAPPERS: [&str; 6] = ["sh", "bash", "ash", "dash", "env", "exec"];
 
-/// The commands to read.
+/// The selection of a Pod's commands that a rule searches.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Commands {
-    /// `command`, `args` and variables of the servers and init containers.
+    /// The `command`, `args` and environment variables of the servers and init containers.
     Start,
     /// The preStop hooks of all containers.
     Stop,
@@ -41,17 +41,18 @@ impl Commands {
 }
 
 impl Scene<'_> {
-    /// Reads commands of the Pod, and the mounted scripts that these name in turn.
-    pub(crate) fn scripts(&self, commands: Commands) -> &Scripts {
-        self.scripts[commands as usize].get_or_init(|| self.read_scripts(commands))
+    /// Returns the text of the Pod's commands in `scope`, and of the mounted scripts that they refer to. The text is
+    /// cached.
+    pub(crate) fn scripts(&self, scope: Commands) -> &Scripts {
+        self.scripts[scope as usize].get_or_init(|| self.read_scripts(scope))
     }
 
-    fn read_scripts(&self, commands: Commands) -> Scripts {
-        let mut scripts = Scripts { text: String::new(), is_complete: commands != Commands::All || !self.has_agent() };
+    fn read_scripts(&self, scope: Commands) -> Scripts {
+        let mut scripts = Scripts { text: String::new(), is_complete: scope != Commands::All || !self.has_agent() };
         let (mut files, mut programs) = (Vec::new(), Vec::new());
         for container in self.all_containers() {
             files.extend(self.mounted_files(container));
-            for command in self.commands_of(container, commands) {
+            for command in self.commands_of(container, scope) {
                 programs.extend(find_program(&command));
                 scripts.add(&command);
             }
@@ -76,19 +77,19 @@ impl Scene<'_> {
         scripts
     }
 
-    fn commands_of(&self, container: &Value, commands: Commands) -> Vec<String> {
-        let mut found: Vec<String> = commands.pointers().iter().map(|at| join(container, &[at])).collect();
+    fn commands_of(&self, container: &Value, scope: Commands) -> Vec<String> {
+        let mut commands: Vec<String> = scope.pointers().iter().map(|at| join(container, &[at])).collect();
         let name = text(container, "/name");
-        let is_beside = self.workload().containers.iter().any(|it| it.name == name && it.role != Role::Server);
-        if commands == Commands::All || (commands == Commands::Start && !is_beside) {
-            found.push(join(container, &["/command", "/args"]));
+        let is_beside = self.workload().containers.iter().any(|other| other.name == name && other.role != Role::Server);
+        if scope == Commands::All || (scope == Commands::Start && !is_beside) {
+            commands.push(join(container, &["/command", "/args"]));
             let variables = list(container, "/env").iter();
-            found.extend(variables.map(|entry| format!("{}={}", text(entry, "/name"), text(entry, "/value"))));
+            commands.extend(variables.map(|entry| format!("{}={}", text(entry, "/name"), text(entry, "/value"))));
         }
-        found
+        commands
     }
 
-    /// Returns true if a container beside the servers runs the entrypoint of some tool for Redis.
+    /// Returns true if a sidecar runs the default entrypoint of a Redis-related image, so that its actions are unknown.
     fn has_agent(&self) -> bool {
         self.workload().containers.iter().any(|container| {
             matches!(container.role, Role::Other | Role::Unknown | Role::Client)
@@ -101,14 +102,14 @@ impl Scene<'_> {
 fn join(container: &Value, pointers: &[&str]) -> String {
     let mut command = String::new();
     for word in pointers.iter().flat_map(|pointer| said(container, pointer)) {
-        // An inline script may begin with a comment.
+        // An inline script that begins with a comment needs its own line, so that the comment is recognised.
         command.push(if word.starts_with('#') { '\n' } else { ' ' });
         command.push_str(&word);
     }
     command
 }
 
-/// Returns the program of a command, if that is given by its path.
+/// Returns the program that a command runs, if the command gives the program as an absolute path.
 fn find_program(command: &str) -> Option<String> {
     let mut words = command.split_whitespace();
     let program = words.find(|word| !word.starts_with('-') && !WRAPPERS.contains(&base_name(word)))?;
@@ -120,7 +121,7 @@ fn extension_of(path: &str) -> &str {
     path.rsplit_once('.').map_or("", |(_, extension)| extension)
 }
 
-/// Returns true for the programs and scripts that public images bring.
+/// Returns true if `path` is a well-known program or script that public images include.
 fn is_of_image(path: &str) -> bool {
     let name = base_name(path);
     let is_bitnamis = path.starts_with("/opt/bitnami/scripts/") && !path.contains("start-scripts");

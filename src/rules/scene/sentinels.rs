@@ -1,4 +1,5 @@
-//! Sentinels whose master is not written out: the servers that they may watch, and the lines that their scripts write.
+//! Handles Sentinels whose master's host is unknown: guesses the servers that they watch, and searches the scripts that
+//! write their configuration.
 
 use serde_json::Value;
 
@@ -11,7 +12,8 @@ use crate::kubernetes::{list, text};
 use crate::workload::Topology;
 
 impl<'a> Scene<'a> {
-    /// Returns true if Sentinels watch these servers, or if Sentinels nearby watch a master that can't be found.
+    /// Returns true if Sentinels watch these servers, or if the servers are replicated and Sentinels in the namespace
+    /// watch a master that can't be found.
     pub(crate) fn may_be_under_sentinel(&self) -> bool {
         if self.is_under_sentinel() {
             return true;
@@ -22,8 +24,8 @@ impl<'a> Scene<'a> {
         self.neighbours(&["sentinel", "SENTINEL"]).iter().any(|other| self.of(other).watches_unknown_master())
     }
 
-    /// Lists the workloads among which these Sentinels look their master up: those that their scripts name, or else all that
-    /// replicate. Servers with Sentinels of their own are left out.
+    /// Lists the workloads that may run the master of this workload's Sentinels: the workloads that the scripts
+    /// mention, or else all replicated workloads. Workloads with their own Sentinels are excluded.
     pub(crate) fn guess_watched_servers(&self) -> Vec<Partner<'a>> {
         let mut servers = self.neighbours(&["redis", "valkey", "keydb"]);
         servers.retain(|other| other.workload.servers().next().is_some() && other.workload.sentinels.is_none());
@@ -35,12 +37,14 @@ impl<'a> Scene<'a> {
         servers
     }
 
-    /// Returns true if the texts that a Sentinel's file is made from are all at hand, and none has `auth-pass`.
+    /// Returns true if all scripts and files that produce the Sentinel's configuration are readable, and none has
+    /// `auth-pass`.
     pub(crate) fn writes_no_auth_pass(&self) -> bool {
         self.read_sentinel_sources().is_some_and(|sources| sources.lack(&["auth-pass"]))
     }
 
-    /// Returns the one port that those texts set, in a Pod without a server.
+    /// Returns the port that the Sentinel's scripts and files set; `None` if it is ambiguous or the Pod also runs a
+    /// server.
     pub(crate) fn find_written_sentinel_port(&self) -> Option<u16> {
         if self.workload().servers().next().is_some() {
             return None;
@@ -49,8 +53,8 @@ impl<'a> Scene<'a> {
         if sources.lack(&["tls-port"]) { find_only_port(&sources.text) } else { None }
     }
 
-    /// Joins the Pod's scripts and mounted files, since the model can't read a file into which a script writes a command's output.
-    /// Returns `None` if the Sentinel's lines may come from elsewhere.
+    /// Returns the Pod's scripts and mounted files as one text, because the model can't read a configuration file that
+    /// contains a command's output. Returns `None` if the Sentinel's configuration may have another source.
     fn read_sentinel_sources(&self) -> Option<Scripts> {
         if !list(self.pod_spec(), "/volumes").iter().all(|volume| self.shows_contents(volume)) {
             return None;
@@ -83,7 +87,7 @@ impl<'a> Scene<'a> {
     fn watches_unknown_master(&self) -> bool {
         let workload = self.workload();
         let Some(sentinels) = &workload.sentinels else { return false };
-        // Sentinels beside a master watch that one.
+        // Sentinels that run in the same workload as a master are assumed to watch that master.
         if workload.servers().next().is_some() && !matches!(self.starts_as(), Some(StartsAs::Replica(_))) {
             return false;
         }
@@ -101,7 +105,8 @@ impl<'a> Scene<'a> {
     }
 }
 
-/// Returns true for `store`, `store.shop.svc`, `store:6379`, `store-0.store` and `store-$i`.
+/// Returns true if `word` addresses the Service or StatefulSet `name`. For the name `store`, examples are `store`,
+/// `store.shop.svc`, `store:6379`, `store-0.store` and `store-$i`.
 fn is_host_of(word: &str, name: &str) -> bool {
     let Some(rest) = word.strip_prefix(name) else { return false };
     match rest.strip_prefix('-') {
@@ -110,7 +115,7 @@ fn is_host_of(word: &str, name: &str) -> bool {
     }
 }
 
-/// Finds the number after the word `port`, if it is always the same.
+/// Returns the number after the word `port` in a script; `None` unless every occurrence has the same number.
 fn find_only_port(script: &str) -> Option<u16> {
     let script = script.replace("\\n", " ");
     let words: Vec<&str> = script.split_whitespace().collect();
@@ -132,7 +137,7 @@ mod tests {
     use super::{find_only_port, is_host_of};
 
     #[test]
-    fn a_port_counts_only_if_no_line_may_set_another() {
+    fn finds_a_port_only_if_no_line_may_set_another() {
         for script in ["echo port 5000 > s.conf", "printf dir /\\nport 5000\\n", "port 5000\nsentinel announce-port 1"]
         {
             assert_eq!(find_only_port(script), Some(5000), "{script}");
@@ -143,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn a_host_is_a_service_or_a_pod() {
+    fn recognises_service_and_pod_host_names() {
         for word in ["redis", "redis.shop.svc", "redis:6379", "redis-0.redis", "redis-$i", "redis-{0..2}"] {
             assert!(is_host_of(word, "redis"), "{word}");
         }

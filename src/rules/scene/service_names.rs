@@ -1,4 +1,4 @@
-//! The names that charts and people give the Services of one Redis.
+//! The naming conventions that charts and users follow for the Services of one Redis.
 
 use super::lists::Scene;
 use crate::kubernetes::{Kind, ObjectRef, text};
@@ -6,7 +6,8 @@ use crate::kubernetes::{Kind, ObjectRef, text};
 const PRODUCTS: [&str; 3] = ["", "redis", "valkey"];
 const ENDINGS: [&str; 6] = ["", "master", "primary", "headless", "service", "svc"];
 
-/// Returns a name without its last words for the product and the role: `cart` of `cart-redis-master`, nothing of `redis`.
+/// Strips the trailing product and role words from a name: `cart-redis-master` becomes `cart`, and `redis` becomes
+/// empty.
 pub(crate) fn base_of_name(mut name: &str) -> &str {
     while !name.is_empty() {
         let (rest, last) = name.rsplit_once('-').unwrap_or(("", name));
@@ -19,29 +20,30 @@ pub(crate) fn base_of_name(mut name: &str) -> &str {
 }
 
 /// Lists the names that a Service may have had under another chart.
-pub(crate) fn list_other_names(service: &str) -> Vec<String> {
+pub(crate) fn list_other_names(service_name: &str) -> Vec<String> {
     let mut names = Vec::new();
     for product in PRODUCTS {
         for ending in ENDINGS {
             let words: Vec<&str> =
-                [base_of_name(service), product, ending].into_iter().filter(|word| !word.is_empty()).collect();
+                [base_of_name(service_name), product, ending].into_iter().filter(|word| !word.is_empty()).collect();
             names.push(words.join("-"));
         }
     }
-    names.retain(|name| name != service && !ENDINGS.contains(&name.as_str()));
+    names.retain(|name| name != service_name && !ENDINGS.contains(&name.as_str()));
     names
 }
 
 impl Scene<'_> {
-    /// Returns true if an operator's resource or a Flux release at hand may make a Service of this name, or its Pods.
-    pub(crate) fn may_be_made_elsewhere(&self, service: &str) -> bool {
+    /// Returns true if a known custom resource or Flux `HelmRelease` may create a Service of this name, or the Pods
+    /// behind it.
+    pub(crate) fn may_be_made_elsewhere(&self, service_name: &str) -> bool {
         let kinds = Kind::all().iter().filter(|kind| kind.is_operator_resource());
         let mut resources = kinds.flat_map(|kind| self.list(kind).unwrap_or_default());
-        if resources.any(|resource| service.contains(text(resource, "/metadata/name"))) {
+        if resources.any(|resource| service_name.contains(text(resource, "/metadata/name"))) {
             return true;
         }
-        let beginnings = service.match_indices('-').filter_map(|(end, _)| service.get(..end));
-        for name in beginnings.chain([service]) {
+        let beginnings = service_name.match_indices('-').filter_map(|(end, _)| service_name.get(..end));
+        for name in beginnings.chain([service_name]) {
             for version in ["v2", "v2beta2", "v2beta1"] {
                 let version = format!("helm.toolkit.fluxcd.io/{version}");
                 let release = ObjectRef::new(&version, "HelmRelease", &self.workload().object.namespace, name);

@@ -8,12 +8,14 @@ use super::lists::Scene;
 use crate::kubernetes::{Kind, Lookup, ObjectRef, is_external, json, list, service_selects, text};
 use crate::rules::info::Door;
 
-/// The labels by which a Service selects one Pod of a StatefulSet. Its controller adds them.
+/// The label with a Pod's name, which the StatefulSet controller adds. A Service can select one Pod by it or by
+/// `POD_INDEX`.
 const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
 const POD_INDEX: &str = "apps.kubernetes.io/pod-index";
 
 impl<'a> Scene<'a> {
-    /// Returns the Services that are known to select the Pods. At admission that is the governing Service at most.
+    /// Returns the Services that are known to select the workload's Pods. At admission, only the StatefulSet's
+    /// governing Service can be known.
     pub(crate) fn services(&self) -> &[&'a Value] {
         self.services.get_or_init(|| {
             let labels = self.pod_labels();
@@ -28,10 +30,11 @@ impl<'a> Scene<'a> {
         })
     }
 
-    /// Lists the Services that open the Pods outside the cluster. Admission lists them only for an open server.
+    /// Lists the Services that expose the Pods outside the cluster. At admission, the namespace's Services are listed
+    /// only if a server has no password.
     pub(crate) fn external_services(&self) -> Vec<&'a Value> {
-        let made = self.component.into_iter().flat_map(|component| component.made_of(&Kind::SERVICE));
-        let mut services: Vec<&Value> = self.governing_service().into_iter().chain(made).collect();
+        let operator_services = self.component.into_iter().flat_map(|component| component.made_of(&Kind::SERVICE));
+        let mut services: Vec<&Value> = self.governing_service().into_iter().chain(operator_services).collect();
         if self.context().door != Door::Admission || self.has_open_server() {
             let all = Lookup::All(&Kind::SERVICE, self.workload().object.namespace.clone());
             services.extend(self.inventory().look(&all).found().into_iter().flatten().map(|service| &**service));
@@ -45,7 +48,8 @@ impl<'a> Scene<'a> {
         services
     }
 
-    /// Returns true if files define a Service twice, and the definition nearest to the workload stays inside the cluster.
+    /// Returns true if the files define a Service twice, and the definition nearest to the workload is
+    /// cluster-internal.
     fn has_inner_variant(&self, service: &Value) -> bool {
         self.context().door == Door::Files
             && self.inventory().object(&ObjectRef::of(service)).found().is_some_and(|nearest| !is_external(nearest))
@@ -57,7 +61,7 @@ impl<'a> Scene<'a> {
             || self.dragonflies().iter().any(Dragonfly::is_open)
     }
 
-    /// Returns true if the namespace's Services are at hand, as they are not at admission.
+    /// Returns true if the namespace's Services can be listed, which is never the case at admission.
     pub(crate) fn knows_services(&self) -> bool {
         self.list(&Kind::SERVICE).is_some()
     }
@@ -89,21 +93,23 @@ impl<'a> Scene<'a> {
         names_pod
     }
 
-    /// Returns the port of the Pods that an entry of a Service's `ports` leads to; `None` for an unknown name and for UDP.
-    pub(crate) fn target_port(&self, entry: &Value) -> Option<u16> {
-        let number = match &entry["targetPort"] {
+    /// Returns the Pod port that an entry of a Service's `ports` forwards to; `None` for an unknown port name or for
+    /// UDP.
+    pub(crate) fn target_port(&self, service_port: &Value) -> Option<u16> {
+        let number = match &service_port["targetPort"] {
             Value::String(name) if !name.is_empty() => self.port_named(name),
-            target => target.as_u64().filter(|number| *number != 0).or_else(|| entry["port"].as_u64()),
+            target => target.as_u64().filter(|number| *number != 0).or_else(|| service_port["port"].as_u64()),
         };
-        u16::try_from(number?).ok().filter(|_| matches!(text(entry, "/protocol"), "" | "TCP"))
+        u16::try_from(number?).ok().filter(|_| matches!(text(service_port, "/protocol"), "" | "TCP"))
     }
 
-    /// Returns true if a port of a Service leads to this port of the Pods.
-    pub(crate) fn leads_to(&self, service: &Value, port: u16) -> bool {
-        list(service, "/spec/ports").iter().any(|entry| self.target_port(entry) == Some(port))
+    /// Returns true if any port of `service` forwards to `pod_port`.
+    pub(crate) fn leads_to(&self, service: &Value, pod_port: u16) -> bool {
+        list(service, "/spec/ports").iter().any(|entry| self.target_port(entry) == Some(pod_port))
     }
 
-    /// Names the governing Service if it takes a Pod out of DNS as soon as that Pod begins to stop.
+    /// Returns the name of the governing Service if that Service removes a Pod from DNS as soon as the Pod starts
+    /// terminating.
     pub(crate) fn governing_service_without_stopping_pods(&self) -> Option<&'a str> {
         let service = self.governing_service().filter(|service| service["spec"]["publishNotReadyAddresses"] != true)?;
         Some(text(service, "/metadata/name"))
@@ -116,7 +122,7 @@ impl<'a> Scene<'a> {
     }
 }
 
-/// Returns true if a Service has an address outside the cluster, and may select Pods of a workload with a Pod template.
+/// Returns true if a Service has an address outside the cluster, and may select the Pods of `workload`.
 pub(crate) fn exposes(service: &Value, workload: &Value) -> bool {
     let Some(selector) = json::at(service, "/spec/selector").and_then(Value::as_object) else { return false };
     let labels = json::at(workload, "/spec/template/metadata/labels").and_then(Value::as_object);

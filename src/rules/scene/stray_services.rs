@@ -1,4 +1,4 @@
-//! The Services that are meant for a workload, and select no Pod.
+//! Finds a Service that is intended for a workload, but whose selector matches no Pod.
 
 use serde_json::Value;
 
@@ -10,20 +10,20 @@ use crate::kubernetes::{Kind, ObjectRef, list, plain, text};
 use crate::redis::has_placeholder;
 use crate::rules::info::Door;
 
-/// Words in the keys of labels that controllers add to Pods.
+/// Substrings of the label keys that controllers add to Pods.
 const ADDED_LABELS: [&str; 5] = ["/pod-", "-hash", "topology.kubernetes.io/", "kruise.io/", "deploymentconfig"];
-/// Words in labels that a sidecar or controller may move at a failover.
+/// The words that indicate a role label, which a sidecar or controller may move to another Pod at a failover.
 const ROLE_WORDS: [&str; 7] = ["role", "master", "primary", "leader", "replica", "slave", "active"];
 
 /// A Service without endpoints.
 pub(crate) struct StrayService<'a> {
     pub(crate) service: &'a Value,
-    /// The key of a label that it asks for in vain.
+    /// The key of a label that the Service's selector requires and the Pods lack.
     pub(crate) label: &'a str,
 }
 
 impl<'a> Scene<'a> {
-    /// Finds a Service that is meant for this workload, and selects neither it nor any other. Admission finds none.
+    /// Finds a Service that is intended for this workload but selects no workload at all. Returns `None` at admission.
     pub(crate) fn find_stray_service(&self) -> Option<StrayService<'a>> {
         if !self.has_whole_pod() || !self.knows_partners() {
             return None;
@@ -58,9 +58,9 @@ impl<'a> Scene<'a> {
         let is_related = if self.services().is_empty() {
             base_of_name(name) == base_of_name(own) || (self.workloads_at_hand().len() == 1 && shares_label())
         } else if name == text(self.object(), "/spec/serviceName") {
-            false // Clients have another Service, and the governing one has a rule of its own.
+            false // Clients use another Service, and a separate rule checks the governing Service.
         } else if self.context().door == Door::Cluster {
-            name == own // An audit does not keep the labels of other workloads.
+            name == own // The cluster audit does not store the labels of other workloads.
         } else {
             name == own || (name.strip_prefix(own).is_some_and(|rest| rest.starts_with('-')) && shares_label())
         };
@@ -79,11 +79,12 @@ fn find_unmatched_label<'a>(service: &'a Value, workload: &Value) -> Option<&'a 
             continue;
         }
         let wanted = plain(wanted);
-        let is_open = has_placeholder(format!("{key} {wanted} {}", written.map(plain).unwrap_or_default()).as_bytes());
+        let is_unresolved =
+            has_placeholder(format!("{key} {wanted} {}", written.map(plain).unwrap_or_default()).as_bytes());
         let is_role = ROLE_WORDS
             .iter()
             .any(|word| key.to_ascii_lowercase().contains(word) || (written.is_none() && wanted == *word));
-        if !is_open && !is_role && !ADDED_LABELS.iter().any(|word| key.contains(word)) {
+        if !is_unresolved && !is_role && !ADDED_LABELS.iter().any(|word| key.contains(word)) {
             return Some(key);
         }
     }

@@ -1,11 +1,11 @@
-//! The threads that a server is told to run.
+//! Reads the number of threads that a server is configured to run.
 
 use super::lists::Scene;
 use super::variables::Variable;
 use crate::kubernetes::{Place, list};
 use crate::workload::{Container, Fact};
 
-/// A directive that asks for several threads.
+/// A directive that sets a number of threads, such as `io-threads`.
 pub(crate) struct Threads {
     pub(crate) directive: &'static str,
     pub(crate) count: u64,
@@ -13,11 +13,11 @@ pub(crate) struct Threads {
 }
 
 impl Scene<'_> {
-    /// Returns the directive that asks for the most threads; `None` if none asks for more than one.
+    /// Returns the directive that sets the highest thread count; `None` if no directive sets more than one thread.
     pub(crate) fn most_threads(&self, server: &Container) -> Option<Threads> {
-        let asked =
+        let configured =
             ["search-workers", "io-threads"].into_iter().filter_map(|directive| self.threads(server, directive));
-        asked.filter(|threads| threads.count > 1).max_by_key(|threads| threads.count)
+        configured.filter(|threads| threads.count > 1).max_by_key(|threads| threads.count)
     }
 
     fn threads(&self, server: &Container, directive: &'static str) -> Option<Threads> {

@@ -5,15 +5,15 @@ use serde_json::Value;
 use super::lists::Scene;
 use crate::kubernetes::{field, json, list, text};
 
-/// The value of one variable.
+/// The value of one environment variable of a container.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Variable<'a> {
-    /// Not given, or empty.
+    /// The variable is not set, or is empty.
     Unset,
     Text(&'a str),
-    /// A key of a Secret that has to exist.
+    /// The value comes from a Secret key that is not optional.
     Secret,
-    /// A field of the Pod, such as `status.podIP`.
+    /// The value comes from a field of the Pod, such as `status.podIP`.
     Field(&'a str),
     Unknown,
 }
@@ -25,12 +25,14 @@ impl<'a> Variable<'a> {
 }
 
 impl<'a> Scene<'a> {
-    /// Returns a variable of a container as it is written: `env` wins over `envFrom`, and a later entry over an earlier one.
+    /// Returns the value of a container's environment variable. `env` overrides `envFrom`, and a later entry overrides
+    /// an earlier entry.
     pub(crate) fn variable(&self, container: &'a Value, name: &str) -> Variable<'a> {
         self.variable_in(&self.workload().object.namespace, container, name)
     }
 
-    /// Returns the same for a container of any namespace.
+    /// Returns the value of an environment variable of a container in `namespace`, which is where its ConfigMaps are
+    /// looked up.
     pub(super) fn variable_in(&self, namespace: &str, container: &'a Value, name: &str) -> Variable<'a> {
         if let Some(entry) = list(container, "/env").iter().rfind(|entry| text(entry, "/name") == name) {
             return self.read_entry(namespace, entry);
@@ -47,7 +49,7 @@ impl<'a> Scene<'a> {
         Variable::Unset
     }
 
-    /// Returns true if the Pod takes anything from a Secret that has to exist.
+    /// Returns true if a variable or a volume of the Pod refers to a Secret that is not optional.
     pub(crate) fn takes_secrets(&self) -> bool {
         for container in self.all_containers() {
             let keys = list(container, "/env").iter().map(|entry| json::at(entry, "/valueFrom/secretKeyRef"));
@@ -62,7 +64,7 @@ impl<'a> Scene<'a> {
         })
     }
 
-    /// Lists the containers and init containers as they are written.
+    /// Lists the JSON of all containers and init containers in the Pod template.
     pub(crate) fn all_containers(&self) -> impl Iterator<Item = &'a Value> + use<'a> {
         list(self.pod_spec(), "/containers").iter().chain(list(self.pod_spec(), "/initContainers"))
     }

@@ -1,4 +1,5 @@
-//! The directives of each way in which a container may start its server. A start script with branches has several.
+//! Reads a server's directives on each execution path of its container's start. A start script with branches has
+//! several paths.
 
 use serde_json::Value;
 
@@ -6,19 +7,19 @@ use crate::kubernetes::{Place, list, said, text};
 use crate::redis::{Applied, Conflict, Stage, directive_name, find_conflict, has_placeholder, is_official_image};
 use crate::workload::{Config, Container, LoadedWay};
 
-/// One way to start a server or Sentinel.
+/// One execution path by which a container starts its server or Sentinel, with the resulting configuration.
 #[derive(Clone, Copy)]
 pub(crate) struct StartVariant<'a> {
     config: &'a Config,
     way: &'a LoadedWay,
 }
 
-/// The first value of the line that wins.
+/// The value of a directive: the first argument of the directive's last line, which overrides earlier lines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Written<'a> {
     Unset,
     Text(&'a str),
-    /// The line exists or may exist, but its value has a placeholder.
+    /// The directive is set or may be set, but its value contains an unresolved placeholder.
     Open(&'a str),
     Unknown,
 }
@@ -30,29 +31,33 @@ impl Written<'_> {
 }
 
 impl<'a> StartVariant<'a> {
-    /// Lists the ways of a server or Sentinel: at least one. Other containers have none.
+    /// Lists the execution paths by which a container starts. A server or Sentinel has at least one; other containers
+    /// have none.
     pub(crate) fn all(container: &'a Container) -> impl Iterator<Item = Self> {
-        container.config.iter().flat_map(|config| config.directives.ways.iter().map(move |way| Self { config, way }))
+        container
+            .config
+            .iter()
+            .flat_map(|config| config.directives.ways.iter().map(move |path| Self { config, way: path }))
     }
 
-    /// Returns the lines of a directive in order; `None` if something unread may add to them.
+    /// Returns the configuration lines of the directive `name` in order; `None` if an unreadable source may add more.
     pub(crate) fn lines(self, name: &str) -> Option<impl Iterator<Item = &'a Applied>> {
         let loaded = &*self.way.loaded;
         let is_refused = loaded.problems.iter().any(|problem| {
             problem.stage == Stage::Config && problem.directive.as_deref().map(directive_name) == Some(name)
         });
-        // An operator or a mark may know a value that no line has.
+        // The model may take a directive's value from an operator or from the mark, without any configuration line.
         let is_set_elsewhere = self.config.directives.assumed.iter().any(|(assumed, _)| assumed == name);
         let is_hidden = self.is_hidden() || is_set_elsewhere || self.way.needs_file(name).is_some();
         (!is_hidden && !is_refused).then(|| loaded.all(name))
     }
 
-    /// Returns the lines that were read, although others may be unread.
+    /// Returns the configuration lines that could be read. The server may load further lines that are unknown.
     pub(crate) fn lines_read(self) -> &'a [Applied] {
         &self.way.loaded.applied
     }
 
-    /// Returns the value of a directive that is not a password.
+    /// Returns the effective value of the directive `name`. Don't use this method for passwords.
     pub(crate) fn value(self, name: &str) -> Written<'a> {
         let Some(lines) = self.lines(name) else { return Written::Unknown };
         let Some(line) = lines.last() else { return Written::Unset };
@@ -63,7 +68,8 @@ impl<'a> StartVariant<'a> {
         }
     }
 
-    /// Returns the conflict that ends the server; `None` unless all lines were read and accepted.
+    /// Returns a conflict between directives that makes the server exit; `None` unless all lines were read and
+    /// accepted.
     pub(crate) fn conflict(self) -> Option<Conflict<'a>> {
         let loaded = &*self.way.loaded;
         let is_accepted = loaded.problems.iter().all(|problem| problem.stage == Stage::Start);
@@ -73,12 +79,12 @@ impl<'a> StartVariant<'a> {
         find_conflict(loaded)
     }
 
-    /// Returns the place of a line.
+    /// Returns the place in the manifests where a configuration line is written.
     pub(crate) fn place(self, line: &Applied) -> Place {
         self.way.places.of_origin(&line.origin)
     }
 
-    /// Returns the place of the line that wins, else that of the container.
+    /// Returns the place of the last line that sets the directive `name`, or else the place of the container.
     pub(crate) fn place_of(self, name: &str) -> Place {
         self.way.loaded.last(name).map_or_else(|| self.way.places.container(), |line| self.place(line))
     }
@@ -88,17 +94,18 @@ impl<'a> StartVariant<'a> {
         (!self.is_hidden()).then_some(&self.way.loaded.files)
     }
 
-    /// Returns true if the server is the container's own process.
+    /// Returns true if the server is the container's main process.
     pub(crate) fn is_main_process(self) -> bool {
         self.way.is_main_process()
     }
 
-    /// Returns true if a script runs the server in the foreground, with no other start to fall back on.
+    /// Returns true if a script runs the server in the foreground, and has no fallback if the server fails.
     pub(crate) fn is_awaited(self) -> bool {
         self.way.is_awaited()
     }
 
-    /// Returns true if a script of the image makes the command line, and so may add directives that the model lacks.
+    /// Returns true if a script in the image builds the server's command line, and so may add directives that the model
+    /// lacks.
     pub(crate) fn is_scripted_by_image(self, container: &Value) -> bool {
         let image = text(container, "/image");
         let is_plain = is_official_image(image) && !image.contains("redis-stack") && !image.contains("keydb");
