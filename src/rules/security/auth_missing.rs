@@ -1,4 +1,4 @@
-//! A server that anybody may use without logging in.
+//! The rule `auth-missing`: a server accepts clients without a password.
 
 use crate::redis::is_official_image;
 use crate::rules::finding::{Fix, Severity};
@@ -88,8 +88,8 @@ impl SceneRule for AuthMissing {
             if auth.password != Answer::No || !has_open_port || scene.local_only(server).is_some() {
                 continue;
             }
-            let Some(way) = StartVariant::all(server).next() else { continue };
-            let (directive, cause, fix) = explain(scene, server, way);
+            let Some(variant) = StartVariant::all(server).next() else { continue };
+            let (directive, cause, fix) = explain(scene, server, variant);
             let has_values = scene.rendering().is_some_and(|facts| facts.values.is_some())
                 && ChartRelease::of(scene.object(), &server.name).is_some();
             let has_sentinels = scene.may_be_under_sentinel();
@@ -103,7 +103,7 @@ impl SceneRule for AuthMissing {
                 &server.name,
                 format!("requires no password{cause}: anyone who can connect can read and delete all data"),
             );
-            let mut finding = Self::finding(workload, &server.name, way.place_of(directive), message);
+            let mut finding = Self::finding(workload, &server.name, variant.place_of(directive), message);
             if scene.is_in_resource("ValkeyCluster") {
                 finding = finding.since(Ruleset::V0_3);
             }
@@ -125,7 +125,7 @@ fn add_risks(scene: &Scene, mut finding: Violation, has_sentinels: bool) -> Viol
              (`plimsoll explain auth-missing` has the steps), and {clients}"
         ));
     }
-    // A warning of the webhook leaves other risks out.
+    // The webhook's warning omits the risk that `Violation::risk` sets, so the planned stop is added as a remark.
     if context.old.is_some() {
         finding.remarks.push(Remark::Risk(PLANNED_STOP.to_owned()));
     }
@@ -145,7 +145,7 @@ fn name_clients(scene: &Scene) -> String {
     const NAMED: usize = 3;
     let clients = if scene.context().door == Door::Admission { Vec::new() } else { scene.list_all_clients() };
     let names: Vec<String> =
-        clients.iter().take(NAMED).map(|it| format!("{} {}", it.name.kind, it.name.name)).collect();
+        clients.iter().take(NAMED).map(|client| format!("{} {}", client.name.kind, client.name.name)).collect();
     match clients.len().saturating_sub(NAMED) {
         _ if names.is_empty() => "its clients need the password too".to_owned(),
         0 => format!("its clients need the password too ({})", names.join(", ")),
@@ -153,7 +153,7 @@ fn name_clients(scene: &Scene) -> String {
     }
 }
 
-/// Words the options of a server that takes its password on the command line.
+/// Formats the advice to add `--requirepass`, for a server that takes its password on the command line.
 fn advise_options(scene: &Scene, server: &Container) -> String {
     let password = lines::word_password(scene, server);
     let mut advice = format!("add `--requirepass {password}`");
@@ -174,8 +174,12 @@ fn has_password_variable(scene: &Scene, server: &Container) -> bool {
     matches!(scene.variable(scene.container(server), "REDIS_PASSWORD"), Variable::Secret | Variable::Text(_))
 }
 
-/// Returns the directive at fault, the words that name the cause, and the fix unless that is an option.
-fn explain(scene: &Scene, server: &Container, way: StartVariant) -> (&'static str, &'static str, Option<&'static str>) {
+/// Finds the directive that leaves the server without a password, and the texts for the finding's cause and fix.
+fn explain(
+    scene: &Scene,
+    server: &Container,
+    variant: StartVariant,
+) -> (&'static str, &'static str, Option<&'static str>) {
     const BY_ACL: &str = "give the user default a password, or write `user default off`";
     let container = scene.container(server);
     if let Some(kind) = scene.operator_kind() {
@@ -187,20 +191,20 @@ fn explain(scene: &Scene, server: &Container, way: StartVariant) -> (&'static st
         };
         return ("requirepass", "", Some(fix));
     }
-    if matches!(way.value("aclfile"), Written::Text(path) if !path.is_empty()) {
+    if matches!(variant.value("aclfile"), Written::Text(path) if !path.is_empty()) {
         return ("aclfile", " (its ACL file leaves the user default open, whatever requirepass says)", Some(BY_ACL));
     }
-    if way.lines("user").is_some_and(|mut users| users.next().is_some()) {
+    if variant.lines("user").is_some_and(|mut users| users.next().is_some()) {
         return ("user", " (the user default is open)", Some(BY_ACL));
     }
-    if server.image.contains("bitnami") && way.is_scripted_by_image(container) {
+    if server.image.contains("bitnami") && variant.is_scripted_by_image(container) {
         return (
             "requirepass",
             "",
             Some("set the image's password variable (REDIS_PASSWORD, VALKEY_PASSWORD) from a Secret"),
         );
     }
-    if server.image.contains("redis-stack") && way.is_scripted_by_image(container) {
+    if server.image.contains("redis-stack") && variant.is_scripted_by_image(container) {
         return (
             "requirepass",
             "",
@@ -210,7 +214,7 @@ fn explain(scene: &Scene, server: &Container, way: StartVariant) -> (&'static st
     if is_official_image(&server.image) && has_password_variable(scene, server) {
         return ("requirepass", " (its image ignores REDIS_PASSWORD)", None);
     }
-    if way.value("protected-mode").is("no") {
+    if variant.value("protected-mode").is("no") {
         return ("protected-mode", ", and protected-mode is off", None);
     }
     ("requirepass", "", None)
@@ -223,7 +227,7 @@ mod tests {
     use crate::rules::testing::{Fixture, advises, finds, passes, with_file};
 
     #[test]
-    fn the_message_names_the_cause() {
+    fn names_the_cause_in_the_message() {
         finds::<AuthMissing>("{}", "requires no password: anyone");
         finds::<AuthMissing>("args: [--protected-mode, 'no']", "protected-mode is off");
         finds::<AuthMissing>("env: [{name: REDIS_PASSWORD, value: x}]", "ignores REDIS_PASSWORD");
@@ -233,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn the_fix_follows_the_image() {
+    fn adapts_the_fix_to_the_image() {
         advises::<AuthMissing>(
             "{image: 'bitnami/redis:7.4', env: [{name: ALLOW_EMPTY_PASSWORD, value: 'yes'}]}",
             "variable",

@@ -1,4 +1,4 @@
-//! Commands and settings that Redis 7 locks, opened to every client.
+//! The rule `dangerous-commands-open`: commands and settings that Redis 7 disables by default are open to every client.
 
 use crate::rules::context::Context;
 use crate::rules::finding::Severity;
@@ -51,7 +51,7 @@ rule! {
     }
 }
 
-/// Each directive with what it allows.
+/// The directives that unlock dangerous commands, each with the harm that a client can then do.
 const SWITCHES: [(&str, &str); 3] = [
     ("enable-module-command", "load native code"),
     ("enable-protected-configs", "write files anywhere"),
@@ -64,11 +64,11 @@ impl ModelRule for DangerousCommandsOpen {
             let (mut names, mut harms, mut place) = (Vec::new(), Vec::new(), None);
             let mut steps = Vec::new();
             for (name, harm) in SWITCHES {
-                if let Some(way) = StartVariant::all(server).find(|way| way.value(name).is("yes")) {
+                if let Some(variant) = StartVariant::all(server).find(|variant| variant.value(name).is("yes")) {
                     names.push(format!("`{name} yes`"));
                     harms.push(harm);
                     steps.push(Step::directive(name, "local"));
-                    place.get_or_insert_with(|| way.place_of(name));
+                    place.get_or_insert_with(|| variant.place_of(name));
                 }
             }
             let Some(place) = place else { continue };
@@ -88,14 +88,14 @@ mod tests {
     use crate::rules::testing::{finds, passes, with_file};
 
     #[test]
-    fn all_open_switches_are_one_finding() {
+    fn reports_all_enabled_directives_in_one_finding() {
         let lines = "enable-debug-command YES\nenable-module-command yes\nenable-protected-configs local";
         let file = with_file("args: [/conf/redis.conf]", "redis.conf", lines);
         finds::<DangerousCommandsOpen>(&file, "a client can load native code, crash the server");
     }
 
     #[test]
-    fn a_later_no_wins() {
+    fn passes_if_a_later_line_disables_the_directive() {
         let container = "args: [/conf/redis.conf, --enable-debug-command, 'no']";
         passes::<DangerousCommandsOpen>(&with_file(container, "redis.conf", "enable-debug-command yes"));
     }

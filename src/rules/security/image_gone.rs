@@ -1,4 +1,4 @@
-//! An image that its registry no longer serves.
+//! The rule `image-gone`: the registry no longer serves an image.
 
 use crate::kubernetes::{list, text};
 use crate::redis::{DATED_FACTS, GoneFolder, has_placeholder};
@@ -55,7 +55,7 @@ rule! {
     }
     RuleTraits {
         harm: Some(Harm::FailedPull),
-        in_values: Some(in_values),
+        in_values: Some(advise_as_helm_values),
     }
 }
 
@@ -102,8 +102,9 @@ pub(super) fn find_gone_folder(image: &str) -> Option<&'static GoneFolder> {
     (!folder.keeps_latest || (is_versioned && !image.contains('@'))).then_some(folder)
 }
 
-/// Names the values of Bitnami's charts, which refuse another repository unless they are told.
-fn in_values(chart: &ChartFix) -> Option<Advice> {
+/// Returns the advice as Helm values for Bitnami's charts, which refuse another image repository unless
+/// `allowInsecureImages` is set.
+fn advise_as_helm_values(chart: &ChartFix) -> Option<Advice> {
     if chart.keys.chart.images.is_empty() {
         return None;
     }
@@ -139,14 +140,14 @@ mod tests {
     use crate::rules::testing::{finds, passes};
 
     #[test]
-    fn all_images_of_a_pod_are_one_finding() {
+    fn reports_all_images_of_a_pod_in_one_finding() {
         let init = "pod: {initContainers: [{name: a, image: 'docker.io/bitnami/os-shell:12'}]}";
         finds::<ImageGone>(init, "docker.io/bitnami/os-shell:12");
         finds::<ImageGone>(&format!("image: registry-1.docker.io/bitnami/valkey:8.1\n{init}"), "bitnami/valkey:8.1");
     }
 
     #[test]
-    fn ecr_public_has_no_tag_left() {
+    fn reports_every_bitnami_tag_on_ecr_public() {
         for tag in ["", ":latest", ":7.4.2-debian-12-r0", "@sha256:0"] {
             finds::<ImageGone>(&format!("image: 'public.ecr.aws/bitnami/redis{tag}'"), "ECR Public stopped serving");
         }

@@ -1,4 +1,4 @@
-//! A release with a published flaw that lets a client run code on the server.
+//! The rule `image-known-rce`: the server's release has a published vulnerability that allows remote code execution.
 
 use super::image_gone::find_gone_folder;
 use crate::kubernetes::list;
@@ -76,13 +76,13 @@ rule! {
     }
 }
 
-/// The flaws of an image.
+/// The known remote code execution vulnerabilities of an image, with the texts for the finding.
 struct Exposure {
-    /// The release or releases, as the subject of a sentence.
+    /// The affected releases as the subject of the finding's message, such as `every release of Redis 7.0`.
     what: String,
-    /// The names of the flaws, oldest first.
+    /// The names of the vulnerabilities, oldest first.
     flaws: Vec<&'static str>,
-    /// The first ruleset that reports the image, if that came later than the rule.
+    /// The first version of the rules that reports this image; `None` if the rule has always reported it.
     since: Option<Ruleset>,
     remark: String,
     fix: String,
@@ -99,10 +99,10 @@ impl SceneRule for ImageKnownRce {
                 [first, second] => format!("{first}, {second}"),
                 [first, later @ ..] => format!("{first} and {} later flaws", later.len()),
             };
-            let Exposure { what, remark, fix, since, .. } = exposure;
+            let Exposure { what: affected_releases, remark, fix, since, .. } = exposure;
             let message = Message::in_container(
                 &server.name,
-                format!("{what} lets a client run code on the server: {flaws}{remark}"),
+                format!("{affected_releases} lets a client run code on the server: {flaws}{remark}"),
             );
             let severity = if is_shielded(scene, server) { Severity::Info } else { Severity::Medium };
             let place = workload.place(server.at.join("image"));
@@ -128,7 +128,7 @@ fn judge_bitnami(image: &str, topology: Topology) -> Option<Exposure> {
     }
     let (product, numbers) = release_of(image)?;
     let exposure = if numbers.patch.is_none() && find_gone_folder(image).is_some_and(|folder| folder.keeps_latest) {
-        // The tag of a whole line stopped moving when it went into the archive.
+        // A tag such as `7.4` stopped receiving updates when Bitnami archived it in `bitnamilegacy`.
         let archived = judge_archived(&image.replacen("bitnami/", "bitnamilegacy/", 1))?;
         Exposure { what: format!("Bitnami's last {} {numbers}", product.name()), ..archived }
     } else {
@@ -138,17 +138,17 @@ fn judge_bitnami(image: &str, topology: Topology) -> Option<Exposure> {
 }
 
 fn judge_release(image: &str, product: Product, numbers: Numbers, topology: Topology) -> Option<Exposure> {
-    let mut open = Vec::new();
+    let mut unfixed = Vec::new();
     let mut first_safe = None;
     for flaw in DATED_FACTS.flaws.iter().filter(|flaw| !flaw.cluster_only || topology == Topology::Cluster) {
         if let Some(fixed_in) = flaw.fix_for(product, numbers) {
-            open.push(flaw);
+            unfixed.push(flaw);
             first_safe = first_safe.max(Some(fixed_in));
         }
     }
     let [major, minor, patch] = DATED_FACTS.advise(product, first_safe?);
-    let flaws = open.iter().map(|flaw| flaw.name.as_str()).collect();
-    let mut since = open.iter().map(|flaw| flaw.since.as_deref().map(Ruleset::of_dated_fact)).min()?;
+    let flaws = unfixed.iter().map(|flaw| flaw.name.as_str()).collect();
+    let mut since = unfixed.iter().map(|flaw| flaw.since.as_deref().map(Ruleset::of_dated_fact)).min()?;
     let release = [numbers.major, numbers.minor.unwrap_or(0), numbers.patch.unwrap_or(0)];
     let remark = if release < [major, minor, 0] {
         "; its release line gets no more fixes"
@@ -161,7 +161,7 @@ fn judge_release(image: &str, product: Product, numbers: Numbers, topology: Topo
     if is_candidate || numbers.patch.is_none() {
         since = since.max(Some(Ruleset::V0_3));
     }
-    let what = if is_candidate {
+    let affected_releases = if is_candidate {
         format!("every candidate for {} {numbers}", product.name())
     } else if numbers.patch.is_none() {
         format!("every release of {} {numbers}", product.name())
@@ -169,7 +169,7 @@ fn judge_release(image: &str, product: Product, numbers: Numbers, topology: Topo
         format!("{} {numbers}", product.name())
     };
     let fix = format!("update to the latest patch of {major}.{minor}, at least {major}.{minor}.{patch}");
-    Some(Exposure { what, flaws, since, remark: remark.to_owned(), fix })
+    Some(Exposure { what: affected_releases, flaws, since, remark: remark.to_owned(), fix })
 }
 
 fn judge_archived(image: &str) -> Option<Exposure> {
@@ -192,7 +192,8 @@ fn judge_archived(image: &str) -> Option<Exposure> {
     })
 }
 
-/// Returns true if only named Pods can connect, and have to log in. `needs` omits the kind, so that admission lists nothing.
+/// Returns true if the server requires a password and NetworkPolicies restrict its clients. The rule's `needs` omits
+/// NetworkPolicies, so that admission makes no look-up for them.
 fn is_shielded(scene: &Scene, server: &Container) -> bool {
     let auth = scene.auth(server);
     if auth.password != Answer::Yes {
@@ -224,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_without_a_fix_has_ended() {
+    fn reports_a_release_line_that_gets_no_more_fixes() {
         for tag in ["5.0.5", "7.0.15", "8.0.6", "7.0", "7.0-alpine", "6.0", "5", "4-alpine", "5.0-rc", "8.0"] {
             finds::<ImageKnownRce>(&format!("image: redis:{tag}"), "gets no more fixes");
         }
@@ -235,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn an_archive_has_no_fix_under_any_tag() {
+    fn reports_an_archived_image_under_any_tag() {
         for image in ["bitnamilegacy/redis", "example.com/hub/bitnamilegacy/valkey:8.1.3-debian-12-r3@sha256:0"] {
             finds::<ImageKnownRce>(&format!("image: '{image}'"), "no updates since August 2025");
         }
@@ -253,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn unknown_contents_pass() {
+    fn passes_images_whose_release_is_unknown() {
         for image in ["redis:7.2", "redis:7.2.4@sha256:0", "bitnami/redis:7.2.4@sha256:0", "example.com/redis:7.2.4"] {
             passes::<ImageKnownRce>(&format!("image: '{image}'"));
         }
@@ -274,7 +275,7 @@ mod tests {
     }
 
     #[test]
-    fn the_page_shows_the_table() {
+    fn the_rule_page_lists_every_known_flaw() {
         for flaw in &DATED_FACTS.flaws {
             let mut row = format!("| {} | {} |", flaw.name, flaw.since.as_deref().unwrap_or("0.2"));
             for product in [Product::Redis, Product::Valkey] {

@@ -1,4 +1,4 @@
-//! An image whose tag moves from release to release.
+//! The rule `image-tag-mutable`: an image's tag, such as `latest`, may point to another release later.
 
 use crate::redis::{DATED_FACTS, has_placeholder};
 use crate::rules::context::Context;
@@ -56,15 +56,18 @@ impl ModelRule for ImageTagMutable {
         for redis in workload.redis_containers() {
             let image = redis.image.as_str();
             let (_, tag) = split_image(image);
-            let is_open = image.is_empty() || has_placeholder(image.as_bytes());
+            let is_unresolved = image.is_empty() || has_placeholder(image.as_bytes());
             let is_fixed = image.contains('@') || tag.is_some_and(is_pinned) || DATED_FACTS.is_frozen(image);
-            if is_fixed || is_open || reported.contains(&image) {
+            if is_fixed || is_unresolved || reported.contains(&image) {
                 continue;
             }
             reported.push(image);
-            let what = tag.map_or_else(|| "has no tag".to_owned(), |tag| format!("has the moving tag {tag}"));
-            let message =
-                Message::in_container(&redis.name, format!("the image {what}, so a restart may bring another release"));
+            let tag_description =
+                tag.map_or_else(|| "has no tag".to_owned(), |tag| format!("has the moving tag {tag}"));
+            let message = Message::in_container(
+                &redis.name,
+                format!("the image {tag_description}, so a restart may bring another release"),
+            );
             let fix = Fix::display("pin the release that runs now, by all three version numbers or by a digest");
             findings
                 .push(Self::finding(workload, &redis.name, workload.place(redis.at.join("image")), message).fix(fix));
@@ -73,10 +76,10 @@ impl ModelRule for ImageTagMutable {
 }
 
 fn is_pinned(tag: &str) -> bool {
-    tag.split(['-', '_']).any(|part| {
-        let numbers = part.trim_start_matches('v').split('.').take_while(|number| number.parse::<u32>().is_ok());
-        let is_build = part.len() >= 4 && part.bytes().all(|byte| byte.is_ascii_digit());
-        let is_hash = part.len() >= 7 && part.bytes().all(|byte| byte.is_ascii_hexdigit());
+    tag.split(['-', '_']).any(|segment| {
+        let numbers = segment.trim_start_matches('v').split('.').take_while(|number| number.parse::<u32>().is_ok());
+        let is_build = segment.len() >= 4 && segment.bytes().all(|byte| byte.is_ascii_digit());
+        let is_hash = segment.len() >= 7 && segment.bytes().all(|byte| byte.is_ascii_hexdigit());
         numbers.count() >= 3 || is_build || is_hash
     })
 }
@@ -87,7 +90,7 @@ mod tests {
     use crate::rules::testing::{finds, passes};
 
     #[test]
-    fn tags_with_fewer_than_three_numbers_move() {
+    fn reports_tags_with_fewer_than_three_version_numbers() {
         for image in
             ["redis:latest", "redis:7.4", "redis:7-alpine3.21", "valkey/valkey:unstable", "bitnami/redis:7.4-debian-12"]
         {

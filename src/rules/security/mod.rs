@@ -1,4 +1,4 @@
-//! Rules on passwords, open commands and images.
+//! The security rules, which check passwords, dangerous commands and images.
 
 mod auth_missing;
 mod dangerous_commands_open;
@@ -9,7 +9,7 @@ mod password_in_plain_text;
 
 use super::registry::Entry;
 
-/// The rules of this group, in the order of every table that we print.
+/// The security rules, in the order in which every printed table lists them.
 pub(crate) const RULES: &[Entry] = &[
     Entry::with_scene::<auth_missing::AuthMissing>(),
     Entry::with_scene::<password_in_plain_text::PasswordInPlainText>(),

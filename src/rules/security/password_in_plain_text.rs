@@ -1,4 +1,4 @@
-//! A password that is written into a manifest or a ConfigMap.
+//! The rule `password-in-plain-text`: a password is written in a manifest or a ConfigMap.
 
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
@@ -58,20 +58,21 @@ rule! {
     }
 }
 
-/// How many further places a finding lists.
+/// The maximum number of further places that a finding lists after its main place.
 const MAX_RELATED: usize = 4;
-/// The lines of ConfigMaps that are compared with a password.
+/// The maximum number of ConfigMap lines that are searched for the source of a password.
 const MAX_LINES: usize = 64;
-/// The longest of them, in bytes.
+/// The maximum length in bytes of a ConfigMap line that is searched for a password.
 const MAX_LINE_BYTES: usize = 1024;
-/// The word that the model puts in place of a Secret's value where it assumes one word.
+/// The stand-in that the model uses for a Secret's value when it assumes that the value is a single word.
 const ASSUMED_PASSWORD: &str = "password";
 
 impl SceneRule for PasswordInPlainText {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let mut places = Vec::new();
-        // An operator writes the password into its own ConfigMap, whatever its user does. valkey-operator only copies `config`.
+        // An operator writes the password into its own ConfigMap, which the user can't prevent. The exception is
+        // valkey-operator, which only copies the user's `config`.
         let is_users_file = matches!(scene.operator_kind(), None | Some("ValkeyCluster"));
         let mounted = if is_users_file { OnceCell::new() } else { OnceCell::from(Vec::new()) };
         for container in &workload.containers {
@@ -82,13 +83,13 @@ impl SceneRule for PasswordInPlainText {
         places.retain(|place| is_users_file || place.object == workload.object);
         let mut places = places.into_iter();
         let Some(first) = places.next() else { return };
-        let holder = if first.object == workload.object {
+        let location = if first.object == workload.object {
             "the Pod template".to_owned()
         } else {
             format!("ConfigMap {}", first.object.name)
         };
         let message =
-            format!("{holder} holds a password in plain text: everybody who may view the namespace can read it");
+            format!("{location} holds a password in plain text: everybody who may view the namespace can read it");
         let fix =
             Fix::display("take it from a Secret (a variable with secretKeyRef, or a mounted file), and change it");
         let mut finding = Self::finding(workload, "password", first, message).fix(fix).risk(NEW_PASSWORD);
@@ -130,19 +131,25 @@ fn add_variables(places: &mut Vec<Place>, scene: &Scene, container: &Container) 
     }
 }
 
-fn add_directives(places: &mut Vec<Place>, scene: &Scene, redis: &Container, mounted: &OnceCell<Vec<MountedLine>>) {
-    for way in StartVariant::all(redis) {
-        for line in way.lines_read().iter().filter(|line| is_literal(line)) {
+fn add_directives(
+    places: &mut Vec<Place>,
+    scene: &Scene,
+    redis: &Container,
+    mounted_lines_cache: &OnceCell<Vec<MountedLine>>,
+) {
+    for variant in StartVariant::all(redis) {
+        for line in variant.lines_read().iter().filter(|line| is_literal(line)) {
             if line.has_password(ASSUMED_PASSWORD) && scene.takes_secrets() {
                 continue;
             }
-            let place = way.place(line);
-            // The model knows no source of a file that an init container has copied, or that a script has edited.
+            let place = variant.place(line);
+            // The model does not record the source of a file that an init container has copied or a script has edited.
             let is_copy = place.line.is_none() && matches!(line.origin, Origin::File { .. } | Origin::Stdin { .. });
-            let lines = if is_copy { mounted.get_or_init(|| read_mounted_lines(scene)).as_slice() } else { &[] };
+            let lines =
+                if is_copy { mounted_lines_cache.get_or_init(|| read_mounted_lines(scene)).as_slice() } else { &[] };
             places.push(lines.iter().find(|source| source.gives(line)).map_or(place, |source| source.place.clone()));
         }
-        let users = scene.acl_file(scene.container(redis), way).unwrap_or_default();
+        let users = scene.acl_file(scene.container(redis), variant).unwrap_or_default();
         if let Some(Origin::File { path, line }) = users.iter().find(|user| is_literal(user)).map(|user| &user.origin) {
             let files = scene.mounted_files(scene.container(redis));
             let place = files.iter().rfind(|file| file.path == **path).and_then(MountedFile::place);
@@ -151,21 +158,21 @@ fn add_directives(places: &mut Vec<Place>, scene: &Scene, redis: &Container, mou
     }
 }
 
-/// A line of a ConfigMap that may give a password, as a directive or as the command of a script that writes one.
+/// A line of a mounted ConfigMap that may set a password: a directive, or a script command that writes the directive.
 struct MountedLine {
     place: Place,
     words: Vec<String>,
 }
 
 impl MountedLine {
-    /// Returns true if it has the name of this directive, and then its password.
+    /// Returns true if this ConfigMap line contains the directive name of `line`, followed by the same password.
     fn gives(&self, line: &Applied) -> bool {
         let mut words = self.words.iter().skip_while(|word| directive_name(&word.to_ascii_lowercase()) != line.name);
         words.next().is_some() && words.any(|word| line.has_password(word.strip_prefix('>').unwrap_or(word)))
     }
 }
 
-/// Reads those lines from the files that any container of the Pod mounts.
+/// Reads the lines that may set a password from the ConfigMap files that any container of the Pod mounts.
 fn read_mounted_lines(scene: &Scene) -> Vec<MountedLine> {
     let (mut lines, mut read) = (Vec::new(), BTreeSet::new());
     for file in scene.placed_containers().into_iter().flat_map(|(_, container)| scene.mounted_files(container)) {
@@ -192,14 +199,16 @@ fn may_give_password(line: &str) -> bool {
     NAMES.iter().any(|name| line.contains(name))
 }
 
-/// Splits a line at blanks and quotes, as in a script, and then as the server does, for which a quoted password is one word.
+/// Splits a line into words twice and returns both results: at spaces and quotes for a script, and by the rules of
+/// redis.conf, in which a quoted password is one word.
 fn list_words(line: &str) -> Vec<String> {
     let mut words: Vec<String> = line.split([' ', '\t', '"', '\'', '\\']).map(str::to_owned).collect();
     words.extend(split_line(line.as_bytes()).into_iter().flatten().filter_map(|word| String::from_utf8(word).ok()));
     words
 }
 
-/// Adds `redis-cli -a …` in probes and hooks, and the exporter's option.
+/// Appends the places of literal passwords in `redis-cli -a …` commands and in the exporter's `--redis.password`
+/// option.
 fn add_client_options(places: &mut Vec<Place>, scene: &Scene, container: &Container) {
     const OF_REDIS: [&str; 4] = [
         "/livenessProbe/exec/command",
@@ -232,15 +241,17 @@ fn gives_password_option(command: &str) -> bool {
     false
 }
 
-/// Other containers than Redis and its exporter may have passwords of other systems.
+/// Returns true if the variable `name` is for a Redis password. In a container that does not run Redis, the name must
+/// mention the product, because the password may be for another system.
 fn names_password(container: &Container, name: &str) -> bool {
     let is_password = ["PASSWORD", "PASSWD", "_PASS", "CLI_AUTH"].iter().any(|ending| name.ends_with(ending));
     let is_of_redis =
-        container.role.is_redis() || ["REDIS", "VALKEY", "KEYDB"].iter().any(|name_of| name.contains(name_of));
+        container.role.is_redis() || ["REDIS", "VALKEY", "KEYDB"].iter().any(|product| name.contains(product));
     is_password && is_of_redis
 }
 
-/// Returns false for switches such as `ALLOW_EMPTY_PASSWORD=yes`, paths and placeholders.
+/// Returns true if `value` looks like a real password, and not like a boolean (`ALLOW_EMPTY_PASSWORD=yes`), a path or a
+/// placeholder.
 fn is_password(value: &str) -> bool {
     let is_switch = ["", "yes", "no", "true", "false", "0", "1"].iter().any(|word| value.eq_ignore_ascii_case(word));
     !is_switch && !value.starts_with('/') && !is_password_placeholder(value.as_bytes())
@@ -268,9 +279,10 @@ mod tests {
 
     const SECRET: &str = "env: [{name: REDIS_PASSWORD, valueFrom: {secretKeyRef: {name: a, key: password}}}]";
 
-    /// Returns the place of the one finding, which does not show the password.
+    /// Asserts that there is exactly one finding and that it does not reveal the password. Returns the finding's
+    /// pointer.
     #[track_caller]
-    fn place(objects: &str) -> String {
+    fn pointer_of_only_finding(objects: &str) -> String {
         let findings = Fixture::new(objects).findings_of(PasswordInPlainText {});
         assert_eq!(findings.len(), 1, "{objects}");
         assert!(!format!("{findings:?}").contains("swordfish"));
@@ -279,30 +291,43 @@ mod tests {
 
     #[test]
     fn a_password_in_the_pod_template_is_found_once() {
-        assert_eq!(place("args: [--requirepass, swordfish, --masterauth, swordfish]"), "/args/0");
-        assert_eq!(place("{image: 'bitnami/redis:7.4', env: [{name: REDIS_PASSWORD, value: swordfish}]}"), "/env/0");
-        assert_eq!(place("{args: [--requirepass, $(X)], env: [{name: X, value: swordfish}]}"), "/args/0");
-        place("command: [sh, -c, 'exec redis-server --requirepass swordfish']");
-        place("args: [--requirepass, 'swordfish$ET!']");
+        assert_eq!(pointer_of_only_finding("args: [--requirepass, swordfish, --masterauth, swordfish]"), "/args/0");
+        assert_eq!(
+            pointer_of_only_finding("{image: 'bitnami/redis:7.4', env: [{name: REDIS_PASSWORD, value: swordfish}]}"),
+            "/env/0"
+        );
+        assert_eq!(
+            pointer_of_only_finding("{args: [--requirepass, $(X)], env: [{name: X, value: swordfish}]}"),
+            "/args/0"
+        );
+        pointer_of_only_finding("command: [sh, -c, 'exec redis-server --requirepass swordfish']");
+        pointer_of_only_finding("args: [--requirepass, 'swordfish$ET!']");
         let probe = "readinessProbe: {exec: {command: [sh, -c, 'redis-cli -a \"swordfish\" ping']}}";
-        assert_eq!(place(probe), "/readinessProbe/exec/command");
+        assert_eq!(pointer_of_only_finding(probe), "/readinessProbe/exec/command");
     }
 
     #[test]
     fn a_password_in_a_config_map_is_found() {
         for line in ["requirepass swordfish", "user app on >swordfish ~* +@all"] {
-            assert_eq!(place(&with_file("args: [/conf/redis.conf]", "redis.conf", line)), "/data/redis.conf");
+            assert_eq!(
+                pointer_of_only_finding(&with_file("args: [/conf/redis.conf]", "redis.conf", line)),
+                "/data/redis.conf"
+            );
         }
         let sentinel = "sentinel monitor m 10.0.0.1 6379 2\nsentinel auth-pass m swordfish";
-        assert_eq!(place(&with_file("command: [redis-sentinel, /conf/s.conf]", "s.conf", sentinel)), "/data/s.conf");
+        assert_eq!(
+            pointer_of_only_finding(&with_file("command: [redis-sentinel, /conf/s.conf]", "s.conf", sentinel)),
+            "/data/s.conf"
+        );
         let acl = with_file("args: [--aclfile, /conf/users.acl]", "users.acl", "user default on >swordfish");
-        assert_eq!(place(&acl), "/data/users.acl");
+        assert_eq!(pointer_of_only_finding(&acl), "/data/users.acl");
         let variables = with_file("envFrom: [{configMapRef: {name: conf}}]", "REDIS_PASSWORD", "swordfish");
-        assert_eq!(place(&variables), "/data/REDIS_PASSWORD");
+        assert_eq!(pointer_of_only_finding(&variables), "/data/REDIS_PASSWORD");
     }
 
-    /// Returns a server whose init container runs `script`, with the ConfigMap `source` at `/from`.
-    fn prepared_by(script: &str, text: &str) -> String {
+    /// Returns the manifests of a server whose init container runs `script`. `/from/file` contains `text`, from the
+    /// ConfigMap `source`.
+    fn server_with_init_script(script: &str, text: &str) -> String {
         let mounts = json!([{"name": "from", "mountPath": "/from"}, {"name": "conf", "mountPath": "/conf"}]);
         let init = json!({"name": "copy", "image": "busybox", "command": ["sh", "-c", script], "volumeMounts": mounts});
         let volumes = json!([{"name": "from", "configMap": {"name": "source"}}, {"name": "conf", "emptyDir": {}}]);
@@ -331,11 +356,11 @@ mod tests {
         ] {
             for line in ["requirepass swordfish", "MASTERAUTH \"sword fish\"", "user app on >swordfish ~* +@all"] {
                 let text = format!("# requirepass swordfish\ntimeout 1\n{line}\n");
-                assert_is_at_line(&prepared_by(script, &text), "source", 3);
+                assert_is_at_line(&server_with_init_script(script, &text), "source", 3);
             }
         }
         let script = "set -e\necho 'requirepass swordfish' > /conf/redis.conf\n";
-        assert_is_at_line(&prepared_by("sh /from/file", script), "source", 2);
+        assert_is_at_line(&server_with_init_script("sh /from/file", script), "source", 2);
         let edits = "command: [sh, -c, 'sed s/1/2/ /conf/r.conf > /tmp/r.conf; exec redis-server /tmp/r.conf']";
         assert_is_at_line(&with_file(edits, "r.conf", "timeout 1\nrequirepass swordfish\n"), "conf", 2);
     }
@@ -343,7 +368,7 @@ mod tests {
     #[test]
     fn a_password_that_an_init_container_writes_is_in_the_pod_template() {
         let script = "echo 'requirepass swordfish' > /conf/redis.conf";
-        assert_eq!(place(&prepared_by(script, "requirepass another\n")), "");
+        assert_eq!(pointer_of_only_finding(&server_with_init_script(script, "requirepass another\n")), "");
     }
 
     #[test]
@@ -363,7 +388,7 @@ mod tests {
     }
 
     #[test]
-    fn a_marker_that_the_start_replaces_passes() {
+    fn passes_a_placeholder_that_the_start_script_replaces() {
         let script =
             "sed \"s/CHANGEME/$REDIS_PASSWORD/\" /conf/redis.conf > /tmp/r.conf; exec redis-server /tmp/r.conf";
         let container = format!("command: [sh, -c, '{script}']\n{SECRET}");
