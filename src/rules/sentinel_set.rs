@@ -1,21 +1,23 @@
-//! Whether the Sentinels of a workload are all that watch their master.
+//! Decides whether the known Sentinels are likely to be all the Sentinels that watch their master.
 
 use crate::rules::context::Context;
 use crate::workload::Sentinels;
 
-/// The fewest Sentinels of which one may be lost and the others still agree: fewer are often one part of a set that is spread
-/// over workloads, clusters and machines.
+/// The smallest number of Sentinels that can still agree on a failover after losing one. A smaller group is often part
+/// of a set that is spread over several workloads, clusters or machines.
 pub(crate) const ENOUGH: u64 = 3;
 
-/// Whether others that we don't see are likely to watch the master too. Sentinels find one another through it, so the number of
-/// those that are known is never more than the least. A quorum above it counts on others, unless it was reached before an update
-/// by this workload alone; so does a single Sentinel of which no quorum is seen.
+/// Returns true if Sentinels that Plimsoll can't see are likely to watch the same master.
+///
+/// Sentinels discover each other through the master, so the known count is only a lower bound. A quorum above that
+/// count suggests more Sentinels, unless the known Sentinels reached the quorum before the update. A single Sentinel
+/// with an unknown quorum also suggests more.
 pub(crate) fn counts_on_others(context: &Context, sentinels: &Sentinels) -> bool {
     let Some(known) = sentinels.known().filter(|known| *known < ENOUGH) else { return false };
-    let before = context.old.and_then(|old| old.sentinels.as_ref()?.known()).unwrap_or(0);
+    let known_before = context.old.and_then(|old| old.sentinels.as_ref()?.known()).unwrap_or(0);
     if sentinels.quorum.is_unknown() {
-        return known == 1 && before <= 1;
+        return known == 1 && known_before <= 1;
     }
-    let wanted = sentinels.masters.iter().map(|master| master.quorum.value).max().unwrap_or(0);
-    wanted > known.max(before)
+    let quorum = sentinels.masters.iter().map(|master| master.quorum.value).max().unwrap_or(0);
+    quorum > known.max(known_before)
 }

@@ -1,5 +1,5 @@
-//! The changes that suggestions are made of, and their words. `step_edits` turns them into edits of objects, and
-//! `chart_values` into Helm values.
+//! Defines the individual changes that a suggestion consists of, and formats them as text. `step_edits` turns the
+//! changes into edits of objects, and `chart_values` turns them into Helm values.
 
 use serde_json::{Value, json};
 
@@ -11,100 +11,105 @@ use crate::workload::ValueEdit;
 
 pub(super) const ANTI_AFFINITY: &str = "a preferred podAntiAffinity with topologyKey kubernetes.io/hostname";
 
-/// One change of a server, or of the objects around it.
+/// One suggested change to a server, or to an object around the server.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Step {
-    /// A line of redis.conf.
+    /// Sets a directive of redis.conf.
     Directive {
         name: String,
         value: String,
     },
-    /// A lower maxmemory, in bytes.
+    /// Lowers maxmemory to this number of bytes.
     LowerMaxmemory(u64),
-    /// A higher memory limit with the same request, as a quantity.
+    /// Raises the memory limit and the memory request to this quantity.
     RaiseLimit(String),
-    /// A memory request and limit, as a quantity.
+    /// Sets the memory request and the memory limit to this quantity.
     Memory(String),
     CpuRequest(String),
-    /// A CPU limit, in cores.
+    /// Raises the CPU limit to this number of cores.
     CpuLimit(u64),
-    /// A field of the workload, or of another object. Null removes it.
+    /// Sets a field of the workload, or of another object. A null value removes the field.
     Field {
         object: Option<ObjectRef>,
         at: Pointer,
         value: Value,
     },
-    /// The last word of the `sentinel monitor` line at a place.
+    /// Changes the quorum, which is the last argument of the `sentinel monitor` line.
     Quorum {
         line: Place,
         old: u64,
         new: u64,
     },
     Purpose(Purpose),
-    /// A claim of this size at the data directory.
+    /// Mounts a PersistentVolumeClaim of this size at the data directory.
     Claim(String),
-    /// A larger request of a claim or of its template.
+    /// Raises the storage request of a claim or a claim template.
     ClaimSize {
         request: Place,
         size: String,
     },
-    /// The strategy Recreate for a Deployment.
+    /// Sets a Deployment's strategy to `Recreate`.
     Recreate,
     DisruptionBudget,
-    /// A headless Service of this name for the Pods.
+    /// Creates a headless Service with this name that selects the Pods.
     HeadlessService(String),
-    /// A probe's timeout or delay.
+    /// Raises a probe's timeout or delay.
     ProbeTiming {
         at: Pointer,
         seconds: i64,
-        /// The place and the new text of a command with a timeout of its own, which ends a second sooner.
+        /// The pointer to a probe command that has its own timeout, and the new command, which times out one second
+        /// before the probe.
         command: Option<(Pointer, Value)>,
     },
-    /// A first readinessProbe. Without a port, only a chart can write it.
+    /// Adds a `readinessProbe` to a container that has none. If `port` is `None`, the probe can be added only through
+    /// Helm values.
     ReadinessProbe {
         at: Pointer,
         port: Option<u16>,
-        /// The port that a client in the container has to name; `None` for the client's default.
+        /// The port to pass to `redis-cli -p` in the probe; `None` if the default port is correct.
         ping_port: Option<u16>,
     },
-    /// A first startupProbe, which waits this long for the data to load.
+    /// Adds a `startupProbe` that waits up to `seconds` for the server to load its data.
     StartupProbe {
         at: Pointer,
         probe: Value,
         seconds: u64,
     },
-    /// A first list of preferred terms, which keeps the selected Pods on different nodes.
+    /// Adds a preferred `podAntiAffinity` that spreads the selected Pods over different nodes.
     Spread {
         at: Pointer,
         selector: Value,
     },
-    /// `redis_exporter` as a sidecar.
+    /// Adds `redis_exporter` as a sidecar.
     Exporter {
-        /// True if the server's image is one of Bitnami's that are gone. The exporter's default is then gone too.
+        /// True if the server uses a Bitnami image that the registry no longer serves. The chart's default exporter
+        /// image is then unavailable too.
         is_image_gone: bool,
-        /// True if the kind `ServiceMonitor` is known to be in use. Without its definition, Helm installs nothing.
+        /// True if the kind `ServiceMonitor` is known to be in use. Without that CRD, a Helm release that contains a
+        /// ServiceMonitor fails to install.
         has_monitors: bool,
-        /// The fields of its container that follow the server's; null for the chart's defaults.
+        /// The fields of the exporter's container that are derived from the server's; JSON null to keep the chart's
+        /// defaults.
         fields: Value,
     },
-    /// A password from the key `password` of a Secret; `None` if the user has to name one.
+    /// Sets a password from the key `password` of the named Secret; `None` if the user has to choose the Secret.
     Password(Option<String>),
-    /// The exporter's password, as the `valueFrom` of a variable.
+    /// Gives the exporter the server's password. The value is the `valueFrom` of the environment variable.
     ExporterPassword(Value),
-    /// A flag of Dragonfly, in the list that its user knows by this name.
+    /// Sets a Dragonfly flag. `list` is the name of the field in which the user writes flags, such as `extraArgs`.
     Flag {
         list: String,
         name: &'static str,
         value: String,
     },
-    /// Values of a chart. Only `chart_words` makes these, each from one of the above.
+    /// Sets Helm values. Only the module `chart_words` creates this variant, by translating one of the other variants.
     Values {
         clause: Clause,
         edits: Vec<ValueEdit>,
     },
 }
 
-/// The words for a step. Steps with the same verb share it.
+/// The text for one step of a suggestion, split into the verb and the rest so that consecutive steps can share a verb.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Clause {
     pub(super) verb: &'static str,
@@ -116,22 +121,23 @@ impl Step {
         Self::Directive { name: name.to_owned(), value: value.into() }
     }
 
-    /// Sets a field of the workload.
+    /// Creates a step that sets a field of the workload.
     pub(crate) fn field(at: Pointer, value: impl Into<Value>) -> Self {
         Self::Field { object: None, at, value: value.into() }
     }
 
-    /// Returns the step that a changed field stands for. `command` is the change of a probe's command beside it.
-    pub(crate) fn of_change(at: Pointer, value: &Value, command: Option<(Pointer, Value)>) -> Self {
+    /// Creates the step that sets the field `at`. If the field is a probe's timing, `probe_command` is the accompanying
+    /// change to the probe's command.
+    pub(crate) fn of_change(at: Pointer, value: &Value, probe_command: Option<(Pointer, Value)>) -> Self {
         match value.as_i64() {
             Some(seconds) if at.parent().is_some_and(|probe| probe.as_str().ends_with("Probe")) => {
-                Self::ProbeTiming { at, seconds, command }
+                Self::ProbeTiming { at, seconds, command: probe_command }
             }
             _ => Self::field(at, value.clone()),
         }
     }
 
-    /// Sets a field of another object.
+    /// Creates a step that sets a field of an object other than the workload.
     pub(crate) fn field_of(object: &ObjectRef, at: Pointer, value: impl Into<Value>) -> Self {
         Self::Field { object: Some(object.clone()), at, value: value.into() }
     }
@@ -140,12 +146,13 @@ impl Step {
         Self::field(Pointer::new("/spec/replicas"), count)
     }
 
-    /// Returns the edits of a chart's values that it stands for.
+    /// Returns the step's edits of Helm values. The slice is empty unless the step is `Values`.
     pub(crate) fn value_edits(&self) -> &[ValueEdit] {
         if let Self::Values { edits, .. } = self { edits } else { &[] }
     }
 
-    /// Returns the field by which an operator takes this step.
+    /// Returns the field of the custom resource that makes the operator create the claim or PodDisruptionBudget of this
+    /// step.
     pub(crate) fn find_switch<'c>(&self, component: &'c Component) -> Option<&'c Switch> {
         let feature = match self {
             Self::Claim(_) => Feature::Claim,
@@ -155,7 +162,7 @@ impl Step {
         component.switches.iter().find(|switch| switch.feature == feature)
     }
 
-    /// Says where the resource of a component takes a directive.
+    /// Returns a phrase such as `in spec.config`, for the location of a directive in the component's custom resource.
     fn place_directive(&self, component: Option<&Component>) -> Option<String> {
         let (Self::Directive { value, .. }, Some(component)) = (self, component) else { return None };
         component
@@ -163,7 +170,7 @@ impl Step {
             .or(component.directives.as_ref().map(|field| format!("in {}", field_name(field))))
     }
 
-    /// Words it for a manifest, or for the resource of a component.
+    /// Formats the step as advice. If `component` is given, the advice uses the field names of its custom resource.
     fn word(&self, component: Option<&Component>) -> Clause {
         if let Some(Switch { field, value, .. }) = component.and_then(|component| self.find_switch(component)) {
             return Clause { verb: "set", rest: format!("{} to {value}", field_name(field)) };
@@ -219,12 +226,12 @@ impl Step {
     }
 }
 
-/// Returns a preferred term that keeps the selected Pods on different nodes.
+/// Returns a preferred `podAntiAffinity` term that spreads the selected Pods over different nodes.
 pub(super) fn spread_term(selector: &Value) -> Value {
     json!({"weight": 100, "podAffinityTerm": {"topologyKey": "kubernetes.io/hostname", "labelSelector": selector}})
 }
 
-/// Words steps that are taken together.
+/// Formats the steps of one suggestion as a single sentence.
 pub(super) fn word_steps(steps: &[Step], component: Option<&Component>) -> String {
     let mut clauses = Vec::new();
     for (index, step) in steps.iter().enumerate() {
@@ -233,21 +240,21 @@ pub(super) fn word_steps(steps: &[Step], component: Option<&Component>) -> Strin
         clauses.push(step.word(if shares_place { None } else { component }));
     }
     let mut sentences = Vec::new();
-    for alike in clauses.chunk_by(|one, other| one.verb == other.verb) {
-        let objects: Vec<&str> = alike.iter().map(|clause| clause.rest.as_str()).collect();
-        sentences.extend(alike.first().map(|first| format!("{} {}", first.verb, enumerate(&objects, " and "))));
+    for same_verb in clauses.chunk_by(|previous, next| previous.verb == next.verb) {
+        let objects: Vec<&str> = same_verb.iter().map(|clause| clause.rest.as_str()).collect();
+        sentences.extend(same_verb.first().map(|first| format!("{} {}", first.verb, enumerate(&objects, " and "))));
     }
     enumerate(&sentences.iter().map(String::as_str).collect::<Vec<_>>(), ", and ")
 }
 
-fn enumerate(items: &[&str], before_last: &str) -> String {
+fn enumerate(items: &[&str], last_separator: &str) -> String {
     match items.split_last() {
-        Some((last, others)) if !others.is_empty() => format!("{}{before_last}{last}", others.join(", ")),
+        Some((last, others)) if !others.is_empty() => format!("{}{last_separator}{last}", others.join(", ")),
         _ => items.concat(),
     }
 }
 
-/// Names the field that holds the server's requests and limits.
+/// Returns the name of the field with the server's requests and limits, in the container or in the custom resource.
 pub(super) fn name_resources(component: Option<&Component>) -> String {
     let field = component.and_then(|component| component.field_of(&Pointer::new(CONTAINER).key("resources")));
     field.map_or_else(|| "resources".to_owned(), |field| field_name(&field))
@@ -265,7 +272,7 @@ fn word_field(object: Option<&ObjectRef>, at: &Pointer, value: &Value, component
     }
 }
 
-/// Names a field within the spec or the list item that holds it.
+/// Formats a JSON pointer as a dotted path, starting after the innermost `spec` or list index.
 fn shorten(at: &Pointer) -> String {
     let mut keys = Vec::new();
     for key in at.segments() {
@@ -279,7 +286,7 @@ fn shorten(at: &Pointer) -> String {
     format!("{}{}", if is_of_pod { "the Pod's " } else { "" }, keys.join("."))
 }
 
-/// Words a value so that YAML reads it as it is meant.
+/// Formats a value for a message, with the quoting that it needs if the user copies it into YAML.
 pub(super) fn word_value(value: &Value) -> String {
     let yaml = to_flow_yaml(value);
     if yaml.starts_with(['{', '[', '"']) { format!("`{yaml}`") } else { yaml }
@@ -309,7 +316,7 @@ mod tests {
     use crate::kubernetes::Pointer;
 
     #[test]
-    fn steps_with_one_verb_share_it() {
+    fn merges_consecutive_steps_with_the_same_verb() {
         let steps = [
             Step::directive("appendonly", "yes"),
             Step::field(Pointer::new("/spec/template/spec/securityContext/fsGroup"), 999),

@@ -1,6 +1,6 @@
 //! Turns the steps of a suggestion into the edits that fixes are made of.
 //!
-//! Only these edits may set null, which removes a field, or the root of an object, which creates it.
+//! Unlike other edits, these edits may remove a field by setting it to null, and create an object by setting its root.
 
 use serde_json::{Value, json};
 
@@ -11,11 +11,11 @@ use crate::kubernetes::{Inventory, ObjectRef, Place, Pointer, list, text};
 use crate::purpose::PURPOSE;
 use crate::workload::{Container, Role, Workload};
 
-/// The timeout of a new readinessProbe.
+/// The `timeoutSeconds` of a suggested `readinessProbe`.
 pub(super) const READINESS_SECONDS: i64 = 5;
 
 impl Step {
-    /// Returns the edits of a step that names all its places itself.
+    /// Returns the edits of a step that contains its own JSON pointers; `None` if the edits depend on the workload.
     pub(super) fn list_own_edits(&self) -> Option<Vec<Edit>> {
         let edit = match self.clone() {
             Self::Field { object, at, value } => Edit::Set { object, at, value },
@@ -34,7 +34,7 @@ impl Step {
     }
 }
 
-/// The server that a suggestion is for.
+/// The server container that a suggestion applies to, with its workload and the inventory.
 pub(crate) struct Recipient<'a> {
     workload: &'a Workload,
     object: &'a Value,
@@ -43,19 +43,19 @@ pub(crate) struct Recipient<'a> {
 }
 
 impl<'a> Recipient<'a> {
-    /// Finds the named container, or else the first that runs Redis.
+    /// Creates the target for the container `container_name`, or else for the first container that runs Redis.
     pub(crate) fn new(
         workload: &'a Workload,
         object: &'a Value,
         inventory: &'a dyn Inventory,
-        container: Option<&str>,
+        container_name: Option<&str>,
     ) -> Option<Self> {
-        let named = workload.containers.iter().find(|server| container == Some(&server.name));
+        let named = workload.containers.iter().find(|server| container_name == Some(&server.name));
         let server = named.or(workload.servers().next()).or(workload.redis_containers().next())?;
         Some(Self { workload, object, inventory, server })
     }
 
-    /// Returns `None` if the objects have no place for one of the steps.
+    /// Converts `steps` into edits of objects; `None` if any step can't be expressed as an edit.
     pub(crate) fn list_edits(&self, steps: &[Step]) -> Option<Vec<Edit>> {
         let mut edits = Vec::new();
         for step in steps {
@@ -100,7 +100,8 @@ impl<'a> Recipient<'a> {
         Edit::Set { object, at: place.at.clone(), value }
     }
 
-    /// Sets the limit where it is written, which may be the Pod's own.
+    /// Returns the edits that set the memory request and limit. They go to the Pod's `resources` if the limit is set
+    /// there.
     fn set_memory(&self, amount: &str) -> Option<Vec<Edit>> {
         let resources = match self.server.memory.limit_written() {
             Some(limit) => limit.at.parent()?.parent()?,
@@ -109,13 +110,13 @@ impl<'a> Recipient<'a> {
         Some(vec![set(resources.join("requests/memory"), amount), set(resources.join("limits/memory"), amount)])
     }
 
-    fn set_quorum(&self, line: &Place, old: u64, new: u64) -> Option<Edit> {
-        let holder = if line.object == self.workload.object {
+    fn set_quorum(&self, line: &Place, old_quorum: u64, new_quorum: u64) -> Option<Edit> {
+        let object = if line.object == self.workload.object {
             self.object
         } else {
             self.inventory.object(&line.object).found()?
         };
-        Some(self.set_at(line, replace_quorum(line.at.find(holder)?.as_str()?, old, new)?.into()))
+        Some(self.set_at(line, replace_quorum(line.at.find(object)?.as_str()?, old_quorum, new_quorum)?.into()))
     }
 
     fn set_flag(&self, name: &str, value: &str) -> Edit {
@@ -128,7 +129,7 @@ impl<'a> Recipient<'a> {
         }
     }
 
-    /// Puts a claim in the place of the data directory's volume, or mounts one there.
+    /// Returns the edits that replace the data directory's volume with a claim, or mount a new claim at that directory.
     fn add_claim(&self, size: &str) -> Option<Vec<Edit>> {
         let storage = self.server.storage.as_ref().filter(|_| self.server.role == Role::Server)?;
         let at = self.workload.template.join("spec/volumes");
@@ -170,10 +171,10 @@ impl<'a> Recipient<'a> {
         self.object.pointer("/spec/selector/matchLabels").or(of_template)
     }
 
-    /// Returns `None` if the name is taken.
-    fn create(&self, version: &str, kind: &str, name: &str, spec: &Value) -> Option<Edit> {
+    /// Returns the edit that creates an object in the workload's namespace; `None` if the object already exists.
+    fn create(&self, api_version: &str, kind: &str, name: &str, spec: &Value) -> Option<Edit> {
         let metadata = json!({"name": name, "namespace": self.workload.object.namespace});
-        let value = json!({"apiVersion": version, "kind": kind, "metadata": metadata, "spec": spec});
+        let value = json!({"apiVersion": api_version, "kind": kind, "metadata": metadata, "spec": spec});
         let object = ObjectRef::of(&value);
         let is_free = self.inventory.object(&object).found().is_none();
         is_free.then(|| Edit::Set { object: Some(object), at: Pointer::root(), value })
@@ -184,20 +185,20 @@ fn set(at: Pointer, value: impl Into<Value>) -> Edit {
     Edit::Set { object: None, at, value: value.into() }
 }
 
-/// Changes the quorum in a variable, a configuration or a script; `None` if it is not written there.
-fn replace_quorum(text: &str, old: u64, new: u64) -> Option<String> {
+/// Replaces the quorum in a variable's value, a configuration file or a script; `None` if `text` lacks the old quorum.
+fn replace_quorum(text: &str, old_quorum: u64, new_quorum: u64) -> Option<String> {
     const MONITOR: &str = "sentinel monitor ";
-    if text == old.to_string() {
-        return Some(new.to_string());
+    if text == old_quorum.to_string() {
+        return Some(new_quorum.to_string());
     }
-    let word = format!(" {old}");
+    let word = format!(" {old_quorum}");
     let mut edited = String::new();
     for line in text.split_inclusive('\n') {
         let start = line.find(MONITOR).unwrap_or(line.len());
         let mut places = line.match_indices(&word).map(|(at, _)| at).filter(|at| *at > start);
         let ends_word = |rest: &str| !rest.starts_with(|letter: char| letter.is_alphanumeric() || letter == '.');
         match places.find(|at| line.get(at + word.len()..).is_some_and(ends_word)) {
-            Some(at) => edited.extend([line.get(..=at)?, &new.to_string(), line.get(at + word.len()..)?]),
+            Some(at) => edited.extend([line.get(..=at)?, &new_quorum.to_string(), line.get(at + word.len()..)?]),
             None => edited.push_str(line),
         }
     }
