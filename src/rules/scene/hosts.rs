@@ -35,7 +35,7 @@ impl<'a> Scene<'a> {
         }
         let labels: Vec<&str> = host.trim_end_matches('.').split('.').collect();
         let Some((first, rest)) = labels.split_first() else { return Host::default() };
-        let service_name = Some(*first).filter(|_| self.is_own_domain(rest));
+        let service_name = self.is_own_domain(rest).then_some(*first);
         let is_pod_name = rest.split_first().is_none_or(|(_, domain)| self.is_own_domain(domain));
         let set = first.rsplit_once('-').filter(|(_, ordinal)| is_pod_name && ordinal.parse::<u32>().is_ok());
         Host {

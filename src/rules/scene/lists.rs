@@ -106,7 +106,8 @@ impl<'a> Scene<'a> {
     /// Sets the related objects from the repository's other files. They are dropped at admission, even if the `check`
     /// command only simulates admission.
     pub(crate) fn in_repository(self, repository: Option<&'a RepositoryEvidence>) -> Self {
-        Self { repository: repository.filter(|_| self.context.door != Door::Admission), ..self }
+        let repository = if self.context.door == Door::Admission { None } else { repository };
+        Self { repository, ..self }
     }
 
     /// Returns the facts about how the manifest was rendered; `None` unless the workload was read from files.
@@ -177,7 +178,8 @@ impl<'a> Scene<'a> {
 
     /// Lists the objects of a kind in all namespaces; `None` at admission, or if only some namespaces were read.
     pub(crate) fn list_everywhere(&self, kind: &'static Kind) -> Option<&'a [Arc<Value>]> {
-        self.list_in(kind, Lookup::ALL_NAMESPACES).filter(|_| self.context.door != Door::Admission)
+        let objects = self.list_in(kind, Lookup::ALL_NAMESPACES);
+        if self.context.door == Door::Admission { None } else { objects }
     }
 
     /// Returns the workloads of the namespace that may run Redis, including this workload. The list is empty at

@@ -56,11 +56,12 @@ impl<'a> Scene<'a> {
                     json::at(service, "/metadata/labels").and_then(Value::as_object),
                 )
             });
+            if selected.is_empty() {
+                continue;
+            }
             let offered: Vec<&Value> = selected.iter().flat_map(|service| list(service, "/spec/ports")).collect();
             let exported = offered.iter().copied().find(|port| targets(port, ports));
-            for (index, endpoint) in
-                list(monitor, "/spec/endpoints").iter().enumerate().filter(|_| !selected.is_empty())
-            {
+            for (index, endpoint) in list(monitor, "/spec/endpoints").iter().enumerate() {
                 let name = text(endpoint, "/port");
                 match offered.iter().find(|port| text(port, "/name") == name) {
                     _ if name.is_empty() => return Scraping::Monitored,

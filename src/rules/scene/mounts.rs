@@ -61,11 +61,12 @@ impl<'a> Scene<'a> {
     pub(crate) fn mounted_files(&self, container: &'a Value) -> Vec<MountedFile<'a>> {
         let mut files = Vec::new();
         for (index, mount) in list(container, "/volumeMounts").iter().enumerate() {
-            let Some(volume) = self.volume_of(mount).filter(|_| text(mount, "/subPathExpr").is_empty()) else {
+            if !text(mount, "/subPathExpr").is_empty() {
                 continue;
-            };
+            }
+            let Some(volume) = self.volume_of(mount) else { continue };
             for volume_source in list(volume, "/projected/sources").iter().chain([volume]) {
-                self.add_files(&mut files, volume_source, (index, mount));
+                self.add_files(&mut files, volume_source, index, mount);
             }
         }
         files
@@ -81,7 +82,8 @@ impl<'a> Scene<'a> {
         &self,
         files: &mut Vec<MountedFile<'a>>,
         volume_source: &'a Value,
-        (mount_index, mount): (usize, &'a Value),
+        mount_index: usize,
+        mount: &'a Value,
     ) {
         let config_map = self.config_map(text(volume_source, "/configMap/name"));
         let Some(source) = json::at(volume_source, "/configMap").or_else(|| json::at(volume_source, "/secret")) else {

@@ -145,7 +145,9 @@ impl<'a> Scene<'a> {
                 _ if word.starts_with('-') => {}
                 _ => {
                     call.command = word.to_ascii_lowercase();
-                    call.port = call.port.filter(|_| !has_socket);
+                    if has_socket {
+                        call.port = None;
+                    }
                     return Some(call);
                 }
             }

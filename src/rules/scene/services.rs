@@ -100,7 +100,8 @@ impl<'a> Scene<'a> {
             Value::String(name) if !name.is_empty() => self.port_named(name),
             target => target.as_u64().filter(|number| *number != 0).or_else(|| service_port["port"].as_u64()),
         };
-        u16::try_from(number?).ok().filter(|_| matches!(text(service_port, "/protocol"), "" | "TCP"))
+        let is_tcp = matches!(text(service_port, "/protocol"), "" | "TCP");
+        if is_tcp { u16::try_from(number?).ok() } else { None }
     }
 
     /// Returns true if any port of `service` forwards to `pod_port`.

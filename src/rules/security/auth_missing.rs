@@ -89,7 +89,7 @@ impl SceneRule for AuthMissing {
                 continue;
             }
             let Some(variant) = StartVariant::all(server).next() else { continue };
-            let (directive, cause, fix) = explain(scene, server, variant);
+            let MissingPasswordCause { directive, detail, fix } = explain(scene, server, variant);
             let has_values = scene.rendering().is_some_and(|facts| facts.values.is_some())
                 && ChartRelease::of(scene.object(), &server.name).is_some();
             let has_sentinels = scene.may_be_under_sentinel();
@@ -101,7 +101,7 @@ impl SceneRule for AuthMissing {
             }
             let message = Message::of_container(
                 &server.name,
-                format!("requires no password{cause}: anyone who can connect can read and delete all data"),
+                format!("requires no password{detail}: anyone who can connect can read and delete all data"),
             );
             let mut finding = Self::finding(workload, &server.name, variant.place_of(directive), message);
             if scene.is_in_resource("ValkeyCluster") {
@@ -174,12 +174,18 @@ fn has_password_variable(scene: &Scene, server: &Container) -> bool {
     matches!(scene.variable(scene.container(server), "REDIS_PASSWORD"), Variable::Secret | Variable::Text(_))
 }
 
+/// The reason why a server has no password, with the texts for the finding.
+struct MissingPasswordCause {
+    /// The directive that the finding points to.
+    directive: &'static str,
+    /// The text that follows "requires no password" in the finding's message. It may be empty.
+    detail: &'static str,
+    /// The advice for the user; `None` if the advice is to add `--requirepass` to the command line.
+    fix: Option<&'static str>,
+}
+
 /// Finds the directive that leaves the server without a password, and the texts for the finding's cause and fix.
-fn explain(
-    scene: &Scene,
-    server: &Container,
-    variant: StartVariant,
-) -> (&'static str, &'static str, Option<&'static str>) {
+fn explain(scene: &Scene, server: &Container, variant: StartVariant) -> MissingPasswordCause {
     const BY_ACL: &str = "give the user default a password, or write `user default off`";
     let container = scene.container(server);
     if let Some(kind) = scene.operator_kind() {
@@ -189,35 +195,43 @@ fn explain(
             _ if server.image.contains("opstree") => "name a Secret and its key in spec.kubernetesConfig.redisSecret",
             _ => "give the operator's resource a password from a Secret",
         };
-        return ("requirepass", "", Some(fix));
+        return MissingPasswordCause { directive: "requirepass", detail: "", fix: Some(fix) };
     }
     if matches!(variant.value("aclfile"), Written::Text(path) if !path.is_empty()) {
-        return ("aclfile", " (its ACL file leaves the user default open, whatever requirepass says)", Some(BY_ACL));
+        return MissingPasswordCause {
+            directive: "aclfile",
+            detail: " (its ACL file leaves the user default open, whatever requirepass says)",
+            fix: Some(BY_ACL),
+        };
     }
     if variant.lines("user").is_some_and(|mut users| users.next().is_some()) {
-        return ("user", " (the user default is open)", Some(BY_ACL));
+        return MissingPasswordCause { directive: "user", detail: " (the user default is open)", fix: Some(BY_ACL) };
     }
     if server.image.contains("bitnami") && variant.is_scripted_by_image(container) {
-        return (
-            "requirepass",
-            "",
-            Some("set the image's password variable (REDIS_PASSWORD, VALKEY_PASSWORD) from a Secret"),
-        );
+        return MissingPasswordCause {
+            directive: "requirepass",
+            detail: "",
+            fix: Some("set the image's password variable (REDIS_PASSWORD, VALKEY_PASSWORD) from a Secret"),
+        };
     }
     if server.image.contains("redis-stack") && variant.is_scripted_by_image(container) {
-        return (
-            "requirepass",
-            "",
-            Some("add `--requirepass $(REDIS_PASSWORD)` to REDIS_ARGS, with the variable from a Secret"),
-        );
+        return MissingPasswordCause {
+            directive: "requirepass",
+            detail: "",
+            fix: Some("add `--requirepass $(REDIS_PASSWORD)` to REDIS_ARGS, with the variable from a Secret"),
+        };
     }
     if is_official_image(&server.image) && has_password_variable(scene, server) {
-        return ("requirepass", " (its image ignores REDIS_PASSWORD)", None);
+        return MissingPasswordCause {
+            directive: "requirepass",
+            detail: " (its image ignores REDIS_PASSWORD)",
+            fix: None,
+        };
     }
     if variant.value("protected-mode").is("no") {
-        return ("protected-mode", ", and protected-mode is off", None);
+        return MissingPasswordCause { directive: "protected-mode", detail: ", and protected-mode is off", fix: None };
     }
-    ("requirepass", "", None)
+    MissingPasswordCause { directive: "requirepass", detail: "", fix: None }
 }
 
 #[cfg(test)]
