@@ -1,4 +1,4 @@
-//! An update that turns the append-only file on over existing snapshots.
+//! Reports an update that turns on the append-only file for a server that has only RDB snapshots so far.
 
 use crate::rules::before::ChangeHarm;
 use crate::rules::finding::{Fix, Severity};
@@ -86,13 +86,16 @@ impl SceneRule for AofEnabledOverRdb {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers() {
-            let Some(before) = scene.predecessor(server) else { continue };
-            if !scene.finds_files_of(before, server).unwrap_or(before.name == server.name) {
+            let Some(old_server) = scene.predecessor(server) else { continue };
+            if !scene.finds_files_of(old_server, server).unwrap_or(old_server.name == server.name) {
                 continue;
             }
-            let is_turned_on = persistence_of(before) == Some(Persistence::Rdb)
+            let is_turned_on = persistence_of(old_server) == Some(Persistence::Rdb)
                 && matches!(persistence_of(server), Some(Persistence::Aof | Persistence::Both));
-            if !is_turned_on || !has_lasting_volume(before) || matches!(scene.starts_as(), Some(StartsAs::Replica(_))) {
+            if !is_turned_on
+                || !has_lasting_volume(old_server)
+                || matches!(scene.starts_as(), Some(StartsAs::Replica(_)))
+            {
                 continue;
             }
             let message = Message::in_container(
@@ -103,7 +106,7 @@ impl SceneRule for AofEnabledOverRdb {
                        let none restart before you apply";
             let at = StartVariant::all(server)
                 .next()
-                .map_or_else(|| workload.place(server.at.clone()), |way| way.place_of("appendonly"));
+                .map_or_else(|| workload.place(server.at.clone()), |variant| variant.place_of("appendonly"));
             findings.push(Self::finding(workload, &server.name, at, message).fix(Fix::display(fix)));
         }
     }
@@ -128,12 +131,12 @@ mod tests {
 
     const AOF: &str = "--appendonly, 'yes'";
 
-    fn update(before: &str, after: &str, volume: &str) -> String {
-        format!("args: [{before}]\n{volume}\n---\nargs: [{after}]\n{volume}")
+    fn update(old_args: &str, new_args: &str, volume: &str) -> String {
+        format!("args: [{old_args}]\n{volume}\n---\nargs: [{new_args}]\n{volume}")
     }
 
     #[test]
-    fn only_kept_snapshots_are_lost() {
+    fn reports_only_a_server_with_snapshots_on_a_persistent_volume() {
         finds::<AofEnabledOverRdb>(&update("--save, '60 1'", AOF, ON_CLAIM), "comes up empty");
         passes::<AofEnabledOverRdb>(&update("--save, ''", AOF, ON_CLAIM));
         passes::<AofEnabledOverRdb>(&update("--save, '60 1'", AOF, ""));
@@ -142,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn a_replica_syncs_again() {
+    fn passes_a_replica_of_another_workload() {
         let follows = "--replicaof, master, '6379'";
         passes::<AofEnabledOverRdb>(&update(follows, &format!("{follows}, {AOF}"), ON_CLAIM));
     }

@@ -1,4 +1,4 @@
-//! An append-only file that grows without end.
+//! Reports an append-only file that is never rewritten, and so grows until the volume is full.
 
 use serde_json::Value;
 
@@ -107,15 +107,15 @@ fn may_be_rewritten(scene: &Scene) -> bool {
         || !scene.scripts(Commands::All).lack(&["bgrewriteaof"])
 }
 
-fn may_rewrite(scene: &Scene, job: &Value) -> bool {
-    // An audit keeps only the hosts of a CronJob.
-    if Client::is_summary(job) {
-        let client = NamedClient::read(job).client;
+fn may_rewrite(scene: &Scene, cron_job: &Value) -> bool {
+    // An audit keeps only a summary of each CronJob, with the hosts that it connects to but without its commands.
+    if Client::is_summary(cron_job) {
+        let client = NamedClient::read(cron_job).client;
         return !client.is_backup && !client.mentions.is_empty();
     }
-    let volumes = list(job, "/spec/jobTemplate/spec/template/spec/volumes").iter();
-    let mut holders = volumes.filter_map(|volume| scene.config_map(text(volume, "/configMap/name"))).chain([job]);
-    holders.any(|holder| json::mentions(holder, "bgrewriteaof") || json::mentions(holder, "BGREWRITEAOF"))
+    let volumes = list(cron_job, "/spec/jobTemplate/spec/template/spec/volumes").iter();
+    let mut objects = volumes.filter_map(|volume| scene.config_map(text(volume, "/configMap/name"))).chain([cron_job]);
+    objects.any(|object| json::mentions(object, "bgrewriteaof") || json::mentions(object, "BGREWRITEAOF"))
 }
 
 #[cfg(test)]
@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn a_script_may_rewrite_it() {
+    fn passes_if_a_hook_or_cron_job_runs_bgrewriteaof() {
         let hook = "lifecycle: {preStop: {exec: {command: [redis-cli, BGREWRITEAOF]}}}";
         passes::<AofNeverRewritten>(&format!("{NEVER}\n{ON_CLAIM}\n{hook}"));
         let job = "{apiVersion: batch/v1, kind: CronJob, metadata: {name: compact, namespace: shop}, spec: {jobTemplate: \

@@ -1,4 +1,4 @@
-//! A data set that nothing copies away.
+//! Reports a server that keeps its data on a claim and has no backup.
 
 use serde_json::Value;
 
@@ -99,17 +99,18 @@ rule! {
 impl SceneRule for BackupMissing {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        let Some((server, claim)) = workload.servers().find_map(|server| Some((server, name_claims(scene, server)?)))
+        let Some((server, claim_prefix)) =
+            workload.servers().find_map(|server| Some((server, name_claims(scene, server)?)))
         else {
             return;
         };
         let Some(jobs) = scene.list(&Kind::CRON_JOB).filter(|_| scene.is_whole_cluster()) else { return };
-        let mut sidecars = workload.containers.iter().filter(|other| !other.role.is_redis());
+        let mut sidecars = workload.containers.iter().filter(|container| !container.role.is_redis());
         let mut jobs = jobs.iter().map(|job| NamedClient::read(job).client);
         if sidecars.any(|sidecar| find_client_role(scene.container(sidecar)) == ClientRole::Backup)
-            // A job that names no host may get it from a Secret, or copy the files through kubectl.
-            || jobs.any(|job| job.claims.iter().any(|name| name.starts_with(&claim)) || (job.is_backup && job.mentions.is_empty()))
-            || has_snapshots(scene, &claim)
+            // A backup job that names no host may get the host from a Secret, or copy the files through kubectl.
+            || jobs.any(|job| job.claims.iter().any(|name| name.starts_with(&claim_prefix)) || (job.is_backup && job.mentions.is_empty()))
+            || has_snapshots(scene, &claim_prefix)
         {
             return;
         }
@@ -131,7 +132,8 @@ impl SceneRule for BackupMissing {
     }
 }
 
-/// Returns the start of the names of a server's claims; `None` if it keeps no data of its own on any.
+/// Returns the common prefix of the names of the server's data claims. Returns `None` if the server saves no data to a
+/// claim, or is only a replica.
 fn name_claims(scene: &Scene, server: &Container) -> Option<String> {
     let config = server.config.as_ref()?;
     let is_replica = config.master_from_environment.is_some()
@@ -149,17 +151,18 @@ fn name_claims(scene: &Scene, server: &Container) -> Option<String> {
     }
 }
 
-/// Returns true if the claims have VolumeSnapshots or a Velero Schedule.
-fn has_snapshots(scene: &Scene, claim: &str) -> bool {
+/// Returns true if a VolumeSnapshot covers a claim whose name starts with `claim_prefix`, or a Velero Schedule covers
+/// the namespace.
+fn has_snapshots(scene: &Scene, claim_prefix: &str) -> bool {
     let snapshots = scene.list(&Kind::VOLUME_SNAPSHOT).unwrap_or_default();
     let schedules = scene.list_everywhere(&Kind::VELERO_SCHEDULE).unwrap_or_default();
-    snapshots.iter().any(|snapshot| text(snapshot, "/spec/source/persistentVolumeClaimName").starts_with(claim))
+    snapshots.iter().any(|snapshot| text(snapshot, "/spec/source/persistentVolumeClaimName").starts_with(claim_prefix))
         || schedules.iter().any(|schedule| includes(schedule, &scene.workload().object.namespace))
 }
 
-fn includes(schedule: &Value, namespace: &str) -> bool {
-    let included = list(schedule, "/spec/template/includedNamespaces");
-    let is_excluded = list(schedule, "/spec/template/excludedNamespaces").iter().any(|name| name == namespace);
+fn includes(velero_schedule: &Value, namespace: &str) -> bool {
+    let included = list(velero_schedule, "/spec/template/includedNamespaces");
+    let is_excluded = list(velero_schedule, "/spec/template/excludedNamespaces").iter().any(|name| name == namespace);
     !is_excluded && (included.is_empty() || included.iter().any(|name| name == "*" || name == namespace))
 }
 
@@ -180,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn a_job_has_to_copy_this_server_and_every_shard() {
+    fn requires_a_job_that_copies_this_server_and_every_shard() {
         passes::<BackupMissing>(&with_job(CLAIMED, "redis-cli -h cache --rdb /out"));
         finds::<BackupMissing>(&with_job(CLAIMED, "redis-cli -h other --rdb /out"), "no CronJob");
         finds::<BackupMissing>(&with_job(CLAIMED, "redis-cli -h cache del x"), "no CronJob");
@@ -193,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn snapshots_count_and_caches_and_replicas_need_none() {
+    fn passes_with_volume_snapshots_and_for_caches_and_replicas() {
         for other in [
             "{apiVersion: velero.io/v1, kind: Schedule, metadata: {name: s, namespace: velero}, spec: {}}",
             "{apiVersion: snapshot.storage.k8s.io/v1, kind: VolumeSnapshot, metadata: {name: s, namespace: shop}, \

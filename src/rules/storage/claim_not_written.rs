@@ -1,4 +1,4 @@
-//! A claim at the data directory of a server that saves nothing.
+//! Reports a server whose data directory is on a claim although its persistence is turned off.
 
 use crate::purpose::Purpose;
 use crate::rules::finding::Severity;

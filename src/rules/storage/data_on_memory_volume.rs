@@ -1,4 +1,4 @@
-//! Snapshots or an append-only file on a volume in memory.
+//! Reports a server that writes snapshots or an append-only file to a memory-backed emptyDir.
 
 use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
@@ -99,7 +99,7 @@ mod tests {
     use super::DataOnMemoryVolume;
     use crate::rules::testing::{finds, passes};
 
-    fn mounting(args: &str, path: &str, source: &str) -> String {
+    fn with_empty_dir(args: &str, path: &str, source: &str) -> String {
         format!(
             "args: [{args}]\nvolumeMounts: [{{name: v, mountPath: {path}}}]\npod: {{volumes: [{{name: v, emptyDir: {source}}}]}}"
         )
@@ -109,11 +109,11 @@ mod tests {
     fn only_data_files_in_memory_are_reported() {
         let memory = "{medium: Memory}";
         finds::<DataOnMemoryVolume>(
-            &mounting("--appendonly, 'yes', --dir, /ram/db", "/ram", memory),
+            &with_empty_dir("--appendonly, 'yes', --dir, /ram/db", "/ram", memory),
             "volume v is in memory",
         );
-        passes::<DataOnMemoryVolume>(&mounting("--save, ''", "/data", memory));
-        passes::<DataOnMemoryVolume>(&mounting("--appendonly, 'yes'", "/tmp", memory));
-        passes::<DataOnMemoryVolume>(&mounting("--appendonly, 'yes'", "/data", "{}"));
+        passes::<DataOnMemoryVolume>(&with_empty_dir("--save, ''", "/data", memory));
+        passes::<DataOnMemoryVolume>(&with_empty_dir("--appendonly, 'yes'", "/tmp", memory));
+        passes::<DataOnMemoryVolume>(&with_empty_dir("--appendonly, 'yes'", "/data", "{}"));
     }
 }

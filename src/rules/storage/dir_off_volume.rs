@@ -1,4 +1,4 @@
-//! A data directory beside the volume that was mounted for it.
+//! Reports a server that mounts a claim but has its data directory outside every mounted volume.
 
 use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
@@ -89,7 +89,8 @@ impl ModelRule for DirOffVolume {
             let Some(directory) = storage.directory.value().filter(|_| *persistence != Persistence::None) else {
                 continue;
             };
-            // Where the directory is in a volume, none is missed.
+            // `storage.missed` lists the claim mounts outside the data directory. It is empty if the directory is
+            // on a volume.
             let Some(mount) = storage.missed.first() else { continue };
             let message = Message::in_container(
                 &server.name,
@@ -122,7 +123,7 @@ mod tests {
     const CLAIM: &str = "persistentVolumeClaim: {claimName: cart}";
 
     #[test]
-    fn a_claim_beside_the_directory_is_reported() {
+    fn reports_a_claim_mounted_outside_the_data_directory() {
         let expected = "container redis: the data directory /data is not on a mounted volume";
         let text = deployment("volumeMounts: [{name: data, mountPath: /redis}]", CLAIM);
         finds::<DirOffVolume>(&text, expected);
@@ -132,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_in_a_volume_or_needs_none_passes() {
+    fn passes_a_directory_that_is_on_a_volume_or_needs_no_volume() {
         passes::<DirOffVolume>(&deployment("volumeMounts: [{name: data, mountPath: /data}]", CLAIM));
         passes::<DirOffVolume>(&deployment(
             "args: [--dir, /redis/a], volumeMounts: [{name: data, mountPath: /redis}]",
@@ -148,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn volumes_that_are_there_for_other_reasons_pass() {
+    fn ignores_volumes_that_are_not_meant_for_data() {
         for volume in ["hostPath: {path: /etc/localtime}", "csi: {driver: secrets-store.csi.k8s.io}", "emptyDir: {}"] {
             passes::<DirOffVolume>(&deployment("volumeMounts: [{name: data, mountPath: /etc/localtime}]", volume));
         }
@@ -157,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_directory_is_not_judged() {
+    fn skips_an_unknown_directory() {
         let mounts = "volumeMounts: [{name: data, mountPath: /redis}]";
         passes::<DirOffVolume>(&deployment(&format!("args: [/redis.conf], {mounts}"), CLAIM));
         passes::<DirOffVolume>(&deployment(

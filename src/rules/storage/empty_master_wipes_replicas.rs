@@ -1,4 +1,4 @@
-//! A master without persistence, whose replicas copy its empty data set.
+//! Reports a master without persistence: it restarts empty, and its replicas then copy the empty data set.
 
 use crate::rules::finding::Severity;
 use crate::rules::info::FixSafety;
@@ -82,14 +82,17 @@ impl SceneRule for EmptyMasterWipesReplicas {
         if !scene.feeds_replicas() {
             return;
         }
-        let when = if matches!(scene.starts_as(), Some(StartsAs::Replica(_))) { "once it is promoted, " } else { "" };
+        let condition =
+            if matches!(scene.starts_as(), Some(StartsAs::Replica(_))) { "once it is promoted, " } else { "" };
         let message = Message::in_container(
             &server.name,
-            format!("persistence is off, so {when}a restarted master is empty and its replicas drop their data too"),
+            format!(
+                "persistence is off, so {condition}a restarted master is empty and its replicas drop their data too"
+            ),
         );
         let at = StartVariant::all(server)
             .next()
-            .map_or_else(|| workload.place(server.at.clone()), |way| way.place_of("save"));
+            .map_or_else(|| workload.place(server.at.clone()), |variant| variant.place_of("save"));
         let fix = scene.keep_data(server);
         let severity = if Scene::is_cache(workload, server) { Severity::Low } else { Severity::High };
         findings.push(Self::finding(workload, &server.name, at, message).severity(severity).fix(fix));

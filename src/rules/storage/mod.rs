@@ -1,4 +1,5 @@
-//! Rules on storage: a data set that is written to disk needs a disk that lasts and holds it.
+//! The rules on storage. They check that a server's data is saved to a volume that outlives the Pod and is large
+//! enough.
 
 pub(crate) mod aof_enabled_over_rdb;
 pub(crate) mod aof_never_rewritten;
@@ -17,7 +18,7 @@ pub(crate) mod volume_too_small;
 
 use super::registry::Entry;
 
-/// The rules of this group, in the order of every table that we print.
+/// The storage rules, in the order in which Plimsoll lists them in its output.
 pub(crate) const RULES: &[Entry] = &[
     Entry::with_model::<storage_ephemeral::StorageEphemeral>(),
     Entry::with_model::<dir_off_volume::DirOffVolume>(),

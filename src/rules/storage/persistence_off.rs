@@ -1,4 +1,4 @@
-//! A server that writes its data set nowhere.
+//! Reports a server that writes neither snapshots nor an append-only file.
 
 use crate::purpose::KnownPurpose;
 use crate::rules::chart_fix::ChartTopic;
@@ -71,7 +71,7 @@ impl SceneRule for PersistenceOff {
             let message = Message::in_container(&server.name, "persistence is off, so each restart loses all keys");
             let at = StartVariant::all(server)
                 .next()
-                .map_or_else(|| workload.place(server.at.clone()), |way| way.place_of("save"));
+                .map_or_else(|| workload.place(server.at.clone()), |variant| variant.place_of("save"));
             let fix = scene.keep_or_stop_saving(server, scene.keep_data(server));
             let is_queue = scene.deciding_purpose().is_some_and(KnownPurpose::is_declared_queue);
             findings.push(Self::finding(workload, &server.name, at, message).fix(fix).waived_if(is_queue));
@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn replication_is_left_to_the_other_rule() {
+    fn skips_a_master_with_replicas() {
         passes::<PersistenceOff>(&trio("--save ''", ""));
         passes::<PersistenceOff>(&(set("cart", 1, &[server("--save ''")]) + &replicas(2, "--save ''")));
     }

@@ -1,4 +1,4 @@
-//! A queue that loses jobs at a restart.
+//! Reports a server that is used as a job queue and loses jobs at a restart.
 
 use crate::rules::finding::Severity;
 use crate::rules::info::FixSafety;
@@ -78,7 +78,7 @@ impl SceneRule for QueueNotDurable {
             }
             let loses_all = ends_with_pod || persistence == Some(&Persistence::None);
             let severity = match (loses_all, purpose.is_declared()) {
-                // An unread configuration may make it a replica.
+                // High needs a known configuration, because an unread one might make the server a replica.
                 (true, true) if persistence.is_some() => Severity::High,
                 (_, true) => Severity::Medium,
                 (true, false) if purpose.only_copy_of.is_some() => Severity::Medium,

@@ -1,4 +1,4 @@
-//! A server that has to save and can't.
+//! Reports a server that has to save its data but can't write to its data directory.
 
 use crate::rules::context::Context;
 use crate::rules::directive::is_on_no_volume;
@@ -90,13 +90,13 @@ const RISK: &str = "a restart loses any keys that it could not save";
 impl ModelRule for SaveCannotWrite {
     fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         for server in workload.servers() {
-            let syncs = workload.may_be_replica(server) && syncs_through_file(server);
-            let Some(what_follows) = what_follows(server).or(syncs.then_some(SYNC_FAILS)) else { continue };
+            let writes_sync_file = workload.may_be_replica(server) && syncs_through_file(server);
+            let Some(what_follows) = what_follows(server).or(writes_sync_file.then_some(SYNC_FAILS)) else { continue };
 
             let Some(storage) = &server.storage else { continue };
             let (Some(obstacle), Some(directory)) = (storage.obstacle, storage.directory.value()) else { continue };
             let mount = storage.volume.value().map(|volume| volume.mount.clone());
-            let (severity, at, why, fix) = match obstacle {
+            let (severity, at, problem, fix) = match obstacle {
                 Obstacle::ReadOnlyMount => (
                     Severity::High,
                     mount.unwrap_or_else(|| server.at.clone()),
@@ -120,42 +120,45 @@ impl ModelRule for SaveCannotWrite {
                     hand_over_volume(workload, server, user),
                 ),
             };
-            let message = Message::of_container(&server.name, format!("{why}; {what_follows}"));
+            let message = Message::of_container(&server.name, format!("{problem}; {what_follows}"));
             let finding = Self::finding(workload, &server.name, workload.place(at), message);
             findings.push(finding.quoting(Some(directory.clone())).severity(severity).fix(fix).risk(RISK));
         }
     }
 
     fn advise(scene: &Scene, server: &Container, finding: &Violation) -> Option<Proposal> {
-        let keep = match server.storage.as_ref()?.obstacle? {
+        let keep_data_advice = match server.storage.as_ref()?.obstacle? {
             Obstacle::ReadOnlyRoot if is_on_no_volume(server) && !keeps_nothing(server) => scene.keep_data(server),
             Obstacle::ReadOnlyRoot | Obstacle::ReadOnlyMount => finding.remedies.first()?.clone(),
             Obstacle::OwnedByRoot { .. } => return None,
         };
-        Some(scene.keep_or_stop_saving(server, keep))
+        Some(scene.keep_or_stop_saving(server, keep_data_advice))
     }
 }
 
 const SYNC_FAILS: &str = "a replica writes a temporary file for each full sync";
 
-/// On Alpine the user `redis` (999) is in group 1000, and the entrypoint drops all other groups unless `runAsUser` is set.
-fn hand_over_volume(workload: &Workload, server: &Container, user: i64) -> Remedy {
-    let context = workload.template.join("spec/securityContext");
-    let mut steps = vec![Step::field(context.key("fsGroup"), user)];
-    if user == 999 && server.image.contains("alpine") {
-        steps.push(Step::field(context.key("runAsUser"), user));
+/// Suggests an `fsGroup` that makes the volume writable for `user_id`.
+///
+/// Alpine images also need `runAsUser`: their user `redis` (999) is in group 1000, and the entrypoint drops all other
+/// groups unless `runAsUser` is set.
+fn hand_over_volume(workload: &Workload, server: &Container, user_id: i64) -> Remedy {
+    let security_context = workload.template.join("spec/securityContext");
+    let mut steps = vec![Step::field(security_context.key("fsGroup"), user_id)];
+    if user_id == 999 && server.image.contains("alpine") {
+        steps.push(Step::field(security_context.key("runAsUser"), user_id));
     }
     steps.into()
 }
 
-/// Whether a replica writes what its master sends to a file before it loads it.
+/// Returns true if the server, as a replica, writes a full sync from its master to a file before loading it.
 fn syncs_through_file(server: &Container) -> bool {
     let Some(config) = &server.config else { return false };
     let load = config.directive("repl-diskless-load");
     load.is_unset() || load.value().is_some_and(|setting| setting.value == "disabled")
 }
 
-/// What happens to a server that can't write its data set down; nothing where it has none to write.
+/// Describes what happens to the server if it can't write its data files; `None` if persistence is off or unknown.
 fn what_follows(server: &Container) -> Option<&'static str> {
     let config = server.config.as_ref()?;
     match config.persistence.value()? {
@@ -178,11 +181,11 @@ mod tests {
     use crate::rules::storage::save_cannot_write::SaveCannotWrite;
     use crate::rules::testing::{Fixture, advises, finds, passes};
 
-    /// A server of these fields in a Pod of those.
-    fn set(container: &str, pod: &str) -> String {
+    /// Returns a StatefulSet with the given extra fields in its Redis container and in its Pod spec.
+    fn stateful_set(container_fields: &str, pod_fields: &str) -> String {
         format!(
-            "{{apiVersion: apps/v1, kind: StatefulSet, metadata: {{name: cart, namespace: shop}}, spec: {{template: {{spec: {{{pod} \
-             containers: [{{name: redis, image: 'redis:7.4', {container}}}]}}}}, \
+            "{{apiVersion: apps/v1, kind: StatefulSet, metadata: {{name: cart, namespace: shop}}, spec: {{template: {{spec: {{{pod_fields} \
+             containers: [{{name: redis, image: 'redis:7.4', {container_fields}}}]}}}}, \
              volumeClaimTemplates: [{{metadata: {{name: data}}, spec: {{}}}}]}}}}"
         )
     }
@@ -191,74 +194,75 @@ mod tests {
     const USER: &str = "securityContext: {runAsUser: 1000},";
 
     #[test]
-    fn what_is_read_only_keeps_nothing() {
+    fn reports_a_read_only_data_directory() {
         let read_only = MOUNT.replace("/data}", "/data, readOnly: true}");
         finds::<SaveCannotWrite>(
-            &set(&read_only, ""),
+            &stateful_set(&read_only, ""),
             "/data is read-only; a snapshot that fails makes it refuse every write (MISCONF)",
         );
         let aof = format!("args: [--appendonly, 'yes'], {read_only}");
-        finds::<SaveCannotWrite>(&set(&aof, ""), "without its append-only file it does not start");
+        finds::<SaveCannotWrite>(&stateful_set(&aof, ""), "without its append-only file it does not start");
         let root = "securityContext: {readOnlyRootFilesystem: true}";
-        finds::<SaveCannotWrite>(&set(root, ""), "may be unable to save: its root file system is read-only");
-        passes::<SaveCannotWrite>(&set(&format!("{root}, {MOUNT}"), ""));
-        passes::<SaveCannotWrite>(&set(&format!("{root}, args: [--dir, /dev/shm]"), ""));
-        passes::<SaveCannotWrite>(&set(&format!("args: [--save, ''], {read_only}"), ""));
+        finds::<SaveCannotWrite>(&stateful_set(root, ""), "may be unable to save: its root file system is read-only");
+        passes::<SaveCannotWrite>(&stateful_set(&format!("{root}, {MOUNT}"), ""));
+        passes::<SaveCannotWrite>(&stateful_set(&format!("{root}, args: [--dir, /dev/shm]"), ""));
+        passes::<SaveCannotWrite>(&stateful_set(&format!("args: [--save, ''], {read_only}"), ""));
         let forgiving = format!("args: [--stop-writes-on-bgsave-error, 'no'], {read_only}");
-        finds::<SaveCannotWrite>(&set(&forgiving, ""), "no data is kept");
+        finds::<SaveCannotWrite>(&stateful_set(&forgiving, ""), "no data is kept");
     }
 
     #[test]
-    fn a_new_volume_belongs_to_root() {
-        let found = Fixture::new(&set(MOUNT, USER)).findings(&SaveCannotWrite {});
-        let [finding] = found.as_slice() else { panic!("{found:#?}") };
+    fn reports_a_non_root_user_without_fs_group() {
+        let findings = Fixture::new(&stateful_set(MOUNT, USER)).findings(&SaveCannotWrite {});
+        let [finding] = findings.as_slice() else { panic!("{findings:#?}") };
         assert!(finding.message.contains("it runs as user 1000"), "{}", finding.message);
         assert_eq!(finding.fix.as_ref().unwrap().description, "set the Pod's securityContext.fsGroup to 1000");
     }
 
     #[test]
-    fn a_volume_that_something_hands_over_passes() {
-        passes::<SaveCannotWrite>(&set(MOUNT, ""));
-        passes::<SaveCannotWrite>(&set(MOUNT, "securityContext: {runAsUser: 0},"));
-        passes::<SaveCannotWrite>(&set(MOUNT, "securityContext: {runAsUser: 1000, fsGroup: 1000},"));
+    fn passes_if_the_user_may_write_to_the_volume() {
+        passes::<SaveCannotWrite>(&stateful_set(MOUNT, ""));
+        passes::<SaveCannotWrite>(&stateful_set(MOUNT, "securityContext: {runAsUser: 0},"));
+        passes::<SaveCannotWrite>(&stateful_set(MOUNT, "securityContext: {runAsUser: 1000, fsGroup: 1000},"));
         let init = format!(
             "{USER} initContainers: [{{name: own, image: busybox, command: [chown, '1000', /data], {MOUNT}}}],"
         );
-        passes::<SaveCannotWrite>(&set(MOUNT, &init));
+        passes::<SaveCannotWrite>(&stateful_set(MOUNT, &init));
     }
 
     #[test]
-    fn redis_8_does_not_take_over_the_root_of_a_new_volume() {
-        let on = |image: &str, container: &str, pod: &str| set(container, pod).replace("redis:7.4", image);
+    fn reports_redis_8_on_the_root_of_a_new_volume() {
+        let with_image =
+            |image: &str, container: &str, pod: &str| stateful_set(container, pod).replace("redis:7.4", image);
         for image in ["redis:8.8", "redis", "redis:latest", "docker.io/library/redis:8.2.1-bookworm"] {
-            advises::<SaveCannotWrite>(&on(image, MOUNT, ""), "securityContext.fsGroup to 999");
+            advises::<SaveCannotWrite>(&with_image(image, MOUNT, ""), "securityContext.fsGroup to 999");
         }
         advises::<SaveCannotWrite>(
-            &on("redis:8-alpine", MOUNT, ""),
+            &with_image("redis:8-alpine", MOUNT, ""),
             "fsGroup to 999 and the Pod's securityContext.runAsUser to 999",
         );
         let aof = format!("args: [redis-server, --appendonly, 'yes'], {MOUNT}");
-        finds::<SaveCannotWrite>(&on("redis:8", &aof, ""), "it runs as user 999");
+        finds::<SaveCannotWrite>(&with_image("redis:8", &aof, ""), "it runs as user 999");
         for image in ["valkey/valkey:9", "redis@sha256:0", "mine.example/redis:8"] {
-            passes::<SaveCannotWrite>(&on(image, MOUNT, ""));
+            passes::<SaveCannotWrite>(&with_image(image, MOUNT, ""));
         }
-        passes::<SaveCannotWrite>(&on("redis:8", MOUNT, "securityContext: {fsGroup: 999},"));
-        passes::<SaveCannotWrite>(&on("redis:8", &MOUNT.replace("/data}", "/data, subPath: redis}"), ""));
+        passes::<SaveCannotWrite>(&with_image("redis:8", MOUNT, "securityContext: {fsGroup: 999},"));
+        passes::<SaveCannotWrite>(&with_image("redis:8", &MOUNT.replace("/data}", "/data, subPath: redis}"), ""));
         for stays_root in [
             "command: [redis-server]",
             "args: [sh, -c, 'exec redis-server']",
             "env: [{name: SKIP_DROP_PRIVS, value: '1'}]",
             "securityContext: {capabilities: {drop: [ALL]}}",
         ] {
-            passes::<SaveCannotWrite>(&on("redis:8", &format!("{stays_root}, {MOUNT}"), ""));
+            passes::<SaveCannotWrite>(&with_image("redis:8", &format!("{stays_root}, {MOUNT}"), ""));
         }
     }
 
     #[test]
     fn a_replica_writes_even_without_persistence() {
         let replica = |more: &str| format!("args: [--save, '', --replicaof, master, '6379'{more}], {MOUNT}");
-        finds::<SaveCannotWrite>(&set(&replica(""), USER), "a replica writes a temporary file");
-        passes::<SaveCannotWrite>(&set(&replica(", --repl-diskless-load, swapdb"), USER));
-        passes::<SaveCannotWrite>(&set(&replica(""), ""));
+        finds::<SaveCannotWrite>(&stateful_set(&replica(""), USER), "a replica writes a temporary file");
+        passes::<SaveCannotWrite>(&stateful_set(&replica(", --repl-diskless-load, swapdb"), USER));
+        passes::<SaveCannotWrite>(&stateful_set(&replica(""), ""));
     }
 }

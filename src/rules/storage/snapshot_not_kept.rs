@@ -1,4 +1,4 @@
-//! Default save points where no volume keeps the snapshot.
+//! Reports a server that makes snapshots by Redis's default save points although no persistent volume keeps them.
 
 use crate::kubernetes::json;
 use crate::purpose::Purpose;
@@ -81,7 +81,9 @@ impl SceneRule for SnapshotNotKept {
                 let severity =
                     if proposal.fix.applicability == Applicability::Safe { Severity::Low } else { Severity::Info };
                 ("it saves to no volume: that costs memory, and a restart still loses all data", severity, proposal)
-            } else if volume.is_some_and(|it| matches!(it.source, VolumeSource::EmptyDir | VolumeSource::Memory)) {
+            } else if volume
+                .is_some_and(|volume| matches!(volume.source, VolumeSource::EmptyDir | VolumeSource::Memory))
+            {
                 (
                     "it saves to an emptyDir: that costs memory, and a new Pod still starts empty",
                     Severity::Low,
@@ -112,12 +114,18 @@ fn turn_off(scene: &Scene, server: &Container) -> Proposal {
     if scene.wants_data_kept(server) {
         return by_hand(scene, server);
     }
-    let is_split = matches!(server.delivery, Delivery::Env(_));
-    let arrives = !is_split || Server::of_image(&server.image).reads_quoted_argument();
+    let is_delivered_by_env = matches!(server.delivery, Delivery::Env(_));
+    let can_deliver_empty_value = !is_delivered_by_env || Server::of_image(&server.image).reads_quoted_argument();
     let is_proven = scene.workload().assumed_facts().next().is_none();
-    // Replication forks in any case, and a master without save points is a finding of its own.
-    let is_alone = scene.workload().topology == Topology::Standalone && !scene.has_followers();
-    if arrives && is_proven && is_alone && scene.operator_kind().is_none() && scene.is_new_or_had(server, SAVE) {
+    // Only a standalone server gets the fix. With replication the master forks in any case, and another rule reports a
+    // master without save points.
+    let is_standalone = scene.workload().topology == Topology::Standalone && !scene.has_followers();
+    if can_deliver_empty_value
+        && is_proven
+        && is_standalone
+        && scene.operator_kind().is_none()
+        && scene.is_new_or_had(server, SAVE)
+    {
         return scene.add_directive(server, SAVE, EMPTY_WORD.into()).remark(Remark::Cost(Cost::NoSnapshots));
     }
     by_hand(scene, server)
@@ -132,7 +140,7 @@ mod tests {
     use super::SnapshotNotKept as Rule;
     use crate::rules::testing::{fixes, passes, shows};
 
-    fn mounting(path: &str, volume: &str) -> String {
+    fn with_volume(path: &str, volume: &str) -> String {
         format!("{{volumeMounts: [{{name: a, mountPath: {path}}}], pod: {{volumes: [{{name: a, {volume}}}]}}}}")
     }
 
@@ -145,16 +153,16 @@ mod tests {
     }
 
     #[test]
-    fn a_snapshot_that_may_be_read_stays() {
-        shows::<Rule>(&mounting("/data", "emptyDir: {}"));
+    fn does_not_turn_off_snapshots_that_may_be_read() {
+        shows::<Rule>(&with_volume("/data", "emptyDir: {}"));
         shows::<Rule>("args: [--replicaof, master, '6379']");
-        passes::<Rule>(&mounting("/data", "persistentVolumeClaim: {claimName: a}"));
-        passes::<Rule>(&mounting("/backup", "hostPath: {path: /backup}"));
+        passes::<Rule>(&with_volume("/data", "persistentVolumeClaim: {claimName: a}"));
+        passes::<Rule>(&with_volume("/backup", "hostPath: {path: /backup}"));
         passes::<Rule>("lifecycle: {preStop: {exec: {command: [upload, /data/dump.rdb]}}}");
     }
 
     #[test]
-    fn a_variable_takes_it_only_for_a_server_that_reads_quotes() {
+    fn fixes_through_a_variable_only_if_the_server_parses_quotes() {
         let valkey = "image: valkey/valkey:9.0.0";
         fixes::<Rule>(valkey, &format!("{valkey}\nenv: [{{name: VALKEY_EXTRA_FLAGS, value: '--save \"\"'}}]"));
         shows::<Rule>("image: redis/redis-stack-server:latest");

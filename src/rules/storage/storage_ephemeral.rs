@@ -1,4 +1,4 @@
-//! A data set that is written where nothing lasts.
+//! Reports a server that saves its data to storage that is deleted with the Pod.
 
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -115,18 +115,24 @@ impl ModelRule for StorageEphemeral {
     }
 
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        // An operator copies the labels of its own chart to the workloads that it makes.
-        let has_label = field(scene.object(), "/metadata/labels", "helm.sh/chart").is_some();
+        // The label `helm.sh/chart` proves nothing on an operator's workload, since operators copy it from their own
+        // chart.
+        let has_chart_label = field(scene.object(), "/metadata/labels", "helm.sh/chart").is_some();
         let mut violations = Vec::new();
-        self.find(&mut violations, scene.workload(), has_label && scene.operator_kind().is_none());
+        self.find(&mut violations, scene.workload(), has_chart_label && scene.operator_kind().is_none());
         let is_queue = scene.deciding_purpose().is_some_and(KnownPurpose::is_declared_queue);
         for mut violation in violations {
             let server = scene.workload().servers().find(|server| server.name == violation.subject);
             if let Some(server) = server {
-                let keep = scene.keep_data(server);
-                // Such a policy reports a server that keeps nothing, unless its purpose counts.
+                let keep_data_advice = scene.keep_data(server);
+                // With `evenByDefault`, the policy also reports a server whose persistence is off, unless the ruleset
+                // takes purposes into account. So the advice must not offer to turn persistence off.
                 let must_keep = self.even_by_default && !follows_purposes(scene.ruleset());
-                violation.set_fix(if must_keep { keep.into() } else { scene.keep_or_stop_saving(server, keep) });
+                violation.set_fix(if must_keep {
+                    keep_data_advice.into()
+                } else {
+                    scene.keep_or_stop_saving(server, keep_data_advice)
+                });
             }
             findings.push(violation.waived_if(is_queue));
         }
@@ -134,19 +140,19 @@ impl ModelRule for StorageEphemeral {
 }
 
 impl StorageEphemeral {
-    fn find(&self, findings: &mut Vec<Violation>, workload: &Workload, is_of_chart: bool) {
+    fn find(&self, findings: &mut Vec<Violation>, workload: &Workload, is_from_helm_chart: bool) {
         for server in workload.servers() {
             let Some(storage) = server.storage.as_ref().filter(|_| self.is_to_be_kept(server)) else { continue };
-            let Some((place, what)) = find_data_loss(storage) else { continue };
-            let at = place.cloned().unwrap_or_else(|| server.at.join("volumeMounts"));
+            let Some((mount, problem)) = find_data_loss(storage) else { continue };
+            let at = mount.cloned().unwrap_or_else(|| server.at.join("volumeMounts"));
             let (severity, note) = if workload.is_plain_replica(server) {
                 (Severity::Low, "; as a replica it loses nothing unless it is promoted")
             } else if self.even_by_default {
                 (Severity::High, "")
             } else {
-                (choose_severity(workload, server, is_of_chart && place.is_some()), "")
+                (choose_severity(workload, server, is_from_helm_chart && mount.is_some()), "")
             };
-            let message = Message::in_container(&server.name, format!("{what}{note}"));
+            let message = Message::in_container(&server.name, format!("{problem}{note}"));
             let fix = Fix::display("mount a PersistentVolumeClaim at the data directory");
             findings
                 .push(Self::finding(workload, &server.name, workload.place(at), message).severity(severity).fix(fix));
@@ -160,26 +166,27 @@ impl StorageEphemeral {
     }
 }
 
-/// `is_chosen` says that a chart mounts the volume, which its values decide.
-fn choose_severity(workload: &Workload, server: &Container, is_chosen: bool) -> Severity {
-    let mut words = workload.object.namespace.split('-').chain(workload.object.name.split('-'));
-    let is_for_development = words.any(|word| matches!(word, "dev" | "development"));
-    // Bitnami's charts write `appendonly yes` also with their persistence disabled.
-    let is_disabled = is_chosen && workload.flavour.name().starts_with("bitnami");
-    if is_for_development || is_disabled || Scene::is_cache(workload, server) {
+/// Returns the severity for a server whose data is on ephemeral storage. `is_volume_from_chart` is true if a Helm chart
+/// mounts the volume, so that the user's values may have chosen it on purpose.
+fn choose_severity(workload: &Workload, server: &Container, is_volume_from_chart: bool) -> Severity {
+    let mut name_parts = workload.object.namespace.split('-').chain(workload.object.name.split('-'));
+    let is_for_development = name_parts.any(|name_part| matches!(name_part, "dev" | "development"));
+    // Bitnami's charts write `appendonly yes` even if the user has disabled persistence in the values.
+    let is_persistence_disabled = is_volume_from_chart && workload.flavour.name().starts_with("bitnami");
+    if is_for_development || is_persistence_disabled || Scene::is_cache(workload, server) {
         Severity::Low
-    } else if is_chosen {
+    } else if is_volume_from_chart {
         Severity::Medium
     } else {
         Severity::High
     }
 }
 
-/// The mount, if any, and what it is, where a data set does not outlive its Pod.
+/// Describes how the data is lost with the container or Pod; `None` if the volume is persistent or unknown.
 fn find_data_loss(storage: &Storage) -> Option<(Option<&Pointer>, &'static str)> {
     let volume = match &storage.volume {
         Fact::Set(volume) => volume,
-        // Beside a claim `dir-off-volume` speaks.
+        // If a claim is mounted outside the data directory, the rule `dir-off-volume` reports that instead.
         Fact::Unset => {
             return storage
                 .missed
@@ -205,7 +212,7 @@ mod tests {
     use crate::rules::storage::storage_ephemeral::StorageEphemeral;
     use crate::rules::testing::{Fixture, finds, passes, shows};
 
-    /// A server that mounts this at `/data`.
+    /// Returns a Deployment whose server has the arguments `args` and mounts `volume` at `/data`.
     fn deployment(args: &str, volume: &str) -> String {
         format!(
             "{{apiVersion: apps/v1, kind: Deployment, metadata: {{name: cart, namespace: shop}}, spec: {{template: {{spec: {{\
@@ -217,7 +224,7 @@ mod tests {
     const AOF: &str = "--appendonly, 'yes'";
 
     #[test]
-    fn what_ends_with_the_pod_keeps_nothing() {
+    fn reports_storage_that_is_deleted_with_the_pod() {
         finds::<StorageEphemeral>(&deployment(AOF, "emptyDir: {}"), "container redis: its data is on an emptyDir");
         finds::<StorageEphemeral>(
             &deployment(AOF, "ephemeral: {volumeClaimTemplate: {spec: {}}}"),
@@ -233,12 +240,12 @@ mod tests {
     }
 
     #[test]
-    fn what_lasts_passes() {
+    fn passes_persistent_volumes() {
         for volume in ["persistentVolumeClaim: {claimName: x}", "hostPath: {path: /mnt}", "nfs: {server: nas, path: /}"]
         {
             passes::<StorageEphemeral>(&deployment(AOF, volume));
         }
-        // A claim beside the directory is another rule's.
+        // The rule `dir-off-volume` reports a claim that is mounted outside the data directory.
         passes::<StorageEphemeral>(&deployment(
             "--appendonly, 'yes', --dir, /tmp",
             "persistentVolumeClaim: {claimName: x}",
@@ -246,13 +253,13 @@ mod tests {
     }
 
     #[test]
-    fn a_read_only_claim_is_no_file_system_of_the_containers() {
+    fn passes_a_read_only_claim() {
         let claim = deployment(AOF, "persistentVolumeClaim: {claimName: x}");
         passes::<StorageEphemeral>(&claim.replace("mountPath: /data", "mountPath: /data, readOnly: true"));
     }
 
     #[test]
-    fn a_server_that_keeps_nothing_or_that_is_not_seen_passes() {
+    fn passes_if_persistence_is_off_or_unknown() {
         passes::<StorageEphemeral>(&deployment("--save, '', --appendonly, 'no'", "emptyDir: {}"));
         passes::<StorageEphemeral>(&deployment("/redis.conf", "emptyDir: {}"));
         let hidden = deployment(AOF, "emptyDir: {}").replace("redis:7.4", "mirror.example/redis:7.4");
@@ -260,17 +267,17 @@ mod tests {
     }
 
     #[test]
-    fn the_servers_own_save_points_count_where_a_policy_says_so() {
+    fn default_save_points_count_only_with_even_by_default() {
         let text = deployment("", "emptyDir: {}");
         passes::<StorageEphemeral>(&text);
-        let found = Fixture::new(&text).findings(&StorageEphemeral { even_by_default: true });
-        assert_eq!(found.len(), 1, "{found:#?}");
-        let silent = Fixture::new("args: [--save, '']").findings(&StorageEphemeral { even_by_default: true });
-        assert!(silent.is_empty(), "{silent:#?}");
+        let findings = Fixture::new(&text).findings(&StorageEphemeral { even_by_default: true });
+        assert_eq!(findings.len(), 1, "{findings:#?}");
+        let without_saving = Fixture::new("args: [--save, '']").findings(&StorageEphemeral { even_by_default: true });
+        assert!(without_saving.is_empty(), "{without_saving:#?}");
     }
 
     #[test]
-    fn a_replica_of_another_workload_loses_little() {
+    fn is_low_for_a_replica_of_another_workload() {
         let severity = |text: &str| Fixture::new(text).findings(&StorageEphemeral::default())[0].severity;
         let following = |host: &str| deployment(&format!("{AOF}, --replicaof, {host}, '6379'"), "emptyDir: {}");
         for host in ["cart-master", "cart-master-0.cart-master", "10.0.0.7"] {

@@ -1,4 +1,4 @@
-//! Data files on magnetic disks or a network file system.
+//! Reports a server whose data files are on magnetic disks or a network file system.
 
 use std::cmp::Reverse;
 
@@ -128,36 +128,37 @@ impl SceneRule for VolumeNotSsd {
     }
 }
 
-/// Returns the StorageClass of this name, or the default one.
+/// Returns the StorageClass called `name`, or the cluster's default StorageClass if `name` is `None`.
 fn find_class<'a>(scene: &Scene<'a>, name: Option<&str>) -> Option<&'a Value> {
     let mut classes = scene.list_everywhere(&Kind::STORAGE_CLASS)?.iter().map(|class| &**class);
     if let Some(name) = name {
         return classes.find(|class| text(class, "/metadata/name") == name);
     }
-    // Of several defaults Kubernetes takes the newest, then the first by name. One without a time is yet to be created.
+    // If several StorageClasses are the default, Kubernetes takes the newest, then the first by name. A class without a
+    // `creationTimestamp` is yet to be created, so it counts as the newest.
     classes.filter(|class| is_default(class)).max_by_key(|class| {
         let created = text(class, "/metadata/creationTimestamp");
         (created.is_empty(), created, Reverse(text(class, "/metadata/name")))
     })
 }
 
-fn is_default(class: &Value) -> bool {
+fn is_default(storage_class: &Value) -> bool {
     let keys = ["storageclass.kubernetes.io/is-default-class", "storageclass.beta.kubernetes.io/is-default-class"];
-    keys.iter().any(|key| field(class, "/metadata/annotations", key) == Some("true"))
+    keys.iter().any(|key| field(storage_class, "/metadata/annotations", key) == Some("true"))
 }
 
-fn find_slow_medium(class: &Value) -> Option<&'static str> {
-    // Azure's drivers take the names of parameters in any case.
-    let parameters = json::at(class, "/parameters").and_then(Value::as_object).into_iter().flatten();
+fn find_slow_medium(storage_class: &Value) -> Option<&'static str> {
+    // The names of StorageClass parameters are compared in lower case, because Azure's drivers ignore their case.
+    let parameters = json::at(storage_class, "/parameters").and_then(Value::as_object).into_iter().flatten();
     let mut types = parameters
         .filter(|(name, _)| ["type", "skuname", "storageaccounttype"].contains(&name.to_ascii_lowercase().as_str()));
-    let disk = types.next().and_then(|(_, disk)| disk.as_str()).unwrap_or_default().to_ascii_lowercase();
-    let is_magnetic = match text(class, "/provisioner") {
+    let disk_type = types.next().and_then(|(_, disk_type)| disk_type.as_str()).unwrap_or_default().to_ascii_lowercase();
+    let is_magnetic = match text(storage_class, "/provisioner") {
         "ebs.csi.aws.com" | "ebs.csi.eks.amazonaws.com" | "kubernetes.io/aws-ebs" => {
-            matches!(disk.as_str(), "st1" | "sc1" | "standard")
+            matches!(disk_type.as_str(), "st1" | "sc1" | "standard")
         }
-        "pd.csi.storage.gke.io" | "kubernetes.io/gce-pd" => matches!(disk.as_str(), "" | "pd-standard"),
-        "disk.csi.azure.com" | "kubernetes.io/azure-disk" => disk == "standard_lrs",
+        "pd.csi.storage.gke.io" | "kubernetes.io/gce-pd" => matches!(disk_type.as_str(), "" | "pd-standard"),
+        "disk.csi.azure.com" | "kubernetes.io/azure-disk" => disk_type == "standard_lrs",
         "efs.csi.aws.com" | "file.csi.azure.com" | "kubernetes.io/azure-file" | "filestore.csi.storage.gke.io" => {
             return Some("a network file system");
         }
@@ -182,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn the_provisioner_and_its_disk_type_decide() {
+    fn recognises_slow_storage_by_provisioner_and_disk_type() {
         for class in [
             "provisioner: kubernetes.io/gce-pd",
             "provisioner: disk.csi.azure.com, parameters: {skuName: Standard_LRS}",
@@ -203,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn a_policy_may_name_classes() {
+    fn follows_the_good_and_bad_classes_of_the_policy() {
         let names = vec!["disk".to_owned()];
         let slow = Fixture::new(&with_default_class("provisioner: nfs.csi.k8s.io"));
         assert!(slow.findings_of(VolumeNotSsd { good: names.clone(), bad: Vec::new() }).is_empty());

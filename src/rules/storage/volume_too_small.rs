@@ -1,4 +1,4 @@
-//! A claim that can't hold the files of a full server while they are written anew.
+//! Reports a claim that is too small for the data files of a full server during a snapshot or an AOF rewrite.
 
 use super::storage_ephemeral::StorageEphemeral;
 use crate::kubernetes::{Place, Quantity};
@@ -105,20 +105,22 @@ impl ModelRule for VolumeTooSmall {
                 continue;
             };
             let claimed = server.storage.as_ref().and_then(|storage| storage.claimed());
-            let (Some((volume, claim)), Some(data)) = (claimed, DataSet::of(workload, server)) else { continue };
-            let Room { bytes: needed, text } = data.measure_room(context, workload, server, *persistence);
-            let Some(storage) = claim.storage.as_ref().filter(|storage| storage.bytes < needed) else { continue };
+            let (Some((volume, claim)), Some(data_set)) = (claimed, DataSet::of(workload, server)) else { continue };
+            let Room { bytes: required_bytes, text } = data_set.measure_room(context, workload, server, *persistence);
+            let Some(storage) = claim.storage.as_ref().filter(|storage| storage.bytes < required_bytes) else {
+                continue;
+            };
             let message =
                 Message::in_container(&server.name, format!("its volume of {} is below {text}", storage.text));
             let place = Place::new(claim.object.clone(), storage.at.clone());
             let mut finding = Self::finding(workload, &server.name, place.clone(), message)
                 .effect("a save can fill the volume and fail")
-                .gap(share(needed - storage.bytes, needed))
-                .fix(grow_claim(&volume.source, place, needed));
-            if storage.bytes >= data.bytes.saturating_mul(2) {
+                .gap(share(required_bytes - storage.bytes, required_bytes))
+                .fix(grow_claim(&volume.source, place, required_bytes));
+            if storage.bytes >= data_set.bytes.saturating_mul(2) {
                 finding = finding.since(Ruleset::V0_7);
             }
-            if let Some(origin) = data.origin {
+            if let Some(origin) = data_set.origin {
                 finding = finding.related(origin, "the most that the data set can grow to");
             }
             findings.push(finding);
@@ -126,16 +128,16 @@ impl ModelRule for VolumeTooSmall {
     }
 }
 
-/// How large a data set may grow.
+/// The largest size that a server's data set can reach: its maxmemory, or else its memory limit.
 struct DataSet {
     bytes: u64,
     text: String,
     origin: Option<Place>,
-    /// False if only the memory limit bounds it.
+    /// True if the bound is a maxmemory; false if only the container's memory limit bounds the data set.
     has_maxmemory: bool,
 }
 
-/// The room that the files of a data set take at worst, with its sum in words.
+/// The disk space that a server's data files need at worst, with the calculation as text, such as `2 x maxmemory 1gb`.
 struct Room {
     bytes: u64,
     text: String,
@@ -166,12 +168,18 @@ impl DataSet {
         })
     }
 
-    fn measure_room(&self, context: &Context, workload: &Workload, server: &Container, kind: Persistence) -> Room {
-        let copies = copies_on_disk(kind);
+    fn measure_room(
+        &self,
+        context: &Context,
+        workload: &Workload,
+        server: &Container,
+        persistence: Persistence,
+    ) -> Room {
+        let copies = copies_on_disk(persistence);
         if self.has_maxmemory {
             return Room { bytes: self.bytes.saturating_mul(copies), text: format!("{copies} x {}", self.text) };
         }
-        // A claim that passes must still do so once Plimsoll has set the maxmemory.
+        // The claim must also be large enough for the maxmemory that Plimsoll may set later.
         let derived = context.maxmemory_for(workload, server, self.bytes).unwrap_or(0);
         let [of_derived, of_limit] = [derived.saturating_mul(copies), self.bytes.saturating_mul(2)];
         if of_derived > of_limit {
@@ -182,9 +190,9 @@ impl DataSet {
     }
 }
 
-fn grow_claim(source: &VolumeSource, request: Place, needed: u64) -> Remedy {
+fn grow_claim(source: &VolumeSource, request: Place, required_bytes: u64) -> Remedy {
     const MIB: u64 = 1 << 20;
-    let size = Quantity::of_bytes(needed.div_ceil(MIB).saturating_mul(MIB)).to_string();
+    let size = Quantity::of_bytes(required_bytes.div_ceil(MIB).saturating_mul(MIB)).to_string();
     let is_claim = request.object.kind == "PersistentVolumeClaim";
     let step = Step::ClaimSize { request, size };
     match source {
@@ -196,12 +204,13 @@ fn grow_claim(source: &VolumeSource, request: Place, needed: u64) -> Remedy {
     }
 }
 
-/// Names the value of a chart that holds the size.
+/// Returns the advice in terms of the Helm value that sets the claim's size; `None` if the chart has no such value.
 fn in_values(chart: &ChartFix) -> Option<Advice> {
     let key = chart.keys.section.claim_size?;
-    // The value sizes the template, not the claims that were made from it.
-    let is_made = chart.workload.object.kind == "StatefulSet" && chart.finding.at.object != chart.workload.object;
-    if is_made { Some(chart.point_to(key)) } else { chart.word_remedies() }
+    // The Helm value resizes only the volumeClaimTemplate, not the claims that were already created from it.
+    let is_existing_claim =
+        chart.workload.object.kind == "StatefulSet" && chart.finding.at.object != chart.workload.object;
+    if is_existing_claim { Some(chart.point_to(key)) } else { chart.word_remedies() }
 }
 
 #[cfg(test)]
@@ -209,8 +218,8 @@ mod tests {
     use crate::rules::storage::volume_too_small::VolumeTooSmall;
     use crate::rules::testing::{finds, passes, shows};
 
-    /// A set whose claims are of this size.
-    fn set(container: &str, storage: &str) -> String {
+    /// Returns a StatefulSet whose volumeClaimTemplate requests the size `storage`.
+    fn stateful_set(container: &str, storage: &str) -> String {
         format!(
             "{{apiVersion: apps/v1, kind: StatefulSet, metadata: {{name: cache, namespace: shop}}, spec: {{serviceName: cache, \
              template: {{spec: {{containers: [{{name: redis, image: 'redis:7.4', \
@@ -219,15 +228,15 @@ mod tests {
         )
     }
 
-    fn claim(name: &str, asked: &str, got: &str) -> String {
+    fn claim(name: &str, request: &str, capacity: &str) -> String {
         format!(
             "---\n{{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {{name: {name}, namespace: shop}}, \
-             spec: {{resources: {{requests: {{storage: {asked}}}}}}}, status: {{capacity: {{storage: {got}}}}}}}"
+             spec: {{resources: {{requests: {{storage: {request}}}}}}}, status: {{capacity: {{storage: {capacity}}}}}}}"
         )
     }
 
-    /// A Deployment whose volume names the claim `cache`.
-    fn named(container: &str) -> String {
+    /// Returns a Deployment that mounts the PersistentVolumeClaim `cache` at `/data`.
+    fn deployment_with_claim(container: &str) -> String {
         format!(
             "{{apiVersion: apps/v1, kind: Deployment, metadata: {{name: cache, namespace: shop}}, spec: {{template: {{spec: {{\
              containers: [{{name: redis, image: 'redis:7.4', volumeMounts: [{{name: data, mountPath: /data}}], {container}}}], \
@@ -237,50 +246,56 @@ mod tests {
 
     #[test]
     fn twice_the_data_set_is_enough() {
-        passes::<VolumeTooSmall>(&set("args: [--maxmemory, 1gb]", "2Gi"));
+        passes::<VolumeTooSmall>(&stateful_set("args: [--maxmemory, 1gb]", "2Gi"));
         let expected = "container redis: its volume of 2147483647 is below 2 x maxmemory 1gb";
-        finds::<VolumeTooSmall>(&set("args: [--maxmemory, 1gb]", "2147483647"), expected);
-        passes::<VolumeTooSmall>(&set("args: [--maxmemory, 1gb], resources: {limits: {memory: 8Gi}}", "2Gi"));
+        finds::<VolumeTooSmall>(&stateful_set("args: [--maxmemory, 1gb]", "2147483647"), expected);
+        passes::<VolumeTooSmall>(&stateful_set("args: [--maxmemory, 1gb], resources: {limits: {memory: 8Gi}}", "2Gi"));
     }
 
     #[test]
-    fn an_append_only_file_needs_the_factors_of_size() {
+    fn an_append_only_file_needs_three_or_four_times_maxmemory() {
         let (alone, both) = ("--appendonly, 'yes', --save, ''", "--appendonly, 'yes'");
         for (args, copies) in [(alone, 3), (both, 4)] {
             let bounded = format!("args: [--maxmemory, 1gb, {args}]");
-            passes::<VolumeTooSmall>(&set(&bounded, &format!("{copies}Gi")));
+            passes::<VolumeTooSmall>(&stateful_set(&bounded, &format!("{copies}Gi")));
             let expected = format!("is below {copies} x maxmemory 1gb");
-            finds::<VolumeTooSmall>(&set(&bounded, &format!("{}Mi", copies * 1024 - 1)), &expected);
+            finds::<VolumeTooSmall>(&stateful_set(&bounded, &format!("{}Mi", copies * 1024 - 1)), &expected);
             let unbounded = format!("args: [{args}], resources: {{limits: {{memory: 1Gi}}}}");
-            passes::<VolumeTooSmall>(&set(&unbounded, &format!("{}Mi", copies * 768)));
-            finds::<VolumeTooSmall>(&set(&unbounded, "2Gi"), &format!("{copies} x the maxmemory 768mb"));
+            passes::<VolumeTooSmall>(&stateful_set(&unbounded, &format!("{}Mi", copies * 768)));
+            finds::<VolumeTooSmall>(&stateful_set(&unbounded, "2Gi"), &format!("{copies} x the maxmemory 768mb"));
         }
     }
 
     #[test]
     fn the_limit_counts_where_no_maxmemory_is_set() {
         let expected = "its volume of 1Gi is below 2 x the memory limit 1Gi (no maxmemory is set)";
-        finds::<VolumeTooSmall>(&set("resources: {limits: {memory: 1Gi}}", "1Gi"), expected);
-        finds::<VolumeTooSmall>(&set("args: [--maxmemory, '0'], resources: {limits: {memory: 1Gi}}", "1Gi"), expected);
-        passes::<VolumeTooSmall>(&set("resources: {}", "1Mi"));
+        finds::<VolumeTooSmall>(&stateful_set("resources: {limits: {memory: 1Gi}}", "1Gi"), expected);
+        finds::<VolumeTooSmall>(
+            &stateful_set("args: [--maxmemory, '0'], resources: {limits: {memory: 1Gi}}", "1Gi"),
+            expected,
+        );
+        passes::<VolumeTooSmall>(&stateful_set("resources: {}", "1Mi"));
     }
 
     #[test]
-    fn a_server_that_writes_nothing_needs_nothing() {
-        passes::<VolumeTooSmall>(&set("args: [--save, '', --appendonly, 'no', --maxmemory, 1gb]", "1Gi"));
-        finds::<VolumeTooSmall>(&set("args: [--save, '', --appendonly, 'yes', --maxmemory, 1gb]", "1Gi"), "1Gi");
-        // Whether it writes anything, and how much, is in a file that nobody sees.
-        passes::<VolumeTooSmall>(&set("args: [/etc/redis.conf], resources: {limits: {memory: 1Gi}}", "1Gi"));
+    fn passes_if_persistence_is_off_or_unknown() {
+        passes::<VolumeTooSmall>(&stateful_set("args: [--save, '', --appendonly, 'no', --maxmemory, 1gb]", "1Gi"));
+        finds::<VolumeTooSmall>(
+            &stateful_set("args: [--save, '', --appendonly, 'yes', --maxmemory, 1gb]", "1Gi"),
+            "1Gi",
+        );
+        // The persistence and the maxmemory are unknown, because the configuration file is not among the objects.
+        passes::<VolumeTooSmall>(&stateful_set("args: [/etc/redis.conf], resources: {limits: {memory: 1Gi}}", "1Gi"));
     }
 
     #[test]
-    fn a_volume_that_holds_something_else_is_not_judged() {
-        passes::<VolumeTooSmall>(&set("args: [--dir, /tmp, --maxmemory, 1gb]", "1Gi"));
+    fn skips_a_volume_without_the_data_directory() {
+        passes::<VolumeTooSmall>(&stateful_set("args: [--dir, /tmp, --maxmemory, 1gb]", "1Gi"));
     }
 
     #[test]
-    fn a_named_claim_is_judged_where_it_is_seen() {
-        let deployment = named("args: [--maxmemory, 1gb]");
+    fn checks_a_named_claim_only_if_it_is_found() {
+        let deployment = deployment_with_claim("args: [--maxmemory, 1gb]");
         passes::<VolumeTooSmall>(&deployment);
         finds::<VolumeTooSmall>(&format!("{deployment}{}", claim("cache", "1Gi", "1Gi")), "its volume of 1Gi");
         passes::<VolumeTooSmall>(&format!("{deployment}{}", claim("cache", "1Gi", "10Gi")));
@@ -289,17 +304,17 @@ mod tests {
     }
 
     #[test]
-    fn claims_that_have_grown_make_up_for_the_template() {
-        let small = format!("{}\n", set("args: [--maxmemory, 1gb]", "1Gi"));
+    fn existing_claims_take_precedence_over_the_template() {
+        let small = format!("{}\n", stateful_set("args: [--maxmemory, 1gb]", "1Gi"));
         finds::<VolumeTooSmall>(&small, "its volume of 1Gi");
         passes::<VolumeTooSmall>(&format!("{small}{}", claim("data-cache-0", "2Gi", "2Gi")));
-        let large = format!("{}\n", set("args: [--maxmemory, 1gb]", "4Gi"));
+        let large = format!("{}\n", stateful_set("args: [--maxmemory, 1gb]", "4Gi"));
         finds::<VolumeTooSmall>(&format!("{large}{}", claim("data-cache-0", "1Gi", "1Gi")), "its volume of 1Gi");
     }
 
     #[test]
-    fn says_what_would_do() {
-        let fixture = crate::rules::testing::Fixture::new(&set("args: [--maxmemory, 700mb]", "1Gi"));
+    fn advises_the_required_size() {
+        let fixture = crate::rules::testing::Fixture::new(&stateful_set("args: [--maxmemory, 700mb]", "1Gi"));
         let finding = fixture.findings(&VolumeTooSmall {}).remove(0);
         assert_eq!(finding.fix.unwrap().description, "request 1400Mi or more (expand the claims that exist too)");
         assert!((finding.gap - 376.0 / 1400.0).abs() < 1e-9, "{}", finding.gap);
@@ -308,6 +323,6 @@ mod tests {
 
     #[test]
     fn absurd_sizes_do_not_overflow() {
-        finds::<VolumeTooSmall>(&set("args: [--maxmemory, '18446744073709551615']", "1Ei"), "1Ei");
+        finds::<VolumeTooSmall>(&stateful_set("args: [--maxmemory, '18446744073709551615']", "1Ei"), "1Ei");
     }
 }
