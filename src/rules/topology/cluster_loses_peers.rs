@@ -1,4 +1,4 @@
-//! Cluster nodes that don't find each other again after a restart.
+//! Reports Redis Cluster nodes that can't find each other again after their Pods are replaced.
 
 use crate::operators::Feature;
 use crate::rules::fault::Fault;
@@ -99,13 +99,13 @@ impl SceneRule for ClusterLosesPeers {
             let finding = Self::finding(workload, &server.name, workload.place(server.at.clone()), message);
             findings.push(finding.since(Ruleset::V0_3).fix(Fix::display("keep nodes.conf on a claim")).risk(RISK));
         }
-        let Some(NodesFile { server, way, is_lost }) = scene.find_unmended_nodes_file() else { return };
-        let (why, fix) = if is_lost {
+        let Some(NodesFile { server, way: variant, is_lost }) = scene.find_unmended_nodes_file() else { return };
+        let (problem, fix) = if is_lost {
             (
                 FILE_IS_LOST,
                 "keep nodes.conf on a claim: mount one at the data directory, or point cluster-config-file into one",
             )
-        } else if has_changing_address(scene, server, way, scene.scripts(Commands::All)) {
+        } else if has_changing_address(scene, server, variant, scene.scripts(Commands::All)) {
             (
                 "nodes.conf holds Pod IPs that nothing updates, so the Cluster stays down after all Pods were replaced at once",
                 "run CLUSTER MEET with the other Pods' IPs after each start, or announce the IP of a Service for each Pod",
@@ -113,19 +113,20 @@ impl SceneRule for ClusterLosesPeers {
         } else {
             return;
         };
-        let message = Message::in_container(&server.name, why);
-        let finding = Self::finding(workload, &server.name, way.place_of("cluster-enabled"), message);
+        let message = Message::in_container(&server.name, problem);
+        let finding = Self::finding(workload, &server.name, variant.place_of("cluster-enabled"), message);
         findings.push(finding.fix(Fix::display(fix)).risk(RISK));
     }
 }
 
-fn has_changing_address(scene: &Scene, server: &Container, way: StartVariant, scripts: &Scripts) -> bool {
-    let announced = match way.value("cluster-announce-ip") {
+fn has_changing_address(scene: &Scene, server: &Container, variant: StartVariant, scripts: &Scripts) -> bool {
+    let announced = match variant.value("cluster-announce-ip") {
         Written::Unset => None,
         Written::Text(address) | Written::Open(address) => Some(address),
         Written::Unknown => return false,
     };
-    // The others store the IP that a Pod's name has at the time.
+    // Announcing the Pod's DNS name does not help: the other nodes store the IP address that it resolves to at the
+    // time.
     let domain = scene.workload().governing.as_ref().map(|service| format!("}}.{}", service.name));
     announced.zip(domain).is_some_and(|(address, domain)| address.contains(&domain))
         || scene.announces_pod_ip(server, announced, scripts)
@@ -139,14 +140,14 @@ mod tests {
 
     const POD_IP: &str = "env: [{name: IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}]";
 
-    fn nodes(before: &str, options: &str, fields: &str) -> String {
+    fn nodes(script_prefix: &str, options: &str, fields: &str) -> String {
         let claim = ON_CLAIM.replace("set: {", "set: {replicas: 6, ");
-        let start = serde_json::json!(format!("{before}\nexec redis-server --cluster-enabled yes {options}"));
+        let start = serde_json::json!(format!("{script_prefix}\nexec redis-server --cluster-enabled yes {options}"));
         format!("command: [sh, -c, {start}]\n{claim}\n{fields}")
     }
 
     #[test]
-    fn a_file_that_ends_with_the_pod_is_a_new_identity() {
+    fn reports_a_nodes_conf_that_is_deleted_with_the_pod() {
         finds::<ClusterLosesPeers>("{args: [--cluster-enabled, 'yes'], set: {replicas: 6}}", "new identity");
         finds::<ClusterLosesPeers>(&nodes("", "--cluster-config-file /tmp/nodes.conf", ""), "new identity");
         finds::<ClusterLosesPeers>("{image: 'bitnami/redis-cluster:8.2.1', set: {replicas: 6}}", "new identity");
@@ -154,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn announcing_the_pod_mends_nothing() {
+    fn reports_nodes_that_announce_the_pod_ip_or_name() {
         for options in [
             "",
             "--cluster-announce-ip $IP",
@@ -166,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn a_script_or_a_lasting_address_mends_it() {
+    fn passes_with_a_repair_script_or_a_stable_address() {
         passes::<ClusterLosesPeers>(&nodes("sed -i \"s/$OLD/$IP/\" /data/nodes.conf", "", POD_IP));
         passes::<ClusterLosesPeers>(&nodes(
             "",

@@ -1,4 +1,4 @@
-//! A Redis Cluster whose masters are too few to agree on a failover.
+//! Reports a Redis Cluster that has too few masters to agree on a failover.
 
 use crate::kubernetes::Pointer;
 use crate::rules::finding::Severity;
@@ -55,7 +55,7 @@ rule! {
         severity: Severity::High,
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN),
-        // Other shards may be applied later.
+        // Admission only warns, because the workloads of the other shards may be applied later.
         doors: Doors::WARN_AT_ADMISSION,
         at_scale: Strongest::Warn,
         since: (0, 2),
@@ -68,10 +68,12 @@ impl SceneRule for ClusterTooSmall {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let Some(server) = workload.servers().next().filter(|_| workload.topology == Topology::Cluster) else { return };
-        let Some(own) = scene.server_count().filter(|own| *own > 0) else { return };
+        let Some(own_nodes) = scene.server_count().filter(|own_nodes| *own_nodes > 0) else { return };
         let replicas = scene.scripts(Commands::Start).cluster_replicas().unwrap_or(0);
-        let needed = replicas.saturating_add(1).saturating_mul(MIN_MASTERS);
-        let Some(nodes) = count_nodes(scene, own, needed).filter(|nodes| *nodes < needed) else { return };
+        let required_nodes = replicas.saturating_add(1).saturating_mul(MIN_MASTERS);
+        let Some(nodes) = count_nodes(scene, own_nodes, required_nodes).filter(|nodes| *nodes < required_nodes) else {
+            return;
+        };
         let counted = if nodes == 1 { "1 node".to_owned() } else { format!("{nodes} nodes") };
         let (message, fix) = if scene.operator_kind().is_some() {
             (
@@ -85,28 +87,31 @@ impl SceneRule for ClusterTooSmall {
             )
         } else {
             (
-                format!("the Cluster has {counted}, but 3 masters and their replicas ({replicas} each) take {needed}"),
-                format!("run at least {needed} nodes"),
+                format!(
+                    "the Cluster has {counted}, but 3 masters and their replicas ({replicas} each) take {required_nodes}"
+                ),
+                format!("run at least {required_nodes} nodes"),
             )
         };
-        let fix = if nodes == own && scene.operator_kind().is_none() && workload.replicas.value() == Some(&own) {
-            Step::replicas(needed).note("a running Cluster has to be told of the new nodes").into()
-        } else {
-            Remedy::decision(fix)
-        };
+        let fix =
+            if nodes == own_nodes && scene.operator_kind().is_none() && workload.replicas.value() == Some(&own_nodes) {
+                Step::replicas(required_nodes).note("a running Cluster has to be told of the new nodes").into()
+            } else {
+                Remedy::decision(fix)
+            };
         let finding = Self::finding(workload, &server.name, workload.place(Pointer::new("/spec/replicas")), message);
-        findings.push(finding.fix(fix).gap(share(needed - nodes, needed)));
+        findings.push(finding.fix(fix).gap(share(required_nodes - nodes, required_nodes)));
     }
 }
 
-fn count_nodes(scene: &Scene, own: u64, needed: u64) -> Option<u64> {
+fn count_nodes(scene: &Scene, own_nodes: u64, required_nodes: u64) -> Option<u64> {
     let workload = scene.workload();
     if scene.operator_kind().is_some() {
-        // OpsTree's operator has all masters in one workload.
-        return scene.valkey_shards().or(workload.object.name.ends_with("-leader").then_some(own));
+        // The OpsTree Redis operator puts all masters in one workload, whose name ends in `-leader`.
+        return scene.valkey_shards().or(workload.object.name.ends_with("-leader").then_some(own_nodes));
     }
-    let is_whole = scene.context().door == Door::Admission && !scene.is_named_as_part();
-    if is_whole { Some(own) } else { scene.count_cluster_nodes(needed) }
+    let is_whole_cluster = scene.context().door == Door::Admission && !scene.is_named_as_part();
+    if is_whole_cluster { Some(own_nodes) } else { scene.count_cluster_nodes(required_nodes) }
 }
 
 #[cfg(test)]
@@ -129,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn wanted_replicas_take_nodes() {
+    fn requires_nodes_for_the_configured_replicas() {
         let bitnami = |nodes: u64, each: u64| {
             format!(
                 "image: bitnami/redis-cluster:8.2.1\nenv: [{{name: REDIS_CLUSTER_REPLICAS, value: '{each}'}}]\nset: {{replicas: {nodes}}}"

@@ -1,4 +1,4 @@
-//! A Deployment that starts a new server while the old one still holds the claim.
+//! Reports a Deployment whose rolling update starts a new server while the old Pod still uses the same claim.
 
 use crate::kubernetes::{Place, Pointer};
 use crate::rules::context::Context;
@@ -95,7 +95,8 @@ impl ModelRule for DeploymentSharesClaim {
     fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         let Some(Strategy::Rolling { surges }) = workload.strategy else { return };
         let claimed = workload.servers().filter_map(|server| Some((server, server.storage.as_ref()?.claimed()?)));
-        // Servers of one Pod may share a volume; an ephemeral claim is each Pod's own.
+        // Only a named claim is shared between the old and the new Pod. An ephemeral claim belongs to one Pod, even if
+        // several servers of that Pod use it.
         let mut shared = claimed.filter(|(server, (volume, claim))| match volume.source {
             VolumeSource::Claim(_, _) if claim.is_exclusive() => true,
             VolumeSource::Claim(_, _) => workload.replicas.value() == Some(&1) && shared_claim(server).is_some(),
@@ -104,7 +105,7 @@ impl ModelRule for DeploymentSharesClaim {
         let Some((_, (volume, claim))) = shared.next() else {
             return findings.extend(check_host_path(workload, surges));
         };
-        let (severity, why) = match surges {
+        let (severity, consequence) = match surges {
             true if claim.is_exclusive() => {
                 (Severity::Medium, "the old one has it: the rollout hangs, or two servers write")
             }
@@ -114,7 +115,8 @@ impl ModelRule for DeploymentSharesClaim {
         let mut modes = ["ReadWriteMany", "ReadWriteOnce"].into_iter();
         let mode = modes.find(|mode| claim.access_modes.iter().any(|written| written == mode));
         let mode = mode.unwrap_or("ReadWriteOncePod");
-        let message = format!("volume {}: RollingUpdate starts a Pod on a {mode} claim while {why}", volume.name);
+        let message =
+            format!("volume {}: RollingUpdate starts a Pod on a {mode} claim while {consequence}", volume.name);
         let place = workload.place(Pointer::new("/spec/strategy"));
         let modes = Place::new(claim.object.clone(), Pointer::new("/spec/accessModes"));
         let finding = Self::finding(workload, &volume.name, place, message).severity(severity);
@@ -122,12 +124,16 @@ impl ModelRule for DeploymentSharesClaim {
     }
 }
 
-fn check_host_path(workload: &Workload, surges: bool) -> Option<Violation> {
+fn check_host_path(workload: &Workload, has_max_surge: bool) -> Option<Violation> {
     let volume = find_overlapped_volume(workload).filter(|volume| matches!(volume.source, VolumeSource::HostPath))?;
     workload.replicas.value().filter(|replicas| **replicas == 1)?;
-    let (severity, why) =
-        if surges { (Severity::Medium, "has it: two servers write") } else { (Severity::Low, "may still be writing") };
-    let message = format!("volume {}: RollingUpdate starts a Pod on a hostPath while the old one {why}", volume.name);
+    let (severity, consequence) = if has_max_surge {
+        (Severity::Medium, "has it: two servers write")
+    } else {
+        (Severity::Low, "may still be writing")
+    };
+    let message =
+        format!("volume {}: RollingUpdate starts a Pod on a hostPath while the old one {consequence}", volume.name);
     let finding =
         DeploymentSharesClaim::finding(workload, &volume.name, workload.place(Pointer::new("/spec/strategy")), message);
     Some(finding.severity(severity).fix(advise(workload)).since(Ruleset::V0_6))
@@ -180,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_surge_it_is_less_likely() {
+    fn is_low_with_a_max_surge_of_zero() {
         for surge in ["0", "'0%'", "'0'"] {
             let text = deployment(&format!("strategy: {{rollingUpdate: {{maxSurge: {surge}, maxUnavailable: 1}}}},"));
             let finding = Fixture::new(&text).findings(&DeploymentSharesClaim {}).remove(0);
@@ -189,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_of_the_node_has_two_writers_too() {
+    fn reports_a_host_path() {
         let on_node = |more| {
             workload("Deployment", more).replace("persistentVolumeClaim: {claimName: cart}", "hostPath: {path: /srv}")
         };
@@ -207,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_claim_that_is_seen_counts() {
+    fn reports_only_a_data_claim_that_is_found() {
         passes::<DeploymentSharesClaim>(&workload("Deployment", ""));
         finds::<DeploymentSharesClaim>(
             &format!("{}{}", workload("Deployment", ""), claim("ReadWriteOncePod")),
@@ -218,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn a_claim_for_many_nodes_has_two_writers_too() {
+    fn reports_a_read_write_many_claim() {
         let many = |more: &str| format!("{}{}", workload("Deployment", more), claim("ReadWriteOnce, ReadWriteMany"));
         finds::<DeploymentSharesClaim>(
             &many(""),

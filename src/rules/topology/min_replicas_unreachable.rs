@@ -1,4 +1,4 @@
-//! A master that demands more replicas for a write than it has.
+//! Reports a master whose `min-replicas-to-write` is not below the number of its replicas.
 
 use crate::kubernetes::Place;
 use crate::rules::fault::Fault;
@@ -55,7 +55,7 @@ rule! {
         severity: Severity::High,
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(DENY),
-        // The replicas may be applied later.
+        // Admission only warns, because the workload of the replicas may be applied later.
         doors: Doors::WARN_AT_ADMISSION,
         at_scale: Strongest::Warn,
         since: (0, 2),
@@ -67,17 +67,21 @@ rule! {
 }
 
 const DIRECTIVE: &str = "min-replicas-to-write";
-/// The masters of the smallest Cluster.
+/// The number of masters in the smallest possible Redis Cluster.
 const CLUSTER_MASTERS: u64 = 3;
 
 impl SceneRule for MinReplicasUnreachable {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        let Some((server, (wanted, at))) = workload.servers().find_map(|it| Some((it, read_wanted(it)?))) else {
+        let Some((server, (min_replicas, at))) =
+            workload.servers().find_map(|server| Some((server, read_wanted(server)?)))
+        else {
             return;
         };
-        let Some(replicas) = count_replicas(scene, wanted).filter(|replicas| *replicas <= wanted) else { return };
-        let (severity, outcome) = if replicas < wanted {
+        let Some(replicas) = count_replicas(scene, min_replicas).filter(|replicas| *replicas <= min_replicas) else {
+            return;
+        };
+        let (severity, outcome) = if replicas < min_replicas {
             (Severity::High, "every write fails")
         } else {
             (Severity::Medium, "writes fail whenever one of them is away")
@@ -85,40 +89,42 @@ impl SceneRule for MinReplicasUnreachable {
         let noun = if replicas == 1 { "replica" } else { "replicas" };
         let message = Message::in_container(
             &server.name,
-            format!("{DIRECTIVE} is {wanted} and the master has {replicas} {noun}, so {outcome} (NOREPLICAS)"),
+            format!("{DIRECTIVE} is {min_replicas} and the master has {replicas} {noun}, so {outcome} (NOREPLICAS)"),
         );
         let lower = Step::directive(DIRECTIVE, replicas.saturating_sub(1).to_string());
         let fix = Proposal::by_hand(match workload.replicas.value() {
             Some(pods) if scene.starts_as() == Some(StartsAs::Both) => {
-                vec![Step::replicas(pods + wanted + 1 - replicas).into(), lower.into()]
+                vec![Step::replicas(pods + min_replicas + 1 - replicas).into(), lower.into()]
             }
-            _ => vec![lower.into(), Remedy::decision(format!("run {} replicas", wanted + 1))],
+            _ => vec![lower.into(), Remedy::decision(format!("run {} replicas", min_replicas + 1))],
         });
         let finding = Self::finding(workload, &server.name, at, message).severity(severity);
-        findings.push(finding.fix(fix).gap(share(wanted + 1 - replicas, wanted + 1)));
+        findings.push(finding.fix(fix).gap(share(min_replicas + 1 - replicas, min_replicas + 1)));
     }
 }
 
-/// Returns the number of replicas that a write takes, with its place; `None` if that is off or unknown.
+/// Returns the value of `min-replicas-to-write` and the place that sets it; `None` if the setting is off or unknown.
 fn read_wanted(server: &Container) -> Option<(u64, Place)> {
     let config = server.config.as_ref()?;
     let Fact::Set(setting) = config.directive(DIRECTIVE) else { return None };
-    let wanted: u32 = setting.value.parse().ok().filter(|wanted| *wanted > 0)?;
+    let min_replicas: u32 = setting.value.parse().ok().filter(|min_replicas| *min_replicas > 0)?;
     let lag = config.directive("min-replicas-max-lag");
     let is_on = lag.is_unset() || lag.value().is_some_and(|lag| lag.value != "0");
-    is_on.then(|| (u64::from(wanted), setting.origin))
+    is_on.then(|| (u64::from(min_replicas), setting.origin))
 }
 
-/// Counts the replicas that a master of the workload can have, at least until they are more than `wanted`.
-fn count_replicas(scene: &Scene, wanted: u64) -> Option<u64> {
+/// Counts the replicas that a master of the workload can have; `None` if unknown. Counting may stop once the number
+/// exceeds `min_replicas`.
+fn count_replicas(scene: &Scene, min_replicas: u64) -> Option<u64> {
     let workload = scene.workload();
     let servers = scene.server_count().filter(|servers| *servers > 0)?;
     if workload.topology == Topology::Cluster {
-        if let Some(each) = scene.scripts(Commands::Start).cluster_replicas() {
-            return Some(each);
+        if let Some(replicas_per_master) = scene.scripts(Commands::Start).cluster_replicas() {
+            return Some(replicas_per_master);
         }
-        let nodes =
-            scene.count_cluster_nodes((wanted + 2) * CLUSTER_MASTERS).filter(|_| scene.operator_kind().is_none())?;
+        let nodes = scene
+            .count_cluster_nodes((min_replicas + 2) * CLUSTER_MASTERS)
+            .filter(|_| scene.operator_kind().is_none())?;
         return (nodes / CLUSTER_MASTERS).checked_sub(1);
     }
     let mut replicas = match scene.starts_as()? {
@@ -126,11 +132,12 @@ fn count_replicas(scene: &Scene, wanted: u64) -> Option<u64> {
         StartsAs::Master => 0,
         StartsAs::Both => servers - 1,
     };
-    if replicas > wanted || (replicas > 0 && !scene.knows_partners()) {
+    if replicas > min_replicas || (replicas > 0 && !scene.knows_partners()) {
         return Some(replicas);
     }
     let followers = scene.followers()?;
-    // A chart's master knows of replicas, which are then missing from these files.
+    // A master that is configured for replication has replicas somewhere. If none is found, they are missing from the
+    // checked files, so their number is unknown.
     if followers.is_empty() && workload.topology == Topology::Replication && scene.starts_as() == Some(StartsAs::Master)
     {
         return None;
@@ -169,9 +176,9 @@ mod tests {
     }
 
     #[test]
-    fn as_many_as_it_has_is_medium() {
-        let found = Fixture::new(&trio("--min-replicas-to-write 2", "")).findings_of(MinReplicasUnreachable {});
-        assert_eq!(found.iter().map(|finding| finding.severity).collect::<Vec<_>>(), [Severity::Medium]);
+    fn is_medium_if_the_minimum_equals_the_replicas() {
+        let findings = Fixture::new(&trio("--min-replicas-to-write 2", "")).findings_of(MinReplicasUnreachable {});
+        assert_eq!(findings.iter().map(|finding| finding.severity).collect::<Vec<_>>(), [Severity::Medium]);
         passes::<MinReplicasUnreachable>(&trio("--min-replicas-to-write 1", ""));
         finds::<MinReplicasUnreachable>(
             &set("cart", 6, &[server("--cluster-enabled yes --min-replicas-to-write 1")]),

@@ -1,4 +1,4 @@
-//! Rules on topology: enough voters to agree, one writer to a data set.
+//! The rules on topology. They check that a failover can succeed, and that each data set has only one writer.
 
 pub(crate) mod cluster_loses_peers;
 pub(crate) mod cluster_too_small;
@@ -25,7 +25,7 @@ pub(crate) mod too_few_sentinels;
 
 use super::registry::Entry;
 
-/// The rules of this group, in the order of every table that we print.
+/// The topology rules, in the order in which Plimsoll lists them in its output.
 pub(crate) const RULES: &[Entry] = &[
     Entry::with_model::<too_few_sentinels::TooFewSentinels>(),
     Entry::with_model::<quorum_not_majority::QuorumNotMajority>(),

@@ -1,4 +1,4 @@
-//! A master that no Sentinel and no Cluster replaces when it fails.
+//! Reports a master without automatic failover by Sentinel or Redis Cluster.
 
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::finding::{Fix, Severity};
@@ -58,7 +58,7 @@ rule! {
     }
 }
 
-/// The nodes of the smallest Cluster, in which all are masters.
+/// The number of nodes in the smallest possible Redis Cluster, in which every node is a master.
 const SMALLEST_CLUSTER: u64 = 3;
 
 impl SceneRule for NoFailover {
@@ -94,7 +94,7 @@ fn is_lone_server(scene: &Scene) -> bool {
 }
 
 fn is_unwatched_master(scene: &Scene) -> bool {
-    // An operator may fail over by itself.
+    // An operator's workload is skipped, because the operator may perform the failover itself.
     scene.operator_kind().is_none()
         && scene.knows_partners()
         && matches!(scene.starts_as(), Some(StartsAs::Master | StartsAs::Both))
@@ -105,11 +105,11 @@ fn has_only_masters(scene: &Scene) -> bool {
     scene.operator_kind().is_none()
         && scene.server_count() == Some(SMALLEST_CLUSTER)
         && scene.count_cluster_nodes(SMALLEST_CLUSTER + 1) == Some(SMALLEST_CLUSTER)
-        // `cluster-too-small` reports replicas that are wanted.
+        // If the start script asks for replicas, the rule `cluster-too-small` reports the missing nodes instead.
         && scene.scripts(Commands::Start).cluster_replicas().is_none_or(|replicas| replicas == 0)
 }
 
-/// Names the values of a chart that fix it.
+/// Returns advice that names the Helm values which turn on failover; `None` if the chart has none for this topology.
 fn in_values(chart: &ChartFix) -> Option<Advice> {
     let is_cluster = chart.workload.topology == Topology::Cluster;
     if is_cluster != chart.keys.chart.cluster_pods.is_some() {
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn sentinels_fail_over_wherever_they_run() {
+    fn passes_with_sentinels_in_any_workload() {
         passes::<NoFailover>(&trio("", ""));
         passes::<NoFailover>(&(set("cart", 1, &[server("")]) + &replicas(2, "") + &watchers("")));
         let unknown = set("watch", 3, &[script("sentinel", "exec redis-sentinel /etc/unknown.conf")]);

@@ -1,4 +1,4 @@
-//! A master that stops without handing over to a replica.
+//! Reports a master under Sentinel whose Pod stops without first starting a failover to a replica.
 
 use crate::kubernetes::json;
 use crate::rules::chart_fix::ChartTopic;
@@ -102,7 +102,7 @@ rule! {
     }
 }
 
-/// The seconds that a forced failover takes, with the Sentinels' own delays.
+/// The duration of a forced Sentinel failover in seconds, including the Sentinels' own delays.
 const FAILOVER_SECONDS: u64 = 5;
 const DEFAULT_GRACE_SECONDS: u64 = 30;
 
@@ -115,15 +115,17 @@ impl SceneRule for NoHandoverOnStop {
         }
         let hooks = scene.scripts(Commands::Stop);
         let finding = if hooks.mentions("failover") {
-            let grace = scene.pod_spec()["terminationGracePeriodSeconds"].as_u64().unwrap_or(DEFAULT_GRACE_SECONDS);
-            let needed = hooks.numbers_after("sleep").fold(FAILOVER_SECONDS, u64::max);
-            if grace >= needed || scene.pre_stop_sleep(server) > grace {
+            let grace_seconds =
+                scene.pod_spec()["terminationGracePeriodSeconds"].as_u64().unwrap_or(DEFAULT_GRACE_SECONDS);
+            let failover_seconds = hooks.numbers_after("sleep").fold(FAILOVER_SECONDS, u64::max);
+            if grace_seconds >= failover_seconds || scene.pre_stop_sleep(server) > grace_seconds {
                 return;
             }
-            let message =
-                format!("the grace period of {grace} s ends before the preStop failover, which takes {needed} s");
+            let message = format!(
+                "the grace period of {grace_seconds} s ends before the preStop failover, which takes {failover_seconds} s"
+            );
             let at = workload.place(scene.pod_pointer("spec/terminationGracePeriodSeconds"));
-            let fix = Step::field(at.at.clone(), needed.saturating_add(DEFAULT_GRACE_SECONDS));
+            let fix = Step::field(at.at.clone(), failover_seconds.saturating_add(DEFAULT_GRACE_SECONDS));
             Self::finding(workload, &server.name, at, message).fix(fix)
         } else if hooks.is_complete && !may_hand_over_otherwise(scene) {
             let message = Message::in_container(
@@ -149,7 +151,8 @@ impl SceneRule for NoHandoverOnStop {
     }
 }
 
-/// Returns true for a hook that calls an agent, and for a start script that fails over when it gets a signal.
+/// Returns true if the Pod has an `httpGet` preStop hook, which may call an agent that fails over, or a script that
+/// traps a signal and runs `SENTINEL FAILOVER`.
 fn may_hand_over_otherwise(scene: &Scene) -> bool {
     let scripts = scene.scripts(Commands::All);
     scene.all_containers().any(|container| json::at(container, "/lifecycle/preStop/httpGet").is_some())
@@ -162,7 +165,7 @@ mod tests {
     use crate::rules::replication_fixtures::{by_ordinal, sentinel, set, trio, watchers, with};
     use crate::rules::testing::{finds, passes};
 
-    fn hooked(hook: &str) -> String {
+    fn with_pre_stop_hook(hook: &str) -> String {
         let server = with(&by_ordinal("", ""), &format!("lifecycle: {{preStop: {hook}}}"));
         set("cart", 3, &[server, sentinel("cart-0.cart", "")])
     }
@@ -173,19 +176,19 @@ mod tests {
     fn a_hook_counts_if_it_may_fail_over() {
         finds::<NoHandoverOnStop>(&trio("", ""), "stops without a failover");
         finds::<NoHandoverOnStop>(
-            &hooked("{exec: {command: [/bin/sh, -c, 'sleep 5; redis-cli save']}}"),
+            &with_pre_stop_hook("{exec: {command: [/bin/sh, -c, 'sleep 5; redis-cli save']}}"),
             "without a failover",
         );
-        finds::<NoHandoverOnStop>(&hooked("{sleep: {seconds: 5}}"), "without a failover");
+        finds::<NoHandoverOnStop>(&with_pre_stop_hook("{sleep: {seconds: 5}}"), "without a failover");
         for hook in [FAILOVER, "{exec: {command: [sh, /hooks/stop.sh]}}", "{httpGet: {port: 8080}}"] {
-            passes::<NoHandoverOnStop>(&hooked(hook));
+            passes::<NoHandoverOnStop>(&with_pre_stop_hook(hook));
         }
     }
 
     #[test]
-    fn the_grace_period_has_to_hold_it() {
+    fn requires_a_grace_period_as_long_as_the_hook() {
         let grace = "terminationGracePeriodSeconds: 10, containers:";
-        passes::<NoHandoverOnStop>(&hooked(FAILOVER).replace("containers:", grace));
+        passes::<NoHandoverOnStop>(&with_pre_stop_hook(FAILOVER).replace("containers:", grace));
         let sentinel = with(&sentinel("cart-0.cart", ""), &format!("lifecycle: {{preStop: {FAILOVER}}}"));
         let short = set("cart", 3, &[by_ordinal("", ""), sentinel]).replace("containers:", grace);
         finds::<NoHandoverOnStop>(&short, "of 10 s ends before the preStop failover, which takes 20 s");

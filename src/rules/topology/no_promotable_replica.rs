@@ -1,4 +1,4 @@
-//! Sentinels that may promote none of the replicas.
+//! Reports a master under Sentinel whose replicas all have `replica-priority 0`, so that none can be promoted.
 
 use crate::kubernetes::Place;
 use crate::rules::fault::Fault;
@@ -90,14 +90,14 @@ impl SceneRule for NoPromotableReplica {
         let Some(at) = find_priority(scene) else { return };
         let message = format!("every replica has {DIRECTIVE} 0, so the Sentinels can't fail over");
         let fix = match find_zero(workload) {
-            Some(own) if own == at => Step::directive(DIRECTIVE, "100").into(),
+            Some(own_place) if own_place == at => Step::directive(DIRECTIVE, "100").into(),
             _ => Remedy::decision(format!("remove {DIRECTIVE} from the replicas that may become the master")),
         };
         findings.push(Self::finding(workload, &server.name, at, message).fix(fix));
     }
 }
 
-/// Returns the place of a priority of 0, if the master has replicas and all of them have that priority.
+/// Returns a place that sets `replica-priority 0`, if the master has replicas and all of them have that priority.
 fn find_priority(scene: &Scene) -> Option<Place> {
     let mut at = None;
     match scene.starts_as()? {
@@ -113,16 +113,17 @@ fn find_priority(scene: &Scene) -> Option<Place> {
     at
 }
 
-/// Returns the place of a priority of 0, if every way to start a replica has it.
+/// Returns a place that sets `replica-priority 0`, if the workload's server has that priority in every execution path
+/// of its start script that starts a replica.
 fn find_zero(workload: &Workload) -> Option<Place> {
     let server = workload.servers().next()?;
-    let mut ways: Vec<(StartVariant, Option<&str>)> =
+    let mut variants: Vec<(StartVariant, Option<&str>)> =
         StartVariant::all(server).zip(server.config.as_ref()?.master_hosts()).collect();
-    if ways.iter().any(|(_, host)| host.is_some()) {
-        ways.retain(|(_, host)| host.is_some());
+    if variants.iter().any(|(_, host)| host.is_some()) {
+        variants.retain(|(_, host)| host.is_some());
     }
-    let (first, _) = ways.first()?;
-    ways.iter().all(|(way, _)| way.value(DIRECTIVE).is("0")).then(|| first.place_of(DIRECTIVE))
+    let (first, _) = variants.first()?;
+    variants.iter().all(|(variant, _)| variant.value(DIRECTIVE).is("0")).then(|| first.place_of(DIRECTIVE))
 }
 
 #[cfg(test)]
@@ -134,7 +135,7 @@ mod tests {
     const NEVER: &str = "--slave-priority 0";
 
     #[test]
-    fn the_masters_own_priority_does_not_help() {
+    fn ignores_the_priority_of_the_master() {
         finds::<NoPromotableReplica>(&trio(NEVER, ""), "can't fail over");
         finds::<NoPromotableReplica>(
             &set("cart", 3, &[by_ordinal("", NEVER), sentinel("cart-0.cart", "")]),
@@ -154,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn without_sentinels_nothing_is_promoted_anyway() {
+    fn passes_without_sentinels() {
         passes::<NoPromotableReplica>(&set("cart", 3, &[by_ordinal(NEVER, NEVER)]));
     }
 }

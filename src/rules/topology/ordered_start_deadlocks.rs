@@ -1,4 +1,4 @@
-//! A first Pod that gets ready only with the Pods that start after it.
+//! Reports a StatefulSet with `OrderedReady` whose first Pod can become ready only after the later Pods have started.
 
 use crate::kubernetes::{Pointer, text};
 use crate::rules::finding::Severity;
@@ -63,7 +63,7 @@ rule! {
     }
 }
 
-/// The fewest Pods that make a Cluster, or a quorum of Sentinels, by themselves.
+/// The smallest number of Pods that can form a Redis Cluster or a quorum of Sentinels without other workloads.
 const WHOLE_SET: u64 = 3;
 
 impl SceneRule for OrderedStartDeadlocks {
@@ -71,17 +71,17 @@ impl SceneRule for OrderedStartDeadlocks {
         let workload = scene.workload();
         let policy = text(scene.object(), "/spec/podManagementPolicy");
         let is_ordered = workload.object.kind == "StatefulSet" && matches!(policy, "" | "OrderedReady");
-        let pods = workload.replicas.value().copied().unwrap_or(0);
-        if !is_ordered || pods < WHOLE_SET || scene.operator_kind().is_some() {
+        let pod_count = workload.replicas.value().copied().unwrap_or(0);
+        if !is_ordered || pod_count < WHOLE_SET || scene.operator_kind().is_some() {
             return;
         }
         for redis in workload.redis_containers() {
             for (name, probe) in redis.probes.declared().filter(|(name, _)| *name != "livenessProbe") {
-                let Some(demand) = find_demand(scene, redis, probe, pods) else { continue };
+                let Some(requirement) = find_demand(scene, redis, probe, pod_count) else { continue };
                 let message = Message::in_container(
                     &redis.name,
                     format!(
-                        "{name} demands {demand}, but the other Pods start only when the first is ready: \
+                        "{name} demands {requirement}, but the other Pods start only when the first is ready: \
                      the set stays at one Pod"
                     ),
                 );
@@ -94,8 +94,9 @@ impl SceneRule for OrderedStartDeadlocks {
     }
 }
 
-/// Returns the answer that a probe demands, and that the first of these Pods can't give alone.
-fn find_demand(scene: &Scene, redis: &Container, probe: &Probe, pods: u64) -> Option<&'static str> {
+/// Returns the condition that `probe` requires and that the StatefulSet's first Pod can't meet alone: a Sentinel quorum
+/// or `cluster_state:ok`.
+fn find_demand(scene: &Scene, redis: &Container, probe: &Probe, pod_count: u64) -> Option<&'static str> {
     const STATE: &str = "cluster_state:ok";
     if redis.role == Role::Sentinel {
         let master = scene.workload().sentinels.as_ref()?.masters.first()?;
@@ -107,7 +108,7 @@ fn find_demand(scene: &Scene, redis: &Container, probe: &Probe, pods: u64) -> Op
         return None;
     }
     let demands_state = if runs_bitnami_script(probe) {
-        // The script of Bitnami's Cluster charts demands the state until it has seen it once.
+        // The readiness script of Bitnami's Cluster charts requires `cluster_state:ok` until it has succeeded once.
         let files = scene.mounted_files(scene.container(redis));
         let script = files.iter().find(|file| file.name() == "ping_readiness_local.sh").and_then(MountedFile::text);
         script.is_some_and(|script| script.contains(STATE)) && probe.declared.to_string().contains("ping_readiness")
@@ -117,10 +118,10 @@ fn find_demand(scene: &Scene, redis: &Container, probe: &Probe, pods: u64) -> Op
     if !demands_state {
         return None;
     }
-    let is_alone = match scene.count_cluster_nodes(pods.saturating_add(1)) {
-        Some(nodes) => nodes == pods,
+    let is_alone = match scene.count_cluster_nodes(pod_count.saturating_add(1)) {
+        Some(nodes) => nodes == pod_count,
         None => !scene.is_named_as_part(),
     };
-    // A node that takes slots by itself may be a whole Cluster.
+    // A node whose script runs `CLUSTER ADDSLOTS` may form a complete Cluster alone, and then passes the probe.
     (is_alone && !scene.scripts(Commands::All).mentions("addslots")).then_some(STATE)
 }

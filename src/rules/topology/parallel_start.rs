@@ -1,4 +1,4 @@
-//! Pods that start at once, and each make themselves the master.
+//! Reports a StatefulSet whose Pods start in parallel, so that each may find no master and become one itself.
 
 use crate::kubernetes::{Pointer, text};
 use crate::rules::finding::Severity;
@@ -65,7 +65,7 @@ rule! {
     }
 }
 
-/// The words by which a script tells the first Pod from the others.
+/// Text fragments which suggest that a start script distinguishes Pod 0 from the other Pods by its ordinal.
 const BY_ORDINAL: [&str; 5] = ["##*-", "*-0", "s/.*-//", "ordinal", "pod_index"];
 
 impl SceneRule for ParallelStart {
@@ -86,9 +86,9 @@ impl SceneRule for ParallelStart {
 
 fn elects_itself(scene: &Scene) -> bool {
     let scripts = scene.scripts(Commands::Start);
-    let asks = scripts.mentions("get-master-addr-by-name") || scripts.mentions("get-primary-addr-by-name");
+    let asks_sentinel = scripts.mentions("get-master-addr-by-name") || scripts.mentions("get-primary-addr-by-name");
     let first_pod = format!("{}-0", scene.workload().object.name);
-    asks && !scripts.mentions(&first_pod) && !BY_ORDINAL.iter().any(|words| scripts.mentions(words))
+    asks_sentinel && !scripts.mentions(&first_pod) && !BY_ORDINAL.iter().any(|marker| scripts.mentions(marker))
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! A PodDisruptionBudget that allows more evictions than the topology survives.
+//! Reports a PodDisruptionBudget that allows more simultaneous evictions than the Redis topology can survive.
 
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::finding::Severity;
@@ -76,7 +76,7 @@ impl SceneRule for PdbAllowsQuorumLoss {
         if workload.topology == Topology::Standalone || workload.replicas.value().is_none_or(|replicas| *replicas < 2) {
             return;
         }
-        // Under two budgets nothing is evicted at all.
+        // Kubernetes refuses to evict a Pod that two PodDisruptionBudgets select, so only a single budget is checked.
         let [budget] = scene.disruption_budgets()[..] else { return };
         let Some(pods) = scene.counted_pods(budget) else { return };
         let Some(evicted) = budget.evictions(pods.all).map(|allowed| allowed.min(pods.own)) else { return };
@@ -91,30 +91,33 @@ impl SceneRule for PdbAllowsQuorumLoss {
     }
 }
 
-fn describe_loss(workload: &Workload, evicted: u64, pods: u64) -> Option<&'static str> {
-    if evicted < 2 {
-        return None; // If one is too many, the fault is the number of Sentinels or their quorum.
+fn describe_loss(workload: &Workload, evicted_pods: u64, total_pods: u64) -> Option<&'static str> {
+    if evicted_pods < 2 {
+        return None; // If one eviction is too many, the fault is in the number of Sentinels or the quorum.
     }
-    if workload.sentinels.as_ref().is_some_and(|sentinels| loses_quorum(sentinels, evicted, pods)) {
+    if workload.sentinels.as_ref().is_some_and(|sentinels| loses_quorum(sentinels, evicted_pods, total_pods)) {
         return Some("too few Sentinels remain for a failover");
     }
     let server = workload.servers().next()?;
     match workload.topology {
         Topology::Cluster => Some("two masters, or a master and its replica, may be down together"),
-        Topology::Replication | Topology::Sentinel if evicted == pods && !workload.is_plain_replica(server) => {
+        Topology::Replication | Topology::Sentinel
+            if evicted_pods == total_pods && !workload.is_plain_replica(server) =>
+        {
             Some("the master and all its replicas may be down together")
         }
         _ => None,
     }
 }
 
-fn loses_quorum(sentinels: &Sentinels, evicted: u64, pods: u64) -> bool {
-    let Some((own, known)) = sentinels.count.zip(sentinels.known()) else { return false };
+fn loses_quorum(sentinels: &Sentinels, evicted_pods: u64, total_pods: u64) -> bool {
+    let Some((own_sentinels, all_sentinels)) = sentinels.count.zip(sentinels.known()) else { return false };
     let quorum = sentinels.quorum.value().map_or(0, |quorum| quorum.value);
-    known.saturating_sub(evicted.saturating_mul((own / pods).max(1))) < quorum.max(known / 2 + 1)
+    all_sentinels.saturating_sub(evicted_pods.saturating_mul((own_sentinels / total_pods).max(1)))
+        < quorum.max(all_sentinels / 2 + 1)
 }
 
-/// Names the values of a chart whose own budget has a `minAvailable` by default.
+/// Returns the advice as Helm values, if the budget is the chart's own and has a `minAvailable` by default.
 fn in_values(chart: &ChartFix) -> Option<Advice> {
     let settings = chart.keys.section.disruption_budget?;
     let resets_minimum = settings.iter().any(|setting| matches!(setting, ValueSetting::To("pdb.minAvailable", _)));
@@ -131,7 +134,7 @@ mod tests {
 
     const SENTINEL: &str = "command: [redis-sentinel, /etc/sentinel.conf]";
 
-    fn set(container: &str, replicas: u8, spec: &str) -> String {
+    fn set_with_budget(container: &str, replicas: u8, spec: &str) -> String {
         format!(
             "{{{container}, set: {{replicas: {replicas}}}}}\n---\n{{apiVersion: policy/v1, kind: PodDisruptionBudget, \
              metadata: {{name: a, namespace: shop}}, spec: {{{spec}, selector: {{matchLabels: {{app: cache}}}}}}}}"
@@ -141,30 +144,33 @@ mod tests {
     #[test]
     fn a_majority_of_sentinels_must_remain() {
         for spec in ["minAvailable: 1", "maxUnavailable: 2", "maxUnavailable: 34%"] {
-            finds::<Rule>(&set(SENTINEL, 3, spec), "evict 2 of its 3 Pods at once: too few Sentinels remain");
+            finds::<Rule>(
+                &set_with_budget(SENTINEL, 3, spec),
+                "evict 2 of its 3 Pods at once: too few Sentinels remain",
+            );
         }
         for (replicas, spec) in
             [(3, "minAvailable: 51%"), (3, "maxUnavailable: 33%"), (5, "maxUnavailable: 2"), (2, "minAvailable: 1")]
         {
-            passes::<Rule>(&set(SENTINEL, replicas, spec));
+            passes::<Rule>(&set_with_budget(SENTINEL, replicas, spec));
         }
     }
 
     #[test]
     fn a_cluster_may_lose_one_pod() {
         let cluster = "args: [--cluster-enabled, 'yes']";
-        finds::<Rule>(&set(cluster, 6, "minAvailable: 4"), "two masters");
-        advises::<Rule>(&set(cluster, 6, "minAvailable: 4"), "set minAvailable to 5 in");
-        passes::<Rule>(&set(cluster, 6, "minAvailable: 5"));
+        finds::<Rule>(&set_with_budget(cluster, 6, "minAvailable: 4"), "two masters");
+        advises::<Rule>(&set_with_budget(cluster, 6, "minAvailable: 4"), "set minAvailable to 5 in");
+        passes::<Rule>(&set_with_budget(cluster, 6, "minAvailable: 5"));
     }
 
     #[test]
     fn a_master_or_one_replica_must_remain() {
         let own_master = "args: [--replicaof, cache-0.cache, '6379']";
-        finds::<Rule>(&set(own_master, 3, "maxUnavailable: 100%"), "the master and all its replicas");
-        passes::<Rule>(&set(own_master, 3, "minAvailable: 1"));
-        passes::<Rule>(&set("args: [--replicaof, master, '6379']", 3, "maxUnavailable: 3"));
-        passes::<Rule>(&set("args: []", 3, "maxUnavailable: 3"));
+        finds::<Rule>(&set_with_budget(own_master, 3, "maxUnavailable: 100%"), "the master and all its replicas");
+        passes::<Rule>(&set_with_budget(own_master, 3, "minAvailable: 1"));
+        passes::<Rule>(&set_with_budget("args: [--replicaof, master, '6379']", 3, "maxUnavailable: 3"));
+        passes::<Rule>(&set_with_budget("args: []", 3, "maxUnavailable: 3"));
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! A PodDisruptionBudget that never allows an eviction.
+//! Reports a PodDisruptionBudget that never allows an eviction, and so blocks node drains.
 
 use crate::rules::finding::Severity;
 use crate::rules::info::{Doors, FixSafety};
@@ -93,7 +93,7 @@ impl SceneRule for PdbBlocksDrain {
 }
 
 fn allows_none(scene: &Scene, budget: DisruptionBudget) -> bool {
-    /// Stands for any number of Pods that are not known.
+    /// A large Pod count, used if the budget may also select an unknown number of other Pods.
     const MANY: u64 = 1_000_000;
     let Some(pods) = scene.counted_pods(budget) else { return false };
     budget.evictions(if pods.may_be_more { MANY } else { pods.all }) == Some(0)
@@ -111,7 +111,7 @@ mod tests {
         )
     }
 
-    fn set(replicas: u8, spec: &str) -> String {
+    fn set_with_budget(replicas: u8, spec: &str) -> String {
         format!("set: {{replicas: {replicas}}}{}", budget("a", spec))
     }
 
@@ -120,45 +120,60 @@ mod tests {
         for (replicas, spec) in
             [(1, "minAvailable: 1"), (3, "maxUnavailable: 0"), (3, "minAvailable: 67%"), (1, "minAvailable: 50%")]
         {
-            finds::<Rule>(&set(replicas, spec), "PodDisruptionBudget a allows no eviction");
+            finds::<Rule>(&set_with_budget(replicas, spec), "PodDisruptionBudget a allows no eviction");
         }
         for (replicas, spec) in
             [(1, "maxUnavailable: 1"), (3, "maxUnavailable: 10%"), (3, "minAvailable: 66%"), (0, "minAvailable: 1")]
         {
-            passes::<Rule>(&set(replicas, spec));
+            passes::<Rule>(&set_with_budget(replicas, spec));
         }
-        passes::<Rule>(&set(3, "minAvailable: '${MIN}'"));
+        passes::<Rule>(&set_with_budget(3, "minAvailable: '${MIN}'"));
     }
 
     #[test]
     fn the_advice_keeps_the_field_of_the_budget() {
-        advises::<Rule>(&set(1, "minAvailable: 1"), "set minAvailable to 0 in");
-        advises::<Rule>(&set(3, "minAvailable: 100%"), "set minAvailable to 2 in");
-        advises::<Rule>(&set(3, "minAvailable: 100%"), "if you raise the number whenever you add Pods, set");
-        advises::<Rule>(&set(3, "maxUnavailable: 0%"), "set maxUnavailable to 1 in");
-        // A number would leave the Pods of other applications without protection.
-        advises::<Rule>(&set(3, "minAvailable: 100%").replace("{matchLabels: {app: cache}}", "{}"), "narrow");
+        advises::<Rule>(&set_with_budget(1, "minAvailable: 1"), "set minAvailable to 0 in");
+        advises::<Rule>(&set_with_budget(3, "minAvailable: 100%"), "set minAvailable to 2 in");
+        advises::<Rule>(
+            &set_with_budget(3, "minAvailable: 100%"),
+            "if you raise the number whenever you add Pods, set",
+        );
+        advises::<Rule>(&set_with_budget(3, "maxUnavailable: 0%"), "set maxUnavailable to 1 in");
+        // The selector matches all Pods, so a fixed `minAvailable` would leave other applications unprotected.
+        advises::<Rule>(
+            &set_with_budget(3, "minAvailable: 100%").replace("{matchLabels: {app: cache}}", "{}"),
+            "narrow",
+        );
     }
 
     #[test]
     fn two_budgets_refuse_every_eviction() {
-        finds::<Rule>(&(set(3, "maxUnavailable: 1") + &budget("b", "maxUnavailable: 1")), "a and b both select");
+        finds::<Rule>(
+            &(set_with_budget(3, "maxUnavailable: 1") + &budget("b", "maxUnavailable: 1")),
+            "a and b both select",
+        );
     }
 
     #[test]
     fn the_pods_of_other_workloads_count() {
         let replica = "\n---\n{apiVersion: apps/v1, kind: Deployment, metadata: {name: replica, namespace: shop}, spec: \
             {template: {metadata: {labels: {app: cache}}, spec: {containers: [{name: redis, image: 'redis:7.4'}]}}}}";
-        passes::<Rule>(&(set(1, "minAvailable: 1") + replica));
-        passes::<Rule>(&set(1, "minAvailable: 1").replace("{matchLabels: {app: cache}}", "{}"));
-        finds::<Rule>(&set(1, "minAvailable: 100%").replace("{matchLabels: {app: cache}}", "{}"), "no eviction");
+        passes::<Rule>(&(set_with_budget(1, "minAvailable: 1") + replica));
+        passes::<Rule>(&set_with_budget(1, "minAvailable: 1").replace("{matchLabels: {app: cache}}", "{}"));
+        finds::<Rule>(
+            &set_with_budget(1, "minAvailable: 100%").replace("{matchLabels: {app: cache}}", "{}"),
+            "no eviction",
+        );
     }
 
     #[test]
     fn an_autoscaler_decides_the_number_of_pods() {
         let autoscaler = "\n---\n{apiVersion: autoscaling/v2, kind: HorizontalPodAutoscaler, metadata: {name: a, namespace: shop}, \
             spec: {scaleTargetRef: {kind: StatefulSet, name: cache}, minReplicas: 2}}";
-        passes::<Rule>(&(set(1, "minAvailable: 1") + autoscaler));
-        advises::<Rule>(&(set(1, "minAvailable: 2") + autoscaler), "create a second budget with maxUnavailable: 1");
+        passes::<Rule>(&(set_with_budget(1, "minAvailable: 1") + autoscaler));
+        advises::<Rule>(
+            &(set_with_budget(1, "minAvailable: 2") + autoscaler),
+            "create a second budget with maxUnavailable: 1",
+        );
     }
 }

@@ -1,4 +1,4 @@
-//! Several Redis Pods without a PodDisruptionBudget.
+//! Reports a workload with several Redis Pods and no PodDisruptionBudget.
 
 use crate::kubernetes::Pointer;
 use crate::operators::Feature;
@@ -83,10 +83,10 @@ impl ModelRule for PdbMissing {
     fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         let Some(replicas) = workload.replicas.value().filter(|replicas| **replicas > 1) else { return };
         if !workload.disruption_budgets.is_unset() {
-            return; // One covers them, or the engine reports what it would take to see it.
+            return; // A budget covers the Pods, or the budgets are unknown and the engine reports the missing input.
         }
-        let what = if workload.sentinels.is_some() { "a majority of the Sentinels" } else { "all of them" };
-        let message = format!("no PodDisruptionBudget covers its {replicas} Pods: a drain may evict {what} at once");
+        let evicted = if workload.sentinels.is_some() { "a majority of the Sentinels" } else { "all of them" };
+        let message = format!("no PodDisruptionBudget covers its {replicas} Pods: a drain may evict {evicted} at once");
 
         let place = workload.place(Pointer::new("/spec/replicas"));
         findings.push(Self::finding(workload, "replicas", place, message).fix(Step::DisruptionBudget));
@@ -109,17 +109,17 @@ mod tests {
     }
 
     #[test]
-    fn any_budget_that_selects_the_pods_will_do() {
+    fn passes_with_any_budget_that_selects_the_pods() {
         shows::<PdbMissing>(SET);
         passes::<PdbMissing>(&with_budget("shop", "{matchLabels: {app: cache}}"));
         passes::<PdbMissing>(&with_budget("shop", "{}"));
         finds::<PdbMissing>(&with_budget("shop", "{matchLabels: {app: other}}"), "its 2 Pods");
-        // Whether that still counts depends on the cluster: the engine says what it would take.
+        // A `policy/v1beta1` budget works only on some clusters, so the engine reports a missing input, not a finding.
         passes::<PdbMissing>(&with_budget("shop", "{}").replace("policy/v1,", "policy/v1beta1,"));
     }
 
     #[test]
-    fn one_pod_needs_none() {
+    fn passes_a_single_pod() {
         passes::<PdbMissing>("{args: [--maxmemory, 1gb]}");
         passes::<PdbMissing>(&SET.replace("replicas: 2", "replicas: 1"));
     }

@@ -1,4 +1,4 @@
-//! A quorum that no number of Sentinels reaches, or that too few do.
+//! Reports a Sentinel quorum that is unreachable, needs every Sentinel, or is below a majority.
 
 use super::too_few_sentinels::TooFewSentinels;
 use crate::rules::context::Context;
@@ -117,37 +117,42 @@ fn severity_of(finding: &Violation) -> Severity {
     finding.severity
 }
 
-/// What is wrong with the quorum of so many Sentinels for one master.
-fn check_quorum(context: &Context, workload: &Workload, quorum: &Setting<u64>, count: u64) -> Option<Violation> {
+/// Returns a violation if the quorum for one master is below a majority of `sentinel_count`, or not below that count.
+fn check_quorum(
+    context: &Context,
+    workload: &Workload,
+    quorum: &Setting<u64>,
+    sentinel_count: u64,
+) -> Option<Violation> {
     let value = quorum.value;
-    let majority = count / 2 + 1;
+    let majority = sentinel_count / 2 + 1;
     let counts_on_others = workload.sentinels.as_ref().is_some_and(|sentinels| counts_on_others(context, sentinels));
-    let (severity, why) = if value > count && counts_on_others {
+    let (severity, consequence) = if value > sentinel_count && counts_on_others {
         (Severity::Medium, "unless others watch the same master, they never agree that it is down")
-    } else if value > count {
+    } else if value > sentinel_count {
         (Severity::High, "they can never agree that the master is down")
-    } else if value == count {
+    } else if value == sentinel_count {
         (Severity::Medium, "after the loss of one, no failover is possible")
     } else if value < majority {
         (Severity::Low, "a minority starts elections that it can't win")
     } else {
         return None;
     };
-    let noun = if count == 1 { "Sentinel" } else { "Sentinels" };
-    let message = format!("quorum {value} of {count} {noun}: {why}");
-    let fix = suggest_majority(workload, quorum, count);
+    let noun = if sentinel_count == 1 { "Sentinel" } else { "Sentinels" };
+    let message = format!("quorum {value} of {sentinel_count} {noun}: {consequence}");
+    let fix = suggest_majority(workload, quorum, sentinel_count);
     #[expect(clippy::cast_precision_loss, reason = "a gap is compared, not added up")]
     let gap = value.abs_diff(majority) as f64 / majority as f64;
     let finding = QuorumNotMajority::finding(workload, "quorum", quorum.origin.clone(), message);
     Some(finding.severity(severity).fix(fix).gap(gap))
 }
 
-fn suggest_majority(workload: &Workload, quorum: &Setting<u64>, count: u64) -> Remedy {
+fn suggest_majority(workload: &Workload, quorum: &Setting<u64>, sentinel_count: u64) -> Remedy {
     let set_quorum = |new| Step::Quorum { line: quorum.origin.clone(), old: quorum.value, new };
-    if count >= 3 {
-        return set_quorum(count / 2 + 1).note(format!("the majority of {count}")).into();
+    if sentinel_count >= 3 {
+        return set_quorum(sentinel_count / 2 + 1).note(format!("the majority of {sentinel_count}")).into();
     }
-    if workload.replicas.value() != Some(&count) {
+    if workload.replicas.value() != Some(&sentinel_count) {
         return Remedy::decision("run three Sentinels with a quorum of 2");
     }
     let mut steps = vec![Step::replicas(3)];
@@ -162,7 +167,7 @@ mod tests {
     use crate::rules::topology::quorum_not_majority::QuorumNotMajority;
     use crate::rules::topology::too_few_sentinels::TooFewSentinels;
 
-    /// Sentinels of so many replicas with this configuration.
+    /// Returns a Deployment of `replicas` Sentinels whose sentinel.conf has the text `conf`.
     fn sentinels(name: &str, replicas: u64, conf: &str) -> String {
         format!(
             "---\n{{apiVersion: apps/v1, kind: Deployment, metadata: {{name: {name}, namespace: shop}}, spec: {{replicas: {replicas}, \
@@ -172,7 +177,7 @@ mod tests {
     }
 
     #[track_caller]
-    fn found(text: &str) -> Option<(Severity, String)> {
+    fn severity_and_message(text: &str) -> Option<(Severity, String)> {
         let mut findings = Fixture::new(text).findings(&QuorumNotMajority {});
         assert!(findings.len() < 2, "{findings:?}");
         findings.pop().map(|finding| (finding.severity, finding.message))
@@ -183,22 +188,22 @@ mod tests {
     #[test]
     fn the_worst_quorum_of_several_masters_is_reported() {
         let conf = format!("{TWO}sentinel monitor other 10.0.0.8 6379 5\\n");
-        let (severity, message) = found(&sentinels("a", 3, &conf)).unwrap();
+        let (severity, message) = severity_and_message(&sentinels("a", 3, &conf)).unwrap();
         assert_eq!(severity, Severity::High);
         assert!(message.starts_with("quorum 5 of 3 Sentinels: they can never agree"), "{message}");
     }
 
     #[test]
     fn few_sentinels_may_be_part_of_a_larger_set() {
-        let (severity, message) = found(&sentinels("a", 1, TWO)).unwrap();
+        let (severity, message) = severity_and_message(&sentinels("a", 1, TWO)).unwrap();
         assert_eq!(severity, Severity::Medium, "{message}");
         assert!(message.contains("unless others watch the same master"), "{message}");
     }
 
     #[test]
-    fn a_set_that_is_scaled_down_was_whole() {
+    fn is_high_after_a_scale_down_below_the_quorum() {
         let update = format!("{}{}", sentinels("a", 3, TWO), sentinels("a", 1, TWO));
-        assert_eq!(found(&update).unwrap().0, Severity::High);
+        assert_eq!(severity_and_message(&update).unwrap().0, Severity::High);
         finds::<TooFewSentinels>(&update, "1 Sentinel watches");
         passes::<TooFewSentinels>(&sentinels("a", 1, TWO));
         finds::<TooFewSentinels>(&sentinels("a", 1, &TWO.replace(" 2", " 1")), "1 Sentinel watches");
@@ -209,8 +214,8 @@ mod tests {
     fn sentinels_that_the_configuration_names_count() {
         let known = "sentinel known-sentinel main 10.0.0.8 26379 a\\nsentinel known-sentinel main 10.0.0.9 26379 b\\n";
         passes::<QuorumNotMajority>(&sentinels("a", 1, &format!("{TWO}{known}")));
-        // Its own Pods are counted already.
+        // A `known-sentinel` line that names one of the workload's own Pods must not count that Pod twice.
         let own = "sentinel resolve-hostnames yes\\nsentinel known-sentinel main a-1.a 26379 a\\n";
-        assert!(found(&sentinels("a", 2, &format!("{TWO}{own}"))).is_some());
+        assert!(severity_and_message(&sentinels("a", 2, &format!("{TWO}{own}"))).is_some());
     }
 }

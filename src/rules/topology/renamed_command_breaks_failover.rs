@@ -1,4 +1,4 @@
-//! Renamed commands that Sentinel or an operator depends on.
+//! Reports a `rename-command` line that renames a command which Sentinel or an operator needs.
 
 use crate::kubernetes::Place;
 use crate::redis::has_placeholder;
@@ -77,10 +77,10 @@ rule! {
 
 /// The commands that Sentinel sends during a failover.
 const NEEDED: [&str; 4] = ["CONFIG", "SLAVEOF", "CLIENT", "INFO"];
-/// The resources whose operators configure running servers.
+/// The kinds of custom resource whose operators send `CONFIG` to running servers.
 const NEED_CONFIG: [&str; 2] = ["RedisFailover", "ValkeyCluster"];
 
-/// One `rename-command` line. The new name is as good as a password, and never shown.
+/// One `rename-command` line of a server. The new name is as secret as a password, so no message shows it.
 struct Renamed<'a> {
     command: &'static str,
     new_name: &'a str,
@@ -92,7 +92,7 @@ impl SceneRule for RenamedCommandBreaksFailover {
         let workload = scene.workload();
         for server in workload.servers() {
             let mut renamed = read_renamed(server);
-            let (sender, fix) = if scene.operator_kind().is_some_and(|kind| NEED_CONFIG.contains(&kind)) {
+            let (consequence, fix) = if scene.operator_kind().is_some_and(|kind| NEED_CONFIG.contains(&kind)) {
                 renamed.retain(|renamed| renamed.command == "CONFIG");
                 ("the operator can't configure the server", "remove the rename-command line")
             } else {
@@ -106,22 +106,26 @@ impl SceneRule for RenamedCommandBreaksFailover {
             let Some(first) = renamed.first() else { continue };
             let commands: Vec<&str> = renamed.iter().map(|renamed| renamed.command).collect();
             let verb = if commands.len() == 1 { "is" } else { "are" };
-            let message =
-                Message::in_container(&server.name, format!("{} {verb} renamed, so {sender}", commands.join(", ")));
+            let message = Message::in_container(
+                &server.name,
+                format!("{} {verb} renamed, so {consequence}", commands.join(", ")),
+            );
             findings.push(Self::finding(workload, &server.name, first.at.clone(), message).fix(Fix::display(fix)));
         }
     }
 }
 
-/// Lists the needed commands that a server renames, each once.
+/// Lists the commands that a Sentinel failover needs and that the server renames, without duplicates.
 fn read_renamed(server: &Container) -> Vec<Renamed<'_>> {
     let mut renamed: Vec<Renamed> = Vec::new();
-    for way in StartVariant::all(server) {
-        for line in way.lines_read().iter().filter(|line| line.name == "rename-command") {
-            let [Some(old), Some(new_name)] = [0, 1].map(|index| line.words.get(index)?.text()) else { continue };
-            let Some(command) = NEEDED.into_iter().find(|command| command.eq_ignore_ascii_case(old)) else { continue };
+    for variant in StartVariant::all(server) {
+        for line in variant.lines_read().iter().filter(|line| line.name == "rename-command") {
+            let [Some(old_name), Some(new_name)] = [0, 1].map(|index| line.words.get(index)?.text()) else { continue };
+            let Some(command) = NEEDED.into_iter().find(|command| command.eq_ignore_ascii_case(old_name)) else {
+                continue;
+            };
             if !command.eq_ignore_ascii_case(new_name) && renamed.iter().all(|known| known.command != command) {
-                renamed.push(Renamed { command, new_name, at: way.place(line) });
+                renamed.push(Renamed { command, new_name, at: variant.place(line) });
             }
         }
     }
@@ -136,7 +140,7 @@ fn is_unknown_to_sentinels(scene: &Scene, renamed: &Renamed) -> bool {
     scene.sentinel_partners().iter().any(|partner| is_unknown_in(&scene.of(partner), renamed))
 }
 
-/// Returns true if the Sentinels of this workload are known to lack the new name.
+/// Returns true if the Sentinels in the scene's workload are certain not to be configured with the command's new name.
 fn is_unknown_in(scene: &Scene, renamed: &Renamed) -> bool {
     if renamed.new_name.is_empty() {
         return true;
@@ -145,13 +149,15 @@ fn is_unknown_in(scene: &Scene, renamed: &Renamed) -> bool {
     if sentinels.clone().all(|sentinel| scene.lacks_sentinel_line(sentinel, "rename-command")) {
         return true;
     }
-    for way in sentinels.flat_map(StartVariant::all) {
-        let Some(lines) = way.lines("sentinel") else { return false };
+    for variant in sentinels.flat_map(StartVariant::all) {
+        let Some(lines) = variant.lines("sentinel") else { return false };
         for line in lines.filter(|line| line.is_sentinel("rename-command")) {
-            let [Some(old), Some(new_name)] = [2, 3].map(|index| line.words.get(index)?.text()) else { return false };
+            let [Some(old_name), Some(new_name)] = [2, 3].map(|index| line.words.get(index)?.text()) else {
+                return false;
+            };
             let may_match = new_name.eq_ignore_ascii_case(renamed.new_name)
                 || [new_name, renamed.new_name].iter().any(|name| has_placeholder(name.as_bytes()));
-            if may_match && old.eq_ignore_ascii_case(renamed.command) {
+            if may_match && old_name.eq_ignore_ascii_case(renamed.command) {
                 return false;
             }
         }

@@ -1,4 +1,4 @@
-//! Sentinels that come back from a restart as strangers.
+//! Reports Sentinels that get a new id and address with each new Pod, so that the other Sentinels count them twice.
 
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
@@ -72,18 +72,19 @@ impl SceneRule for SentinelIdentityLost {
             return;
         }
         for sentinel in workload.containers.iter().filter(|container| container.role == Role::Sentinel) {
-            let loses_file = StartVariant::all(sentinel).all(|way| loses_file(scene, sentinel, way));
+            let loses_file = StartVariant::all(sentinel).all(|variant| loses_file(scene, sentinel, variant));
             if !loses_file || !scene.lacks_sentinel_line(sentinel, "myid") {
                 continue;
             }
             let scripts = scene.scripts(Commands::All);
-            // A line that a script writes only sometimes is not among those that were read.
-            let is_stranger = is_before_7(&sentinel.image)
-                || StartVariant::all(sentinel).all(|way| match read_announced(way) {
+            // The parsed configuration lacks an `announce-ip` line that a script writes only under a condition, so the
+            // scripts' text is searched too.
+            let joins_as_new_sentinel = is_before_7(&sentinel.image)
+                || StartVariant::all(sentinel).all(|variant| match read_announced(variant) {
                     None if scripts.mentions("sentinel announce-ip") => false,
                     announced => scene.announces_pod_ip(sentinel, announced, scripts),
                 });
-            if !is_stranger || scripts.mentions("sentinel reset") {
+            if !joins_as_new_sentinel || scripts.mentions("sentinel reset") {
                 continue;
             }
             let message = Message::in_container(
@@ -100,16 +101,18 @@ impl SceneRule for SentinelIdentityLost {
     }
 }
 
-/// A file straight from a ConfigMap does not count: that Sentinel does not start at all.
-fn loses_file(scene: &Scene, sentinel: &Container, way: StartVariant) -> bool {
-    way.files().and_then(<[String]>::first).is_some_and(|file| scene.ends_with_pod(sentinel, file))
+/// Returns true if the Sentinel's configuration file is deleted with the Pod. A file that is mounted directly from a
+/// ConfigMap does not count, because such a Sentinel does not start at all.
+fn loses_file(scene: &Scene, sentinel: &Container, variant: StartVariant) -> bool {
+    variant.files().and_then(<[String]>::first).is_some_and(|file| scene.ends_with_pod(sentinel, file))
 }
 
-fn read_announced(way: StartVariant<'_>) -> Option<&str> {
-    way.lines_read().iter().rfind(|line| line.is_sentinel("announce-ip"))?.words.get(1)?.text()
+fn read_announced(variant: StartVariant<'_>) -> Option<&str> {
+    variant.lines_read().iter().rfind(|line| line.is_sentinel("announce-ip"))?.words.get(1)?.text()
 }
 
-/// Older Sentinels keep the entry of an address whose id has changed.
+/// Returns true for an image of Redis 5 or 6. Their Sentinels keep the old entry of a peer that returns at the same
+/// address with a new id.
 fn is_before_7(image: &str) -> bool {
     let (name, tag) = split_image(image);
     let is_redis = name.ends_with("redis") || name.ends_with("redis-sentinel");
@@ -125,7 +128,7 @@ mod tests {
     const NAME: &str = "sentinel announce-ip $HOSTNAME.watch";
 
     #[test]
-    fn a_new_id_and_a_new_address_make_a_stranger() {
+    fn reports_a_sentinel_whose_id_and_address_both_change() {
         finds::<SentinelIdentityLost>(&watchers(""), "joins as a new Sentinel");
         let pod_ip = "env: [{name: IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}]";
         finds::<SentinelIdentityLost>(
@@ -137,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn before_redis_7_a_new_id_is_enough() {
+    fn reports_a_changing_id_alone_before_redis_7() {
         finds::<SentinelIdentityLost>(&watchers(NAME).replace("7.4.1", "6.2.14"), "joins as a new Sentinel");
     }
 

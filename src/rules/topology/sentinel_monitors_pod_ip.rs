@@ -1,4 +1,4 @@
-//! Sentinels that know their master only by its Pod's IP address.
+//! Reports Sentinels that monitor their master by a Pod IP address, which changes when the Pod is replaced.
 
 use std::net::Ipv4Addr;
 
@@ -110,7 +110,7 @@ fn is_pod_ip(scene: &Scene, host: &str) -> bool {
 
 fn monitors_looked_up_pod(scene: &Scene) -> bool {
     let scripts = scene.scripts(Commands::All);
-    // A script that tells running Sentinels of a new master mends the address.
+    // A script that runs `SENTINEL REMOVE` reconfigures running Sentinels, so it can correct an outdated address.
     if scripts.mentions("sentinel remove") {
         return false;
     }
@@ -134,19 +134,20 @@ fn monitors_looked_up_pod(scene: &Scene) -> bool {
     false
 }
 
-/// Lists the texts that are assigned to the variable with which `words` begin, each to the end of its line.
-fn list_values<'a>(scripts: &'a Scripts, words: &str) -> Vec<&'a str> {
-    let Some(reference) = words.strip_prefix('$') else { return Vec::new() };
+/// Lists the values that the scripts assign to the shell variable at the start of `expression`, such as `$HOST`. Each
+/// value extends to the end of its line.
+fn list_values<'a>(scripts: &'a Scripts, expression: &str) -> Vec<&'a str> {
+    let Some(reference) = expression.strip_prefix('$') else { return Vec::new() };
     let assignment = format!("{}=", reference.trim_start_matches('{').split([' ', '}']).next().unwrap_or_default());
-    let parts = scripts.lines().filter_map(|line| line.split_once(&assignment));
-    parts.filter(|(before, _)| before.is_empty() || before.ends_with(' ')).map(|(_, value)| value).collect()
+    let assignments = scripts.lines().filter_map(|line| line.split_once(&assignment));
+    assignments.filter(|(before, _)| before.is_empty() || before.ends_with(' ')).map(|(_, value)| value).collect()
 }
 
-fn resolves_to_pod(scene: &Scene, name: &str) -> bool {
-    let is_direct = match scene.resolve_host(name).service {
+fn resolves_to_pod(scene: &Scene, host: &str) -> bool {
+    let is_direct = match scene.resolve_host(host).service {
         Some(service) => is_headless(service),
-        None => name.split_once('.').is_some_and(|(pod, _)| pod.ends_with(|last: char| last.is_ascii_digit())),
+        None => host.split_once('.').is_some_and(|(pod, _)| pod.ends_with(|last: char| last.is_ascii_digit())),
     };
     is_direct
-        && scene.workloads_behind(name).iter().any(|servers| servers["spec"]["template"]["spec"]["hostNetwork"] != true)
+        && scene.workloads_behind(host).iter().any(|servers| servers["spec"]["template"]["spec"]["hostNetwork"] != true)
 }

@@ -1,4 +1,4 @@
-//! Sentinels that watch a load-balanced address.
+//! Reports Sentinels that monitor a Service which balances connections over several Pods.
 
 use crate::kubernetes::text;
 use crate::rules::finding::{Fix, Severity};
@@ -97,15 +97,17 @@ impl SceneRule for SentinelMonitorsService {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let Some(sentinels) = workload.sentinels.as_ref().filter(|_| scene.operator_kind().is_none()) else { return };
-        let Some(sentinel) = workload.containers.iter().find(|it| it.role == Role::Sentinel) else { return };
+        let Some(sentinel) = workload.containers.iter().find(|container| container.role == Role::Sentinel) else {
+            return;
+        };
         for master in &sentinels.masters {
             let host = scene.resolve_host(&master.host);
             let Some(service) = host.service.filter(|service| !is_headless(service)) else {
                 continue;
             };
-            let own = host.reaches(scene.object()).then(|| scene.object());
-            let behind = scene.workloads_behind(&master.host).into_iter().chain(own);
-            let pods = behind.filter_map(count_pods).fold(0, u64::saturating_add);
+            let own_workload = host.reaches(scene.object()).then(|| scene.object());
+            let workloads = scene.workloads_behind(&master.host).into_iter().chain(own_workload);
+            let pods = workloads.filter_map(count_pods).fold(0, u64::saturating_add);
             if pods > 1 {
                 let name = text(service, "/metadata/name");
                 let message = Message::in_container(

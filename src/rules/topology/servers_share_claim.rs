@@ -1,4 +1,4 @@
-//! Several servers that write their data sets into one folder.
+//! Reports several servers that write their data files into the same folder of one volume.
 
 use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
@@ -9,7 +9,7 @@ use crate::rules::rule::ModelRule;
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Config, Container, Persistence, Volume, VolumeSource, Workload};
 
-/// The directives that name the files of a data set, each with its folder.
+/// The Redis directives that set the names of the RDB file, the AOF file and the AOF folder.
 const FILES: [&str; 3] = ["dbfilename", "appendfilename", "appenddirname"];
 
 rule! {
@@ -86,8 +86,8 @@ const STARTS_EMPTY: &str = "a new claim or folder starts empty (docs/moving-data
 impl ModelRule for ServersShareClaim {
     fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         let servers: Vec<&Container> = workload.servers().collect();
-        for (at, server) in servers.iter().enumerate() {
-            let mut earlier = servers.iter().take(at);
+        for (index, server) in servers.iter().enumerate() {
+            let mut earlier = servers.iter().take(index);
             let Some((volume, other)) = earlier.find_map(|other| Some((shared_volume(server, other)?, other))) else {
                 continue;
             };
@@ -122,30 +122,35 @@ impl ModelRule for ServersShareClaim {
     }
 }
 
-/// The one claim that a server writes to in every Pod, in the same files.
+/// Returns the server's data volume and the name of its claim, if the server writes to the same files of that claim in
+/// every Pod.
 pub(super) fn shared_claim(server: &Container) -> Option<(&Volume, &str)> {
     let volume = server.storage.as_ref()?.volume.value().filter(|volume| !volume.is_split)?;
     let VolumeSource::Claim(claim, _) = &volume.source else { return None };
     server.config.as_ref().is_some_and(writes_data).then_some((volume, claim.as_str()))
 }
 
-/// The volume of a server in which another one of its Pod writes the same files.
-fn shared_volume<'c>(server: &'c Container, other: &Container) -> Option<&'c Volume> {
-    let (config, others) = (server.config.as_ref()?, other.config.as_ref()?);
+/// Returns the data volume of `server`, if `other_server` in the same Pod writes to the same files in it.
+fn shared_volume<'c>(server: &'c Container, other_server: &Container) -> Option<&'c Volume> {
+    let (config, other_config) = (server.config.as_ref()?, other_server.config.as_ref()?);
     let volume = server.storage.as_ref()?.volume.value()?;
-    let other_volume = other.storage.as_ref()?.volume.value()?;
-    let is_one = (&volume.name, &volume.folder) == (&other_volume.name, &other_volume.folder)
+    let other_volume = other_server.storage.as_ref()?.volume.value()?;
+    let is_same_folder = (&volume.name, &volume.folder) == (&other_volume.name, &other_volume.folder)
         && !volume.is_split
         && !other_volume.is_split;
-    (is_one && writes_data(config) && writes_data(others) && file_names(config) == file_names(others)).then_some(volume)
+    (is_same_folder
+        && writes_data(config)
+        && writes_data(other_config)
+        && file_names(config) == file_names(other_config))
+    .then_some(volume)
 }
 
-/// What the files of a data set are called, where the configuration says so.
+/// Returns the values of `dbfilename`, `appendfilename` and `appenddirname`, with `None` for each that is not set.
 fn file_names(config: &Config) -> [Option<String>; FILES.len()] {
     FILES.map(|name| config.directive(name).value().map(|setting| setting.value.clone()))
 }
 
-/// Whether a server writes its data set, and to files of the same names in every Pod.
+/// Returns true if persistence is on and the names of the data files are known, and so are the same in every Pod.
 fn writes_data(config: &Config) -> bool {
     let is_on = config.persistence.value().is_some_and(|persistence| *persistence != Persistence::None);
     is_on && FILES.iter().all(|name| config.directive(name).is_known())
@@ -194,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_shared_passes() {
+    fn passes_servers_that_share_no_data_files() {
         passes::<ServersShareClaim>(&workload("Deployment", 1, MOUNT));
         let split = "env: [{name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}], \
                      volumeMounts: [{name: data, mountPath: /data, subPathExpr: $(POD)}]";

@@ -1,4 +1,4 @@
-//! Independent servers behind one load-balanced Service.
+//! Reports a Service that balances clients over several standalone servers, each of which has different keys.
 
 use serde_json::Value;
 
@@ -74,7 +74,7 @@ rule! {
     }
 }
 
-/// The words of a script that may join servers at run time.
+/// The commands by which a script may set up replication between the servers at run time.
 const JOINING: [&str; 3] = ["replicaof", "slaveof", "sentinel monitor"];
 
 impl SceneRule for ServersSplitData {
@@ -107,15 +107,16 @@ impl SceneRule for ServersSplitData {
     }
 }
 
-/// A line that only logs, or writes a file, does not count: the model has followed those.
-fn may_join(line: &str) -> bool {
-    let only_writes = ["echo ", "log "].iter().any(|program| line.starts_with(program))
-        && !line.contains(['|', ';', '&'])
-        && !line.contains("-cli");
-    !only_writes && JOINING.iter().any(|words| line.contains(words))
+/// Returns true if a script line may set up replication at run time. A line that only logs or writes a file does not
+/// count, because the model already includes its effect.
+fn may_join(script_line: &str) -> bool {
+    let only_writes = ["echo ", "log "].iter().any(|program| script_line.starts_with(program))
+        && !script_line.contains(['|', ';', '&'])
+        && !script_line.contains("-cli");
+    !only_writes && JOINING.iter().any(|command| script_line.contains(command))
 }
 
-/// Returns true if a Service sends each connection to any of the Pods, on one of these ports.
+/// Returns true if the Service load-balances connections over the workload's Pods on one of `ports`.
 fn balances(scene: &Scene, service: &Value, ports: &[u16]) -> bool {
     if is_headless(service) || text(service, "/spec/internalTrafficPolicy") == "Local" {
         return false;

@@ -1,4 +1,4 @@
-//! Several Redis Pods that may all run on one node.
+//! Reports a workload whose Redis Pods may all be scheduled on one node.
 
 use serde_json::Value;
 
@@ -77,17 +77,19 @@ rule! {
 
 impl SceneRule for SpreadMissing {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        let (workload, spec) = (scene.workload(), scene.pod_spec());
+        let (workload, pod_spec) = (scene.workload(), scene.pod_spec());
         let Some(&pods) = workload.replicas.value() else { return };
         if scene.operator_kind().is_some() && scene.resource_field("spec/affinity").is_none() {
             return;
         }
-        let selectors = spread_selectors(spec);
-        if pods == 0 || takes_host_port(spec) || selectors.iter().any(|selector| selects(*selector, scene.pod_labels()))
+        let selectors = spread_selectors(pod_spec);
+        if pods == 0
+            || takes_host_port(pod_spec)
+            || selectors.iter().any(|selector| selects(*selector, scene.pod_labels()))
         {
             return;
         }
-        let (message, apart_from) = match pods {
+        let (message, workload_to_avoid) = match pods {
             1 if selectors.is_empty() && scene.lacks_feature(Feature::ShardSpread) => (
                 "nothing keeps a shard's replicas off its primary's node: one node may take a shard down".to_owned(),
                 scene.object(),
@@ -117,24 +119,25 @@ impl SceneRule for SpreadMissing {
         if scene.is_in_resource("ValkeyCluster") {
             finding = finding.since(Ruleset::V0_3);
         }
-        findings.push(finding.fix(add_anti_affinity(scene, apart_from)));
+        findings.push(finding.fix(add_anti_affinity(scene, workload_to_avoid)));
     }
 }
 
 /// Lists the label selectors of all anti-affinity terms and spread constraints.
-fn spread_selectors(spec: &Value) -> Vec<Option<&Value>> {
-    let preferred = list(spec, PREFERRED).iter().map(|weighted| &weighted["podAffinityTerm"]);
-    let terms = preferred.chain(list(spec, REQUIRED)).chain(list(spec, "/topologySpreadConstraints"));
+fn spread_selectors(pod_spec: &Value) -> Vec<Option<&Value>> {
+    let preferred = list(pod_spec, PREFERRED).iter().map(|weighted| &weighted["podAffinityTerm"]);
+    let terms = preferred.chain(list(pod_spec, REQUIRED)).chain(list(pod_spec, "/topologySpreadConstraints"));
     terms.map(|term| term.get("labelSelector")).collect()
 }
 
-/// Returns true if two Pods can't share a node because of their ports.
-fn takes_host_port(spec: &Value) -> bool {
-    let mut ports = list(spec, "/containers").iter().flat_map(|container| list(container, "/ports"));
-    spec["hostNetwork"] == true || ports.any(|port| port["hostPort"].as_u64().is_some_and(|number| number > 0))
+/// Returns true if the Pod uses `hostNetwork` or a `hostPort`, which keeps two such Pods off the same node.
+fn takes_host_port(pod_spec: &Value) -> bool {
+    let mut ports = list(pod_spec, "/containers").iter().flat_map(|container| list(container, "/ports"));
+    pod_spec["hostNetwork"] == true || ports.any(|port| port["hostPort"].as_u64().is_some_and(|number| number > 0))
 }
 
-/// Returns the workload after which the master's host is named.
+/// Returns the master's workload, found by matching the replica's `replicaof` host against the names of other
+/// workloads.
 fn find_master<'a>(scene: &Scene<'a>) -> Option<&'a Value> {
     let workload = scene.workload();
     let host = workload.servers().next()?.config.as_ref()?.master_hosts().next()??.split('.').next()?;
@@ -143,15 +146,16 @@ fn find_master<'a>(scene: &Scene<'a>) -> Option<&'a Value> {
     Some(master)
 }
 
-fn add_anti_affinity(scene: &Scene, apart_from: &Value) -> Proposal {
+fn add_anti_affinity(scene: &Scene, workload_to_avoid: &Value) -> Proposal {
     if let Some(field) = scene.resource_field("spec/affinity") {
         return Fix::display(&format!("add {ANTI_AFFINITY} to {field}")).into();
     }
-    let Some(selector) = scene.find_selector(apart_from) else {
+    let Some(selector) = scene.find_selector(workload_to_avoid) else {
         return Fix::display(&format!("add {ANTI_AFFINITY}")).into();
     };
     let at = scene.pod_pointer(&format!("spec{PREFERRED}"));
-    // A chart's value would replace the terms that are there.
+    // `Step::Spread` may become a Helm value, which would replace existing terms. So if there are any, the new term is
+    // appended as a plain field.
     let step = match list(scene.pod_spec(), PREFERRED) {
         [] => Step::Spread { at, selector },
         _ => Step::field(at.key("-"), spread_term(&selector)),
@@ -172,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn a_term_must_select_the_own_pods() {
+    fn requires_a_term_that_selects_the_workloads_own_pods() {
         let required =
             format!("affinity: {{podAntiAffinity: {{requiredDuringSchedulingIgnoredDuringExecution: [{TERM}]}}}}");
         finds::<Rule>(&trio(""), "nothing spreads its 3 Pods");
@@ -185,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn the_fix_leaves_nothing_to_find() {
+    fn the_fixed_workload_passes() {
         let fixture = Fixture::new(&trio(""));
         let mut object = (*fixture.objects[0]).clone();
         apply_fix(&mut object, None, &fixture.findings_of(Rule::default())[0]).unwrap();
@@ -193,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn a_single_replica_is_joined_with_its_master() {
+    fn checks_a_single_replica_together_with_its_master() {
         let replica = "args: [--replicaof, master-0.master, '6379']";
         let pair = format!(
             "{replica}\n---\n{{apiVersion: apps/v1, kind: StatefulSet, metadata: {{name: master, namespace: shop}}, \
@@ -205,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn a_resource_is_told_its_own_field() {
+    fn names_the_affinity_field_of_a_custom_resource() {
         advises::<Rule>(
             "{apiVersion: redis.redis.opstreelabs.in/v1beta2, kind: RedisReplication, metadata: {name: a, namespace: shop}, \
              spec: {clusterSize: 3, kubernetesConfig: {image: redis}}}",

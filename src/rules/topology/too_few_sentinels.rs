@@ -1,4 +1,4 @@
-//! Sentinels too few to agree.
+//! Reports a master that fewer than three Sentinels monitor, too few to keep a majority if one is lost.
 
 use crate::kubernetes::Pointer;
 use crate::rules::context::Context;
@@ -80,7 +80,11 @@ impl ModelRule for TooFewSentinels {
     fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         let Some(sentinels) = &workload.sentinels else { return };
         let Some(count) = sentinels.known().filter(|count| (1..ENOUGH).contains(count)) else { return };
-        let Some(own) = sentinels.count.filter(|own| *own > 0 && !counts_on_others(context, sentinels)) else { return };
+        let Some(own_count) =
+            sentinels.count.filter(|own_count| *own_count > 0 && !counts_on_others(context, sentinels))
+        else {
+            return;
+        };
         let Some(container) = workload.containers.iter().find(|container| container.role == Role::Sentinel) else {
             return;
         };
@@ -88,8 +92,8 @@ impl ModelRule for TooFewSentinels {
         let message =
             format!("{count} {noun} the master: after the loss of one there is no majority, hence no failover");
         let at = Pointer::new("/spec/replicas");
-        let per_pod = own / workload.replicas.value().copied().unwrap_or(1).max(1);
-        let replicas = (ENOUGH - (count - own)).div_ceil(per_pod.max(1));
+        let per_pod = own_count / workload.replicas.value().copied().unwrap_or(1).max(1);
+        let replicas = (ENOUGH - (count - own_count)).div_ceil(per_pod.max(1));
         let fix = Fix::unsafe_(&format!("set replicas to {replicas}")).taking(Step::replicas(replicas)).replacing(true);
         #[expect(clippy::cast_precision_loss, reason = "counts below three")]
         let gap = (ENOUGH - count) as f64 / ENOUGH as f64;

@@ -1,4 +1,4 @@
-//! Replicas or Sentinels that can't log in to their master.
+//! Reports replicas or Sentinels that can't authenticate to their master.
 
 use std::cell::OnceCell;
 
@@ -80,10 +80,10 @@ rule! {
 const ADD_MASTERAUTH: &str =
     "set masterauth to the master's password on every server (with masteruser for an ACL user)";
 const ADD_AUTH_PASS: &str = "add `sentinel auth-pass <master name> <password>` (with auth-user for an ACL user)";
-/// The part of a subject that marks a refusal of the transport or the user.
+/// The suffix of a finding's subject if the master refuses the connection because of TLS or the ACL user.
 const LOGIN: &str = "/login";
 
-/// The fault of one container.
+/// A missing or superfluous password setting in one container, with its place, message and advice.
 struct Fault {
     at: Place,
     why: &'static str,
@@ -93,7 +93,7 @@ struct Fault {
 impl SceneRule for ReplicationCannotAuthenticate {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        // An operator hands its password to all of them.
+        // An operator's workload is skipped, because the operator gives the password to all servers and Sentinels.
         if workload.topology == Topology::Standalone || scene.operator_kind().is_some() {
             return;
         }
@@ -112,16 +112,16 @@ impl SceneRule for ReplicationCannotAuthenticate {
     }
 }
 
-/// Reports a container whose master refuses each of its links.
+/// Reports a replica or Sentinel if the master refuses all of its connections because of TLS or the ACL user.
 fn check_login<'a>(scene: &Scene<'a>, redis: &'a Container) -> Option<Violation> {
     let mut links = scene.links(redis);
-    // A link that is made at the start says more than one after a failover.
+    // A connection that is made at start-up goes first, since it is a better example than one made after a failover.
     links.sort_by_key(|link| link.host.is_none());
     let (link, others) = links.split_first()?;
     let refusal = scene.link_refusal(redis, link)?;
-    let changes = ["set masteruser", "set primaryuser", "set tls-", "sentinel set"];
+    let run_time_commands = ["set masteruser", "set primaryuser", "set tls-", "sentinel set"];
     if others.iter().any(|other| scene.link_refusal(redis, other).is_none())
-        || !scene.scripts(Commands::All).lack(&changes)
+        || !scene.scripts(Commands::All).lack(&run_time_commands)
     {
         return None;
     }
@@ -133,7 +133,8 @@ fn check_login<'a>(scene: &Scene<'a>, redis: &'a Container) -> Option<Violation>
     Some(finding.since(Ruleset::V0_3).fix(Fix::display(&fix)))
 }
 
-/// Returns the reason and the fix. They name no user, since that may come from another object.
+/// Returns the message and the advice for a refused login. Neither quotes the user name, which may come from another
+/// object.
 fn describe(refusal: Refusal, role: Role) -> Option<(String, String)> {
     let (directive, rights) = if role == Role::Sentinel {
         (
@@ -175,18 +176,19 @@ fn describe(refusal: Refusal, role: Role) -> Option<(String, String)> {
 
 fn check_server(scene: &Scene, server: &Container) -> Option<Fault> {
     let master_password = OnceCell::new();
-    for (way, host) in StartVariant::all(server).zip(server.config.as_ref()?.master_hosts()) {
-        let auth = scene.auth_of_way(server, way);
-        // A replica with both has the master's settings, as a rule: no other workload is read for it.
+    for (variant, host) in StartVariant::all(server).zip(server.config.as_ref()?.master_hosts()) {
+        let auth = scene.auth_of_way(server, variant);
+        // A server with both `masterauth` and a password usually shares the master's settings, so it is skipped without
+        // looking up the master's workload.
         if auth.master_auth == Answer::Unknown || (auth.master_auth, auth.password) == (Answer::Yes, Answer::Yes) {
             continue;
         }
-        let of_master = match host {
+        let master_requires_password = match host {
             Some(_) => *master_password.get_or_init(|| password_of_master(scene)),
             None if auth.password == Answer::Yes && scene.may_be_demoted() => Answer::Yes,
             None => continue,
         };
-        let (directive, why, fix) = match (of_master, auth.master_auth, host) {
+        let (directive, why, fix) = match (master_requires_password, auth.master_auth, host) {
             (Answer::Yes, Answer::No, Some(_)) => (
                 "replicaof",
                 "the master requires a password, but the replica has no masterauth and never syncs",
@@ -197,15 +199,16 @@ fn check_server(scene: &Scene, server: &Container) -> Option<Fault> {
                 "it requires a password but has no masterauth, so it can't sync once it becomes a replica",
                 ADD_MASTERAUTH,
             ),
-            // A named user may log in where the default user has no password.
-            (Answer::No, Answer::Yes, _) if way.value("masteruser") == Written::Unset => (
+            // `masterauth` is valid with a `masteruser`: that ACL user may have a password although the default user
+            // has none.
+            (Answer::No, Answer::Yes, _) if variant.value("masteruser") == Written::Unset => (
                 "masterauth",
                 "the replica has masterauth, but the master has no password and refuses the login",
                 "remove masterauth, or give the clients a password and set requirepass on every server",
             ),
             _ => continue,
         };
-        return Some(Fault { at: way.place_of(directive), why, fix });
+        return Some(Fault { at: variant.place_of(directive), why, fix });
     }
     None
 }
@@ -233,7 +236,7 @@ fn lacks_auth_pass(scene: &Scene, sentinel: &Container) -> bool {
     }
 }
 
-/// Reports a Sentinel without `auth-pass` whose master is not written out.
+/// Reports a Sentinel without `auth-pass` if the address of its master is known only at run time.
 fn check_unknown_master(scene: &Scene, sentinel: &Container) -> Option<Violation> {
     let workload = scene.workload();
     let sentinels = workload.sentinels.as_ref()?;
@@ -272,7 +275,8 @@ fn check_unknown_master(scene: &Scene, sentinel: &Container) -> Option<Violation
     Some(finding.severity(severity).fix(Fix::display(ADD_AUTH_PASS)))
 }
 
-/// Returns true if a release names the Secret for the servers' password, in a chart whose Sentinels need another.
+/// Returns true if the Helm release's values name a Secret for the servers' password, and the chart needs a separate
+/// Secret for its Sentinels.
 fn reads_secret_of_chart(scene: &Scene, server: &Container) -> bool {
     let Some(release) = ChartRelease::of(scene.object(), &server.name) else { return false };
     let Some(rendered) = scene.rendering().and_then(|facts| facts.values.as_ref()) else { return false };
@@ -282,7 +286,7 @@ fn reads_secret_of_chart(scene: &Scene, server: &Container) -> bool {
     scene.auth(server).password == Answer::Unknown && rendered.values[key].as_str().is_some_and(|name| !name.is_empty())
 }
 
-/// Returns whether the master of the workload's servers requires a password, wherever it runs.
+/// Returns whether the master of the workload's servers requires a password. The master may be in another workload.
 fn password_of_master(scene: &Scene) -> Answer {
     match scene.starts_as() {
         Some(StartsAs::Replica(host)) => {
@@ -293,12 +297,13 @@ fn password_of_master(scene: &Scene) -> Answer {
     }
 }
 
-/// Returns the answer that all ways to start a master share; that of all ways, where none is known to start one.
+/// Returns whether the master in this workload requires a password; `Unknown` if the execution paths of its start
+/// script disagree. If no path is known to start a master, all paths count.
 fn password_of_own_master(scene: &Scene) -> Answer {
     let mut answers = Vec::new();
     for server in scene.workload().servers() {
-        for (way, host) in StartVariant::all(server).zip(server.config.iter().flat_map(Config::master_hosts)) {
-            answers.push((host.is_none(), scene.auth_of_way(server, way).password));
+        for (variant, host) in StartVariant::all(server).zip(server.config.iter().flat_map(Config::master_hosts)) {
+            answers.push((host.is_none(), scene.auth_of_way(server, variant).password));
         }
     }
     if answers.iter().any(|(is_master, _)| *is_master) {
@@ -311,11 +316,11 @@ fn password_of_own_master(scene: &Scene) -> Answer {
 }
 
 fn may_be_set_later(scene: &Scene, redis: &Container) -> bool {
-    let words: &[&str] = match redis.role {
+    let commands: &[&str] = match redis.role {
         Role::Server => &["set masterauth", "set primaryauth", "set requirepass"],
         _ => &["auth-pass"],
     };
-    !scene.scripts(Commands::All).lack(words)
+    !scene.scripts(Commands::All).lack(commands)
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Tests of the rule.
+//! Tests of the rule `replication-cannot-authenticate`.
 
 use super::ReplicationCannotAuthenticate;
 use crate::rules::replication_fixtures::{
@@ -44,7 +44,7 @@ fn a_replica_is_compared_with_its_master() {
 }
 
 #[test]
-fn bitnamis_replica_takes_it_from_a_variable() {
+fn reads_masterauth_from_the_bitnami_variable() {
     let pair = |more: &str| {
         let env =
             format!("{{name: REDIS_REPLICATION_MODE, value: replica}}, {{name: REDIS_MASTER_HOST, value: cart}}{more}");
@@ -87,14 +87,14 @@ fn sentinels_that_look_their_master_up_need_auth_pass_too() {
 }
 
 #[test]
-fn a_secret_may_hold_the_auth_pass_of_such_sentinels() {
+fn passes_if_a_mounted_secret_may_contain_auth_pass() {
     let volumes = "volumes: [{name: lines, secret: {secretName: lines}}], containers:";
     let watchers = searching_watchers("cart-1.cart", "$(cat /lines/*)").replace("containers:", volumes);
     passes::<ReplicationCannotAuthenticate>(&(set("cart", 3, &[by_ordinal(BOTH, BOTH)]) + &watchers));
 }
 
 #[test]
-fn the_servers_that_a_script_names_count_alone() {
+fn compares_sentinels_only_with_the_servers_that_their_script_names() {
     let jobs = set("jobs", 3, &[by_ordinal("", "")]).replace("cart", "jobs");
     let servers = set("cart", 3, &[by_ordinal(BOTH, BOTH)]) + &jobs;
     finds::<ReplicationCannotAuthenticate>(&(servers.clone() + &searching_watchers("cart-1.cart", "")), "auth-pass");
