@@ -1,4 +1,5 @@
-//! What the tests of rules share: a fragment of a container becomes a StatefulSet, and the helpers prove the laws on it.
+//! Helpers for the unit tests of rules. They expand a YAML fragment of a container into a StatefulSet, run a rule on
+//! it, and assert on the findings and fixes.
 
 use std::sync::Arc;
 
@@ -19,10 +20,11 @@ use crate::kubernetes::{
 use crate::workload::{Answers, Fields, LiveServer, Surroundings, Workload};
 use crate::{operators, patch};
 
-/// Objects from YAML: whole ones, or fragments of a container that are put into a StatefulSet.
+/// The Kubernetes objects of a test, read from YAML. A document that has only a container's fields becomes a
+/// StatefulSet.
 pub(crate) struct Fixture {
     pub(crate) objects: Vec<Arc<Value>>,
-    /// What running servers of its workloads say.
+    /// The simulated replies of the workloads' running Redis servers.
     live: Vec<LiveServer>,
     pub(crate) inventory: Snapshot,
 }
@@ -30,8 +32,10 @@ pub(crate) struct Fixture {
 impl Fixture {
     pub(crate) fn new(text: &str) -> Self {
         let mut documents: Vec<Value> = serde_saphyr::from_multiple(text).unwrap();
-        let live =
-            documents.extract_if(.., |document| document.get("live").is_some()).map(|said| read_live(&said)).collect();
+        let live = documents
+            .extract_if(.., |document| document.get("live").is_some())
+            .map(|document| read_live(&document))
+            .collect();
         if documents.is_empty() {
             documents.push(json!({}));
         }
@@ -45,23 +49,25 @@ impl Fixture {
         Self { objects, live, inventory }
     }
 
-    /// Reads the example under *Fails* of a rule's page.
+    /// Builds a fixture from the YAML example under the heading "Fails" of a rule's documentation page.
     pub(crate) fn failing(page: &str) -> Self {
         Self::new(&read_example(page, "Fails"))
     }
 
-    /// Runs a rule on all workloads of the fixture, as files; as a cluster if it holds a Namespace. Two fragments are one
+    /// Runs a rule on all workloads of the fixture, and returns the findings.
+    ///
+    /// The door is files by default, and the cluster audit if the fixture has a Namespace. Two fragments stand for one
     /// container before and after an update at admission.
     pub(crate) fn findings(&self, rule: &dyn ConfiguredRule) -> Vec<Finding> {
         self.findings_among(rule, &self.inventory)
     }
 
-    /// Runs a rule whose parameters are set.
+    /// Runs a `SceneRule` value, with the parameters that the test has set in it, and returns the findings.
     pub(crate) fn findings_of(&self, rule: impl SceneRule) -> Vec<Finding> {
         self.findings(&SceneCheck(rule))
     }
 
-    /// Runs a rule that makes its look-ups in `inventory`.
+    /// Runs a rule like [`Self::findings`], but makes the rule look up other objects in `inventory`.
     pub(crate) fn findings_among(&self, rule: &dyn ConfiguredRule, inventory: &dyn Inventory) -> Vec<Finding> {
         let mut workloads = Vec::new();
         for object in &self.objects {
@@ -96,7 +102,7 @@ impl Fixture {
         findings.into_iter().map(Violation::into_finding).collect()
     }
 
-    /// Tells servers which other workload's Sentinels watch them, as files and audits do.
+    /// Links each server workload to the workload whose Sentinels monitor it, as `check` and `audit` do.
     fn tie_to_sentinels(&self, workloads: &mut [(Workload, &Arc<Value>)]) {
         let peers: Vec<_> = workloads.iter().map(|(workload, _)| workload.peer()).collect();
         let ties = crate::workload::find_ties(
@@ -110,7 +116,8 @@ impl Fixture {
     }
 }
 
-/// Returns the example of a section of a rule's page. Doc comments carry one blank before each line.
+/// Returns the YAML example under the heading `section` of a rule's page, without the leading space that each doc
+/// comment line has.
 pub(super) fn read_example(page: &str, section: &str) -> String {
     let (_, rest) =
         page.split_once(&format!("## {section}\n ```yaml\n")).unwrap_or_else(|| panic!("no {section} in {page}"));
@@ -118,7 +125,7 @@ pub(super) fn read_example(page: &str, section: &str) -> String {
     lines.map(|line| line.strip_prefix(' ').unwrap_or(line)).collect::<Vec<_>>().join("\n")
 }
 
-/// Mounts a ConfigMap with one file at `/conf` into a fragment in block style.
+/// Extends a block-style YAML fragment with a ConfigMap that has one file and is mounted at `/conf`.
 pub(crate) fn with_file(fragment: &str, name: &str, text: &str) -> String {
     let metadata = json!({"name": "conf", "namespace": "shop"});
     let config_map = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {name: text}});
@@ -136,12 +143,12 @@ pub(crate) fn with_service(objects: &str, name: &str, spec: &str) -> String {
     format!("{objects}\n---\n{}", json!({"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": spec}))
 }
 
-/// A further document: the Service of the StatefulSet that a fragment becomes.
+/// A YAML document to append to a container fragment: a Service that selects the Pods of the fragment's StatefulSet.
 pub(crate) const CACHE_SERVICE: &str = "\n---\n{apiVersion: v1, kind: Service, \
     metadata: {name: cache, namespace: shop, labels: {app: cache}}, \
     spec: {selector: {app: cache}, ports: [{name: redis, port: 6379}, {name: metrics, port: 9121}]}}";
 
-/// Returns a further document: Deployment `web`, whose container has these fields.
+/// Returns a YAML document to append to a fixture: the client Deployment `web`, with `fields` in its container.
 pub(crate) fn client(fields: &str) -> String {
     format!(
         "\n---\n{{apiVersion: apps/v1, kind: Deployment, metadata: {{name: web, namespace: shop}}, \
@@ -149,31 +156,32 @@ pub(crate) fn client(fields: &str) -> String {
     )
 }
 
-/// Adds a Namespace, so that the objects are judged as all that a cluster holds.
+/// Appends a Namespace to the YAML, so that the fixture judges the objects as the complete contents of a cluster.
 pub(crate) fn in_cluster(objects: &str) -> String {
     format!("{objects}\n---\n{{apiVersion: v1, kind: Namespace, metadata: {{name: shop}}}}")
 }
 
-/// What a server says, as the pages of the rules write it: `{live: cache-0, limit: 1Gi, info: {…}, config: {…}}`.
-fn read_live(said: &Value) -> LiveServer {
+/// Parses a running server's replies from the notation of the rule pages: `{live: cache-0, limit: 1Gi, info: {…},
+/// config: {…}}`.
+fn read_live(document: &Value) -> LiveServer {
     let fields = |value: &Value| -> Fields {
         value.as_object().into_iter().flatten().map(|(name, value)| (name.clone(), plain(value))).collect()
     };
-    let run = |run: &Value| {
-        let (first, last) = run.as_str().unwrap().split_once('-').unwrap();
+    let slot_range = |slot_range: &Value| {
+        let (first, last) = slot_range.as_str().unwrap().split_once('-').unwrap();
         first.parse().unwrap()..=last.parse().unwrap()
     };
     LiveServer {
-        name: plain(&said["live"]),
+        name: plain(&document["live"]),
         container: "redis".to_owned(),
-        limit_bytes: said["limit"].as_str().map(|limit| Quantity::parse(limit).unwrap().bytes().unwrap()),
+        limit_bytes: document["limit"].as_str().map(|limit| Quantity::parse(limit).unwrap().bytes().unwrap()),
         answers: Answers {
-            config: fields(&said["config"]),
-            info: fields(&said["info"]),
-            pauses: fields(&said["pauses"]),
-            cluster: fields(&said["cluster"]),
-            served_slots: said["served"].as_array().map(|runs| runs.iter().map(run).collect()),
-            masters: said["masters"].as_array().into_iter().flatten().map(fields).collect(),
+            config: fields(&document["config"]),
+            info: fields(&document["info"]),
+            pauses: fields(&document["pauses"]),
+            cluster: fields(&document["cluster"]),
+            served_slots: document["served"].as_array().map(|ranges| ranges.iter().map(slot_range).collect()),
+            masters: document["masters"].as_array().into_iter().flatten().map(fields).collect(),
         },
     }
 }
@@ -183,27 +191,27 @@ fn findings<R: Described>(fragment: &str) -> Vec<Finding> {
 }
 
 #[track_caller]
-fn only<R: Described>(fragment: &str) -> Finding {
+fn single_finding<R: Described>(fragment: &str) -> Finding {
     let mut findings = findings::<R>(fragment);
     assert_eq!(findings.len(), 1, "one finding of {} in {fragment}: {findings:#?}", R::INFO.id);
     findings.remove(0)
 }
 
-/// The rule is silent.
+/// Asserts that the rule `R` has no finding for the YAML fragment.
 #[track_caller]
 pub(crate) fn passes<R: Described>(fragment: &str) {
     let findings = findings::<R>(fragment);
     assert!(findings.is_empty(), "{fragment}: {findings:#?}");
 }
 
-/// The rule has one finding with these words in its message.
+/// Asserts that the rule `R` has exactly one finding, and that its message contains `expected_text`.
 #[track_caller]
-pub(crate) fn finds<R: Described>(fragment: &str, words: &str) {
+pub(crate) fn finds<R: Described>(fragment: &str, expected_text: &str) {
     let finding = only::<R>(fragment);
-    assert!(finding.message.contains(words), "{:?} is not in {:?}", words, finding.message);
+    assert!(finding.message.contains(expected_text), "{:?} is not in {:?}", expected_text, finding.message);
 }
 
-/// The rule has one finding that a human must fix.
+/// Asserts that the rule `R` has exactly one finding, and that its fix is only displayed, for the user to apply.
 #[track_caller]
 pub(crate) fn shows<R: Described>(fragment: &str) {
     let finding = only::<R>(fragment);
@@ -211,7 +219,8 @@ pub(crate) fn shows<R: Described>(fragment: &str) {
     assert_eq!(trust, Some(Applicability::Display), "{fragment}");
 }
 
-/// The rule has one finding, whose fix is Safe, leads to `fixed`, and leaves nothing to find or to fix.
+/// Asserts that the rule `R` has exactly one finding with a safe fix, that the fix turns `fragment` into `fixed`, and
+/// that `fixed` passes the rule.
 #[track_caller]
 pub(crate) fn fixes<R: Described>(fragment: &str, fixed: &str) {
     let finding = only::<R>(fragment);
@@ -223,13 +232,13 @@ pub(crate) fn fixes<R: Described>(fragment: &str, fixed: &str) {
     let expected = Fixture::new(fixed);
     assert_eq!(object, *expected.objects[0], "the fix of {}", R::INFO.id);
     passes::<R>(fixed);
-    // The fix touches nothing but what it says.
+    // The fix must not change the object's kind, name or namespace.
     assert_eq!(ObjectRef::of(&object), finding.workload);
 }
 
-/// The one finding has a fix that says this.
+/// Asserts that the rule `R` has exactly one finding, and that the description of its fix contains `expected_text`.
 #[track_caller]
-pub(crate) fn advises<R: Described>(fragment: &str, words: &str) {
+pub(crate) fn advises<R: Described>(fragment: &str, expected_text: &str) {
     let description = only::<R>(fragment).fix.unwrap().description;
-    assert!(description.contains(words), "{description}");
+    assert!(description.contains(expected_text), "{description}");
 }

@@ -1,4 +1,4 @@
-//! What holds for every rule: the tests walk the folders and the table.
+//! Tests of the properties that every rule must have. They go through the rule folders and the rule registry.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -27,22 +27,22 @@ fn ids_are_unique_and_in_kebab_case() {
 #[test]
 fn pages_have_all_sections_in_order() {
     for entry in entries() {
-        let found: Vec<&str> = entry.info.page.lines().filter_map(|line| line.trim().strip_prefix("## ")).collect();
-        assert_eq!(found, SECTIONS, "{}", entry.info.id);
+        let headings: Vec<&str> = entry.info.page.lines().filter_map(|line| line.trim().strip_prefix("## ")).collect();
+        assert_eq!(headings, SECTIONS, "{}", entry.info.id);
     }
 }
 
-fn source() -> PathBuf {
+fn source_folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("src")
 }
 
-fn paths(folder: &Path) -> Vec<PathBuf> {
+fn list_folder(folder: &Path) -> Vec<PathBuf> {
     fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect()
 }
 
-/// The folders of rules: those whose `mod.rs` has a table.
-fn groups() -> Vec<PathBuf> {
-    let mut groups = paths(&source().join("rules"));
+/// Lists the folders of the rule groups, which are recognised by a `RULES` constant in their `mod.rs`.
+fn list_rule_folders() -> Vec<PathBuf> {
+    let mut groups = list_folder(&source_folder().join("rules"));
     groups.retain(|path| fs::read_to_string(path.join("mod.rs")).is_ok_and(|text| text.contains("const RULES:")));
     groups
 }
@@ -50,9 +50,9 @@ fn groups() -> Vec<PathBuf> {
 #[test]
 fn every_file_is_registered_in_its_group() {
     let mut files = BTreeSet::new();
-    for group in groups() {
+    for group in list_rule_folders() {
         let name = group.file_name().unwrap().to_string_lossy().into_owned();
-        for file in paths(&group) {
+        for file in list_folder(&group) {
             let id = file.file_stem().unwrap().to_string_lossy().replace('_', "-");
             files.insert((name.clone(), id));
         }
@@ -72,40 +72,40 @@ fn a_fix_that_can_be_applied_has_a_stage() {
 }
 
 #[test]
-fn what_a_fix_changes_is_looked_up() {
+fn a_rule_needs_the_kind_that_its_fix_changes() {
     for info in all() {
         assert!(info.fixes_kind.is_none_or(|kind| info.needs.contains(&kind)), "{}", info.id);
     }
 }
 
-/// The code of a file and of those below it, without comments and tests.
-fn code(path: &Path, found: &mut Vec<(PathBuf, String)>) {
+/// Adds the source code of each file at or below `path` to `sources`, without comments and tests.
+fn collect_code(path: &Path, sources: &mut Vec<(PathBuf, String)>) {
     if path.is_dir() {
-        for path in paths(path).iter().filter(|path| path.file_stem().is_some_and(|name| name != "tests")) {
-            code(path, found);
+        for path in list_folder(path).iter().filter(|path| path.file_stem().is_some_and(|name| name != "tests")) {
+            collect_code(path, sources);
         }
         return;
     }
     let text = fs::read_to_string(path).unwrap();
     let text = text.split("#[cfg(test)]\nmod tests").next().unwrap();
     let lines = text.lines().filter(|line| !line.trim_start().starts_with("//"));
-    found.push((path.to_owned(), lines.collect::<Vec<_>>().join("\n")));
+    sources.push((path.to_owned(), lines.collect::<Vec<_>>().join("\n")));
 }
 
-/// What holds for one rule is written in its own file; other modules ask its metadata.
+/// No module outside `src/rules` may contain a rule's id. Other modules must read the rule's metadata instead.
 #[test]
-fn no_other_room_names_a_rule() {
-    let mut found = Vec::new();
-    code(&source(), &mut found);
-    for (path, code) in found.iter().filter(|(path, _)| !path.starts_with(source().join("rules"))) {
+fn no_other_module_names_a_rule() {
+    let mut sources = Vec::new();
+    collect_code(&source_folder(), &mut sources);
+    for (path, code) in sources.iter().filter(|(path, _)| !path.starts_with(source_folder().join("rules"))) {
         for info in all() {
             assert!(!code.contains(&format!("\"{}\"", info.id)), "{} names {}", path.display(), info.id);
         }
     }
 }
 
-/// Whether a fix may be trusted so far where the rule says how far its fixes may be.
-fn may_be(safety: FixSafety, trust: Option<Applicability>) -> bool {
+/// Returns true if a rule that declares the fix safety `safety` may return a fix with the applicability `trust`.
+fn is_allowed_by_fix_safety(safety: FixSafety, trust: Option<Applicability>) -> bool {
     match trust {
         None | Some(Applicability::Display) => true,
         Some(Applicability::Safe) => safety.is_ever_safe(),
@@ -114,14 +114,14 @@ fn may_be(safety: FixSafety, trust: Option<Applicability>) -> bool {
 }
 
 #[test]
-fn failing_examples_fail_and_fixed_ones_are_silent() {
-    // The examples of releases need Helm and Kustomize, and are run by tests/it.
+fn failing_examples_fail_and_fixed_examples_pass() {
+    // The examples of the group `releases` need Helm and Kustomize, so the tests in `tests/it` run them.
     for entry in entries().filter(|entry| entry.info.group != "releases") {
         let rule = entry.configure(None).unwrap();
         let fails = Fixture::failing(entry.info.page).findings(&*rule);
         assert_eq!(fails.len(), 1, "{} fails: {fails:#?}", entry.info.id);
         let trust = fails[0].fix.as_ref().map(|fix| fix.applicability);
-        assert!(may_be(entry.info.fix, trust), "{}: {trust:?}", entry.info.id);
+        assert!(is_allowed_by_fix_safety(entry.info.fix, trust), "{}: {trust:?}", entry.info.id);
         let fixed = Fixture::new(&read_example(entry.info.page, "Fixed")).findings(&*rule);
         assert!(fixed.is_empty(), "{} fixed: {fixed:#?}", entry.info.id);
     }
@@ -149,7 +149,7 @@ fn unknown_parameters_are_refused() {
 }
 
 #[test]
-fn a_rule_that_adds_a_directive_claims_no_more_than_its_fix_is() {
+fn a_rule_that_adds_a_directive_is_safe_only_on_create() {
     for info in entries().map(|entry| entry.info).filter(|info| info.adds_directive.is_some()) {
         assert_eq!(info.fix, FixSafety::SafeOnCreate, "{}: `Fix::directive` is unsafe on a running server", info.id);
     }

@@ -1,4 +1,4 @@
-//! The facts of a rule that the released `RuleInfo` has no field for. A rule declares both in `rule!`.
+//! `RuleTraits`, the metadata of a rule for which the public `RuleInfo` has no field. A rule declares both in `rule!`.
 
 use std::sync::Arc;
 
@@ -12,60 +12,67 @@ use super::rule::ConfiguredRule;
 use super::same_cause::SameCause;
 use crate::operators::Feature;
 
-/// The group of settings that a rule checks and fixes. The engine recognises rules by it, whatever their stage is.
+/// The group of settings that a rule checks and fixes. The engine selects rules by this group, regardless of their
+/// stage.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum SettingGroup {
-    /// The memory limit, and the directives that must be settled with it before a maxmemory is derived.
+    /// The memory limit, and the directives that must be decided together with it before a maxmemory is derived.
     Limit,
     /// A container's request for memory or CPU.
     Request,
     /// The value of a maxmemory that is set, and may be too high for the limit.
     MaxmemoryValue,
-    /// A missing maxmemory, or a directive that goes with it: the eviction policy or a limit on output buffers.
+    /// A missing maxmemory, or a related directive: the eviction policy or a limit on output buffers.
     MaxmemoryDirective,
 }
 
-/// The private facts of a rule.
+/// The metadata of a rule that is not part of the public API.
 #[derive(Debug, Clone, Copy)]
 #[expect(clippy::struct_excessive_bools, reason = "the traits are independent")]
 pub(crate) struct RuleTraits {
-    /// Another name that users may write for it.
+    /// An alternative id that users may write for the rule.
     pub(crate) alias: Option<&'static str>,
-    /// The settings that it checks and fixes.
+    /// The group of settings that the rule checks and fixes.
     pub(crate) settings: Option<SettingGroup>,
-    /// The harm that its findings lead to.
+    /// The kind of incident that the rule's findings can lead to, such as an OOM kill.
     pub(crate) harm: Option<Harm>,
-    /// The faults of a running server that its findings explain.
+    /// The faults diagnosed on a running server for which a finding of this rule is the explanation.
     pub(crate) explains: &'static [Fault],
-    /// The harm that it finds in a change; `None` unless it compares two states for `check --before`.
+    /// The kind of harm that the rule detects in an update; `None` unless the rule compares the old and the new
+    /// manifests for `check --before`.
     pub(crate) change_harm: Option<ChangeHarm>,
-    /// The input without which it is silent.
+    /// The input that must be known for the rule to report anything.
     pub(crate) input: Option<Input>,
-    /// The findings with which its own are shown as one.
+    /// The other findings that have the same cause as this rule's. Reports show them together as one finding.
     pub(crate) same_cause: Option<SameCause>,
-    /// The rules that find a worse state of the same setting. A change from there to a milder finding is a repair.
+    /// The ids of the rules that report a worse state of the same setting. A change that trades one of their findings
+    /// for a finding of this rule counts as a repair.
     pub(crate) replaces: &'static [&'static str],
-    /// The function that puts its fix into the values of a chart, where its steps don't say all.
+    /// The function that expresses the rule's fix as Helm values, if the fix's steps are not enough to derive them.
     pub(crate) in_values: Option<InValues>,
-    /// The values that its findings point to, where a chart has none for their steps.
+    /// The topic of the Helm values that the advice points to, if the chart has no value for the fix's steps.
     pub(crate) chart_topic: Option<ChartTopic>,
-    /// The feature of an operator that fixes its findings.
+    /// The feature of an operator's custom resource that fixes the rule's findings when it is turned on.
     pub(crate) feature: Option<Feature>,
-    /// The function that configures it with the bytes of `fix --memory`.
+    /// The function that configures the rule with the memory limit, in bytes, that the user passed to `fix --memory`.
     pub(crate) with_first_limit: Option<fn(u64) -> Arc<dyn ConfiguredRule>>,
-    /// True if its findings say that a server can't work or has no bound. The profile `bounded` denies only these.
+    /// True if the rule's findings mean that a server can't work or that its memory is unbounded. The profile `bounded`
+    /// denies only the findings of such rules.
     pub(crate) is_essential: bool,
-    /// True if admission lists the namespace's Services for it, where a server has no password.
+    /// True if the rule needs admission to list the namespace's Services whenever a server has no password.
     pub(crate) lists_services: bool,
-    /// True if its advice is about the container's requests and limits, or derived from them.
+    /// True if the rule's advice is about the container's requests and limits, or is derived from them.
     pub(crate) follows_resources: bool,
-    /// True if its findings matter only for data that must survive a restart. Caches are spared them, unless they are denied.
+    /// True if the rule's findings matter only for data that must survive a restart. They are not reported for a cache,
+    /// unless the policy denies them.
     pub(crate) is_about_durability: bool,
-    /// True if its findings are mild only because a purpose is inferred. The text shows them before the medium ones.
+    /// True if a finding of the rule has a low severity only because the server's purpose is inferred. The text report
+    /// shows such findings before the medium ones.
     pub(crate) is_never_minor: bool,
-    /// True if its findings say that a server demands no password. Reports count those servers.
+    /// True if the rule's findings mean that a server requires no password. Reports count such servers.
     pub(crate) finds_no_password: bool,
-    /// The severity from which its findings say that a server can lose data. Reports count those servers.
+    /// The lowest severity at which a finding of the rule means that a server can lose data. Reports count such
+    /// servers.
     pub(crate) loses_data: Option<Severity>,
 }
 
@@ -93,7 +100,7 @@ impl RuleTraits {
     };
 }
 
-/// A built-in rule; `rule!` implements it.
+/// Gives access to the `RuleTraits` of a built-in rule. The macro `rule!` implements it.
 pub(crate) trait HasTraits {
     const TRAITS: RuleTraits;
 }

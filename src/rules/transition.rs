@@ -1,4 +1,4 @@
-//! The way in which a change reaches the cluster: the tool that applies it, and the objects that this tool deletes.
+//! Describes how a change of manifests reaches the cluster: which tool applies it, and which objects that tool deletes.
 //!
 //! Sources: Flux, "Kustomization" and "Helm Releases"; Argo CD, "Sync Options"; Helm, "Chart Development Tips and Tricks".
 
@@ -14,46 +14,46 @@ use crate::kubernetes::{ObjectRef, field};
 pub(crate) enum Tool {
     #[default]
     Unknown,
-    /// Also through a HelmRelease.
+    /// Helm, run directly or by a Flux HelmRelease.
     Helm,
     /// A Flux Kustomization.
     Flux,
     Argo,
 }
 
-/// The way in which a tool sends an update.
+/// The method by which a deployment tool sends an update to the API server.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) enum ApplyMode {
     #[default]
     Unknown,
     ClientSide,
     ServerSide,
-    /// The whole object is replaced, so no stored default stays.
+    /// The whole object is replaced, so fields that the API server had defaulted are not kept.
     Replace,
 }
 
-/// A tool's response to an update that the API server refuses.
+/// The action that a deployment tool takes when the API server refuses its update.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) enum OnRefusal {
     #[default]
     Stop,
-    /// It deletes the object, and creates it again.
+    /// The tool deletes the object and creates it again.
     Force,
-    /// It uninstalls the release, and installs it again.
+    /// The tool uninstalls the Helm release and installs it again.
     Reinstall,
 }
 
-/// A tool with its options.
+/// A deployment tool (Helm, Flux or Argo CD) with the options that decide how it applies and deletes objects.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Applier {
     pub(crate) tool: Tool,
     pub(crate) mode: ApplyMode,
     pub(crate) on_refusal: OnRefusal,
-    /// True if it deletes the objects that leave the manifests; `None` if the files don't say.
+    /// True if the tool deletes objects that are removed from the manifests; `None` if the files don't show this.
     pub(crate) prunes: Option<bool>,
 }
 
-/// The deletion of all objects of a release, a Kustomization or an Application.
+/// The deletion of all objects of a Helm release, a Flux Kustomization or an Argo CD Application.
 #[derive(Debug, Clone)]
 pub(crate) struct Teardown {
     pub(crate) tool: Tool,
@@ -63,34 +63,37 @@ pub(crate) struct Teardown {
 
 #[derive(Debug, Clone)]
 pub(crate) enum TeardownCause {
-    /// The named part of the release's identity changes.
+    /// A field that identifies the Helm release changes, so Flux uninstalls it. The string names the field for the
+    /// message.
     NewTarget(&'static str),
-    /// This object no longer deploys the workload.
+    /// The object that used to deploy the workload, such as a Flux Kustomization, no longer deploys it.
     OwnerGone(ObjectRef),
     FailedUpgrade,
 }
 
-/// A move that the workload's own manifests don't show.
+/// A move of a workload to another namespace or cluster that the workload's own manifests don't show.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Relocation {
     Namespace,
     Cluster,
 }
 
-/// The facts of a change that only a comparison of two repositories shows.
+/// The facts about a workload's update that show only when the old and the new revision of the repository are compared.
 #[derive(Debug, Default)]
 pub(crate) struct Transition {
     pub(crate) applier: Applier,
     pub(crate) teardown: Option<Teardown>,
     pub(crate) relocation: Option<Relocation>,
-    /// True if the workload's controller replaces its Pods.
+    /// True if the update makes the workload's controller replace its Pods.
     pub(crate) rolls_out: bool,
-    /// The Secrets of the Pods that change, other than by a chart's random values.
+    /// The Secrets that the Pods use and that the update changes. Values that a Helm chart generates randomly don't
+    /// count.
     pub(crate) secrets: Vec<ObjectRef>,
     pub(crate) dropped: Vec<DroppedObject>,
 }
 
-/// The Pods' Namespace or one of their claims, which leaves the manifests of its own deployer.
+/// The workload's Namespace or one of its claims, if the change removes that object from the manifests that deployed
+/// it.
 #[derive(Debug)]
 pub(crate) struct DroppedObject {
     pub(crate) name: ObjectRef,
@@ -99,7 +102,7 @@ pub(crate) struct DroppedObject {
 }
 
 impl Applier {
-    /// Returns the options for one object, whose annotations may override them.
+    /// Returns these options with the overrides from the Flux and Argo CD annotations of `object` applied.
     pub(crate) fn for_object(mut self, object: &Value) -> Self {
         if matches!(self.tool, Tool::Flux | Tool::Unknown) && has_flux_option(object, "force", "enabled") {
             self = Self { tool: Tool::Flux, mode: ApplyMode::ServerSide, on_refusal: OnRefusal::Force, ..self };
@@ -122,14 +125,15 @@ impl Applier {
         self
     }
 
-    /// Returns true if each sync deletes the object, as `kubectl replace --force` does.
+    /// Returns true if each sync deletes and recreates the object, as `kubectl replace --force` does.
     pub(crate) fn always_recreates(self) -> bool {
         self.on_refusal == OnRefusal::Force && self.mode == ApplyMode::Replace
     }
 }
 
 impl Tool {
-    /// Returns true if an object asks to stay when it leaves the manifests.
+    /// Returns true if `object` has an annotation that stops this tool from deleting it when it is removed from the
+    /// manifests.
     pub(crate) fn spares_at_pruning(self, object: &Value) -> bool {
         match self {
             Self::Helm => has_helm_keep(object),
@@ -143,7 +147,7 @@ impl Tool {
         }
     }
 
-    /// Returns true if an object asks to stay at a [`Teardown`].
+    /// Returns true if `object` has an annotation that stops this tool from deleting it in a [`Teardown`].
     pub(crate) fn spares_at_teardown(self, object: &Value) -> bool {
         match self {
             Self::Argo => has_argo_option(object, "Delete=false") || has_helm_keep(object),
@@ -151,7 +155,7 @@ impl Tool {
         }
     }
 
-    /// Returns the annotation that asks for both.
+    /// Returns the annotation that stops this tool from deleting an object, both when pruning and in a [`Teardown`].
     pub(crate) fn keeping_annotation(self) -> Option<&'static str> {
         match self {
             Self::Helm => Some("helm.sh/resource-policy: keep"),
@@ -185,8 +189,8 @@ impl fmt::Display for Relocation {
 impl fmt::Display for Teardown {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.cause {
-            TeardownCause::NewTarget(part) => {
-                write!(formatter, "Flux uninstalls the release, because its {part} changes")
+            TeardownCause::NewTarget(changed_field) => {
+                write!(formatter, "Flux uninstalls the release, because its {changed_field} changes")
             }
             TeardownCause::FailedUpgrade => {
                 formatter.write_str("Flux uninstalls the release when its upgrade is refused")
@@ -222,7 +226,7 @@ mod tests {
     use super::{Applier, OnRefusal, Tool};
 
     #[test]
-    fn a_tool_follows_only_its_own_options() {
+    fn a_tool_ignores_the_annotations_of_other_tools() {
         let for_flux = json!({"metadata": {"labels": {"kustomize.toolkit.fluxcd.io/force": "Enabled"}}});
         let for_argo =
             json!({"metadata": {"annotations": {"argocd.argoproj.io/sync-options": "Prune=false, Force=true"}}});

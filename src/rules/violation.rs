@@ -1,4 +1,5 @@
-//! A finding with its facts, as rules return it. The released [`Finding`] is made from it where it leaves the engine.
+//! `Violation`, the form in which rules return a finding. It is converted to the public [`Finding`] when it leaves the
+//! engine.
 
 use std::borrow::{Borrow, Cow};
 use std::ops::{Deref, DerefMut};
@@ -18,71 +19,77 @@ use super::step::Step;
 use crate::kubernetes::{ObjectRef, Place};
 use crate::purpose::{KnownPurpose, PurposeSource};
 
-/// A finding that is not worded yet.
+/// A rule's finding whose message and advice are not formatted yet.
 ///
-/// It dereferences to its [`Finding`] for the identity, the places and the edits. The texts there are only the rule's own
-/// part: show those of [`Violation::into_finding`].
+/// It dereferences to its [`Finding`] for the identity, the places and the edits. The texts of that `Finding` lack the
+/// container's name and the remarks, so show users the result of [`Violation::into_finding`].
 #[derive(Debug, Clone, PartialEq)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct Violation {
     finding: Finding,
-    /// The ruleset that brought this case, if it came later than its rule.
+    /// The ruleset in which the rule began to report this case, if that is later than the ruleset that added the rule.
     pub(crate) since: Option<Ruleset>,
-    /// The source of the purpose that it rests on.
+    /// The source of the server's purpose (declared or inferred), if the violation applies only because of that
+    /// purpose.
     pub(crate) purpose_source: Option<PurposeSource>,
-    /// True if the purpose makes it pointless. It is then reported only where the policy denies it.
+    /// True if the server's purpose makes the violation irrelevant. It is then reported only if the policy denies it.
     pub(crate) is_waived: bool,
-    /// True for a case that only `check --before` finds, although its rule also runs at admission.
+    /// True if only `check --before` can find this violation, although the rule also runs at admission.
     pub(crate) is_only_in_files: bool,
-    /// The harm of its line, if that is certain enough to refuse a ConfigMap for it.
+    /// The effect of the faulty redis.conf line on a server that loads it, if that is certain enough to deny the
+    /// ConfigMap.
     pub(crate) when_loaded: Option<WhenLoaded>,
-    /// The name of the container that it is about.
+    /// The name of the container that the violation is about.
     pub(crate) container: Option<String>,
-    /// The words that name a part of an operator's resource. They take the place of the container, which the user never named.
+    /// The display name of a component of an operator's resource. Messages show it in place of the container's name,
+    /// which the user never wrote.
     component: Option<String>,
-    /// True if it would be milder without the server's replicas.
+    /// True if the violation would be less severe if the server had no replicas.
     pub(crate) rests_on_replicas: bool,
-    /// True if no policy may deny it.
+    /// True if no policy may deny a request because of this violation.
     pub(crate) is_never_denied: bool,
-    /// True if `fix` writes none of its suggestions, since only the user can decide on them.
+    /// True if `plimsoll fix` writes none of the violation's suggestions, since only the user can decide on them.
     pub(crate) is_left_to_user: bool,
-    /// The change that its fix makes or describes; empty if the remedies hold it.
+    /// The steps of the change that the fix makes or describes; empty if the steps are in `remedies`.
     pub(crate) steps: Vec<Step>,
-    /// The choices that its fix offers; empty if the fix's edits are the only one, or if it is one decision.
+    /// The alternatives that the advice offers; empty if the only option is the fix's edits or one user decision.
     pub(crate) remedies: Vec<Remedy>,
     pub(crate) remarks: Vec<Remark>,
-    /// The lines that carry its advice out, for the author of a manifest.
+    /// The manifest or script lines that implement the advice, shown for the user to copy.
     pub(crate) lines: Vec<Lines>,
-    /// The harm that its advice can do to a running server.
+    /// The harm that following the advice can do to a running server.
     risk: Option<Cow<'static, str>>,
-    /// The consequence for the server, if the message names none.
+    /// The consequence of the violation for the server, if the message does not state one.
     effect: Option<&'static str>,
     opening: Opening,
     reason_style: ReasonStyle,
 }
 
-/// The fate of a server that loads a line. A Pod loads its ConfigMaps at each restart, without any rollout.
+/// The effect of a faulty redis.conf line on a server that loads it. A Pod loads a changed ConfigMap at its next
+/// restart, even without a rollout.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum WhenLoaded {
     Exits,
     OutgrowsLimit,
 }
 
-/// The sentences that the brief text prints in place of a finding's own; `None` where they are the same.
+/// The message and advice that the brief text report prints for a finding. A field is `None` if the finding's normal
+/// text is used.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct BriefWording {
     pub(crate) message: Option<String>,
     pub(crate) advice: Option<String>,
 }
 
-/// A rule's description of a fault.
+/// The message of a violation as the rule writes it, with the container's name kept apart from the text.
 pub(crate) struct Message {
     container: Option<String>,
     opening: Opening,
     text: String,
 }
 
-/// The way in which the container comes before a message's text.
+/// The style in which a message begins with the container's name: not at all, as a label (`container redis: …`), or as
+/// the subject (`container redis has …`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Opening {
     Absent,
@@ -91,14 +98,15 @@ enum Opening {
 }
 
 impl Message {
-    /// Returns a whole sentence on a container: `container redis: the limit is too low`.
-    pub(crate) fn in_container(name: &str, sentence: impl Into<String>) -> Self {
-        Self { container: Some(name.to_owned()), opening: Opening::Label, text: sentence.into() }
+    /// Returns a message with the container as a label before a whole sentence: `container redis: the limit is too
+    /// low`.
+    pub(crate) fn in_container(container_name: &str, sentence: impl Into<String>) -> Self {
+        Self { container: Some(container_name.to_owned()), opening: Opening::Label, text: sentence.into() }
     }
 
-    /// Returns a sentence whose subject is a container: `container redis has no limit`.
-    pub(crate) fn of_container(name: &str, predicate: impl Into<String>) -> Self {
-        Self { container: Some(name.to_owned()), opening: Opening::Subject, text: predicate.into() }
+    /// Returns a message with the container as the subject of the sentence: `container redis has no limit`.
+    pub(crate) fn of_container(container_name: &str, predicate: impl Into<String>) -> Self {
+        Self { container: Some(container_name.to_owned()), opening: Opening::Subject, text: predicate.into() }
     }
 }
 
@@ -120,7 +128,8 @@ impl Violation {
         Self::new(identity, rule.severity, at, message)
     }
 
-    /// Dates a case that is newer than its rule. Until that ruleset is named, it warns at most and fails no run.
+    /// Marks the violation as a case that `ruleset` added to an older rule. Until the user selects that ruleset, the
+    /// violation at most warns and fails no run.
     pub(crate) fn since(mut self, ruleset: Ruleset) -> Self {
         self.since = Some(ruleset);
         self
@@ -136,7 +145,8 @@ impl Violation {
         self
     }
 
-    /// Says, as a clause, how its advice can cost a running server keys or clients. The advice then begins with that.
+    /// Sets a clause that states how following the advice can cost a running server keys or clients. The formatted
+    /// advice then begins with that clause.
     pub(crate) fn risk(mut self, risk: impl Into<Cow<'static, str>>) -> Self {
         self.risk = Some(risk.into());
         self
@@ -150,9 +160,15 @@ impl Violation {
         self.remarks.extend(proposal.remarks);
     }
 
-    /// Begins each suggestion with the steps that make it safe. `workload` is `None` if an operator or a controller updates it.
-    pub(crate) fn add_precautions(&mut self, context: &Context, workload: Option<&ObjectRef>, is_name_guessed: bool) {
-        // A warning of the webhook has no room for it.
+    /// Puts the steps that make each suggestion safe before that suggestion. `workload` is `None` if an operator or a
+    /// controller updates the workload.
+    pub(crate) fn add_precautions(
+        &mut self,
+        context: &Context,
+        workload: Option<&ObjectRef>,
+        is_workload_name_guessed: bool,
+    ) {
+        // At admission the risk is not added to the advice, because a webhook's warning must be short.
         if context.door != Door::Admission
             && let Some(risk) = self.risk.take()
         {
@@ -163,7 +179,7 @@ impl Violation {
             if let Remedy::Suggestion(suggestion) = remedy {
                 is_changed |= !suggestion.precautions.is_empty();
                 suggestion.fit_precautions(context, workload);
-                if is_name_guessed {
+                if is_workload_name_guessed {
                     suggestion.precautions.iter_mut().for_each(Precaution::use_placeholders);
                 }
                 is_changed |= !suggestion.precautions.is_empty();
@@ -174,12 +190,12 @@ impl Violation {
         }
     }
 
-    /// Returns the harm that its advice can do, unless a remark says it already.
+    /// Returns the harm that following the advice can do; `None` if there is none or it has been moved into a remark.
     pub(crate) fn untold_risk(&self) -> Option<&str> {
         self.risk.as_deref()
     }
 
-    /// Lists the rules whose findings may follow its advice.
+    /// Lists the rules that may report new findings once the user follows the advice.
     pub(crate) fn announced(&self) -> &[RuleId] {
         for remark in &self.remarks {
             if let Remark::Next(rules) = remark {
@@ -189,39 +205,41 @@ impl Violation {
         &[]
     }
 
-    /// Gives the advice as Helm values.
-    pub(crate) fn advise_values(&mut self, values: String) {
+    /// Replaces the description of the fix with `advice`, which names the Helm values to set.
+    pub(crate) fn advise_values(&mut self, advice: String) {
         if let Some(fix) = &mut self.finding.fix {
-            fix.description = values;
+            fix.description = advice;
         }
         self.reason_style = ReasonStyle::Clause;
     }
 
-    /// Drops the remarks that explain the rule's own wording of the fix. Its costs hold in any wording.
+    /// Drops the remarks that explain the rule's own description of the fix. Remarks on costs, risks and follow-up
+    /// findings stay, since they apply to any description.
     pub(crate) fn drop_explanations(&mut self) {
         self.remarks.retain(|remark| {
             !remark.is_about_fix() || matches!(remark, Remark::Cost(_) | Remark::Next(_) | Remark::Risk(_))
         });
     }
 
-    /// Takes the costs out of its remarks, for a caller that shows them by themselves.
+    /// Removes the cost remarks from the violation and returns them, for a caller that shows the costs separately.
     pub(crate) fn take_costs(&mut self) -> Vec<Cost> {
         let costs = self.remarks.iter().filter_map(Remark::cost).cloned().collect();
         self.remarks.retain(|remark| remark.cost().is_none());
         costs
     }
 
-    /// Leaves the fix to a person, in the words for that if it has any.
+    /// Turns the fix into advice for the user to apply by hand, using the fix's `by_hand` text if it has one.
     pub(crate) fn leave_to_user(&mut self) {
         let Some(fix) = &mut self.finding.fix else { return };
         if fix.by_hand.is_some() {
-            self.remarks.retain(|remark| !remark.is_about_fix()); // Those words give the reasons already.
+            self.remarks.retain(|remark| !remark.is_about_fix()); // The `by_hand` text already gives the reasons.
         }
         self.steps.clear();
         *fix = Fix { needs: fix.needs.take(), ..Fix::display(fix.by_hand.as_ref().unwrap_or(&fix.description)) };
     }
 
-    /// Replaces the fix by words, where its edits would not help. The policy's action on it stays the same.
+    /// Replaces the fix with the text `advice`, for cases in which its edits would not help. The policy's action for
+    /// the violation stays the same.
     pub(crate) fn advise_instead(&mut self, advice: String) {
         let Some(fix) = &mut self.finding.fix else { return };
         fix.description = advice;
@@ -230,32 +248,34 @@ impl Violation {
         self.remarks.retain(|remark| !remark.is_about_fix());
     }
 
-    /// Adds another place.
+    /// Adds a second place that helps to explain the violation, with a label for reports.
     pub(crate) fn related(mut self, place: Place, label: &str) -> Self {
         self.finding = self.finding.related(place, label);
         self
     }
 
-    /// Sets the severity, where it is lower than the rule's.
+    /// Sets the violation's severity, for a case that is less severe than the rule's default.
     pub(crate) fn severity(mut self, severity: Severity) -> Self {
         self.finding.severity = severity;
         self
     }
 
-    /// Names the word or absolute path that its texts quote, and that may come from another object. Only that is hidden from a
-    /// recipient who may not read the object.
+    /// Records the name or absolute path that the message or advice quotes and that may come from another object. Only
+    /// that text is hidden from a user who may not read the object.
     pub(crate) fn quoting(mut self, quoted: Option<String>) -> Self {
         self.finding.quoted = quoted;
         self
     }
 
-    /// Says that it holds only for this purpose. For an inferred one it is never denied.
+    /// Marks the violation as applying only because of the server's `purpose`. It is never denied if the purpose is
+    /// inferred.
     pub(crate) fn resting_on(mut self, purpose: &KnownPurpose) -> Self {
         self.purpose_source = Some(purpose.source);
         self
     }
 
-    /// Says whether the server's purpose makes it pointless, or gives it to another rule.
+    /// Marks the violation as waived if `is_waived`: the server's purpose makes it irrelevant, or another rule reports
+    /// it.
     pub(crate) fn waived_if(mut self, is_waived: bool) -> Self {
         self.is_waived = is_waived;
         self
@@ -266,19 +286,20 @@ impl Violation {
         self
     }
 
-    /// Sets the distance from the allowed value.
+    /// Sets the gap, which measures how far the setting is from the nearest allowed value.
     pub(crate) fn gap(mut self, gap: f64) -> Self {
         self.finding.gap = gap;
         self
     }
 
-    /// Words it, with its fix as advice.
+    /// Formats the violation as a [`Finding`] whose fix is only advised, not applied.
     pub(crate) fn into_finding(mut self) -> Finding {
         self.remarks.retain(Remark::is_shown_with_advice);
         self.into_fixed_finding()
     }
 
-    /// Words it with all its remarks, as is due when its fix is applied.
+    /// Formats the violation as a [`Finding`] with all remarks, including those that are shown only if the fix is
+    /// applied.
     pub(crate) fn into_fixed_finding(mut self) -> Finding {
         self.finding.message = word_message(self.open_message(), &self.remarks);
         if let Some(fix) = &mut self.finding.fix {
@@ -287,19 +308,20 @@ impl Violation {
         self.finding
     }
 
-    /// Names the consequence, for a message that states only the fault.
+    /// Sets the consequence for the server, for a message that states only what is wrong.
     pub(crate) fn effect(mut self, effect: &'static str) -> Self {
         self.effect = Some(effect);
         self
     }
 
-    /// Words it for the brief text: the message with its effect, and the advice without the derivation of its value.
+    /// Formats the violation for the brief text report: the message with its consequence, and the advice without the
+    /// calculation of its value.
     pub(crate) fn word_briefly(&self) -> BriefWording {
         let mut brief = BriefWording::default();
         if let Some(effect) = self.effect {
             brief.message = Some(word_message(format!("{}; {effect}", self.open_message()), &self.remarks));
         }
-        // Advice for which the namespace has no room is printed whole.
+        // If the namespace lacks the capacity for the fix (`no_room`), the advice is not shortened.
         if let Some(fix) = &self.finding.fix
             && fix.no_room.is_none()
             && self.remarks.iter().any(Remark::is_derivation)
@@ -323,13 +345,14 @@ impl Violation {
         }
     }
 
-    /// Names the component of an operator's resource. Its own container goes without saying; one that the user added does not.
-    pub(crate) fn name_component(&mut self, component: String, own_container: &str) {
-        if self.container.as_deref() != Some(own_container) {
+    /// Makes the message begin with the name of a component of an operator's resource. The message then omits the
+    /// container's name if it is the operator's own container, but still names a container that the user added.
+    pub(crate) fn name_component(&mut self, component_name: String, operator_container_name: &str) {
+        if self.container.as_deref() != Some(operator_container_name) {
             self.finding.message = self.open_message();
             self.opening = Opening::Absent;
         }
-        self.component = Some(component);
+        self.component = Some(component_name);
     }
 }
 

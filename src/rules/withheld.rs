@@ -1,13 +1,14 @@
-//! Why a fix is left out that is safe elsewhere.
+//! The reason why Plimsoll does not apply a fix to one server, although the fix is safe for others.
 
-/// Why a directive is not given to a server, though fixes like it may be applied.
+/// The reason why Plimsoll does not add a directive to a server, although the policy allows fixes of that kind.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Withheld {
-    /// What speaks against it, such as `it had 900mb`.
+    /// The reason as a clause for messages, such as `it had 900mb`.
     pub why: String,
-    /// Whether the annotation [`ADOPT`] would have it given.
+    /// True if Plimsoll would add the directive if the workload had the annotation [`ADOPT`].
     pub is_adoptable: bool,
 }
 
-/// The annotation by which a workload is brought under the line at its next rollout, whatever its policy says.
+/// The annotation that asks Plimsoll to give an existing workload a maxmemory at its next rollout, even if the policy
+/// would withhold that fix.
 pub const ADOPT: &str = "plimsoll.dev/adopt";
