@@ -167,7 +167,7 @@ fn read_live(document: &Value) -> LiveServer {
     let fields = |value: &Value| -> Fields {
         value.as_object().into_iter().flatten().map(|(name, value)| (name.clone(), plain(value))).collect()
     };
-    let slot_range = |slot_range: &Value| {
+    let parse_slot_range = |slot_range: &Value| {
         let (first, last) = slot_range.as_str().unwrap().split_once('-').unwrap();
         first.parse().unwrap()..=last.parse().unwrap()
     };
@@ -180,7 +180,7 @@ fn read_live(document: &Value) -> LiveServer {
             info: fields(&document["info"]),
             pauses: fields(&document["pauses"]),
             cluster: fields(&document["cluster"]),
-            served_slots: document["served"].as_array().map(|ranges| ranges.iter().map(slot_range).collect()),
+            served_slots: document["served"].as_array().map(|ranges| ranges.iter().map(parse_slot_range).collect()),
             masters: document["masters"].as_array().into_iter().flatten().map(fields).collect(),
         },
     }
@@ -207,14 +207,14 @@ pub(crate) fn passes<R: Described>(fragment: &str) {
 /// Asserts that the rule `R` has exactly one finding, and that its message contains `expected_text`.
 #[track_caller]
 pub(crate) fn finds<R: Described>(fragment: &str, expected_text: &str) {
-    let finding = only::<R>(fragment);
+    let finding = single_finding::<R>(fragment);
     assert!(finding.message.contains(expected_text), "{:?} is not in {:?}", expected_text, finding.message);
 }
 
 /// Asserts that the rule `R` has exactly one finding, and that its fix is only displayed, for the user to apply.
 #[track_caller]
 pub(crate) fn shows<R: Described>(fragment: &str) {
-    let finding = only::<R>(fragment);
+    let finding = single_finding::<R>(fragment);
     let trust = finding.fix.map(|fix| fix.applicability);
     assert_eq!(trust, Some(Applicability::Display), "{fragment}");
 }
@@ -223,7 +223,7 @@ pub(crate) fn shows<R: Described>(fragment: &str) {
 /// that `fixed` passes the rule.
 #[track_caller]
 pub(crate) fn fixes<R: Described>(fragment: &str, fixed: &str) {
-    let finding = only::<R>(fragment);
+    let finding = single_finding::<R>(fragment);
     assert_eq!(finding.fix.as_ref().map(|fix| fix.applicability), Some(Applicability::Safe), "{finding:#?}");
     let fixture = Fixture::new(fragment);
     let workload = Workload::read(&fixture.objects[0], &fixture.inventory).unwrap();
@@ -239,6 +239,6 @@ pub(crate) fn fixes<R: Described>(fragment: &str, fixed: &str) {
 /// Asserts that the rule `R` has exactly one finding, and that the description of its fix contains `expected_text`.
 #[track_caller]
 pub(crate) fn advises<R: Described>(fragment: &str, expected_text: &str) {
-    let description = only::<R>(fragment).fix.unwrap().description;
+    let description = single_finding::<R>(fragment).fix.unwrap().description;
     assert!(description.contains(expected_text), "{description}");
 }

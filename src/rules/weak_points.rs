@@ -161,11 +161,11 @@ impl<'a, 's> FullServer<'a, 's> {
         Some(WeakPoint::Snapshot { rate, borne, is_measured: stated.is_none() })
     }
 
-    fn cure_snapshot(&self, rate: u64) -> Vec<Remedy> {
+    fn cure_snapshot(&self, writes_per_second: u64) -> Vec<Remedy> {
         // A measured write rate is rounded up to a power of two, so that the advice stays the same while the rate
         // fluctuates.
-        let is_stated = self.scene.writes().is_some_and(|writes| u64::from(writes.per_second) == rate);
-        let rate = if is_stated { Some(rate) } else { rate.checked_next_power_of_two() };
+        let is_stated = self.scene.writes().is_some_and(|writes| u64::from(writes.per_second) == writes_per_second);
+        let rate = if is_stated { Some(writes_per_second) } else { writes_per_second.checked_next_power_of_two() };
         let per_second = rate.and_then(|rate| u32::try_from(rate).ok()).unwrap_or(u32::MAX);
         let writes = Writes { per_second, ..self.scene.writes().unwrap_or(Writes::ASSUMED) };
         let demand = Demand::of(self.scene.workload(), self.server, writes);
