@@ -83,7 +83,10 @@ impl<'a, 's> FullServer<'a, 's> {
 
     /// Returns true if the policy states a write load or asks for headroom, and the memory limit is too low for that.
     pub(crate) fn fails_its_policy(&self) -> bool {
-        let Some(writes) = self.scene.writes().filter(|_| self.lacks_room_to_fork()) else { return false };
+        let Some(writes) = self.scene.writes() else { return false };
+        if !self.lacks_room_to_fork() {
+            return false;
+        }
         let is_too_busy = self.borne_rate().is_some_and(|borne| u64::from(writes.per_second) > borne.0);
         is_too_busy || self.demand.feeds_replicas() || self.scene.context().derivation.headroom.is_some()
     }

@@ -104,7 +104,10 @@ impl SceneRule for BackupMissing {
         else {
             return;
         };
-        let Some(jobs) = scene.list(&Kind::CRON_JOB).filter(|_| scene.is_whole_cluster()) else { return };
+        let Some(jobs) = scene.list(&Kind::CRON_JOB) else { return };
+        if !scene.is_whole_cluster() {
+            return;
+        }
         let mut sidecars = workload.containers.iter().filter(|container| !container.role.is_redis());
         let mut jobs = jobs.iter().map(|job| NamedClient::read(job).client);
         if sidecars.any(|sidecar| find_client_role(scene.container(sidecar)) == ClientRole::Backup)

@@ -86,9 +86,10 @@ impl ModelRule for DirOffVolume {
         for server in workload.servers() {
             let persistence = server.config.as_ref().and_then(|config| config.persistence.value());
             let (Some(storage), Some(persistence)) = (&server.storage, persistence) else { continue };
-            let Some(directory) = storage.directory.value().filter(|_| *persistence != Persistence::None) else {
+            if *persistence == Persistence::None {
                 continue;
-            };
+            }
+            let Some(directory) = storage.directory.value() else { continue };
             // `storage.missed` lists the claim mounts outside the data directory. It is empty if the directory is
             // on a volume.
             let Some(mount) = storage.missed.first() else { continue };

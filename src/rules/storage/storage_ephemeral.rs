@@ -142,8 +142,11 @@ impl ModelRule for StorageEphemeral {
 impl StorageEphemeral {
     fn find(&self, findings: &mut Vec<Violation>, workload: &Workload, is_from_helm_chart: bool) {
         for server in workload.servers() {
-            let Some(storage) = server.storage.as_ref().filter(|_| self.is_to_be_kept(server)) else { continue };
-            let Some((mount, problem)) = find_data_loss(storage) else { continue };
+            if !self.is_to_be_kept(server) {
+                continue;
+            }
+            let Some(storage) = &server.storage else { continue };
+            let Some(EphemeralStorage { mount, problem }) = find_data_loss(storage) else { continue };
             let at = mount.cloned().unwrap_or_else(|| server.at.join("volumeMounts"));
             let (severity, note) = if workload.is_plain_replica(server) {
                 (Severity::Low, "; as a replica it loses nothing unless it is promoted")
@@ -182,28 +185,32 @@ fn choose_severity(workload: &Workload, server: &Container, is_volume_from_chart
     }
 }
 
+/// The location of a server's data if that data does not outlive the Pod.
+struct EphemeralStorage<'a> {
+    /// The volume mount that contains the data directory; `None` if the directory is on no volume.
+    mount: Option<&'a Pointer>,
+    problem: &'static str,
+}
+
 /// Describes how the data is lost with the container or Pod; `None` if the volume is persistent or unknown.
-fn find_data_loss(storage: &Storage) -> Option<(Option<&Pointer>, &'static str)> {
+fn find_data_loss(storage: &Storage) -> Option<EphemeralStorage<'_>> {
     let volume = match &storage.volume {
         Fact::Set(volume) => volume,
         // If a claim is mounted outside the data directory, the rule `dir-off-volume` reports that instead.
         Fact::Unset => {
-            return storage
-                .missed
-                .is_empty()
-                .then_some((None, "its data is on no volume, and is lost when the container restarts"));
+            let problem = "its data is on no volume, and is lost when the container restarts";
+            return storage.missed.is_empty().then_some(EphemeralStorage { mount: None, problem });
         }
         Fact::Unknown(_) => return None,
     };
-    match volume.source {
+    let problem = match volume.source {
         VolumeSource::EmptyDir | VolumeSource::Memory => {
-            Some((Some(&volume.mount), "its data is on an emptyDir, and is lost when the Pod is deleted"))
+            "its data is on an emptyDir, and is lost when the Pod is deleted"
         }
-        VolumeSource::EphemeralClaim(_) => {
-            Some((Some(&volume.mount), "its data is on an ephemeral volume, and is lost when the Pod is deleted"))
-        }
-        _ => None,
-    }
+        VolumeSource::EphemeralClaim(_) => "its data is on an ephemeral volume, and is lost when the Pod is deleted",
+        _ => return None,
+    };
+    Some(EphemeralStorage { mount: Some(&volume.mount), problem })
 }
 
 #[cfg(test)]

@@ -67,7 +67,10 @@ const MIN_MASTERS: u64 = 3;
 impl SceneRule for ClusterTooSmall {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        let Some(server) = workload.servers().next().filter(|_| workload.topology == Topology::Cluster) else { return };
+        if workload.topology != Topology::Cluster {
+            return;
+        }
+        let Some(server) = workload.servers().next() else { return };
         let Some(own_nodes) = scene.server_count().filter(|own_nodes| *own_nodes > 0) else { return };
         let replicas = scene.scripts(Commands::Start).cluster_replicas().unwrap_or(0);
         let required_nodes = replicas.saturating_add(1).saturating_mul(MIN_MASTERS);

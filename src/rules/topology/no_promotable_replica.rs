@@ -84,9 +84,10 @@ const DIRECTIVE: &str = "replica-priority";
 impl SceneRule for NoPromotableReplica {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        let Some(server) = workload.servers().next().filter(|_| workload.topology == Topology::Sentinel) else {
+        if workload.topology != Topology::Sentinel {
             return;
-        };
+        }
+        let Some(server) = workload.servers().next() else { return };
         let Some(at) = find_priority(scene) else { return };
         let message = format!("every replica has {DIRECTIVE} 0, so the Sentinels can't fail over");
         let fix = match find_zero(workload) {

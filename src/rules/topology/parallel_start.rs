@@ -73,8 +73,8 @@ impl SceneRule for ParallelStart {
         let workload = scene.workload();
         let is_parallel = text(scene.object(), "/spec/podManagementPolicy") == "Parallel";
         let Some(pods) = workload.replicas.value().filter(|pods| is_parallel && **pods > 1) else { return };
-        let Some(server) = workload.servers().next().filter(|_| scene.operator_kind().is_none()) else { return };
-        if scene.starts_as() != Some(StartsAs::Both) || !elects_itself(scene) {
+        let Some(server) = workload.servers().next() else { return };
+        if scene.operator_kind().is_some() || scene.starts_as() != Some(StartsAs::Both) || !elects_itself(scene) {
             return;
         }
         let message = format!("{pods} Pods start at once, and each becomes a master if no Sentinel answers yet");

@@ -96,7 +96,10 @@ rule! {
 impl SceneRule for SentinelMonitorsService {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        let Some(sentinels) = workload.sentinels.as_ref().filter(|_| scene.operator_kind().is_none()) else { return };
+        let Some(sentinels) = &workload.sentinels else { return };
+        if scene.operator_kind().is_some() {
+            return;
+        }
         let Some(sentinel) = workload.containers.iter().find(|container| container.role == Role::Sentinel) else {
             return;
         };
