@@ -1,4 +1,5 @@
-//! The forms in which charts take directives. No code outside this folder tells them apart.
+//! The forms in which Helm charts accept directives in their values. No code outside this folder distinguishes the
+//! forms.
 
 use serde_json::{Value, json};
 
@@ -8,24 +9,25 @@ const MAXMEMORY: &str = "maxmemory";
 const POLICY: &str = "maxmemory-policy";
 const DEFAULT_POLICY: &str = "noeviction";
 
-/// A key that takes directives, by the form of its value.
+/// The Helm values key that accepts directives. Each variant is one form of that key's value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Directives {
-    /// Text in the syntax of redis.conf.
+    /// A string in the syntax of redis.conf.
     Lines(&'static str),
-    /// A list of such lines.
+    /// A list of redis.conf lines.
     LineList(&'static str),
     /// A map from directive to value.
     Map(&'static str),
     /// A list of maps from directive to value.
     MapList(&'static str),
-    /// A list of command-line words.
+    /// A list of command-line arguments.
     Options(&'static str),
-    /// A key for maxmemory that also writes the eviction policy of `policy`, and a list of lines for the rest.
+    /// Dedicated keys for maxmemory and the eviction policy, and a list of redis.conf lines for the other directives.
+    /// Setting `maxmemory` makes the chart write the policy too.
     Named { maxmemory: &'static str, policy: &'static str, others: &'static str },
 }
 
-/// A directive, for a key that may hold others too.
+/// An edit that sets one directive under a Helm values key, which may contain other directives too.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct DirectiveEdit {
     pub(crate) key: String,
@@ -34,19 +36,19 @@ pub(crate) struct DirectiveEdit {
     pub(crate) form: DirectiveForm,
 }
 
-/// The way in which a directive stands in the value of its key.
+/// The form in which a directive is written under its Helm values key.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum DirectiveForm {
-    /// As the whole value.
+    /// The directive's value is the key's whole value.
     Whole,
-    /// As a line of a text. The chart drops its default lines once the key has a value.
+    /// The directive is one line of a string. The chart drops `default_lines` once the key has a value.
     Line { default_lines: &'static [&'static str] },
-    /// As these items of a list.
+    /// The directive is written as these items of a list.
     Items(Vec<Value>),
 }
 
 impl Directives {
-    /// Returns the key that takes this directive.
+    /// Returns the dotted Helm values key under which `directive` is set.
     pub(crate) fn key(self, directive: &str) -> String {
         match self {
             Self::Map(key) => format!("{key}.{directive}"),
@@ -59,12 +61,14 @@ impl Directives {
         }
     }
 
-    /// Returns the key under which the user finds a directive, however it is spelled.
+    /// Returns the Helm values key that contains `directive`. For a map, this is the map's key, since the user may
+    /// spell the entry differently.
     pub(crate) fn holder(self, directive: &str) -> String {
         if let Self::Map(key) = self { key.to_owned() } else { self.key(directive) }
     }
 
-    /// Returns the list that may hold a directive in place of its own key.
+    /// Returns the key of the list of lines that can also set a directive with a dedicated key; `None` for any other
+    /// directive.
     pub(crate) fn other_key(self, directive: &str) -> Option<&'static str> {
         match self {
             Self::Named { others, .. } if directive == MAXMEMORY => Some(others),
@@ -72,15 +76,16 @@ impl Directives {
         }
     }
 
-    /// Leaves out a key for maxmemory that would also turn eviction on.
+    /// Replaces a dedicated maxmemory key, which would also turn eviction on, with the chart's list of redis.conf
+    /// lines.
     pub(crate) fn without_eviction(self) -> Self {
         self.other_key(MAXMEMORY).map_or(self, Self::LineList)
     }
 
-    /// Returns the edit that sets one directive. `prefix` comes before its key.
+    /// Returns the edit of the Helm values that sets one directive. `key_prefix` is prepended to the values key.
     pub(crate) fn to_edit(
         self,
-        prefix: &str,
+        key_prefix: &str,
         name: &str,
         value: &str,
         default_lines: &'static [&'static str],
@@ -94,25 +99,26 @@ impl Directives {
             Self::Options(_) => DirectiveForm::Items(to_arguments(name, value).into_iter().map(Value::from).collect()),
         };
         DirectiveEdit {
-            key: format!("{prefix}{}", self.key(name)),
+            key: format!("{key_prefix}{}", self.key(name)),
             name: name.to_owned(),
             value: value.to_owned(),
             form,
         }
     }
 
-    /// Returns the keys and values that set a directive where maxmemory has a key of its own. The server keeps its policy,
-    /// since the chart's default would evict keys. `given` holds the chart's values without the defaults of `merged`.
+    /// Returns the Helm keys and values that set a directive in a chart with a dedicated maxmemory key. They preserve
+    /// the server's eviction policy, since the chart's default would evict keys. `merged_values` includes the chart's
+    /// defaults, and `user_values` does not.
     pub(crate) fn set_named<'v>(
         self,
         name: &str,
         value: &'v str,
-        merged: &Value,
-        given: &Value,
+        merged_values: &Value,
+        user_values: &Value,
     ) -> Vec<(&'static str, &'v str)> {
         let Self::Named { maxmemory, policy, .. } = self else { return Vec::new() };
-        let is_in_force = find(merged, maxmemory).is_some_and(|size| !size.is_null() && size != "");
-        let keeps_choice = find(given, policy).is_none_or(|chosen| chosen.is_null() || chosen == DEFAULT_POLICY);
+        let is_in_force = find(merged_values, maxmemory).is_some_and(|size| !size.is_null() && size != "");
+        let keeps_choice = find(user_values, policy).is_none_or(|chosen| chosen.is_null() || chosen == DEFAULT_POLICY);
         match name {
             MAXMEMORY if is_in_force => vec![(maxmemory, value)],
             MAXMEMORY if keeps_choice => vec![(maxmemory, value), (policy, DEFAULT_POLICY)],
@@ -121,7 +127,7 @@ impl Directives {
         }
     }
 
-    /// Returns the keys and values that give a new release all these directives.
+    /// Returns the Helm keys and values that set all of `directives` in a new release.
     pub(crate) fn set_all(self, directives: &[(&str, String)], default_lines: &[&str]) -> Vec<(&'static str, Value)> {
         let mut lines: Vec<String> = directives.iter().map(|(name, value)| format!("{name} {value}")).collect();
         let value_of = |wanted: &str| directives.iter().find(|(name, _)| *name == wanted).map(|(_, value)| value);
@@ -147,25 +153,26 @@ impl Directives {
         }
     }
 
-    /// Returns the key and the value that set a directive, as the object of "set". `prefix` comes before each key.
-    pub(crate) fn assignment(self, prefix: &str, name: &str, value: &str) -> String {
-        let key = format!("{prefix}{}", self.key(name));
+    /// Formats a directive's Helm key and value as the text that follows "set" in advice. `key_prefix` is prepended to
+    /// each key.
+    pub(crate) fn assignment(self, key_prefix: &str, name: &str, value: &str) -> String {
+        let key = format!("{key_prefix}{}", self.key(name));
         match self {
             Self::Lines(_) => format!("`{name} {value}` in {key}"),
-            // YAML would read these as a boolean, or as an empty text.
+            // Without quotes, YAML would read the value as a boolean or as an empty string.
             Self::Map(map) if matches!(value, "yes" | "no" | "\"\"") => {
-                format!("`{{{name}: '{value}'}}` in {prefix}{map}")
+                format!("`{{{name}: '{value}'}}` in {key_prefix}{map}")
             }
             Self::Map(map) if name.contains(' ') || value.contains([' ', '"']) => {
-                format!("`{{{name}: {value}}}` in {prefix}{map}")
+                format!("`{{{name}: {value}}}` in {key_prefix}{map}")
             }
             Self::Map(_) => format!("{key} to {value}"),
             Self::Named { policy, .. } if name == MAXMEMORY => {
-                format!("{key} to {value} and choose {prefix}{policy}")
+                format!("{key} to {value} and choose {key_prefix}{policy}")
             }
             Self::LineList(_) | Self::Named { .. } => format!("`[{name} {value}]` in {key}"),
             Self::MapList(_) => format!("`[{name}: {value}]` in {key}"),
-            // An argument is one word, and YAML must not take it for a number.
+            // Each argument must be a separate list item, quoted so that YAML reads it as a string.
             Self::Options(_)
                 if value.contains([' ', '"']) || value.parse::<u64>().is_ok() || matches!(value, "yes" | "no") =>
             {
@@ -176,12 +183,12 @@ impl Directives {
     }
 }
 
-/// Returns a list for several words, since the chart makes one argument of a text.
+/// Returns a list if the value has several words, since the chart passes a string as a single argument.
 fn split_words(value: &str) -> Value {
     if value.contains(' ') { value.split(' ').collect() } else { value.trim_matches('"').into() }
 }
 
-/// Finds the value of a dotted key.
+/// Returns the Helm value at a dotted key such as `master.resources`.
 pub(super) fn find<'a>(values: &'a Value, key: &str) -> Option<&'a Value> {
     key.split('.').try_fold(values, |value, name| value.get(name))
 }
@@ -195,7 +202,7 @@ mod tests {
     const NAMED: Directives = Directives::Named { maxmemory: "size", policy: "policy", others: "lines" };
 
     #[test]
-    fn a_key_for_maxmemory_never_turns_eviction_on() {
+    fn setting_the_maxmemory_key_does_not_enable_eviction() {
         let set = |merged, given| NAMED.set_named("maxmemory", "1gb", &merged, &given);
         let defaults = json!({"size": "", "policy": "allkeys-lru"});
         assert_eq!(set(defaults.clone(), json!({})), [("size", "1gb"), ("policy", "noeviction")]);

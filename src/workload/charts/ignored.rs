@@ -1,15 +1,15 @@
-//! Values that users write where another chart, version or architecture takes them. Helm ignores these without a word.
+//! Finds Helm values under keys that only another chart, version or architecture reads. Helm ignores them silently.
 
 use serde_json::Value;
 
 use super::ChartRelease;
 use super::directives::find;
-use super::keys::{Section, Selector};
+use super::keys::{Section, SectionSelector};
 use crate::kubernetes::plain;
 
-/// The prefixes below which charts keep the keys of a server.
+/// The prefixes under which various charts keep the Helm values of a server.
 pub(super) const SECTIONS: [&str; 7] = ["", "master.", "primary.", "replica.", "slave.", "redis.", "valkey."];
-/// The keys below them that take directives in some chart.
+/// The Helm values keys, relative to a server's prefix, that accept directives in some chart.
 pub(super) const DIRECTIVE_KEYS: [&str; 9] = [
     "configuration",
     "commonConfiguration",
@@ -22,30 +22,41 @@ pub(super) const DIRECTIVE_KEYS: [&str; 9] = [
     "extraArgs",
 ];
 
-/// A size that the user wrote under a key without effect. Both keys start at the top of the release's values.
+/// Container resources or a preset under a Helm values key that the chart ignores. Both keys are full paths from the
+/// root of the release's values.
 pub(crate) struct IgnoredSize {
     pub(crate) key: String,
-    /// The key that the chart reads.
+    /// The key under which the chart reads the resources or the preset.
     pub(crate) home: String,
-    /// True if `key` lies outside the chart's own values, so that its neighbours are ignored too.
+    /// True if `key` is outside the chart's prefix, so that its sibling keys are ignored too.
     pub(crate) is_stray: bool,
 }
 
 impl ChartRelease {
-    /// Finds the user's resources or preset under a key without effect, while the server has the chart's default size.
-    /// `prefix` leads to the chart's own values, as `valkey.` does. `unread` are the top keys that no workload is made from.
-    pub(crate) fn find_ignored_size(self, values: &Value, prefix: &str, unread: &[&str]) -> Option<IgnoredSize> {
-        if !self.installs_only_servers() || has_memory(values, &format!("{prefix}{}", self.server.resources)) {
+    /// Finds resources or a preset that the user set under an ignored key, while the server has the chart's default
+    /// size. `chart_prefix` is the key prefix of the chart, such as `valkey.`. `unused_top_keys` are the top-level keys
+    /// from which no workload is rendered.
+    pub(crate) fn find_ignored_size(
+        self,
+        values: &Value,
+        chart_prefix: &str,
+        unused_top_keys: &[&str],
+    ) -> Option<IgnoredSize> {
+        if !self.installs_only_servers() || has_memory(values, &format!("{chart_prefix}{}", self.server.resources)) {
             return None;
         }
         let has_default_preset =
-            self.chart.has_presets && !has_preset(values, &format!("{prefix}{}", self.server.resources));
-        let enabled = unread.iter().filter(|top| values[**top]["enabled"] != false);
-        for start in std::iter::once(prefix.to_owned()).chain(enabled.map(|top| format!("{top}."))) {
+            self.chart.has_presets && !has_preset(values, &format!("{chart_prefix}{}", self.server.resources));
+        let enabled = unused_top_keys.iter().filter(|top| values[**top]["enabled"] != false);
+        for start in std::iter::once(chart_prefix.to_owned()).chain(enabled.map(|top| format!("{top}."))) {
             for section in SECTIONS {
                 let ending = format!("{section}resources");
                 let key = format!("{start}{ending}");
-                if self.list_sections().iter().any(|read| key.strip_prefix(prefix) == Some(read.resources)) {
+                if self
+                    .list_sections()
+                    .iter()
+                    .any(|section_keys| key.strip_prefix(chart_prefix) == Some(section_keys.resources))
+                {
                     continue;
                 }
                 let suffix = if has_memory(values, &key) {
@@ -55,25 +66,29 @@ impl ChartRelease {
                 } else {
                     continue;
                 };
-                let meant = self.list_sections().iter().find(|read| read.resources == ending).unwrap_or(self.server);
-                let home = format!("{prefix}{}{suffix}", meant.resources);
-                return Some(IgnoredSize { key: key + suffix, home, is_stray: start != prefix });
+                let meant = self
+                    .list_sections()
+                    .iter()
+                    .find(|section_keys| section_keys.resources == ending)
+                    .unwrap_or(self.server);
+                let home = format!("{chart_prefix}{}{suffix}", meant.resources);
+                return Some(IgnoredSize { key: key + suffix, home, is_stray: start != chart_prefix });
             }
         }
         None
     }
 
-    /// Finds a key that sets a directive without effect.
-    pub(crate) fn find_ignored_directive(self, values: &Value, name: &str) -> Option<String> {
+    /// Returns a Helm values key that sets the directive but that the chart ignores.
+    pub(crate) fn find_ignored_directive(self, values: &Value, directive: &str) -> Option<String> {
         if !self.installs_only_servers() {
             return None;
         }
         for section in SECTIONS {
-            for ending in DIRECTIVE_KEYS.into_iter().chain([name]) {
+            for ending in DIRECTIVE_KEYS.into_iter().chain([directive]) {
                 let key = format!("{section}{ending}");
-                let is_set =
-                    find(values, &key).is_some_and(|value| ending == name || find_directive(value, name).is_some());
-                if is_set && !self.list_sections().iter().any(|read| takes_directives(read, &key)) {
+                let is_set = find(values, &key)
+                    .is_some_and(|value| ending == directive || find_directive(value, directive).is_some());
+                if is_set && !self.list_sections().iter().any(|section_keys| takes_directives(section_keys, &key)) {
                     return Some(key);
                 }
             }
@@ -81,39 +96,43 @@ impl ChartRelease {
         None
     }
 
-    /// In the chart of an application, the same keys are the application's.
+    /// Returns true if the chart installs only Redis, Valkey or `KeyDB`. In an application's chart, keys such as
+    /// `resources` configure the application.
     pub(crate) fn installs_only_servers(self) -> bool {
         ["redis", "valkey", "keydb"].iter().any(|product| self.chart.name.starts_with(product))
     }
 
-    /// Lists the sections that the release may read. With Sentinel, Bitnami's charts read only one.
+    /// Lists the sections of the Helm values that the release may read. With Sentinel, Bitnami's charts read only one
+    /// section.
     pub(super) fn list_sections(self) -> &'static [Section] {
         match self.server.selector {
-            Selector::Component("node") => std::slice::from_ref(self.server),
+            SectionSelector::Component("node") => std::slice::from_ref(self.server),
             _ => self.chart.servers,
         }
     }
 }
 
-pub(super) fn has_memory(values: &Value, key: &str) -> bool {
-    ["limits", "requests"].iter().any(|kind| find(values, &format!("{key}.{kind}.memory")).is_some())
+pub(super) fn has_memory(values: &Value, resources_key: &str) -> bool {
+    ["limits", "requests"].iter().any(|kind| find(values, &format!("{resources_key}.{kind}.memory")).is_some())
 }
 
-/// Returns true if the preset beside these resources is a size that the user chose. `nano` is the charts' default.
-pub(super) fn has_preset(values: &Value, resources: &str) -> bool {
-    find(values, &format!("{resources}Preset"))
+/// Returns true if the user chose a `resourcesPreset` next to `resources_key`. `nano` is the charts' default, so it
+/// does not count.
+pub(super) fn has_preset(values: &Value, resources_key: &str) -> bool {
+    find(values, &format!("{resources_key}Preset"))
         .and_then(Value::as_str)
         .is_some_and(|name| !["", "none", "nano"].contains(&name))
 }
 
-/// Returns the first argument of a directive in a map, in lines or in options.
-pub(super) fn find_directive(value: &Value, name: &str) -> Option<String> {
-    match value {
-        Value::Object(map) => map.get(name).map(|argument| plain(argument).trim().to_owned()),
-        Value::Array(items) => items.iter().rev().find_map(|item| find_directive(item, name)),
-        _ => plain(value).lines().rev().find_map(|line| {
+/// Returns the first argument of a directive in a Helm value, which may be a map, redis.conf lines or command-line
+/// options.
+pub(super) fn find_directive(helm_value: &Value, directive: &str) -> Option<String> {
+    match helm_value {
+        Value::Object(map) => map.get(directive).map(|argument| plain(argument).trim().to_owned()),
+        Value::Array(items) => items.iter().rev().find_map(|item| find_directive(item, directive)),
+        _ => plain(helm_value).lines().rev().find_map(|line| {
             let mut words = line.trim().trim_start_matches("--").split_whitespace();
-            if words.next() == Some(name) { Some(words.next().unwrap_or_default().to_owned()) } else { None }
+            if words.next() == Some(directive) { Some(words.next().unwrap_or_default().to_owned()) } else { None }
         }),
     }
 }

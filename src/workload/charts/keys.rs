@@ -1,154 +1,164 @@
-//! The shape of the table of charts: how a chart is recognised, and which of its values set what.
+//! The types of the table of known Helm charts: how a chart is recognised, and which Helm value controls which setting.
 
 use serde_json::Value;
 
 use super::directives::{DirectiveEdit, Directives};
 use crate::workload::topology::Topology;
 
-/// A Helm chart, in the range of versions that share their keys.
+/// A known Helm chart, for one range of versions that have the same values keys.
 #[derive(Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "the traits are independent")]
 pub(crate) struct Chart {
-    /// The name that `size --chart` takes. All versions share it.
+    /// The name that `size --chart` accepts. All versions of a chart have the same id.
     pub(crate) id: &'static str,
-    /// A part of the addresses in its Chart.yaml, by which a copy in a repository is known to be somebody else's.
+    /// A substring of the URLs in the chart's Chart.yaml, which identifies a copy in the user's repository as
+    /// third-party.
     pub(super) publisher: Option<&'static str>,
-    /// The usual name and the address of its repository.
+    /// The usual name and the URL of the chart's Helm repository.
     pub(super) repository: (&'static str, &'static str),
-    /// The keys, with spaces between them, that tell its values from those of other charts. `init` offers it if it has some.
+    /// Space-separated keys that distinguish this chart's values from other charts'. `init` offers only charts that
+    /// have such keys.
     pub(super) telling_keys: &'static str,
-    /// Sets of keys, written alike, that no application's values have. Each shows that a file is for a server.
+    /// Sets of space-separated keys that no application's values contain. A values file with all keys of a set is for a
+    /// Redis chart.
     pub(super) sure_keys: &'static [&'static str],
-    /// The name in the label `helm.sh/chart` or `chart`.
+    /// The chart's name in the label `helm.sh/chart` or `chart`.
     pub(crate) name: &'static str,
-    /// The first version with these keys, as major and minor.
+    /// The first chart version that has these keys, as major and minor.
     pub(super) since: (u32, u32),
-    /// Texts that its workloads hold in their spec. Many charts are called `redis`.
+    /// Strings that all occur in the spec of the chart's workloads. They distinguish the many charts that are called
+    /// `redis`.
     pub(super) signs: &'static [&'static str],
-    /// The ending of its own ConfigMap's name, if the user may replace that ConfigMap with another.
+    /// The suffix of the name of the chart's own ConfigMap, if the user may replace that ConfigMap with another.
     pub(super) config_map: Option<&'static str>,
-    /// Whether it keeps the configuration where Plimsoll can't read it.
+    /// True if the chart keeps the Redis configuration in a place that Plimsoll can't read.
     pub(crate) hides_config: bool,
-    /// Whether its sections take whole probes, as `customLivenessProbe`.
+    /// True if the chart accepts complete probes in keys such as `customLivenessProbe`.
     pub(super) takes_whole_probes: bool,
-    /// Whether a container gets a `resourcesPreset` until its `resources` hold a value.
+    /// True if a container is sized by a `resourcesPreset` unless its `resources` are set.
     pub(crate) has_presets: bool,
-    /// Whether its probes run Bitnami's scripts, which share timeouts. That for liveness accepts the reply MASTERDOWN.
+    /// True if the chart's probes run Bitnami's scripts, which share timeouts. The liveness script accepts the reply
+    /// MASTERDOWN.
     pub(crate) has_probe_scripts: bool,
-    /// Whether its probes allow more than the 5 s that `size` would give them.
+    /// True if the chart's probes allow more than the 5 s that `plimsoll size` would give them.
     pub(crate) has_patient_probes: bool,
-    /// Whether it spreads its Pods over nodes by default.
+    /// True if the chart spreads its Pods over nodes by default.
     pub(crate) spreads_pods: bool,
-    /// Whether its governing Service hides Pods that are not ready, whatever the values are.
+    /// True if the chart's governing Service omits Pods that are not ready, whatever the Helm values are.
     pub(crate) hides_unready_pods: bool,
-    /// Whether it has neither a preStop hook nor a value for one.
+    /// True if the chart has neither a preStop hook nor a Helm value that adds one.
     pub(crate) lacks_hooks: bool,
-    /// The topologies that it makes.
+    /// The topologies that the chart can install, each with the Helm values that select it.
     pub(crate) modes: &'static [Mode],
-    /// The keys of its servers; the first that selects a workload holds.
+    /// The Helm values keys of the chart's servers. A workload uses the first section whose selector matches.
     pub(super) servers: &'static [Section],
-    /// The keys of its Sentinel containers.
+    /// The Helm values keys of the chart's Sentinel containers.
     pub(crate) sentinel: Option<Section>,
-    /// Turns a password on, where the switch of `password_keys` does not suffice: keys with their values.
+    /// The Helm values that enable a password, if `password_keys.switch` alone is not enough.
     pub(super) password: Option<&'static [ValueSetting]>,
     pub(crate) password_keys: PasswordKeys,
-    /// The key that names a Secret with the Sentinels' lines, if the servers' password does not reach them.
+    /// The Helm values key that names a Secret with the Sentinels' configuration, if the servers' password does not
+    /// reach them.
     pub(crate) sentinel_secret: Option<&'static str>,
-    /// The key of the Sentinels' quorum.
+    /// The Helm values key of the Sentinels' quorum.
     pub(crate) quorum: Option<&'static str>,
-    /// The key of the number of Pods that run a Sentinel.
+    /// The Helm values key of the number of Pods that run a Sentinel.
     pub(crate) sentinel_pods: Option<&'static str>,
-    /// The key of the number of Pods, in a chart that makes only a Cluster.
+    /// The Helm values key of the number of Pods, in a chart that installs only a Redis Cluster.
     pub(crate) cluster_pods: Option<&'static str>,
-    /// Adds Sentinels, or replicas to a Cluster: keys with their values.
+    /// The Helm values that enable failover, by adding Sentinels or by adding replicas to a Redis Cluster.
     pub(crate) failover: Option<&'static [ValueSetting]>,
-    /// The key that turns `redis_exporter` on.
+    /// The Helm values key that enables `redis_exporter`.
     pub(crate) exporter: Option<&'static str>,
-    /// The keys of the exporter's fields that the chart leaves empty, by the name of the field.
+    /// The fields of the exporter's container that the chart leaves empty, as pairs of field name and Helm values key.
     pub(crate) exporter_fields: &'static [(&'static str, &'static str)],
-    /// The switch of a ServiceMonitor that comes with the exporter by default.
+    /// The Helm values key that toggles a ServiceMonitor which the chart creates with the exporter by default.
     pub(crate) service_monitor: Option<&'static str>,
-    /// Creates a NetworkPolicy that admits the release's namespace, and everybody to the exporter: keys with their values. It closes no way out.
+    /// The Helm values that create a NetworkPolicy which admits the release's namespace to all ports, and any client to
+    /// the exporter. The policy does not restrict egress.
     pub(crate) namespace_policy: &'static [ValueSetting],
-    /// The keys of Bitnami's images, by the name of their container. The server's is `image`.
+    /// The Helm values keys of Bitnami's other images, as pairs of container name and key. The server's key is `image`.
     pub(crate) images: &'static [(&'static str, &'static str)],
 }
 
 impl Chart {
-    /// Lists the values that turn a password on; `None` if it has no such values.
+    /// Lists the Helm values that enable a password; `None` if the chart has no such values.
     pub(crate) fn list_password_settings(&self) -> Option<Vec<ValueSetting>> {
         self.password.map(Vec::from).or_else(|| Some(vec![ValueSetting::To(self.password_keys.switch?, "true")]))
     }
 }
 
-/// The values that make a new release of one topology.
+/// The Helm values that install a new release of a chart in one topology.
 #[derive(Debug)]
 pub(crate) struct Mode {
     pub(crate) topology: Topology,
-    /// Selects the topology: keys with their values.
+    /// The Helm values that select the topology.
     pub(crate) values: &'static [ValueSetting],
-    /// The key of the number of all Pods.
+    /// The Helm values key of the total number of Pods.
     pub(crate) pods: Option<&'static str>,
-    /// The key of the number of each master's replicas.
+    /// The Helm values key of the number of replicas per master.
     pub(crate) replicas: Option<&'static str>,
-    /// The key of a `yes` or `no` that the image writes over the line `appendonly`.
+    /// The Helm values key of a `yes` or `no` with which the image overwrites the directive `appendonly`.
     pub(crate) append_only: Option<&'static str>,
-    /// Replaces the defaults for which `check` fails: keys with their values. Null removes an earlier value.
+    /// The Helm values that replace the chart's defaults that fail `plimsoll check`. Null removes an earlier value.
     pub(crate) extras: &'static [ValueSetting],
-    /// The id of a chart to take instead, if this one has a finding that none of its values ends.
+    /// The id of a chart to recommend instead, if this chart has a finding that none of its Helm values can fix.
     pub(crate) better_chart: Option<&'static str>,
 }
 
-/// The keys that give a server its password. `None` means that the chart has no such key.
+/// The Helm values keys that set a server's password. `None` means that the chart has no such key.
 #[derive(Debug)]
 pub(crate) struct PasswordKeys {
     pub(crate) switch: Option<&'static str>,
     pub(crate) literal: Option<&'static str>,
-    /// Names an existing Secret.
+    /// The key that names an existing Secret with the password.
     pub(crate) secret: Option<&'static str>,
-    /// Names the key in that Secret.
+    /// The key that names the password's entry in the existing Secret.
     pub(crate) secret_key: Option<&'static str>,
-    /// The further values that a password from a Secret needs. `$SOURCE` stands for the `valueFrom` of a variable.
+    /// The additional Helm values that a password from a Secret needs. `$SOURCE` stands for the `valueFrom` of a
+    /// variable.
     pub(crate) extras: &'static [ValueSetting],
 }
 
-/// The keys of one container. `None` means that the chart has no such key.
+/// The Helm values keys that configure one container. `None` means that the chart has no such key.
 #[derive(Debug)]
 pub(crate) struct Section {
-    pub(super) selector: Selector,
-    /// Takes a new directive.
+    pub(super) selector: SectionSelector,
+    /// The Helm values key under which a new directive is added.
     pub(crate) directives: Option<Directives>,
-    /// Holds the lines of the file that all servers share, where that is another key.
+    /// The Helm values key of the redis.conf lines that all servers share, if it differs from `directives`.
     pub(crate) shared_lines: Option<&'static str>,
-    /// The lines that `shared_lines` holds until the user sets it.
+    /// The chart's default redis.conf lines under `shared_lines`, which are dropped once the user sets that key.
     pub(crate) default_lines: &'static [&'static str],
-    /// Holds lines that win over those of `directives`, but replaces a block that the server needs.
+    /// The Helm values key of lines that override `directives`. Setting it replaces a default block that the server
+    /// needs.
     pub(crate) later_lines: Option<&'static str>,
-    /// The directives that the chart sets after all of the user's.
+    /// The directives that the chart sets after the user's configuration, so that the user can't change them.
     pub(crate) fixed_directives: &'static [&'static str],
-    /// Lists options for the command line, which win over every file.
+    /// The Helm values key of the list of command-line options, which override every configuration file.
     pub(crate) options: Option<&'static str>,
-    /// Takes the container's `resources`.
+    /// The Helm values key of the container's `resources`.
     pub(crate) resources: &'static str,
-    /// The prefix of `livenessProbe.timeoutSeconds` and the like.
+    /// The prefix of the Helm values keys for probes, such as `livenessProbe.timeoutSeconds`.
     pub(crate) probes: Option<&'static str>,
-    /// The keys that have to be true for a claim, beside its size.
+    /// The Helm values keys that must be true for the chart to create a PersistentVolumeClaim, in addition to its size.
     pub(crate) persistence: Option<&'static [&'static str]>,
-    /// The size of that claim.
+    /// The Helm values key of the size of the PersistentVolumeClaim.
     pub(crate) claim_size: Option<&'static str>,
-    /// Creates a PodDisruptionBudget: keys with their values.
+    /// The Helm values that create a PodDisruptionBudget.
     pub(crate) disruption_budget: Option<&'static [ValueSetting]>,
-    /// Takes the Pod's `terminationGracePeriodSeconds`.
+    /// The Helm values key of the Pod's `terminationGracePeriodSeconds`.
     pub(crate) grace_period: Option<&'static str>,
-    /// Takes a StatefulSet's `podManagementPolicy`.
+    /// The Helm values key of a StatefulSet's `podManagementPolicy`.
     pub(crate) pod_management: Option<&'static str>,
-    /// Takes the Pod's affinity, if that is not beside `resources`.
+    /// The Helm values key of the Pod's affinity, unless it is a sibling of the `resources` key.
     pub(super) affinity: Option<&'static str>,
-    /// Takes the Pod's annotations, if they are not beside `resources`.
+    /// The Helm values key of the Pod's annotations, unless it is a sibling of the `resources` key.
     pub(super) pod_annotations: Option<&'static str>,
-    /// Takes a Deployment's strategy type.
+    /// The Helm values key of a Deployment's strategy type.
     pub(crate) strategy: Option<&'static str>,
-    /// The section with `enabled` and `allowExternal` of a NetworkPolicy that admits clients by a label.
+    /// The Helm values key that contains `enabled` and `allowExternal`, for a NetworkPolicy that admits clients by a
+    /// label.
     pub(crate) network_policy: Option<&'static str>,
 }
 
@@ -165,56 +175,61 @@ impl Section {
         format!("{}{name}", self.resources.strip_suffix("resources").unwrap_or_default())
     }
 
-    /// Returns the lines that the chart drops once this key has a value.
+    /// Returns the default redis.conf lines that the chart drops once the user sets `key`.
     pub(crate) fn lines_replaced_by(&self, key: &str) -> &'static [&'static str] {
         if self.shared_lines == Some(key) { self.default_lines } else { &[] }
     }
 
-    /// Returns the keys for a new directive; `None` if the chart has none, or sets the directive itself.
-    pub(crate) fn find_directives(&self, name: &str) -> Option<Directives> {
-        self.directives.filter(|_| !self.fixed_directives.contains(&name))
+    /// Returns the Helm values keys under which to add a directive; `None` if the chart has none, or sets the directive
+    /// itself.
+    pub(crate) fn find_directives(&self, directive: &str) -> Option<Directives> {
+        self.directives.filter(|_| !self.fixed_directives.contains(&directive))
     }
 
-    /// Returns the keys that the options of the server's command come from.
+    /// Returns the Helm values key from which the chart takes the server's command-line options.
     pub(crate) fn source_of_options(&self) -> Option<Directives> {
         self.options.map(Directives::Options)
     }
 
-    /// Returns the keys that the lines of a file come from.
-    pub(crate) fn source_of_file(&self, file: &str) -> Option<Directives> {
-        let is_shared = ["redis.conf", "valkey.conf"].contains(&file);
+    /// Returns the Helm values keys from which the chart takes the lines of a configuration file.
+    pub(crate) fn source_of_file(&self, file_name: &str) -> Option<Directives> {
+        let is_shared = ["redis.conf", "valkey.conf"].contains(&file_name);
         self.shared_lines.filter(|_| is_shared).map(Directives::Lines).or(self.directives)
     }
 }
 
-/// A value that the user has to set.
+/// A Helm value that the user has to set.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum ValueSetting {
-    /// A key, and its value as JSON or as a bare word.
+    /// A Helm values key, and its value as JSON or as an unquoted string.
     To(&'static str, &'static str),
-    /// A key, and a description of the value that the user supplies.
+    /// A Helm values key, and a description of the value that the user must supply.
     Chosen(&'static str, &'static str),
-    /// The words before a key, and that key. Only the user knows its value.
+    /// The text that precedes a Helm values key in a message, and the key. The user must supply the value.
     With(&'static str, &'static str),
 }
 
 impl ValueSetting {
-    /// Returns the key and its value, with `source` in the place of `$SOURCE`; `None` if the user has to supply the value.
-    pub(crate) fn fill(self, source: &Value) -> Option<(&'static str, Value)> {
+    /// Returns the key and its value, with `$SOURCE` replaced by `value_from`; `None` if the user must supply the
+    /// value.
+    pub(crate) fn fill(self, value_from: &Value) -> Option<(&'static str, Value)> {
         let Self::To(key, text) = self else { return None };
-        Some((key, serde_json::from_str(&text.replace("$SOURCE", &source.to_string())).unwrap_or_else(|_| text.into())))
+        Some((
+            key,
+            serde_json::from_str(&text.replace("$SOURCE", &value_from.to_string())).unwrap_or_else(|_| text.into()),
+        ))
     }
 }
 
-/// A change of a release's values. Its key is dotted, and starts at the top of the values.
+/// A change to a release's Helm values. Each key is a dotted path from the root of the values.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum ValueEdit {
-    /// A value. A map is merged into the one that is there.
+    /// Sets a value. A map is merged into the existing map.
     Set {
         key: String,
         value: Value,
     },
-    /// A quantity, unless the one that is there is larger.
+    /// Sets a quantity, unless the existing quantity is larger.
     AtLeast {
         key: String,
         size: String,
@@ -230,24 +245,24 @@ impl ValueEdit {
     }
 }
 
-/// The chart that the user installs, where the server's is one of its subcharts.
+/// The Helm chart that the user installs, if the server's chart is one of its subcharts.
 #[derive(Debug)]
 pub(crate) struct ParentChart {
     pub(crate) name: String,
-    /// The start of the subchart's keys, such as `redis.`.
+    /// The prefix of the subchart's Helm values keys, such as `redis.`.
     pub(crate) prefix: String,
 }
 
-/// Selects the workloads of a section.
+/// Selects the workloads that a section of the Helm values configures.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Selector {
+pub(super) enum SectionSelector {
     Any,
-    /// By the label `app.kubernetes.io/component` or `component`.
+    /// Matches the label `app.kubernetes.io/component` or `component`.
     Component(&'static str),
-    /// By the end of the workload's name.
+    /// Matches a suffix of the workload's name.
     NameEnd(&'static str),
-    /// By the workload's kind.
+    /// Matches the workload's kind.
     Kind(&'static str),
-    /// By the name of the server's container.
+    /// Matches the name of the server's container.
     Container(&'static str),
 }

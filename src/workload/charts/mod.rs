@@ -1,4 +1,4 @@
-//! Recognises the Helm chart that made a workload, and knows which of its values set what.
+//! Recognises the Helm chart that rendered a workload, and maps settings to the chart's values keys.
 
 mod directives;
 mod foreign;
@@ -14,33 +14,34 @@ use serde_json::Value;
 
 pub(crate) use self::directives::{DirectiveEdit, DirectiveForm, Directives};
 pub(crate) use self::foreign::{ForeignValue, Intent, ReleaseValues};
-use self::keys::Selector;
+use self::keys::SectionSelector;
 pub(crate) use self::keys::{Chart, Mode, ParentChart, Section, ValueEdit, ValueSetting};
 pub(crate) use self::presets::find_preset;
 use self::table::CHARTS;
 use crate::kubernetes::{field, json, text};
 
-/// A workload of a known chart.
+/// The known Helm chart that rendered a workload, with the section of its values that configures the workload.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct ChartRelease {
     pub(crate) chart: &'static Chart,
-    /// The keys of the workload's server.
+    /// The Helm values keys of the workload's server container.
     server: &'static Section,
 }
 
 impl ChartRelease {
-    /// Recognises the chart of a workload whose server runs in this container.
-    pub(crate) fn of(object: &Value, server: &str) -> Option<Self> {
-        Self::find(object, server, None)
+    /// Recognises the Helm chart of a workload whose server runs in the container named `server_container`.
+    pub(crate) fn of(object: &Value, server_container: &str) -> Option<Self> {
+        Self::find(object, server_container, None)
     }
 
-    /// Guesses the chart of a dependency with an alias, which Helm puts in the place of the chart's name.
-    pub(crate) fn of_alias(object: &Value, server: &str, alias: &str) -> Option<Self> {
-        Self::find(object, server, Some(alias))
+    /// Guesses the Helm chart of a dependency with an alias, which Helm writes into the label instead of the chart's
+    /// name.
+    pub(crate) fn of_alias(object: &Value, server_container: &str, alias: &str) -> Option<Self> {
+        Self::find(object, server_container, Some(alias))
     }
 
     fn find(object: &Value, server: &str, alias: Option<&str>) -> Option<Self> {
-        let made_by = label(object, "helm.sh/chart").or_else(|| label(object, "chart"))?;
+        let chart_label = label(object, "helm.sh/chart").or_else(|| label(object, "chart"))?;
         let spec = object.get("spec")?;
         for chart in CHARTS {
             let product = chart.name.split('-').next().unwrap_or_default();
@@ -48,8 +49,8 @@ impl ChartRelease {
                 continue;
             }
             let is_in_range =
-                version_of(made_by, alias.unwrap_or(chart.name)).is_some_and(|version| version >= chart.since);
-            if !is_in_range || !chart.signs.iter().all(|sign| json::mentions(spec, sign)) {
+                version_of(chart_label, alias.unwrap_or(chart.name)).is_some_and(|version| version >= chart.since);
+            if !is_in_range || !chart.signs.iter().all(|substring| json::mentions(spec, substring)) {
                 continue;
             }
             if let Some(server) = chart.servers.iter().find(|section| selects(section.selector, object, server)) {
@@ -59,31 +60,33 @@ impl ChartRelease {
         None
     }
 
-    /// Returns the keys of the server, or of the Sentinel beside it.
+    /// Returns the Helm values keys of the server container, or of the Sentinel container if `is_sentinel` is true.
     pub(crate) fn section(self, is_sentinel: bool) -> Option<&'static Section> {
         if is_sentinel { self.chart.sentinel.as_ref() } else { Some(self.server) }
     }
 
-    /// Returns false if the user has replaced the chart's ConfigMap with this one: the chart's keys for lines do nothing then.
-    pub(crate) fn makes_config_map(self, workload: &str, config_map: &str) -> bool {
+    /// Returns false if the user replaced the chart's ConfigMap with this one, so that the chart's keys for directives
+    /// have no effect.
+    pub(crate) fn makes_config_map(self, workload_name: &str, config_map_name: &str) -> bool {
         let Some(ending) = self.chart.config_map else { return true };
-        config_map.strip_suffix(ending).is_some_and(|release| workload.starts_with(release))
+        config_map_name.strip_suffix(ending).is_some_and(|release| workload_name.starts_with(release))
     }
 }
 
-/// Returns the section of the values that takes a container's resources and whole probes.
-pub(super) fn whole_fields_section(object: &Value, container: &str) -> Option<&'static str> {
-    let release = ChartRelease::of(object, container).filter(|release| release.chart.takes_whole_probes)?;
-    release.section(container == "sentinel")?.resources.strip_suffix(".resources")
+/// Returns the section of the Helm values, such as `master`, that accepts a container's resources and complete probes.
+pub(super) fn whole_fields_section(object: &Value, container_name: &str) -> Option<&'static str> {
+    let release = ChartRelease::of(object, container_name).filter(|release| release.chart.takes_whole_probes)?;
+    release.section(container_name == "sentinel")?.resources.strip_suffix(".resources")
 }
 
 fn label<'a>(object: &'a Value, key: &str) -> Option<&'a str> {
     field(object, "/metadata/labels", key)
 }
 
-/// Returns major and minor of a label such as `redis-23.1.1`; `None` if it names another chart. Harbor writes no version.
-fn version_of(label: &str, chart: &str) -> Option<(u32, u32)> {
-    let rest = label.strip_prefix(chart)?;
+/// Parses the major and minor version from a label such as `redis-23.1.1`; `None` if the label names another chart. A
+/// label without a version, such as Harbor's, gives `(0, 0)`.
+fn version_of(label: &str, chart_name: &str) -> Option<(u32, u32)> {
+    let rest = label.strip_prefix(chart_name)?;
     if rest.is_empty() {
         return Some((0, 0));
     }
@@ -91,14 +94,14 @@ fn version_of(label: &str, chart: &str) -> Option<(u32, u32)> {
     Some((numbers.next()?.parse().ok()?, numbers.next()?.parse().ok()?))
 }
 
-fn selects(selector: Selector, object: &Value, container: &str) -> bool {
+fn selects(selector: SectionSelector, object: &Value, container_name: &str) -> bool {
     match selector {
-        Selector::Any => true,
-        Selector::Component(component) => {
+        SectionSelector::Any => true,
+        SectionSelector::Component(component) => {
             label(object, "app.kubernetes.io/component").or_else(|| label(object, "component")) == Some(component)
         }
-        Selector::NameEnd(ending) => text(object, "/metadata/name").ends_with(ending),
-        Selector::Kind(kind) => text(object, "/kind") == kind,
-        Selector::Container(name) => container == name,
+        SectionSelector::NameEnd(ending) => text(object, "/metadata/name").ends_with(ending),
+        SectionSelector::Kind(kind) => text(object, "/kind") == kind,
+        SectionSelector::Container(name) => container_name == name,
     }
 }

@@ -1,9 +1,9 @@
-//! Finds charts without a workload: by their ids, their publishers, or the keys of a values file.
+//! Finds known Helm charts without a rendered workload: by id, by publisher, or by the keys of a values file.
 
 use serde_json::Value;
 
 use super::directives::find;
-use super::keys::{Chart, Section, Selector};
+use super::keys::{Chart, Section, SectionSelector};
 use super::table::{CHARTS, USUAL_PUBLISHERS};
 use crate::workload::topology::Topology;
 
@@ -15,23 +15,25 @@ impl Chart {
         charts
     }
 
-    /// Returns true if the addresses in a Chart.yaml name the publisher of a known chart.
-    pub(crate) fn names_publisher(addresses: &str) -> bool {
-        CHARTS.iter().filter_map(|chart| chart.publisher).any(|publisher| addresses.contains(publisher))
+    /// Returns true if the URLs from a Chart.yaml contain the publisher of a known chart.
+    pub(crate) fn names_publisher(chart_urls: &str) -> bool {
+        CHARTS.iter().filter_map(|chart| chart.publisher).any(|publisher| chart_urls.contains(publisher))
     }
 
-    /// Lists the sections of the servers that it renders in a topology.
+    /// Lists the sections of the Helm values for the servers that the chart renders in `topology`.
     pub(crate) fn sections_of(&self, topology: Topology) -> impl Iterator<Item = &Section> {
         self.servers.iter().filter(move |section| match section.selector {
-            Selector::Component("master" | "primary") => topology != Topology::Sentinel,
-            Selector::Component("replica") | Selector::Kind("StatefulSet") => topology == Topology::Replication,
-            Selector::Component("node") => topology == Topology::Sentinel,
-            Selector::Kind(_) => topology == Topology::Standalone,
+            SectionSelector::Component("master" | "primary") => topology != Topology::Sentinel,
+            SectionSelector::Component("replica") | SectionSelector::Kind("StatefulSet") => {
+                topology == Topology::Replication
+            }
+            SectionSelector::Component("node") => topology == Topology::Sentinel,
+            SectionSelector::Kind(_) => topology == Topology::Standalone,
             _ => true,
         })
     }
 
-    /// Lists the charts that `init` offers, the usual ones first.
+    /// Lists the charts that `plimsoll init` offers, with those of the most common publishers first.
     pub(crate) fn list_public() -> Vec<&'static Self> {
         let mut charts = Self::list();
         charts.retain(|chart| !chart.telling_keys.is_empty());
@@ -40,17 +42,17 @@ impl Chart {
         charts
     }
 
-    /// Returns true if these values can only be those of a server's chart.
+    /// Returns true if the Helm values contain keys that only a Redis chart has.
     pub(crate) fn has_sure_keys(values: &Value) -> bool {
         let mut sets = CHARTS.iter().flat_map(|chart| chart.sure_keys);
         sets.any(|keys| keys.split(' ').all(|key| find(values, key).is_some()))
     }
 
-    /// Lists the charts that have most keys of these values. A name in the file's path decides between equals.
-    pub(crate) fn guess(values: &Value, path: &str) -> Vec<&'static Self> {
+    /// Lists the charts that match the most keys in `values`. A chart or repository name in `file_path` breaks ties.
+    pub(crate) fn guess(values: &Value, file_path: &str) -> Vec<&'static Self> {
         let rank = |chart: &Self| {
             let keys = chart.telling_keys.split(' ').filter(|key| find(values, key).is_some()).count();
-            (keys, path.contains(chart.repository.0) || path.contains(chart.name))
+            (keys, file_path.contains(chart.repository.0) || file_path.contains(chart.name))
         };
         let mut charts = Self::list_public();
         let best = charts.iter().map(|chart| rank(chart)).max();
@@ -58,12 +60,12 @@ impl Chart {
         charts
     }
 
-    /// Returns the name by which `init` knows it, such as `bitnami/redis`.
+    /// Returns the chart's name as `plimsoll init` shows it, such as `bitnami/redis`.
     pub(crate) fn public_name(&self) -> String {
         format!("{}/{}", self.repository.0, self.name)
     }
 
-    /// Returns the folder into which [`Self::pull_command`] unpacks it.
+    /// Returns the folder into which the command from [`Self::format_helm_pull_command`] unpacks the chart.
     pub(crate) fn folder(&self) -> String {
         format!("vendor/{}", self.public_name())
     }
@@ -84,8 +86,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn keys_tell_the_chart_and_the_path_decides_between_equals() {
-        let guess = |values, path| Chart::guess(&values, path).iter().map(|it| it.public_name()).collect::<Vec<_>>();
+    fn guesses_the_chart_by_keys_and_breaks_ties_by_path() {
+        let guess =
+            |values, path| Chart::guess(&values, path).iter().map(|chart| chart.public_name()).collect::<Vec<_>>();
         assert_eq!(guess(json!({"architecture": "standalone", "master": {}}), "valkey.yaml"), ["bitnami/redis"]);
         assert_eq!(guess(json!({"cluster": {"nodes": 6}, "redis": {}}), "a.yaml"), ["bitnami/redis-cluster"]);
         assert_eq!(guess(json!({"commonConfiguration": ""}), "a.yaml"), ["bitnami/redis", "bitnami/valkey"]);
@@ -93,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn the_pull_command_follows_the_kind_of_repository() {
+    fn formats_the_pull_command_for_oci_and_http_repositories() {
         let commands: Vec<String> = Chart::list_public().iter().map(|chart| chart.pull_command()).collect();
         assert_eq!(
             commands[0],

@@ -1,11 +1,12 @@
-//! The `resourcesPreset` of Bitnami's charts, which holds until `resources` has any value, and is then dropped whole.
+//! The `resourcesPreset` of Bitnami's charts. A preset applies until `resources` has any value, and is then dropped
+//! entirely.
 
 use serde_json::Value;
 
 use crate::kubernetes::{Quantity, json, plain};
 
 const FIELDS: [&str; 4] = ["/requests/cpu", "/limits/cpu", "/limits/memory", "/requests/memory"];
-/// The amounts at `FIELDS`, from Bitnami's library chart `common`.
+/// Each preset's name and its quantities in the order of `FIELDS`, from Bitnami's library chart `common`.
 const PRESETS: [(&str, [&str; 4]); 7] = [
     ("nano", ["100m", "150m", "192Mi", "128Mi"]),
     ("micro", ["250m", "375m", "384Mi", "256Mi"]),
@@ -16,9 +17,10 @@ const PRESETS: [(&str, [&str; 4]); 7] = [
     ("2xlarge", ["1", "6", "12Gi", "3Gi"]),
 ];
 
-/// Names the preset that a container's resources equal. The memory request does not count if Plimsoll has set it.
-pub(crate) fn find_preset(resources: &Value, owns_request: bool) -> Option<&'static str> {
-    let compared = FIELDS.len() - usize::from(owns_request);
+/// Returns the name of the preset that equals a container's resources. The memory request is ignored if Plimsoll owns
+/// it.
+pub(crate) fn find_preset(resources: &Value, is_memory_request_owned: bool) -> Option<&'static str> {
+    let compared = FIELDS.len() - usize::from(is_memory_request_owned);
     for (name, amounts) in PRESETS {
         if FIELDS.iter().zip(amounts).take(compared).all(|(field, amount)| has_amount(resources, field, amount)) {
             return Some(name);
@@ -27,6 +29,6 @@ pub(crate) fn find_preset(resources: &Value, owns_request: bool) -> Option<&'sta
     None
 }
 
-fn has_amount(resources: &Value, field: &str, amount: &str) -> bool {
-    json::at(resources, field).is_some_and(|written| Quantity::parse(&plain(written)) == Quantity::parse(amount))
+fn has_amount(resources: &Value, pointer: &str, quantity: &str) -> bool {
+    json::at(resources, pointer).is_some_and(|written| Quantity::parse(&plain(written)) == Quantity::parse(quantity))
 }

@@ -7,7 +7,7 @@ use super::{Chart, ChartRelease, Section, ValueSetting, version_of};
 
 const PAGE: &str = include_str!("../../../docs/reference/helm-values.md");
 
-fn workload(chart: &str, component: &str, image: &str) -> Value {
+fn build_workload(chart: &str, component: &str, image: &str) -> Value {
     json!({
         "kind": "StatefulSet",
         "metadata": {"name": "cart", "labels": {"helm.sh/chart": chart, "app.kubernetes.io/component": component}},
@@ -15,16 +15,16 @@ fn workload(chart: &str, component: &str, image: &str) -> Value {
     })
 }
 
-fn disruption_budget(chart: &str, component: &str, image: &str) -> Option<&'static str> {
-    match ChartRelease::of(&workload(chart, component, image), "redis")?.server.disruption_budget? {
+fn find_disruption_budget_key(chart: &str, component: &str, image: &str) -> Option<&'static str> {
+    match ChartRelease::of(&build_workload(chart, component, image), "redis")?.server.disruption_budget? {
         [ValueSetting::To(switch, "true"), ..] => Some(switch),
         _ => None,
     }
 }
 
 #[test]
-fn keys_follow_the_version_and_the_component() {
-    let key = |chart, component| disruption_budget(chart, component, "bitnami/redis:7.4");
+fn selects_keys_by_chart_version_and_component() {
+    let key = |chart, component| find_disruption_budget_key(chart, component, "bitnami/redis:7.4");
     assert_eq!(key("redis-19.5.0", "master"), Some("master.pdb.create"));
     assert_eq!(key("redis-100.0.0-rc.1", "node"), Some("replica.pdb.create"));
     assert_eq!(key("redis-19.4.9", "node"), Some("pdb.create"));
@@ -32,16 +32,16 @@ fn keys_follow_the_version_and_the_component() {
 }
 
 #[test]
-fn another_chart_of_the_same_name_is_not_known() {
-    assert_eq!(disruption_budget("redis-20.1.0", "master", "redis:7.4"), None);
+fn does_not_recognise_another_chart_with_the_same_name() {
+    assert_eq!(find_disruption_budget_key("redis-20.1.0", "master", "redis:7.4"), None);
     for chart in ["redis-0.1.0", "redis", "redis-", "redis-x.1", "redis-stack-20.1.0", "my-redis-20.1.0", ""] {
-        assert_eq!(disruption_budget(chart, "master", "bitnami/redis:7.4"), None, "{chart}");
+        assert_eq!(find_disruption_budget_key(chart, "master", "bitnami/redis:7.4"), None, "{chart}");
     }
 }
 
 #[test]
-fn a_replaced_config_map_is_not_the_charts() {
-    let release = ChartRelease::of(&workload("redis-23.1.1", "master", "bitnami/redis:8"), "redis").unwrap();
+fn detects_a_config_map_that_replaces_the_charts_own() {
+    let release = ChartRelease::of(&build_workload("redis-23.1.1", "master", "bitnami/redis:8"), "redis").unwrap();
     assert!(release.makes_config_map("cart-redis-master", "cart-redis-configuration"));
     assert!(!release.makes_config_map("cart-redis-master", "cart-redis-custom"));
     assert!(!release.makes_config_map("cart-redis-master", "our-configuration"));
@@ -51,22 +51,23 @@ fn cells(row: &str) -> Vec<&str> {
     row.trim_matches('|').split('|').map(str::trim).collect()
 }
 
-/// Returns the cell of a chart's row under this heading. The rows have the order of the table.
-fn cell(index: usize, heading: &str) -> &'static str {
+/// Returns the cell under `heading` in the manual's row for `CHARTS[index]`. The rows are in the order of `CHARTS`.
+fn read_manual_cell(index: usize, heading: &str) -> &'static str {
     let mut rows = PAGE.lines().filter(|line| line.starts_with("| ")).map(cells);
     let column = rows.next().unwrap().iter().position(|cell| *cell == heading).unwrap();
     rows.nth(index).unwrap_or_else(|| panic!("docs/reference/helm-values.md has no row for {}", CHARTS[index].id))
         [column]
 }
 
-fn assert_keys(index: usize, heading: &str, key_of: fn(&Section) -> Option<String>) {
+fn assert_manual_lists_keys(index: usize, heading: &str, key_of: fn(&Section) -> Option<String>) {
     let chart = &CHARTS[index];
-    let shown: BTreeSet<String> = cell(index, heading).split('`').skip(1).step_by(2).map(str::to_owned).collect();
+    let shown: BTreeSet<String> =
+        read_manual_cell(index, heading).split('`').skip(1).step_by(2).map(str::to_owned).collect();
     let keys: BTreeSet<String> = chart.servers.iter().chain(&chart.sentinel).filter_map(key_of).collect();
     assert_eq!(shown, keys, "docs/reference/helm-values.md: {heading} of {}", chart.id);
 }
 
-/// Lists the keys of a chart that have no column of their own.
+/// Lists the Helm values keys of a chart that have no column of their own in the manual's table.
 fn list_other_keys(chart: &Chart) -> BTreeSet<String> {
     let mut texts = vec![chart.quorum, chart.sentinel_pods, chart.exporter, chart.service_monitor];
     let password = chart.list_password_settings();
@@ -92,18 +93,20 @@ fn list_other_keys(chart: &Chart) -> BTreeSet<String> {
 }
 
 #[test]
-fn the_page_shows_the_table() {
+fn the_manual_matches_the_table_of_charts() {
     for (index, chart) in CHARTS.iter().enumerate().filter(|(_, chart)| chart.id != "tidepool") {
-        let title = cell(index, "chart").split(',').next().unwrap();
+        let title = read_manual_cell(index, "chart").split(',').next().unwrap();
         assert_eq!(title.to_lowercase().replace(' ', "-"), chart.id, "row {index} of docs/reference/helm-values.md");
-        for version in cell(index, "versions tried").split(", ") {
+        for version in read_manual_cell(index, "versions tried").split(", ") {
             assert!(version_of(&format!("-{version}"), "") >= Some(chart.since), "{title} {version}");
         }
-        assert_keys(index, "value for maxmemory", |section| Some(section.directives?.key("maxmemory")));
-        assert_keys(index, "value for the limit", |section| Some(section.resources.to_owned()));
+        assert_manual_lists_keys(index, "value for maxmemory", |section| Some(section.directives?.key("maxmemory")));
+        assert_manual_lists_keys(index, "value for the limit", |section| Some(section.resources.to_owned()));
         let others: BTreeSet<String> =
-            cell(index, "other values").split('`').skip(1).step_by(2).map(str::to_owned).collect();
+            read_manual_cell(index, "other values").split('`').skip(1).step_by(2).map(str::to_owned).collect();
         assert_eq!(others, list_other_keys(chart), "other values of {}", chart.id);
-        assert_keys(index, "value for probes", |section| Some(format!("{}livenessProbe", section.probes?)));
+        assert_manual_lists_keys(index, "value for probes", |section| {
+            Some(format!("{}livenessProbe", section.probes?))
+        });
     }
 }

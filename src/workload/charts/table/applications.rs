@@ -1,9 +1,9 @@
-//! Charts of applications that bring their own Redis.
+//! The Helm charts of applications that bundle their own Redis.
 
 use super::{CHART, SECTION};
 use crate::workload::charts::directives::Directives;
 use crate::workload::charts::keys::ValueSetting::With;
-use crate::workload::charts::keys::{Chart, Section, Selector};
+use crate::workload::charts::keys::{Chart, Section, SectionSelector};
 
 pub(super) const ARGO_CD: Chart = Chart {
     id: "argo-cd",
@@ -11,7 +11,7 @@ pub(super) const ARGO_CD: Chart = Chart {
     name: "argo-cd",
     exporter: Some("redis.exporter.enabled"),
     servers: &[Section {
-        selector: Selector::Component("redis"),
+        selector: SectionSelector::Component("redis"),
         directives: Some(Directives::Options("redis.extraArgs")),
         fixed_directives: &["save", "appendonly"],
         options: Some("redis.extraArgs"),
@@ -28,7 +28,7 @@ pub(super) const HARBOR: Chart = Chart {
     name: "harbor",
     signs: &["/var/lib/redis"],
     servers: &[Section {
-        selector: Selector::Component("redis"),
+        selector: SectionSelector::Component("redis"),
         resources: "redis.internal.resources",
         probes: Some("redis.internal."),
         pod_annotations: Some("redis.podAnnotations"),
@@ -44,7 +44,7 @@ pub(super) const AIRFLOW: Chart = Chart {
     name: "airflow",
     signs: &["redis-db"],
     servers: &[Section {
-        selector: Selector::Component("redis"),
+        selector: SectionSelector::Component("redis"),
         resources: "redis.resources",
         persistence: Some(&["redis.persistence.enabled"]),
         claim_size: Some("redis.persistence.size"),
@@ -58,7 +58,7 @@ pub(super) const FALCOSIDEKICK: Chart = Chart {
     name: "falcosidekick",
     password: Some(&[With("", "webui.redis.password"), With(" or ", "webui.redis.existingSecret")]),
     servers: &[Section {
-        selector: Selector::Component("ui-redis"),
+        selector: SectionSelector::Component("ui-redis"),
         directives: Some(Directives::LineList("webui.redis.customConfig")),
         resources: "webui.redis.resources",
         persistence: Some(&["webui.redis.storageEnabled"]),
@@ -73,13 +73,13 @@ pub(super) const SOURCEGRAPH: Chart = Chart {
     name: "sourcegraph",
     servers: &[
         Section {
-            selector: Selector::Container("redis-cache"),
+            selector: SectionSelector::Container("redis-cache"),
             resources: "redisCache.resources",
             claim_size: Some("redisCache.storageSize"),
             ..SECTION
         },
         Section {
-            selector: Selector::Container("redis-store"),
+            selector: SectionSelector::Container("redis-store"),
             resources: "redisStore.resources",
             claim_size: Some("redisStore.storageSize"),
             ..SECTION

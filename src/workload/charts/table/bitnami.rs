@@ -1,18 +1,18 @@
-//! Bitnami's charts.
+//! The table entries for Bitnami's Helm charts.
 
 use super::{
     ADD_SENTINELS, AT_TOP, CHART, ONE_SERVER, REPLICATION, SECTION, SENTINEL, SENTINELS, STANDALONE, UNDER_AUTH,
 };
 use crate::workload::charts::directives::Directives;
 use crate::workload::charts::keys::ValueSetting::{self, To};
-use crate::workload::charts::keys::{Chart, Mode, Section, Selector};
+use crate::workload::charts::keys::{Chart, Mode as ChartMode, Section as ChartSection, SectionSelector};
 use crate::workload::topology::Topology::Cluster;
 
-/// A section of Bitnami's `redis`, `valkey` or `keydb`, for the workloads of one component.
+/// Builds the Helm values keys for one component, such as `master`, of Bitnami's `redis`, `valkey` or `keydb` chart.
 macro_rules! bitnami {
     ($component:literal, $section:literal) => {
-        Section {
-            selector: Selector::Component($component),
+        ChartSection {
+            selector: SectionSelector::Component($component),
             directives: Some(Directives::Lines(concat!($section, ".configuration"))),
             shared_lines: Some("commonConfiguration"),
             default_lines: &["appendonly yes", "save \"\""],
@@ -30,10 +30,11 @@ macro_rules! bitnami {
     };
 }
 
-/// The mode with replicas. Their own livenessProbe fails while the master is away, so they get this script instead.
+/// Builds the mode for replication. The replicas' default livenessProbe fails while the master is down, so `$script`
+/// replaces it.
 macro_rules! replication {
     ($script:literal) => {
-        Mode {
+        ChartMode {
             replicas: Some("replica.replicaCount"),
             extras: &[
                 To("replica.livenessProbe", "null"),
@@ -61,12 +62,12 @@ const BITNAMI: Chart = Chart {
     ..CHART
 };
 
-const MASTER: Section = bitnami!("master", "master");
-const PRIMARY: Section = bitnami!("primary", "primary");
-const REPLICA: Section = bitnami!("replica", "replica");
-/// With Sentinel every server is made from `replica`; `master` has no effect.
-const NODE: Section =
-    Section { grace_period: Some("sentinel.terminationGracePeriodSeconds"), ..bitnami!("node", "replica") };
+const MASTER: ChartSection = bitnami!("master", "master");
+const PRIMARY: ChartSection = bitnami!("primary", "primary");
+const REPLICA: ChartSection = bitnami!("replica", "replica");
+/// With Sentinel, the Helm values under `replica` configure every server, and those under `master` have no effect.
+const NODE: ChartSection =
+    ChartSection { grace_period: Some("sentinel.terminationGracePeriodSeconds"), ..bitnami!("node", "replica") };
 
 pub(super) const REDIS: Chart = Chart {
     id: "bitnami-redis",
@@ -89,27 +90,29 @@ pub(super) const REDIS: Chart = Chart {
     ..BITNAMI
 };
 
-/// The default of `minAvailable` is 1, which keeps no quorum.
+/// The Helm values that create a PodDisruptionBudget. They replace the default `minAvailable` of 1, which protects no
+/// quorum.
 const PDB_CREATE: Option<&[ValueSetting]> =
     Some(&[To("pdb.create", "true"), To("pdb.minAvailable", "0"), To("pdb.maxUnavailable", "1")]);
 
 pub(super) const REDIS_16: Chart = Chart {
     since: (16, 3),
     servers: &[
-        Section { disruption_budget: PDB_CREATE, ..MASTER },
-        Section { disruption_budget: PDB_CREATE, ..REPLICA },
-        Section { disruption_budget: PDB_CREATE, ..NODE },
+        ChartSection { disruption_budget: PDB_CREATE, ..MASTER },
+        ChartSection { disruption_budget: PDB_CREATE, ..REPLICA },
+        ChartSection { disruption_budget: PDB_CREATE, ..NODE },
     ],
     ..REDIS
 };
 
-/// With Sentinel a server reads `master` or `replica`, by the role that it starts in.
+/// Bitnami's `redis` from version 14. With Sentinel, a server reads the values under `master` or `replica`, depending
+/// on the role that it starts in.
 pub(super) const REDIS_14: Chart = Chart {
     since: (14, 0),
     servers: &[
-        Section { disruption_budget: PDB_CREATE, ..MASTER },
-        Section { disruption_budget: PDB_CREATE, ..REPLICA },
-        Section {
+        ChartSection { disruption_budget: PDB_CREATE, ..MASTER },
+        ChartSection { disruption_budget: PDB_CREATE, ..REPLICA },
+        ChartSection {
             directives: Some(Directives::Lines("commonConfiguration")),
             options: None,
             disruption_budget: PDB_CREATE,
@@ -119,11 +122,11 @@ pub(super) const REDIS_14: Chart = Chart {
     ..REDIS
 };
 
-/// A section of `redis` before version 14, whose workloads have no component label.
+/// Builds the Helm values keys for Bitnami's `redis` chart before version 14, whose workloads have no component label.
 macro_rules! redis_10 {
     ($section:tt) => {
-        Section {
-            selector: Selector::NameEnd(concat!("-", $section)),
+        ChartSection {
+            selector: SectionSelector::NameEnd(concat!("-", $section)),
             directives: Some(Directives::Lines(concat!($section, ".configmap"))),
             shared_lines: Some("configmap"),
             grace_period: None,
@@ -133,7 +136,7 @@ macro_rules! redis_10 {
     };
 }
 
-/// Also published as `stable/redis`.
+/// Bitnami's `redis` chart from version 10, which was also published as `stable/redis`.
 pub(super) const REDIS_10: Chart = Chart {
     id: "bitnami-redis",
     name: "redis",
@@ -154,17 +157,19 @@ pub(super) const VALKEY: Chart = Chart {
     ..REDIS
 };
 
-/// Versions before 2 call the primary `master`. No key gives the Sentinels a PodDisruptionBudget.
+/// The first versions of Bitnami's `valkey` chart. Before version 2, the primary is called `master`. No key gives the
+/// Sentinels a PodDisruptionBudget.
 pub(super) const VALKEY_0: Chart = Chart {
     since: (0, 0),
-    servers: &[PRIMARY, MASTER, REPLICA, Section { disruption_budget: None, ..NODE }],
+    servers: &[PRIMARY, MASTER, REPLICA, ChartSection { disruption_budget: None, ..NODE }],
     ..VALKEY
 };
 
-/// A section of `keydb`. Its own `configuration` replaces the lines for the data directory, the ports and TLS.
+/// Builds the Helm values keys for Bitnami's `keydb` chart. A section's `configuration` key replaces the default lines
+/// for the data directory, the ports and TLS, so directives go into `commonConfiguration`.
 macro_rules! keydb {
     ($section:tt) => {
-        Section {
+        ChartSection {
             directives: Some(Directives::Lines("commonConfiguration")),
             default_lines: &["appendonly yes", "save \"\"", "loglevel notice"],
             later_lines: Some(concat!($section, ".configuration")),
@@ -184,10 +189,10 @@ pub(super) const KEYDB: Chart = Chart {
     ..BITNAMI
 };
 
-/// The section of Bitnami's `redis-cluster` or `valkey-cluster`.
+/// Builds the Helm values keys for Bitnami's `redis-cluster` or `valkey-cluster` chart.
 macro_rules! bitnami_cluster {
     ($section:literal) => {
-        Section {
+        ChartSection {
             directives: Some(Directives::Lines(concat!($section, ".configmap"))),
             resources: concat!($section, ".resources"),
             probes: Some(concat!($section, ".")),
@@ -201,8 +206,8 @@ macro_rules! bitnami_cluster {
     };
 }
 
-const CLUSTER: Mode =
-    Mode { topology: Cluster, pods: Some("cluster.nodes"), replicas: Some("cluster.replicas"), ..STANDALONE };
+const CLUSTER: ChartMode =
+    ChartMode { topology: Cluster, pods: Some("cluster.nodes"), replicas: Some("cluster.replicas"), ..STANDALONE };
 
 pub(super) const REDIS_CLUSTER: Chart = Chart {
     id: "bitnami-redis-cluster",
@@ -210,9 +215,9 @@ pub(super) const REDIS_CLUSTER: Chart = Chart {
     sure_keys: &["cluster.nodes redis"],
     name: "redis-cluster",
     password_keys: AT_TOP,
-    modes: &[Mode { append_only: Some("redis.useAOFPersistence"), ..CLUSTER }],
+    modes: &[ChartMode { append_only: Some("redis.useAOFPersistence"), ..CLUSTER }],
     cluster_pods: CLUSTER.pods,
-    servers: &[Section { grace_period: Some("redis.terminationGracePeriodSeconds"), ..bitnami_cluster!("redis") }],
+    servers: &[ChartSection { grace_period: Some("redis.terminationGracePeriodSeconds"), ..bitnami_cluster!("redis") }],
     failover: Some(&[To("cluster.nodes", "6"), To("cluster.replicas", "1")]),
     ..BITNAMI
 };
@@ -222,7 +227,7 @@ pub(super) const VALKEY_CLUSTER: Chart = Chart {
     telling_keys: "cluster.nodes usePassword password persistence valkey",
     sure_keys: &["cluster.nodes valkey"],
     name: "valkey-cluster",
-    modes: &[Mode { append_only: Some("valkey.useAOFPersistence"), ..CLUSTER }],
+    modes: &[ChartMode { append_only: Some("valkey.useAOFPersistence"), ..CLUSTER }],
     servers: &[bitnami_cluster!("valkey")],
     ..REDIS_CLUSTER
 };

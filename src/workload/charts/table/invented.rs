@@ -1,4 +1,5 @@
-//! The entry for `tests/charts/invented`, which shares no key with a real chart. Only the unit tests have it.
+//! The table entry for the fictional chart `tests/charts/invented`, which shares no key with a real chart. Only unit
+//! tests compile it.
 
 use super::{CHART, SECTION, STANDALONE};
 use crate::workload::charts::directives::Directives;

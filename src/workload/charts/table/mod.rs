@@ -1,4 +1,4 @@
-//! The known charts. "Add a chart" in CONTRIBUTING.md has the recipe for a new one.
+//! The table of known Helm charts. "Add a chart" in CONTRIBUTING.md explains how to add an entry.
 
 mod applications;
 mod bitnami;
@@ -6,11 +6,11 @@ mod bitnami;
 mod invented;
 mod servers;
 
-use super::keys::{Chart, Mode, PasswordKeys, Section, Selector};
+use super::keys::{Chart, Mode, PasswordKeys, Section, SectionSelector};
 use crate::workload::charts::keys::ValueSetting::{self, To};
 use crate::workload::topology::Topology::{Replication, Sentinel, Standalone};
 
-/// The first entry that matches holds, so newer versions of a chart come first.
+/// All known Helm charts. The first matching entry is used, so newer versions of a chart come first.
 pub(super) const CHARTS: &[Chart] = &[
     bitnami::REDIS,
     bitnami::REDIS_16,
@@ -77,7 +77,7 @@ const CHART: Chart = Chart {
 };
 
 const SECTION: Section = Section {
-    selector: Selector::Any,
+    selector: SectionSelector::Any,
     directives: None,
     shared_lines: None,
     default_lines: &[],
@@ -109,7 +109,7 @@ const STANDALONE: Mode = Mode {
     better_chart: None,
 };
 
-// The modes of charts that have the key `architecture`.
+// The next three modes are for charts that select their topology with the Helm value `architecture`.
 const ONE_SERVER: Mode = Mode { values: &[To("architecture", "standalone")], ..STANDALONE };
 const REPLICATION: Mode = Mode { topology: Replication, values: &[To("architecture", "replication")], ..STANDALONE };
 const SENTINELS: Mode = Mode { topology: Sentinel, values: ADD_SENTINELS, ..STANDALONE };

@@ -1,14 +1,14 @@
-//! Charts of other publishers that install only a server.
+//! The Helm charts of publishers other than Bitnami that install only a Redis-compatible server.
 
 use super::{
     ADD_SENTINELS, AT_TOP, CHART, ONE_SERVER, REPLICATION, SECTION, SENTINEL, SENTINELS, STANDALONE, UNDER_AUTH,
 };
 use crate::workload::charts::directives::Directives;
 use crate::workload::charts::keys::ValueSetting::{self, Chosen, To, With};
-use crate::workload::charts::keys::{Chart, Mode, PasswordKeys, Section, Selector};
+use crate::workload::charts::keys::{Chart, Mode, PasswordKeys, Section, SectionSelector};
 use crate::workload::topology::Topology::{Cluster, Replication};
 
-/// Admits the namespace to all ports, and everybody to the exporter's.
+/// The NetworkPolicy rules that admit the release's namespace to all ports, and any client to the exporter's port.
 const INGRESS: ValueSetting =
     To("networkPolicy.ingress", r#"[{"from": [{"podSelector": {}}]}, {"ports": [{"port": 9121}]}]"#);
 
@@ -39,7 +39,7 @@ pub(super) const REDIS_HA: Chart = Chart {
     namespace_policy: &[
         To("networkPolicy.enabled", "true"),
         To("networkPolicy.ingressRules", REDIS_HA_INGRESS),
-        // Empty lists match everything. The default admits only DNS, which stops a restore from S3.
+        // Empty lists allow all egress. The chart's default allows only DNS, which blocks a restore from S3.
         To("networkPolicy.egressRules", r#"[{"selectors": [], "ports": []}]"#),
     ],
     servers: &[Section {
@@ -66,7 +66,7 @@ const CLOUDPIRATES: Section = Section {
     persistence: Some(&["persistence.enabled"]),
     claim_size: Some("persistence.size"),
     grace_period: Some("terminationGracePeriodSeconds"),
-    // The schema of `valkey` takes only a string.
+    // The values schema of CloudPirates' `valkey` chart accepts only a string for `pdb.maxUnavailable`.
     disruption_budget: Some(&[
         To("pdb.enabled", "true"),
         To("pdb.minAvailable", "0"),
@@ -85,7 +85,7 @@ const CLOUDPIRATES_CLUSTER: Mode = Mode {
     ..CLOUDPIRATES_REPLICATION
 };
 
-/// Sentinels with a finding that none of the chart's values ends.
+/// The Sentinel mode of a chart that has a finding which none of its Helm values can fix.
 const FLAWED_SENTINELS: Mode = Mode { better_chart: Some("cloudpirates-redis"), ..SENTINELS };
 
 pub(super) const CLOUDPIRATES_REDIS: Chart = Chart {
@@ -102,9 +102,10 @@ pub(super) const CLOUDPIRATES_REDIS: Chart = Chart {
     namespace_policy: &[
         To("networkPolicy.enabled", "true"),
         To("networkPolicy.allowExternal", "false"),
-        // The policy also selects the Pod that moves the master's Service, which needs the API server.
+        // The NetworkPolicy also selects the Pod that updates the master's Service, and that Pod must reach the API
+        // server.
         To("networkPolicy.egressEnabled", "false"),
-        // Its own rule for the exporter admits only Pods that are labelled `prometheus`.
+        // The chart's own ingress rule for the exporter admits only Pods that are labelled `prometheus`.
         To("networkPolicy.extraIngress", r#"[{"ports": [{"port": 9121}]}]"#),
     ],
     servers: &[Section {
@@ -121,7 +122,7 @@ pub(super) const CLOUDPIRATES_REDIS: Chart = Chart {
     ..CHART
 };
 
-/// CloudPirates' valkey has no key for a NetworkPolicy, but renders any object.
+/// A NetworkPolicy for `extraObjects`, since CloudPirates' `valkey` chart has no Helm value that creates one.
 const VALKEY_POLICY: &str = r#"[{"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy",
     "metadata": {"name": "{{ .Release.Name }}", "namespace": "{{ .Release.Namespace }}"}, "spec": {"podSelector":
     {"matchLabels": {"app.kubernetes.io/name": "valkey", "app.kubernetes.io/instance": "{{ .Release.Name }}"}},
@@ -157,7 +158,8 @@ const GROUNDHOG2K: Section = Section {
     ..SECTION
 };
 
-/// Hands the password to the server, its probes and its exporter, in a chart that has no key for one.
+/// The Helm values that pass the password to the server, its probes and its exporter, in a chart that has no password
+/// key.
 const BY_VARIABLE: PasswordKeys = PasswordKeys {
     extras: &[
         To("env", r#"[{"name": "REDISCLI_AUTH", "valueFrom": $SOURCE}]"#),
@@ -182,7 +184,7 @@ pub(super) const GROUNDHOG2K_REDIS: Chart = Chart {
     modes: &[STANDALONE, Mode { values: &[To("haMode.enabled", "true")], ..FLAWED_SENTINELS }],
     namespace_policy: &[INGRESS, To("networkPolicy.policyTypes", r#"["Ingress"]"#)],
     servers: &[Section {
-        selector: Selector::Container("redis-server"),
+        selector: SectionSelector::Container("redis-server"),
         directives: Some(Directives::Lines("redisConfig")),
         ..GROUNDHOG2K
     }],
@@ -204,7 +206,7 @@ pub(super) const GROUNDHOG2K_VALKEY: Chart = Chart {
     password_keys: PasswordKeys { secret: Some("extraSecretValkeyConfigs"), ..BY_VARIABLE },
     signs: &["valkey-init", "/scripts/init.sh"],
     servers: &[Section {
-        selector: Selector::Container("valkey-server"),
+        selector: SectionSelector::Container("valkey-server"),
         directives: Some(Directives::Lines("valkeyConfig")),
         ..GROUNDHOG2K
     }],
@@ -214,7 +216,7 @@ pub(super) const GROUNDHOG2K_VALKEY: Chart = Chart {
 const VALKEY_HELM_SERVER: Section =
     Section { directives: Some(Directives::Lines("valkeyConfig")), probes: Some(""), ..SECTION };
 
-/// The default image has a known flaw.
+/// The base mode of the `valkey-helm` chart. It sets `image.tag`, since the default image has a known flaw.
 const VALKEY_HELM_MODE: Mode =
     Mode { extras: &[To("startupProbe.timeoutSeconds", "5"), To("image.tag", "9.1.5")], ..STANDALONE };
 
@@ -255,13 +257,13 @@ pub(super) const VALKEY_HELM: Chart = Chart {
     ],
     servers: &[
         Section {
-            selector: Selector::Kind("StatefulSet"),
+            selector: SectionSelector::Kind("StatefulSet"),
             claim_size: Some("replica.persistence.size"),
             disruption_budget: Some(&[To("podDisruptionBudget.enabled", "true")]),
             ..VALKEY_HELM_SERVER
         },
         Section {
-            selector: Selector::Kind("Deployment"),
+            selector: SectionSelector::Kind("Deployment"),
             persistence: Some(&["dataStorage.enabled"]),
             claim_size: Some("dataStorage.requestedSize"),
             strategy: Some("deploymentStrategy"),
