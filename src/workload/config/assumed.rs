@@ -1,4 +1,4 @@
-//! A configuration of which something is known from elsewhere than its text, or open although its text is seen.
+//! Overrides values of a server's configuration with values from other sources, or marks them as unknown.
 
 use super::Config;
 use crate::kubernetes::Place;
@@ -8,7 +8,7 @@ use crate::workload::fact::{Fact, Setting};
 use crate::workload::unknown_fact::{FactName, UnknownFact};
 
 impl Config {
-    /// Takes a directive as it is known to have been, unset where there is no value. What is no value of it changes nothing.
+    /// Overrides a directive with a value from another source; `None` makes it unset. An invalid maxmemory is ignored.
     pub(crate) fn assume(&mut self, name: &str, value: Option<&str>, origin: &Place) {
         let text = value.map(|value| Setting { value: value.to_owned(), origin: origin.clone() });
         match name {
@@ -24,21 +24,21 @@ impl Config {
         self.directives.assumed.push((name.to_owned(), text.into()));
     }
 
-    /// Takes over from another configuration what is not known of maxmemory and its policy. True where maxmemory was not.
+    /// Copies maxmemory and its policy from `other` if they are unknown here. Returns true if maxmemory was unknown.
     pub(crate) fn fill_unknown(&mut self, other: &Self) -> bool {
         const POLICY: &str = "maxmemory-policy";
         if self.maxmemory_policy.is_unknown() {
             self.maxmemory_policy = other.maxmemory_policy.clone();
             self.directives.assumed.push((POLICY.to_owned(), other.directive(POLICY)));
         }
-        let is_open = self.maxmemory.is_unknown();
-        if is_open {
+        let was_unknown = self.maxmemory.is_unknown();
+        if was_unknown {
             self.maxmemory = other.maxmemory.clone();
         }
-        is_open
+        was_unknown
     }
 
-    /// Marks all values unknown, because the server is also configured elsewhere. Refused directives stay refused.
+    /// Marks all values unknown, because the server is also configured elsewhere. Known configuration errors are kept.
     pub(crate) fn leave_open(&mut self, needs: &Needs) {
         self.maxmemory = Fact::Unknown(needs.clone());
         self.maxmemory_policy = Fact::Unknown(needs.clone());
@@ -50,7 +50,7 @@ impl Config {
         self.assumed.clear();
     }
 
-    /// Makes an assumed fact unknown again, and with it the directives that have no field of their own.
+    /// Makes an assumed fact unknown again, as well as all directives that have no field of their own in `Config`.
     pub(crate) fn forget(&mut self, unknown: &UnknownFact) {
         let needs = unknown.needs.clone();
         match unknown.fact {

@@ -1,4 +1,4 @@
-//! The command line of a server or Sentinel: its own words, or those of its image.
+//! The command line of a server or Sentinel, from the manifest or from the image's entrypoint.
 
 use crate::needs::Needs;
 use crate::shell::base_name;
@@ -7,21 +7,22 @@ use crate::workload::start::Startup;
 use crate::workload::start::entrypoint::Written;
 use crate::workload::start::way::WayFiles;
 
-/// The arguments behind the program.
+/// The arguments of a server or Sentinel, without the program name.
 pub(crate) struct Command {
     pub(crate) words: Vec<String>,
-    /// Their position in the manifest; words from a variable follow them.
+    /// The position of the arguments in the manifest's `command` and `args`. Arguments from a variable come after
+    /// those.
     pub(crate) written: Option<Written>,
-    /// Why more may follow.
+    /// The missing input, if more arguments may follow that are not known.
     pub(crate) hidden: Option<Needs>,
-    /// Whether the image's entrypoint makes the configuration file.
+    /// True if the image's entrypoint generates the configuration file.
     pub(crate) is_made: bool,
-    /// Whether the image, not the manifest, gives the first words.
+    /// True if the first arguments come from the image rather than the manifest.
     pub(crate) is_of_image: bool,
 }
 
 impl Command {
-    pub(crate) fn read(start: &Startup, files: &WayFiles, sentinel: bool) -> Self {
+    pub(crate) fn read(start: &Startup, files: &WayFiles, is_sentinel: bool) -> Self {
         let process = &start.process;
         let argv = &files.way.argv;
         let program = argv.first().map(|program| base_name(program));
@@ -34,23 +35,24 @@ impl Command {
             is_made: false,
             is_of_image: false,
         };
-        // What the image's script is given comes behind what it says itself.
-        let mut given: Vec<String> = Vec::new();
+        // The image's start script passes its own arguments to the server first, and then the arguments that it
+        // received.
+        let mut script_arguments: Vec<String> = Vec::new();
         if flavours::makes_command_line(process) {
             let words = std::mem::take(&mut command.words);
             if files.way.is_of_image {
-                given = words;
+                script_arguments = words;
             }
             command.written = None;
         }
         if !is_program && command.words.is_empty() {
             command.is_of_image = true;
-            command.words = flavours::own_words(start, files, sentinel);
+            command.words = flavours::own_words(start, files, is_sentinel);
             command.is_made = command.words.first().is_none_or(|first| first.starts_with("--"));
         }
-        // Redis Stack's wrapper takes a file, and puts its own options behind that.
-        if command.is_made && given.first().is_some_and(|first| !first.starts_with("--")) {
-            command.words.insert(0, given.remove(0));
+        // Redis Stack's wrapper script passes a configuration file first, and its own options after the file.
+        if command.is_made && script_arguments.first().is_some_and(|first| !first.starts_with("--")) {
+            command.words.insert(0, script_arguments.remove(0));
             command.is_made = false;
         }
         if let Some(variable) = flavours::flags_variable(start.container, process) {
@@ -63,12 +65,12 @@ impl Command {
         {
             command.hidden = Some(Needs::answer("how this version of the image takes {}").with(name));
         }
-        command.words.extend(given);
+        command.words.extend(script_arguments);
         command
     }
 }
 
-/// The position of a command line in the manifest, after skipping this many words.
-fn skip_words(written: Option<Written>, words: usize) -> Option<Written> {
-    written.map(|written| Written { skipped: written.skipped + words, ..written })
+/// Returns the position of a command line in the manifest, advanced by `word_count` arguments.
+fn skip_words(written: Option<Written>, word_count: usize) -> Option<Written> {
+    written.map(|written| Written { skipped: written.skipped + word_count, ..written })
 }

@@ -1,5 +1,5 @@
-//! The effective value of any directive, with the place that it comes from. It is looked up when a rule asks: most rules
-//! ask for few.
+//! Looks up the effective value of any directive, and the place that sets it. Values are computed on demand, since most
+//! rules read few directives.
 
 use std::collections::BTreeMap;
 
@@ -8,41 +8,42 @@ use crate::needs::Needs;
 use crate::redis::{self, Origin, Stage};
 use crate::workload::fact::{Fact, Setting};
 
-/// What was loaded, kept for whoever asks for one directive.
+/// A server's loaded configuration, kept so that rules can look up single directives.
 #[derive(Debug, Clone)]
 pub(crate) struct Directives {
-    /// What each way to start comes to.
+    /// The configuration that the server loads on each execution path of its startup.
     pub(crate) ways: Vec<LoadedWay>,
-    /// What it would take to see any of it; nothing where the ways can be seen.
+    /// The missing input that makes every directive unknown; `None` if the configuration is readable.
     pub(crate) hidden: Option<Needs>,
-    /// Whether a start script writes the command line.
+    /// True if a start script builds the server's command line.
     pub(crate) is_scripted: bool,
-    /// Values that are known from elsewhere, by name. They win.
+    /// Directive values from other sources, by name. They override the loaded configuration.
     pub(crate) assumed: Vec<(String, Fact<Setting<String>>)>,
 }
 
 impl Directives {
-    /// The effective value of a directive, with its place.
+    /// Returns the effective value of a directive, with the place that sets it.
     pub(crate) fn find(&self, name: &str) -> Fact<Setting<String>> {
         if let Some((_, value)) = self.assumed.iter().find(|(assumed, _)| assumed == name) {
             return value.clone();
         }
-        self.known(name, |way| {
-            let (value, origin) = way.loaded.setting(name)?;
-            Some(Setting { value, origin: way.places.of_origin(origin) })
+        self.known(name, |path_config| {
+            let (value, origin) = path_config.loaded.setting(name)?;
+            Some(Setting { value, origin: path_config.places.of_origin(origin) })
         })
     }
 
-    /// A value that all ways to start have in common, as the first of them has it.
+    /// Returns the setting that `read_setting` gives on all execution paths, with the first path's origin. The result
+    /// is unknown if the paths disagree or the directive can't be read.
     pub(crate) fn known<T: PartialEq>(
         &self,
-        name: &str,
-        of: impl Fn(&LoadedWay) -> Option<Setting<T>>,
+        directive: &str,
+        read_setting: impl Fn(&LoadedWay) -> Option<Setting<T>>,
     ) -> Fact<Setting<T>> {
-        if let Some(needs) = self.needs(name) {
+        if let Some(needs) = self.needs(directive) {
             return Fact::Unknown(needs);
         }
-        let mut settings = self.ways.iter().map(of);
+        let mut settings = self.ways.iter().map(read_setting);
         let first = settings.next().flatten();
         let value = first.as_ref().map(|first| &first.value);
         if settings.any(|other| other.as_ref().map(|other| &other.value) != value) {
@@ -51,32 +52,32 @@ impl Directives {
         first.into()
     }
 
-    /// What all ways to start set alike, as `CONFIG GET` writes it, without passwords and without what is known from
-    /// elsewhere.
+    /// Returns the directives that have the same known value on all execution paths, formatted as by `CONFIG GET`.
+    /// Passwords and overridden directives are omitted.
     pub(crate) fn settings(&self) -> BTreeMap<String, String> {
-        let mut ways = self.ways.iter().map(|way| way.loaded.settings());
+        let mut settings_by_path = self.ways.iter().map(|path_config| path_config.loaded.settings());
         let mut settings = ways.next().unwrap_or_default();
-        for other in ways {
+        for other in settings_by_path {
             settings.retain(|name, value| other.get(name) == Some(value));
         }
         settings.retain(|name, _| self.needs(name).is_none() && !self.assumed.iter().any(|(known, _)| known == name));
         settings
     }
 
-    /// Whether the start script gives a directive on the command line.
-    pub(crate) fn is_given_by_script(&self, name: &str) -> bool {
-        self.is_scripted && self.ways.iter().any(|way| is_in_arguments(way, name))
+    /// Returns true if the start script passes the directive on the server's command line.
+    pub(crate) fn is_given_by_script(&self, directive: &str) -> bool {
+        self.is_scripted && self.ways.iter().any(|path_config| is_in_arguments(path_config, directive))
     }
 
-    /// What it would take to see a directive; nothing where it can be seen.
-    pub(crate) fn needs(&self, name: &str) -> Option<Needs> {
+    /// Returns the missing input that makes a directive unknown; `None` if the directive can be read.
+    pub(crate) fn needs(&self, directive: &str) -> Option<Needs> {
         let hidden = self.hidden.clone();
-        hidden.or_else(|| self.ways.iter().find_map(|way| way.needs(redis::directive_name(name))))
+        hidden.or_else(|| self.ways.iter().find_map(|path_config| path_config.needs(redis::directive_name(directive))))
     }
 }
 
-fn is_in_arguments(way: &LoadedWay, name: &str) -> bool {
-    way.loaded.setting(name).is_some_and(|(_, origin)| matches!(origin, Origin::Args { .. }))
+fn is_in_arguments(path_config: &LoadedWay, directive: &str) -> bool {
+    path_config.loaded.setting(directive).is_some_and(|(_, origin)| matches!(origin, Origin::Args { .. }))
 }
 
 impl LoadedWay {
@@ -86,16 +87,18 @@ impl LoadedWay {
             return hidden;
         }
         let is_refused = self.loaded.problems.iter().any(|problem| refuses_line(problem, name));
-        // Writing a value out is slow, and letters and digits make no placeholder. `dir` also depends on the working directory.
+        // Formatting a value is slow, so skip alphanumeric values, which contain no placeholder. `dir` is always
+        // formatted, since it also depends on the working directory.
         let mut words = self.loaded.all(redis::without_class(name)).flat_map(|line| &line.words);
-        let may_be_open = name == "dir" || words.any(|word| !word.bytes().iter().all(u8::is_ascii_alphanumeric));
-        let setting = if may_be_open { self.loaded.setting(name) } else { None };
-        let is_open = setting.is_some_and(|(value, _)| redis::has_placeholder(value.as_bytes()));
-        (is_open || is_refused).then(|| Needs::directive(name))
+        let may_have_placeholder =
+            name == "dir" || words.any(|word| !word.bytes().iter().all(u8::is_ascii_alphanumeric));
+        let setting = if may_have_placeholder { self.loaded.setting(name) } else { None };
+        let has_placeholder = setting.is_some_and(|(value, _)| redis::has_placeholder(value.as_bytes()));
+        (has_placeholder || is_refused).then(|| Needs::directive(name))
     }
 }
 
-/// Whether a line of this directive is refused.
+/// Returns true if `problem` is the server's rejection of a line that sets the directive `name`.
 fn refuses_line(problem: &redis::Problem, name: &str) -> bool {
     let directive = problem.directive.as_deref().map(redis::directive_name);
     problem.stage == Stage::Config && directive == Some(redis::without_class(name))
@@ -130,7 +133,7 @@ mod tests {
     }
 
     #[track_caller]
-    fn reads(config: &Config, name: &str) -> Option<(String, String)> {
+    fn read_value_and_origin(config: &Config, name: &str) -> Option<(String, String)> {
         match config.directive(name) {
             Fact::Set(setting) => {
                 let line = setting.origin.line.map_or(String::new(), |line| format!(":{line}"));
@@ -142,21 +145,27 @@ mod tests {
     }
 
     #[test]
-    fn any_directive_is_read_with_its_origin() {
+    fn reads_any_directive_with_its_origin() {
         let args = json!({"args": ["/conf/redis.conf", "--maxmemory-policy", "AllKeys-LRU"]});
         let config =
             config(args, "maxmemory 805306368\nmaxmemory-policy noeviction\nslave-priority 0\nrequirepass x\n");
         let at = |place: &str| format!("/spec/containers/0/{place}");
-        assert_eq!(reads(&config, "maxmemory-policy"), Some(("allkeys-lru".into(), at("args/1"))));
-        assert_eq!(reads(&config, "maxmemory"), Some(("768mb".into(), "/data/redis.conf:1".into())));
-        assert_eq!(reads(&config, "replica-priority"), Some(("0".into(), "/data/redis.conf:3".into())));
-        assert_eq!(reads(&config, "slave-priority"), reads(&config, "replica-priority"));
-        assert_eq!(reads(&config, "requirepass"), Some(("(redacted)".into(), "/data/redis.conf:4".into())));
-        assert_eq!(reads(&config, "appendfsync"), None);
+        assert_eq!(read_value_and_origin(&config, "maxmemory-policy"), Some(("allkeys-lru".into(), at("args/1"))));
+        assert_eq!(read_value_and_origin(&config, "maxmemory"), Some(("768mb".into(), "/data/redis.conf:1".into())));
+        assert_eq!(read_value_and_origin(&config, "replica-priority"), Some(("0".into(), "/data/redis.conf:3".into())));
+        assert_eq!(
+            read_value_and_origin(&config, "slave-priority"),
+            read_value_and_origin(&config, "replica-priority")
+        );
+        assert_eq!(
+            read_value_and_origin(&config, "requirepass"),
+            Some(("(redacted)".into(), "/data/redis.conf:4".into()))
+        );
+        assert_eq!(read_value_and_origin(&config, "appendfsync"), None);
     }
 
     #[test]
-    fn what_is_not_final_is_unknown() {
+    fn a_directive_with_a_placeholder_is_unknown() {
         let config = config(json!({"args": ["/conf/redis.conf"]}), "maxmemory-policy ${POLICY}\nlogfile ${LOG}\n");
         let needs = |name: &str| config.directive(name).needs().map(ToString::to_string);
         assert_eq!(needs("maxmemory-policy").as_deref(), Some("the value that maxmemory-policy gets at startup"));
@@ -165,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn what_can_not_be_read_is_unknown() {
+    fn directives_of_an_unreadable_file_are_unknown() {
         let config = config(json!({"args": ["/elsewhere/redis.conf"]}), "");
         assert!(config.directive("maxmemory-policy").needs().is_some());
     }

@@ -1,4 +1,5 @@
-//! One way to start a server, handed to the grammar of redis-server with the files that it finds then.
+//! Loads the configuration for one execution path of a server's startup, from the command line and the files on that
+//! path.
 
 use std::sync::Arc;
 
@@ -11,45 +12,46 @@ use crate::shell::{After, SEVERAL_SERVERS};
 use crate::workload::start::Startup;
 use crate::workload::start::way::{StartCommand, WayFiles};
 
-/// What one way to start comes to.
+/// The configuration that a server loads on one execution path of its startup.
 #[derive(Debug, Clone)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent facts")]
 pub(crate) struct LoadedWay {
     pub(crate) loaded: Arc<Loaded>,
     pub(crate) places: Arc<Places>,
-    /// What it would take to see anything of it.
+    /// The missing input that makes the whole configuration unknown.
     pub(crate) hidden: Option<Needs>,
-    /// What it would take to read the first file that could not be.
+    /// The missing input for the first configuration file that could not be read.
     unread: Option<Needs>,
-    /// What comes after it.
+    /// The behaviour of the start script after it has started the server.
     pub(crate) after: After,
-    /// Whether the image's entrypoint makes the configuration file.
+    /// True if the image's entrypoint generates the configuration file.
     pub(crate) is_made: bool,
-    /// Whether the image, not the manifest, gives the first words.
+    /// True if the server's first arguments come from the image rather than the manifest.
     pub(crate) is_of_image: bool,
-    /// Whether an option after its words begins a line of its own, at least in the newest version that the image may hold.
+    /// True if the server parses an appended option as a new directive, at least in the newest version that the image
+    /// may contain.
     pub(crate) takes_options: bool,
-    /// Whether it has a line that only a release without a table may take.
+    /// True if the configuration has a line that only a release newer than Plimsoll's directive tables may accept.
     needs_newer_release: bool,
-    /// Whether a known maker has built the image. Anybody else's may hold a fork with directives of its own.
+    /// True if the image is from a known publisher. Any other image may contain a fork with additional directives.
     is_of_known_maker: bool,
-    /// The folder of the first `dir` that was refused, and the line that names it.
+    /// The directory of the first `dir` directive that the server rejects, and the line that sets it.
     pub(crate) missing_directory: Option<(String, Origin)>,
 }
 
 impl LoadedWay {
-    pub(crate) fn read(start: &Startup, way: &StartCommand, sentinel: bool) -> Self {
+    pub(crate) fn read(start: &Startup, command: &StartCommand, is_sentinel: bool) -> Self {
         let world = start.world();
-        let files = WayFiles { world: &world, way };
-        let Command { mut words, written, hidden, is_made, is_of_image } = Command::read(start, &files, sentinel);
-        let hidden = hidden.or_else(|| way.hidden.clone());
+        let files = WayFiles { world: &world, way: command };
+        let Command { mut words, written, hidden, is_made, is_of_image } = Command::read(start, &files, is_sentinel);
+        let hidden = hidden.or_else(|| command.hidden.clone());
         if hidden.is_some() && words.last().is_some_and(|last| last.starts_with("--") && last != "--sentinel") {
-            words.pop(); // Its value may be the first of the words that are not known.
+            words.pop(); // The option's value may be the first of the unknown arguments.
         }
-        let argv0 = if sentinel { "redis-sentinel" } else { "redis-server" };
+        let argv0 = if is_sentinel { "redis-sentinel" } else { "redis-server" };
         let args: Vec<Vec<u8>> = words.iter().map(|word| word.clone().into_bytes()).collect();
-        let directory = way.directory.as_deref().unwrap_or(UNKNOWN_DIRECTORY);
-        let stdin = way.input.as_deref().map(str::as_bytes);
+        let directory = command.directory.as_deref().unwrap_or(UNKNOWN_DIRECTORY);
+        let stdin = command.input.as_deref().map(str::as_bytes);
         let server = identify_server(start);
         let redis::Outcome { loaded, needs_newer_release, missing_directory } = redis::load_with_doubt(&redis::Start {
             server: &server,
@@ -59,8 +61,8 @@ impl LoadedWay {
             stdin,
             files: &files,
         });
-        let places = Places::new(start, (way, written), &loaded);
-        let is_bare = args.is_empty() && way.argv.is_empty() && !start.process.scripted;
+        let places = Places::new(start, (command, written), &loaded);
+        let is_bare = args.is_empty() && command.argv.is_empty() && !start.process.scripted;
         let is_baked = is_bare && server.may_bake_configuration();
         let baked = is_baked.then(|| Needs::thing("the configuration inside the image"));
         let hidden = hidden.or(baked);
@@ -72,7 +74,7 @@ impl LoadedWay {
             places,
             hidden,
             unread,
-            after: way.after,
+            after: command.after,
             is_made,
             is_of_image,
             takes_options,
@@ -82,43 +84,46 @@ impl LoadedWay {
         }
     }
 
-    /// Returns true if the server is the container's own process: no shell is left behind it.
+    /// Returns true if the server is the container's main process, with no shell remaining as its parent.
     pub(crate) fn is_main_process(&self) -> bool {
         self.after == After::Nothing
     }
 
-    /// Returns true if a script runs the server in the foreground, and not as a condition.
+    /// Returns true if a script runs the server in the foreground and exits with it.
     pub(crate) fn is_awaited(&self) -> bool {
         self.after == After::Ends
     }
 
-    /// Returns true if the container ends here, unless its release is newer than all tables.
+    /// Returns true if the container exits on this path, unless its Redis release is newer than Plimsoll's directive
+    /// tables.
     pub(crate) fn needs_newer_release(&self) -> bool {
         self.needs_newer_release && self.after != After::GoesOn && self.hidden.is_none()
     }
 
-    /// Returns true if the container ends here, unless its release has this unknown directive after all.
+    /// Returns true if the container exits on this path because of the unknown directive `name`, unless its release
+    /// does support the directive.
     pub(crate) fn ends_at_unknown(&self, name: &str) -> bool {
         let mut problems = self.loaded.problems.iter();
         let has_line = problems.any(|problem| problem.directive.as_deref() == Some(name) && !problem.placeholder);
-        let is_server = self.loaded.mode == redis::Mode::Server; // Some Sentinels skip unknown names.
+        let is_server = self.loaded.mode == redis::Mode::Server; // Some Sentinel versions skip unknown directives.
         has_line && is_server && self.is_of_known_maker && self.after != After::GoesOn && self.hidden.is_none()
     }
 
-    /// What could not be read of it, if anything.
+    /// Returns the missing input for any part of the configuration that could not be read; `None` if all was read.
     pub(crate) fn unseen(&self) -> Option<Needs> {
         self.hidden.clone().or_else(|| self.unread.clone())
     }
 
-    /// What it would take to see a directive, where a file is not seen that could say otherwise.
+    /// Returns the missing input for an unreadable file that could change the directive `name`; `None` if there is no
+    /// such file.
     pub(crate) fn needs_file(&self, name: &str) -> Option<Needs> {
         self.unread.clone().filter(|_| !self.loaded.is_certain(name))
     }
 }
 
-/// What it takes to know a value of which the ways to start say different things.
-pub(crate) fn distinguish_ways(ways: &[LoadedWay]) -> Needs {
-    let is_followed_by = |after| ways.iter().any(|way| way.after == after);
+/// Returns the missing input for a value that differs between execution paths, such as which branch of the script runs.
+pub(crate) fn distinguish_ways(path_configs: &[LoadedWay]) -> Needs {
+    let is_followed_by = |after| path_configs.iter().any(|path_config| path_config.after == after);
     if is_followed_by(After::IsBeside) {
         SEVERAL_SERVERS
     } else if is_followed_by(After::GoesOn) {
@@ -128,11 +133,12 @@ pub(crate) fn distinguish_ways(ways: &[LoadedWay]) -> Needs {
     }
 }
 
-/// The server of the container's image.
+/// Identifies the server product and version from the container's image.
 fn identify_server(start: &Startup) -> Server {
     let server = Server::of_image(text(start.container, "/image"));
     if start.process.has_command { server.without_entrypoint() } else { server }
 }
 
-/// Where a relative path of an unknown working directory is looked for: a placeholder, so that nothing is there.
+/// The stand-in for an unknown working directory. It is a placeholder, so that no relative path resolves to a known
+/// file.
 const UNKNOWN_DIRECTORY: &str = "/${working directory}";

@@ -1,4 +1,5 @@
-//! What a server or Sentinel reads at start: the values that most rules ask for, and any directive that one asks for.
+//! The effective configuration of a server or Sentinel: fields for the values that most rules read, and look-up of any
+//! directive.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,92 +19,96 @@ pub(crate) mod load;
 mod places;
 pub(crate) mod read;
 
-/// What a server or Sentinel reads at start, with arguments and included files.
+/// The configuration that a server or Sentinel loads at startup, including its arguments and included files.
 #[derive(Debug, Clone)]
 pub struct Config {
-    /// The effective maxmemory in bytes: unset where nobody sets one. A `maxmemory 0` is set, to 0 bytes.
+    /// The effective maxmemory in bytes; unset if no line or argument sets it. `maxmemory 0` counts as set, to 0 bytes.
     pub maxmemory: Fact<Setting<u64>>,
     /// The effective maxmemory-policy.
     pub maxmemory_policy: Fact<Setting<String>>,
-    /// Whether the data set is written to disk: set or unknown, since the server has a default.
+    /// The persistence mode. It is never unset, since the server has a default.
     pub persistence: Fact<Persistence>,
-    /// Whether somebody wrote that it is: an append-only file that is on, or save points other than the server's own.
+    /// True if persistence is configured explicitly: the append-only file is on, or a `save` directive is present.
     pub persistence_chosen: bool,
-    /// The files of objects that it reads, in order: the last one wins.
+    /// The configuration files that come from Kubernetes objects, in loading order. Later files override earlier files.
     pub files: Vec<Place>,
-    /// The hard limit of a replica's output buffer, in bytes, 0 for none; nothing where it could not be seen.
+    /// The hard limit of a replica's output buffer in bytes, or 0 for no limit; `None` if unknown.
     pub replica_buffer_bytes: Option<u64>,
-    /// What redis-server refuses in it, with places.
+    /// The errors that redis-server finds in the configuration, each with its place.
     pub problems: Vec<ConfigProblem>,
-    /// What could not be read, if anything: no fix that depends on the effective configuration is applied then.
+    /// The missing input, if part of the configuration could not be read. No fix that depends on the effective
+    /// configuration is applied then.
     pub unseen: Option<Needs>,
-    /// The host of the master that the image's start script makes it follow.
+    /// The master's host, if the image's start script makes the server a replica through environment variables.
     pub(crate) master_from_environment: Option<String>,
-    /// The image's default command, where the container runs it and `args` have to repeat it before an option.
+    /// The image's default command, if the container runs it. `args` must repeat that command before any added option.
     pub(crate) image_command: Option<&'static [&'static str]>,
-    /// What [`Config::directive`] looks up.
+    /// The loaded directives, in which [`Config::directive`] looks up values.
     pub(crate) directives: Directives,
-    /// The facts of its container that rest on assumptions.
+    /// The facts of the server's container that depend on assumptions.
     pub(crate) assumed: Vec<AssumedFact>,
-    /// The place where an option ends the command line, and so wins over every file; `None` if there is none.
+    /// The place where an option can be appended to the command line, and so override every file; `None` if there is no
+    /// such place.
     pub(crate) last_word: Option<LastWord>,
-    /// The assumptions by which an added directive takes effect and disturbs nothing.
+    /// The assumptions under which an added directive takes effect without side effects.
     pub(crate) delivery_assumptions: Vec<Assumption>,
-    /// The container's own CPU limit in thousandths of a core, which paces its snapshots.
+    /// The container's own CPU limit in millicores, which limits the speed of RDB snapshots.
     pub(crate) cpu_limit: Option<u64>,
-    /// Whether replicas in another workload follow the server. Only a scene that has the other workloads sets it.
+    /// True if another workload contains replicas of this server. Only a scene that includes the other workloads sets
+    /// this field.
     pub(crate) is_followed: bool,
-    /// True if its start fits the budget only by shortcuts.
+    /// True if interpreting the start script fits the work budget only because of the interpreter's shortcuts.
     pub(crate) rests_on_shortcuts: bool,
-    /// Its container as rulesets before 0.7 read it, if the Pod projects a Secret.
+    /// The container as rulesets before 0.7 read it, if the Pod has a projected volume with a Secret.
     pub(crate) hidden_reading: Option<Arc<HiddenReading>>,
 }
 
-/// A container as it is read if a Secret hides the other files of its projected volume.
+/// A container as read if a Secret made all other files of its projected volume unknown, as in rulesets before 0.7.
 #[derive(Debug)]
 pub(crate) struct HiddenReading {
-    /// `None` if it is then not known to run Redis.
+    /// The configuration in that reading; `None` if the container is then not known to run Redis.
     pub(super) config: Option<Config>,
-    /// The facts of the workload that are unknown only then.
+    /// The facts of the workload that are unknown only if Secrets hide their projected volumes.
     pub(super) unknown: Vec<UnknownFact>,
 }
 
-/// The place where an option ends a server's command line.
+/// The place in the manifest where an option can be appended to the end of a server's command line.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum LastWord {
     Args,
-    /// A variable that the entrypoint appends.
+    /// An environment variable whose value the entrypoint appends to the command line.
     Env(String),
-    /// The server's commands in an inline script.
+    /// The commands that start the server in an inline script.
     Script,
 }
 
 impl Config {
-    /// Returns true if it starts only on a release that is newer than all tables.
+    /// Returns true if the server can start only on a Redis release newer than Plimsoll's directive tables.
     pub(crate) fn needs_newer_release(&self) -> bool {
-        let ways = &self.directives.ways;
-        !ways.is_empty() && ways.iter().all(load::LoadedWay::needs_newer_release)
+        let path_configs = &self.directives.ways;
+        !path_configs.is_empty() && path_configs.iter().all(load::LoadedWay::needs_newer_release)
     }
 
-    /// Returns the directive that a doubtful line misspells, if each way to start ends at that line.
+    /// Returns the directive that an unknown directive name misspells, if the server exits at that line on every
+    /// execution path.
     pub(crate) fn find_misspelt(&self, problem: &ConfigProblem) -> Option<&'static str> {
         let name = problem.directive.as_deref().filter(|_| problem.is_unknown && !problem.certain)?;
         let meant = crate::redis::find_meant_directive(name)?;
-        self.directives.ways.iter().all(|way| way.ends_at_unknown(name)).then_some(meant)
+        self.directives.ways.iter().all(|path_config| path_config.ends_at_unknown(name)).then_some(meant)
     }
 
-    /// About how much memory it takes with the findings of its problems, in bytes.
+    /// Estimates the memory of the configuration in bytes, including the findings that its problems will produce.
     pub(crate) fn size(&self) -> usize {
         const WORD: usize = 128;
         const PROBLEM: usize = 2 << 10;
-        let lines = self.directives.ways.iter().flat_map(|way| &way.loaded.applied);
+        let lines = self.directives.ways.iter().flat_map(|path_config| &path_config.loaded.applied);
         let words: usize = lines.flat_map(|line| &line.words).map(|word| WORD + word.bytes().len()).sum();
         let hidden = self.hidden_reading.as_ref().and_then(|hidden| hidden.config.as_ref()).map_or(0, Self::size);
         hidden + words + self.problems.iter().map(|problem| PROBLEM + problem.message.len()).sum::<usize>()
     }
 
-    /// The effective value of a directive as redis.conf would write it (`768mb`, `allkeys-lru`), with the place that it
-    /// comes from; unset where nobody writes it. An alias is as good as the name. A password reads `(redacted)`.
+    /// Returns the effective value of a directive in redis.conf syntax (`768mb`, `allkeys-lru`), with the place that
+    /// sets it; unset if no line sets it. `name` may be an alias. A password is returned as `(redacted)`.
     #[must_use]
     pub fn directive(&self, name: &str) -> Fact<Setting<String>> {
         self.directives.find(name)
@@ -111,9 +116,10 @@ impl Config {
 
     /// Returns the user's spelling of a maxmemory (`9gb`); `None` if no line sets this value.
     pub(crate) fn maxmemory_as_written(&self, bytes: u64) -> Option<&str> {
-        // A size may have any number of leading zeros.
+        // A size may have any number of leading zeros, so limit the length of the returned text.
         const LONGEST: usize = 24;
-        let mut words = self.directives.ways.iter().filter_map(|way| way.loaded.last("maxmemory")?.words.first());
+        let mut words =
+            self.directives.ways.iter().filter_map(|path_config| path_config.loaded.last("maxmemory")?.words.first());
         let word = words.find(|word| Bytes::parse(word.bytes()) == Ok(Bytes(bytes)))?;
         word.text().filter(|text| text.len() <= LONGEST)
     }
@@ -129,27 +135,27 @@ impl Config {
         crate::redis::is_directive(name)
     }
 
-    /// Whether the start script gives a directive on the command line, which wins over every file.
-    pub(crate) fn is_given_by_script(&self, name: &str) -> bool {
-        self.directives.is_given_by_script(name)
+    /// Returns true if the start script passes the directive on the command line, which overrides every file.
+    pub(crate) fn is_given_by_script(&self, directive: &str) -> bool {
+        self.directives.is_given_by_script(directive)
     }
 }
 
-/// How a server writes its data set to disk.
+/// The mode in which a server writes its data set to disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Persistence {
-    /// The append-only file.
+    /// The append-only file only.
     Aof,
-    /// Snapshots.
+    /// RDB snapshots only.
     Rdb,
-    /// Both.
+    /// Both the append-only file and RDB snapshots.
     Both,
-    /// Neither.
+    /// No persistence.
     None,
 }
 
 impl Persistence {
-    /// The name in the model's JSON.
+    /// Returns the name of the persistence mode in the model's JSON.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -161,24 +167,25 @@ impl Persistence {
     }
 }
 
-/// Something in a configuration that redis-server refuses, or that we can't judge.
+/// A part of a configuration that redis-server rejects, or that Plimsoll can't evaluate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConfigProblem {
-    /// Where.
+    /// The place of the offending line or argument.
     pub place: Place,
-    /// The directive, where one is named.
+    /// The name of the offending directive, if the problem concerns one.
     pub directive: Option<String>,
-    /// Whether the server does not know the directive: then its name may be any text.
+    /// True if the server does not recognise the directive, whose name may then be arbitrary text.
     pub is_unknown: bool,
-    /// What is wrong; never a secret value.
+    /// The description of the problem, which never contains a secret value.
     pub message: String,
-    /// Whether every version in use refuses it. Else it is an unknown fact.
+    /// True if every server version that the image may contain rejects the line. Otherwise the problem counts as an
+    /// unknown fact.
     pub certain: bool,
 }
 
 impl ConfigProblem {
-    /// What the message quotes of the configuration. All else in it is a name or number of Redis, and so is the directive of
-    /// another version.
+    /// Returns the user's text that the message quotes: the name of a directive that no Redis version has. Everything
+    /// else in the message is a name or number defined by Redis.
     #[must_use]
     pub fn quoted(&self) -> Option<String> {
         self.directive.clone().filter(|name| self.is_unknown && !crate::redis::is_directive(name))

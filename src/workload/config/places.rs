@@ -1,4 +1,4 @@
-//! From the places of the grammar to places in objects: every line and word traced back to where somebody wrote it.
+//! Traces each line and argument of a server's configuration back to its place in a Kubernetes object.
 
 use std::collections::BTreeMap;
 
@@ -11,37 +11,37 @@ use crate::workload::start::Startup;
 use crate::workload::start::entrypoint::Written;
 use crate::workload::start::way::StartCommand;
 
-/// From the places of the grammar to places in objects.
+/// Maps the origins that the redis.conf parser reports to places in Kubernetes objects.
 #[derive(Debug)]
 pub(crate) struct Places {
-    /// The server's container.
-    container: Place,
-    /// The files that are an object's, by their path in the container.
+    /// The place of the server's container.
+    container_place: Place,
+    /// The configuration files that come from Kubernetes objects, by their path in the container.
     files: BTreeMap<String, Box<File>>,
-    /// The position of the command line in the manifest, if any, and the lengths of its lists.
+    /// The position of the server's command line in the manifest's `command` and `args`, if it is written there.
     written: Option<Written>,
     command_words: usize,
     args_words: usize,
-    /// The location of words that are neither in `command` nor in `args`.
+    /// The place to report for arguments that are in neither `command` nor `args`.
     elsewhere: Place,
-    /// The location of the start script.
+    /// The place of the start script.
     script: Option<Place>,
 }
 
 #[derive(Debug)]
 struct File {
     place: Place,
-    /// Lines beyond are those that the start script appends.
+    /// The number of lines of the file in its object. Any later line was appended by the start script.
     lines: u32,
 }
 
 impl Places {
-    /// The places of one way to start, whose words are at `written`.
-    pub(crate) fn new(start: &Startup, (way, written): (&StartCommand, Option<Written>), loaded: &Loaded) -> Self {
+    /// Builds the places for one execution path, whose arguments are at `position` in the manifest.
+    pub(crate) fn new(start: &Startup, (command, position): (&StartCommand, Option<Written>), loaded: &Loaded) -> Self {
         let mut files = BTreeMap::new();
         for path in &loaded.files {
             if !files.contains_key(path)
-                && let Some(source) = start.source_of(way, path)
+                && let Some(source) = start.source_of(command, path)
             {
                 let lines = lines_of(&source.text);
                 files.insert(path.clone(), Box::new(File { place: source.place, lines }));
@@ -51,20 +51,20 @@ impl Places {
         Self {
             script: start.process.script_at.clone(),
             elsewhere: find_fallback_place(start).unwrap_or_else(|| container.clone()),
-            container,
+            container_place: container,
             files,
-            written,
+            written: position,
             command_words: list(start.container, "/command").len(),
             args_words: list(start.container, "/args").len(),
         }
     }
 
-    /// The location of a file; `None` if it does not come from an object.
+    /// Returns the place of a configuration file; `None` if the file does not come from a Kubernetes object.
     pub(crate) fn of_file(&self, path: &str) -> Option<Place> {
         self.files.get(path).map(|file| file.place.clone())
     }
 
-    /// Whether a line is an argument's, or one that a script writes.
+    /// Returns true if a directive comes from a command-line argument or from a line that a script writes.
     pub(crate) fn is_made(&self, origin: &Origin) -> bool {
         match origin {
             Origin::File { path, line } => self.files.get(&**path).is_none_or(|file| *line > file.lines),
@@ -73,36 +73,36 @@ impl Places {
         }
     }
 
-    /// The location of a directive.
+    /// Returns the place in a Kubernetes object where the directive with this origin is written.
     pub(crate) fn of_origin(&self, origin: &Origin) -> Place {
         match origin {
             Origin::File { path, line } => match self.files.get(&**path) {
                 Some(file) => Place { line: (*line <= file.lines).then_some(*line), ..file.place.clone() },
-                // A script writes it.
-                None => self.script.clone().unwrap_or_else(|| self.container.clone()),
+                // The file comes from no object, so a script writes it.
+                None => self.script.clone().unwrap_or_else(|| self.container_place.clone()),
             },
-            Origin::Stdin { .. } => self.container.clone(),
+            Origin::Stdin { .. } => self.container_place.clone(),
             Origin::Args { index } => self.of_word(*index),
         }
     }
 
     pub(crate) fn container(&self) -> Place {
-        self.container.clone()
+        self.container_place.clone()
     }
 
-    fn of_word(&self, word: usize) -> Place {
-        let Some((list, index)) = self.written.map(|written| written.place(word)) else {
+    fn of_word(&self, argument_index: usize) -> Place {
+        let Some((list, index)) = self.written.map(|written| written.place(argument_index)) else {
             return self.elsewhere.clone();
         };
         let words = if list == "command" { self.command_words } else { self.args_words };
         if index >= words {
             return self.elsewhere.clone();
         }
-        Place { at: self.container.at.join(list).key(index), ..self.container.clone() }
+        Place { at: self.container_place.at.join(list).key(index), ..self.container_place.clone() }
     }
 }
 
-/// The variable that the entrypoint appends, else the start script.
+/// Returns the place of the variable that the entrypoint appends to the command line, or else of the start script.
 fn find_fallback_place(start: &Startup) -> Option<Place> {
     let variable = flags_variable(start.container, &start.process);
     let env: &[Value] = list(start.container, "/env");
@@ -116,7 +116,7 @@ fn find_fallback_place(start: &Startup) -> Option<Place> {
     }
 }
 
-/// How many lines a text has, with a last one that does not end.
+/// Counts the lines of a text, including a last line without a newline.
 pub(crate) fn lines_of(text: &str) -> u32 {
     let text = text.as_bytes();
     let ended = memchr::memchr_iter(b'\n', text).count();

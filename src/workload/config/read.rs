@@ -1,5 +1,5 @@
-//! What a server or Sentinel reads at start: each of its ways to start handed to the grammar of redis-server, and what
-//! they have in common.
+//! Reads the configuration of a server or Sentinel: loads it on each execution path, and keeps the values that all
+//! paths share.
 
 use super::directives::Directives;
 use super::load::{LoadedWay, distinguish_ways};
@@ -16,39 +16,40 @@ use crate::workload::resources::read_cpu_limit;
 use crate::workload::start::Startup;
 use crate::workload::start::way::StartCommand;
 
-/// What was read, and what later steps need of it.
+/// The effective configuration of a server, with the per-path details that later steps need.
 pub(crate) struct Read {
     pub(crate) config: Config,
-    /// What each way to start comes to; at least one.
+    /// The configuration that the server loads on each execution path. The list is never empty.
     pub(crate) ways: Vec<LoadedWay>,
 }
 
 impl Read {
-    /// What the first way to start loads.
+    /// Returns the configuration that the server loads on the first execution path.
     pub(crate) fn loaded(&self) -> Option<&Loaded> {
-        self.ways.first().map(|way| &*way.loaded)
+        self.ways.first().map(|path_config| &*path_config.loaded)
     }
 
-    /// Returns true if the server ends at once, since it refuses its configuration or finds no file.
+    /// Returns true if the server exits at startup, because it rejects its configuration or can't find the file.
     pub(crate) fn fails_to_start(&self) -> bool {
-        let is_missing = self.ways.iter().any(|way| way.loaded.problems.iter().any(is_unopened));
+        let is_missing = self.ways.iter().any(|path_config| path_config.loaded.problems.iter().any(is_unopened));
         is_missing || find_refusal(&self.config.problems).is_some()
     }
 
-    /// Whether all ways to start say the same of something.
-    pub(crate) fn are_alike<T: PartialEq>(&self, of: impl Fn(&Loaded) -> T) -> bool {
-        let mut said = self.ways.iter().map(|way| of(&way.loaded));
-        let first = said.next();
-        said.all(|other| Some(&other) == first.as_ref())
+    /// Returns true if `read_value` gives the same result on all execution paths.
+    pub(crate) fn are_alike<T: PartialEq>(&self, read_value: impl Fn(&Loaded) -> T) -> bool {
+        let mut values = self.ways.iter().map(|path_config| read_value(&path_config.loaded));
+        let first = values.next();
+        values.all(|other| Some(&other) == first.as_ref())
     }
 }
 
 /// Reads the configuration of one container.
-pub(crate) fn read_config(start: &Startup, sentinel: bool) -> Read {
+pub(crate) fn read_config(start: &Startup, is_sentinel: bool) -> Read {
     let process = &start.process;
     let unfollowed = [StartCommand::default()];
-    let given = if process.ways.is_empty() { &unfollowed } else { process.ways.as_slice() };
-    let ways: Vec<LoadedWay> = given.iter().map(|way| LoadedWay::read(start, way, sentinel)).collect();
+    let commands = if process.ways.is_empty() { &unfollowed } else { process.ways.as_slice() };
+    let path_configs: Vec<LoadedWay> =
+        commands.iter().map(|command| LoadedWay::read(start, command, is_sentinel)).collect();
     let is_unfollowed = process.ways.is_empty() && process.scripted && !flavours::makes_command_line(process);
     let is_spent = start.pod.meter.is_spent().then_some(Needs::Budget);
     let hidden = match &process.unseen {
@@ -57,28 +58,29 @@ pub(crate) fn read_config(start: &Startup, sentinel: bool) -> Read {
         None => process.changes.clone(),
     };
     let hidden = is_spent.or(hidden);
-    let unseen = hidden.clone().or_else(|| ways.iter().find_map(LoadedWay::unseen));
-    let problems = collect_problems(&ways);
+    let unseen = hidden.clone().or_else(|| path_configs.iter().find_map(LoadedWay::unseen));
+    let problems = collect_problems(&path_configs);
     let directives = Directives {
-        hidden: hidden.or_else(|| find_refusal(&problems)).or_else(|| find_unopened_file(start, &ways)),
-        ways: ways.clone(),
+        hidden: hidden.or_else(|| find_refusal(&problems)).or_else(|| find_unopened_file(start, &path_configs)),
+        ways: path_configs.clone(),
         is_scripted: is_scripted(start),
         assumed: Vec::new(),
     };
-    let needs_newest = ways.iter().any(|way| way.takes_options && !way.loaded.takes_options);
+    let needs_newest =
+        path_configs.iter().any(|path_config| path_config.takes_options && !path_config.loaded.takes_options);
     let config = Config {
-        maxmemory: directives.known("maxmemory", |way| {
-            let (value, origin) = way.loaded.maxmemory()?;
-            Some(Setting { value: value.0, origin: way.places.of_origin(origin) })
+        maxmemory: directives.known("maxmemory", |path_config| {
+            let (value, origin) = path_config.loaded.maxmemory()?;
+            Some(Setting { value: value.0, origin: path_config.places.of_origin(origin) })
         }),
-        maxmemory_policy: directives.known("maxmemory-policy", |way| {
-            let (value, origin) = way.loaded.maxmemory_policy()?;
-            Some(Setting { value, origin: way.places.of_origin(origin) })
+        maxmemory_policy: directives.known("maxmemory-policy", |path_config| {
+            let (value, origin) = path_config.loaded.maxmemory_policy()?;
+            Some(Setting { value, origin: path_config.places.of_origin(origin) })
         }),
-        persistence: read_persistence(&directives, |way| derive_persistence(way, start)),
-        persistence_chosen: ways.iter().any(chooses_persistence),
+        persistence: read_persistence(&directives, |path_config| derive_persistence(path_config, start)),
+        persistence_chosen: path_configs.iter().any(chooses_persistence),
         image_command: flavours::running_default_command(start),
-        files: files_of(&ways),
+        files: files_of(&path_configs),
         replica_buffer_bytes: replica_buffer(&directives),
         master_from_environment: flavours::master_host(start),
         problems,
@@ -92,19 +94,19 @@ pub(crate) fn read_config(start: &Startup, sentinel: bool) -> Read {
         hidden_reading: None,
         delivery_assumptions: Vec::from_iter(needs_newest.then_some(Assumption::NewestVersion)),
     };
-    Read { config, ways }
+    Read { config, ways: path_configs }
 }
 
-fn chooses_persistence(way: &LoadedWay) -> bool {
-    way.loaded.persistence().aof || way.loaded.all("save").next().is_some()
+fn chooses_persistence(path_config: &LoadedWay) -> bool {
+    path_config.loaded.persistence().aof || path_config.loaded.all("save").next().is_some()
 }
 
-/// The files of objects that any way to start reads, each once.
-fn files_of(ways: &[LoadedWay]) -> Vec<Place> {
+/// Lists the places of the configuration files from Kubernetes objects that the server reads on any execution path.
+fn files_of(path_configs: &[LoadedWay]) -> Vec<Place> {
     let mut files: Vec<Place> = Vec::new();
-    for way in ways {
-        for place in way.loaded.files.iter().filter_map(|path| way.places.of_file(path)) {
-            if ways.len() == 1 || !files.contains(&place) {
+    for path_config in path_configs {
+        for place in path_config.loaded.files.iter().filter_map(|path| path_config.places.of_file(path)) {
+            if path_configs.len() == 1 || !files.contains(&place) {
                 files.push(place);
             }
         }
@@ -113,24 +115,28 @@ fn files_of(ways: &[LoadedWay]) -> Vec<Place> {
 }
 
 fn replica_buffer(directives: &Directives) -> Option<u64> {
-    let mut buffers = directives.ways.iter().map(|way| way.loaded.replica_output_buffer().0);
+    let mut buffers = directives.ways.iter().map(|path_config| path_config.loaded.replica_output_buffer().0);
     let first = buffers.next()?;
-    let is_seen = directives.hidden.is_none() && directives.ways.iter().all(|way| way.unseen().is_none());
+    let is_seen =
+        directives.hidden.is_none() && directives.ways.iter().all(|path_config| path_config.unseen().is_none());
     (is_seen && buffers.all(|other| other == first)).then_some(first)
 }
 
-fn read_persistence(directives: &Directives, writes: impl Fn(&LoadedWay) -> Persistence) -> Fact<Persistence> {
-    // Whether there are save points is not known where one may be given.
+fn read_persistence(
+    directives: &Directives,
+    persistence_of_path: impl Fn(&LoadedWay) -> Persistence,
+) -> Fact<Persistence> {
+    // Persistence is unknown if either `appendonly` or `save` may be set in a part that could not be read.
     let needs = directives.needs("appendonly").or_else(|| directives.needs("save"));
     if let Some(needs) = needs {
         return Fact::Unknown(needs);
     }
-    let mut found = directives.ways.iter().map(writes);
-    let Some(first) = found.next() else { return Fact::Unset };
-    if found.all(|other| other == first) { Fact::Set(first) } else { Fact::Unknown(distinguish_ways(&directives.ways)) }
+    let mut modes = directives.ways.iter().map(persistence_of_path);
+    let Some(first) = modes.next() else { return Fact::Unset };
+    if modes.all(|other| other == first) { Fact::Set(first) } else { Fact::Unknown(distinguish_ways(&directives.ways)) }
 }
 
-/// What it takes to see the values of a configuration that redis-server refuses.
+/// Returns the missing input that makes all values unknown if redis-server rejects the configuration; otherwise `None`.
 fn find_refusal(problems: &[ConfigProblem]) -> Option<Needs> {
     let is_refused = problems.iter().any(|problem| problem.certain);
     is_refused.then(|| {
@@ -138,10 +144,10 @@ fn find_refusal(problems: &[ConfigProblem]) -> Option<Needs> {
     })
 }
 
-/// The same of one whose file is not there: the server ends at once.
-fn find_unopened_file(start: &Startup, ways: &[LoadedWay]) -> Option<Needs> {
-    let way = ways.iter().find(|way| way.loaded.problems.iter().any(is_unopened))?;
-    let path = way.loaded.files.first()?;
+/// Returns the missing input that makes all values unknown if the configuration file does not exist; otherwise `None`.
+fn find_unopened_file(start: &Startup, path_configs: &[LoadedWay]) -> Option<Needs> {
+    let path_config = path_configs.iter().find(|path_config| path_config.loaded.problems.iter().any(is_unopened))?;
+    let path = path_config.loaded.files.first()?;
     Some(
         start
             .mounts
@@ -154,12 +160,13 @@ fn is_unopened(problem: &redis::Problem) -> bool {
     problem.stage == redis::Stage::Open && problem.origin.is_none()
 }
 
-fn derive_persistence(way: &LoadedWay, start: &Startup) -> Persistence {
-    let found = way.loaded.persistence();
-    let is_default = way.is_made && way.loaded.last("appendonly").is_none();
-    let aof = found.aof || (is_default && flavours::appends_by_default(start));
-    let is_off = way.is_made && way.loaded.all("save").next().is_none() && flavours::has_snapshots_off(start);
-    match (aof, found.rdb && !is_off) {
+fn derive_persistence(path_config: &LoadedWay, start: &Startup) -> Persistence {
+    let configured = path_config.loaded.persistence();
+    let is_default = path_config.is_made && path_config.loaded.last("appendonly").is_none();
+    let aof = configured.aof || (is_default && flavours::appends_by_default(start));
+    let is_off =
+        path_config.is_made && path_config.loaded.all("save").next().is_none() && flavours::has_snapshots_off(start);
+    match (aof, configured.rdb && !is_off) {
         (true, true) => Persistence::Both,
         (true, false) => Persistence::Aof,
         (false, true) => Persistence::Rdb,
@@ -167,47 +174,49 @@ fn derive_persistence(way: &LoadedWay, start: &Startup) -> Persistence {
     }
 }
 
-/// What redis-server refuses in any way to start. It ends the container for certain where it is refused in all of them, and
-/// no other start may come after.
-fn collect_problems(ways: &[LoadedWay]) -> Vec<ConfigProblem> {
+/// Collects the fatal configuration errors of all execution paths. An error is certain only if the server fails on
+/// every path, and the script can't start another server afterwards.
+fn collect_problems(path_configs: &[LoadedWay]) -> Vec<ConfigProblem> {
     let mut problems: Vec<ConfigProblem> = Vec::new();
-    let is_refused = ways.iter().all(refuses_to_start);
-    for way in ways {
-        for problem in way.loaded.problems.iter().filter(|problem| ends_server(problem)) {
+    let is_refused = path_configs.iter().all(refuses_to_start);
+    for path_config in path_configs {
+        for problem in path_config.loaded.problems.iter().filter(|problem| ends_server(problem)) {
             let origin = problem.origin.as_ref();
-            let is_made = origin.is_some_and(|origin| way.places.is_made(origin));
-            // What can't be seen of a word or of what a script writes is not an error: the fact that needs it says so.
+            let is_made = origin.is_some_and(|origin| path_config.places.is_made(origin));
+            // A placeholder in an argument or a script's output is no error: the affected fact is reported as unknown
+            // instead.
             if problem.placeholder && is_made {
                 continue;
             }
-            let place = origin.map_or_else(|| way.places.container(), |origin| way.places.of_origin(origin));
+            let place =
+                origin.map_or_else(|| path_config.places.container(), |origin| path_config.places.of_origin(origin));
             let is_unknown = problem.kind == redis::ProblemKind::UnknownDirective;
             let unknown = problem.directive.as_deref().filter(|_| is_unknown);
             let message = match unknown.and_then(redis::find_meant_directive) {
                 Some(meant) => format!("{} (did you mean `{meant}`?)", problem.message),
                 None => problem.message.clone(),
             };
-            let found = ConfigProblem {
+            let config_problem = ConfigProblem {
                 place: Place { column: problem.column, ..place },
                 directive: problem.directive.clone(),
                 is_unknown,
                 message,
                 certain: problem.certain && is_refused,
             };
-            if !problems.contains(&found) {
-                problems.push(found);
+            if !problems.contains(&config_problem) {
+                problems.push(config_problem);
             }
         }
     }
     problems
 }
 
-fn refuses_to_start(way: &LoadedWay) -> bool {
-    let is_certain = way.loaded.problems.iter().any(|problem| problem.certain);
-    is_certain && way.after != After::GoesOn && way.hidden.is_none()
+fn refuses_to_start(path_config: &LoadedWay) -> bool {
+    let is_certain = path_config.loaded.problems.iter().any(|problem| problem.certain);
+    is_certain && path_config.after != After::GoesOn && path_config.hidden.is_none()
 }
 
-/// Whether a server that reads this ends at once: it refuses it, or crashes.
+/// Returns true if the problem stops the server at startup, by a rejected configuration or a crash.
 fn ends_server(problem: &redis::Problem) -> bool {
     matches!(problem.stage, redis::Stage::Config | redis::Stage::Crash)
 }
@@ -221,8 +230,8 @@ mod tests {
     use crate::kubernetes::Snapshot;
     use crate::workload::{Config, Workload};
 
-    /// The container of a Pod that starts with this script.
-    fn config_of(script: &str) -> Config {
+    /// Returns the configuration of a container that runs `script` with `sh -c`.
+    fn read_config_of_script(script: &str) -> Config {
         let container = json!({"name": "a", "image": "redis:7.4", "command": ["sh", "-c", script]});
         let pod = json!({
             "apiVersion": "v1", "kind": "Pod", "metadata": {"name": "a"}, "spec": {"containers": [container]},
@@ -232,16 +241,18 @@ mod tests {
     }
 
     #[test]
-    fn what_a_branch_adds_hides_nothing_else() {
-        let config =
-            config_of("E=; if [ -f /data/m ]; then E='--replicaof m 6379'; fi\nexec redis-server --maxmemory 700mb $E");
+    fn a_conditional_option_makes_only_its_own_directive_unknown() {
+        let config = read_config_of_script(
+            "E=; if [ -f /data/m ]; then E='--replicaof m 6379'; fi\nexec redis-server --maxmemory 700mb $E",
+        );
         assert_eq!(config.maxmemory.value().map(|setting| setting.value), Some(700 << 20));
-        let config = config_of("E=; [ -f /data/m ] && E='--maxmemory 1gb'; exec redis-server --maxmemory 700mb $E");
+        let config =
+            read_config_of_script("E=; [ -f /data/m ] && E='--maxmemory 1gb'; exec redis-server --maxmemory 700mb $E");
         assert!(config.maxmemory.is_unknown());
     }
 
     #[test]
-    fn what_well_known_charts_ask_around_hides_nothing() {
+    fn common_chart_script_commands_keep_maxmemory_known() {
         let file = "F=/tmp/redis.conf; rm -f $F /tmp/init.log";
         let start = "echo 'maxmemory 700mb' >> $F; exec redis-server $F";
         for (script, is_known) in [
@@ -254,13 +265,13 @@ mod tests {
             ("F=${REDIS_VERSION:-/tmp/redis.conf}", false),
             ("F=${CACHE_PORT:-/tmp/redis.conf}", false),
         ] {
-            let config = config_of(&format!("{file}\n{script}\n{start}"));
+            let config = read_config_of_script(&format!("{file}\n{script}\n{start}"));
             assert_eq!(config.maxmemory.is_known(), is_known, "{script}: {:?}", config.maxmemory);
         }
     }
 
     #[test]
-    fn what_a_container_beside_it_may_set_is_unknown() {
+    fn maxmemory_is_unknown_if_a_sidecar_may_set_it() {
         let is_known = |image: &str, script: &str| {
             let server = json!({"name": "a", "image": "redis:7.4", "args": ["--maxmemory", "700mb"]});
             let tune = json!([{"name": "TUNE", "value": "config set maxmemory 0"}]);
@@ -292,14 +303,14 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_is_certain_where_every_way_meets_one() {
-        let is_certain = |script: &str| config_of(script).problems.iter().any(|problem| problem.certain);
+    fn a_config_error_is_certain_only_if_every_path_has_one() {
+        let is_certain = |script: &str| read_config_of_script(script).problems.iter().any(|problem| problem.certain);
         assert!(is_certain("E=; [ -f /data/m ] && E='--appendonly yes'; exec redis-server --maxmemory 1x $E"));
         assert!(!is_certain("E=; [ -f /data/m ] && E='--maxmemory 1x'; exec redis-server $E"));
     }
 
     #[test]
-    fn what_is_set_while_the_server_runs_is_unknown() {
+    fn maxmemory_is_unknown_if_the_script_may_change_it_at_runtime() {
         let runs = "redis-server --daemonize yes --maxmemory 700mb";
         for (then, is_known) in [
             ("redis-cli ping", true),
@@ -316,7 +327,7 @@ mod tests {
             ("redis-cli shutdown\nredis-server --maxmemory 700mb", true),
             ("redis-sentinel /data/sentinel.conf", true),
         ] {
-            let config = config_of(&format!("{runs}\n{then}\ntail -f /dev/null"));
+            let config = read_config_of_script(&format!("{runs}\n{then}\ntail -f /dev/null"));
             assert_eq!(config.maxmemory.is_known(), is_known, "{then}: {:?}", config.maxmemory);
         }
     }
@@ -337,7 +348,7 @@ mod tests {
         assert!(config.problems.iter().any(|problem| problem.certain && problem.message.contains("without end")));
     }
 
-    /// The configuration of a container that mounts a ConfigMap with an empty `redis.conf` at `/c`.
+    /// Returns the configuration of a container that mounts a ConfigMap with an empty `redis.conf` at `/c`.
     fn config_with_file(container: serde_json::Value) -> Config {
         let map =
             json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "c"}, "data": {"redis.conf": ""}});
@@ -351,13 +362,13 @@ mod tests {
         workload.containers[0].config.clone().unwrap()
     }
 
-    /// What it takes to see the maxmemory of a server that this script starts.
-    fn needs_of_script(script: &str) -> Option<String> {
-        config_of(script).maxmemory.needs().map(ToString::to_string)
+    /// Returns the missing input for the maxmemory of the server that `script` starts; `None` if maxmemory is known.
+    fn find_missing_input_for_maxmemory(script: &str) -> Option<String> {
+        read_config_of_script(script).maxmemory.needs().map(ToString::to_string)
     }
 
     #[test]
-    fn a_file_that_is_not_there_leaves_maxmemory_open_and_is_named() {
+    fn a_missing_config_file_is_named_as_the_missing_input() {
         let needs = |file: &str| config_with_file(json!({"args": [file]})).maxmemory.needs().map(ToString::to_string);
         assert_eq!(needs("/c/redis.conf"), None);
         assert_eq!(needs("/c/none.conf").as_deref(), Some("key none.conf of ConfigMap c, which has redis.conf"));
@@ -365,7 +376,7 @@ mod tests {
 
     #[test]
     fn several_servers_are_distinguished_from_branches() {
-        let read_needs = |script: &str| needs_of_script(script).unwrap();
+        let read_needs = |script: &str| find_missing_input_for_maxmemory(script).unwrap();
         let beside = read_needs("redis-server --maxmemory 300mb & redis-server --port 6380 --maxmemory 100mb; wait");
         assert!(beside.contains("several side by side"), "{beside}");
         let behind = read_needs("redis-server --maxmemory 300mb || redis-server");
@@ -376,8 +387,8 @@ mod tests {
     }
 
     #[test]
-    fn a_value_that_is_not_known_is_not_missing() {
-        let config = config_of("exec redis-server --maxmemory $(cat /etc/limit)");
+    fn an_unknown_option_value_is_not_a_config_error() {
+        let config = read_config_of_script("exec redis-server --maxmemory $(cat /etc/limit)");
         assert!(config.maxmemory.is_unknown());
         assert_eq!(config.problems, []);
     }
