@@ -1,38 +1,40 @@
-//! The places where a text names a directive.
+//! Finds the occurrences of a directive's name in a text, such as a script or a configuration file.
 
 use memchr::memmem;
 
-/// The rest of the names of other directives that begin with `maxmemory`.
+/// The suffixes of other directives whose names begin with `maxmemory-`, which must not count as mentions of
+/// `maxmemory`.
 const LONGER_NAMES: [&str; 4] = ["policy", "samples", "clients", "eviction"];
 
-/// One place where a text names a directive.
+/// One occurrence of a directive's name in a text, classified by the value that follows it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Mention<'a> {
-    /// The value is 0, which sets no bound.
+    /// The directive is set to 0, which means no limit.
     Zero,
-    /// An option with a plain value, after which no variable can add another one.
+    /// The directive is a command-line option with this literal value, and no later variable can repeat the option.
     LastOption(&'a str),
     Other,
 }
 
-/// Finds a directive in a text, in any case, and with `_` for `-` as in the name of a variable. Comment lines don't count.
-pub(super) fn find_mentions<'a>(name: &str, text: &'a str) -> Vec<Mention<'a>> {
+/// Finds a directive's name in a text, ignoring case and comment lines. `_` matches `-`, so that variable names count
+/// too.
+pub(super) fn find_mentions<'a>(directive: &str, text: &'a str) -> Vec<Mention<'a>> {
     let plain = text.to_ascii_lowercase().replace('_', "-");
     let last_variable = text.rfind(['$', '`']);
-    let finder = memmem::Finder::new(name);
+    let finder = memmem::Finder::new(directive);
     let mut mentions = Vec::new();
     let mut offset = 0;
     for line in plain.split_inclusive('\n') {
         let is_comment = line.trim_start().starts_with('#');
         for start in finder.find_iter(line.as_bytes()).filter(|_| !is_comment) {
-            let (before, after) = (line.get(..start).unwrap_or_default(), line.get(start + name.len()..));
+            let (before, after) = (line.get(..start).unwrap_or_default(), line.get(start + directive.len()..));
             let longer = after.and_then(|after| after.strip_prefix('-')).unwrap_or_default();
             if LONGER_NAMES.iter().any(|rest| longer.starts_with(rest)) {
                 continue;
             }
-            let value = read_value(text.get(offset + start + name.len()..offset + line.len()).unwrap_or_default());
+            let value = read_value(text.get(offset + start + directive.len()..offset + line.len()).unwrap_or_default());
             let is_last = last_variable.is_none_or(|at| at < offset + start);
-            // `CONFIG SET maxmemory 0` would take our bound away again.
+            // `CONFIG SET maxmemory 0` is not harmless: it would remove the maxmemory that Plimsoll adds.
             let is_config_set = before.trim_end_matches([' ', '\t', '"', '\'']).ends_with("set");
             mentions.push(match value {
                 Some("0" | "0mb" | "0gb") if !is_config_set => Mention::Zero,
@@ -45,10 +47,10 @@ pub(super) fn find_mentions<'a>(name: &str, text: &'a str) -> Vec<Mention<'a>> {
     mentions
 }
 
-/// Returns the plain word after a directive's name.
-fn read_value(after: &str) -> Option<&str> {
+/// Returns the literal value at the start of the text that follows a directive's name.
+fn read_value(text_after_name: &str) -> Option<&str> {
     const MAX_BYTES: usize = 32;
-    let value = after.strip_prefix([' ', '\t'])?.trim_start_matches([' ', '\t', '"', '\'']);
+    let value = text_after_name.strip_prefix([' ', '\t'])?.trim_start_matches([' ', '\t', '"', '\'']);
     let length = value.bytes().take(MAX_BYTES).take_while(|byte| byte.is_ascii_alphanumeric() || *byte == b'-').count();
     let (value, rest) = value.split_at_checked(length)?;
     let is_whole = rest.is_empty() || rest.starts_with([' ', '\t', '\r', '\n', '"', '\'', ';']);
@@ -60,7 +62,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn tells_zero_and_last_options_from_other_mentions() {
+    fn classifies_zero_values_last_options_and_other_mentions() {
         for (text, expected) in [
             ("# maxmemory <bytes>\nmaxmemory-policy allkeys-lru\nMAXMEMORY_SAMPLES=5", &[][..]),
             ("maxmemory 0\necho 'maxmemory \"0\"'\n--maxmemory 0", &[Mention::Zero; 3]),

@@ -1,7 +1,8 @@
-//! The fallback for starts that the interpreter can't follow: a search through every text that the Pod can reach.
+//! The fallback for start scripts that the interpreter can't follow: a search through every text that the Pod can read.
 //!
-//! A directive that no text names is unset, and one that only the server's last options name has their value. Both need all
-//! configuration to be in sight (`sight.rs`), and a place where an option is the last word.
+//! A directive is assumed unset if no text names it. If only the server's final options name it, it has their value.
+//! Both conclusions require that the texts contain all configuration (`sight.rs`), and that an option can be appended
+//! to the command line.
 
 mod mentions;
 mod sight;
@@ -29,20 +30,21 @@ use crate::redis::has_placeholder;
 const DIRECTIVES: [(&str, FactName); 2] =
     [("maxmemory", FactName::MaxmemoryBytes), ("maxmemory-policy", FactName::MaxmemoryPolicy)];
 
-/// Fills in maxmemory and its policy for the servers of which the interpreter could not tell them.
+/// Infers maxmemory and its policy by a text search, for each server for which the interpreter left them unknown.
 pub(super) fn fill_in_by_search(pod: &Pod, workload: &mut Workload) {
-    // The interpreter may have spent the Pod's own meter.
+    // The search gets a new meter, since the interpreter may have used up the Pod's work budget.
     let meter = Meter::new(pod.inventory.budget());
     let mut texts = None;
     for server in &mut workload.containers {
         let Some(container) = server.at.find(pod.object).filter(|_| needs_search(server)) else { continue };
         let Some(texts) = texts.get_or_insert_with(|| collect_texts(pod, &meter)) else { break };
-        let Some(last_word) = server.config.as_ref().and_then(|config| config.last_word.clone()) else { continue };
-        let options = read_options(container, &last_word);
-        let is_open = last_word != LastWord::Script && options.iter().any(|words| has_open_option(words));
-        if !is_open && is_all_in_sight(pod, container, &options, texts, &meter) {
+        let Some(option_place) = server.config.as_ref().and_then(|config| config.last_word.clone()) else { continue };
+        let options = read_options(container, &option_place);
+        let has_placeholder_option =
+            option_place != LastWord::Script && options.iter().any(|words| has_open_option(words));
+        if !has_placeholder_option && is_all_in_sight(pod, container, &options, texts, &meter) {
             let origin = Place::new(ObjectRef::of(pod.object), server.at.clone());
-            fill_in(server, last_word, &options, texts, &origin);
+            fill_in(server, option_place, &options, texts, &origin);
         }
     }
     workload.is_cut_short |= meter.is_cut_short();
@@ -59,10 +61,10 @@ fn needs_search(container: &Container) -> bool {
     config.maxmemory.is_unknown() || config.maxmemory_policy.is_unknown()
 }
 
-/// Returns true if a placeholder stands where an option could, and so may become any.
-fn has_open_option(words: &str) -> bool {
+/// Returns true if a placeholder is at a position where an option could be, so that it may expand to any option.
+fn has_open_option(command_line: &str) -> bool {
     let mut before = "";
-    for word in words.split_whitespace() {
+    for word in command_line.split_whitespace() {
         if has_placeholder(word.as_bytes()) && !before.starts_with("--") {
             return true;
         }
@@ -71,9 +73,10 @@ fn has_open_option(words: &str) -> bool {
     false
 }
 
-/// Returns the texts that end the server's command line: one for each command of an inline script, else one.
-fn read_options(container: &Value, last_word: &LastWord) -> Vec<String> {
-    match last_word {
+/// Returns the texts that end the server's command line: its arguments, its flags variable, or each server command of
+/// an inline script.
+fn read_options(container: &Value, option_place: &LastWord) -> Vec<String> {
+    match option_place {
         LastWord::Args => {
             let words: Vec<_> = said(container, "/command").chain(said(container, "/args")).collect();
             vec![words.join(" ")]
@@ -88,28 +91,34 @@ fn read_options(container: &Value, last_word: &LastWord) -> Vec<String> {
     }
 }
 
-fn fill_in(server: &mut Container, last_word: LastWord, options: &[String], texts: &[String], origin: &Place) {
+fn fill_in(
+    server: &mut Container,
+    option_place: LastWord,
+    final_options: &[String],
+    pod_texts: &[String],
+    origin: &Place,
+) {
     let mut unknown = unknown_facts_of(server);
     let Some(config) = &mut server.config else { return };
-    let mut found = Vec::new();
+    let mut inferred_facts = Vec::new();
     for (name, fact) in DIRECTIVES {
         if unknown.iter().all(|unknown| unknown.fact != fact) {
             continue;
         }
-        let value = match search(name, options, texts) {
+        let value = match search(name, final_options, pod_texts) {
             Search::Unset => None,
             Search::Given(value) => Some(value),
             Search::Named => break,
         };
         config.assume(name, value, origin);
         if config.maxmemory.is_unknown() {
-            break; // The value is not a size.
+            break; // The value is not a valid size, so maxmemory stays unknown.
         }
-        found.push(fact);
+        inferred_facts.push(fact);
     }
-    if !found.is_empty() {
-        unknown.retain(|unknown| found.contains(&unknown.fact));
-        server.delivery = match last_word {
+    if !inferred_facts.is_empty() {
+        unknown.retain(|unknown| inferred_facts.contains(&unknown.fact));
+        server.delivery = match option_place {
             LastWord::Args => Delivery::Args,
             LastWord::Env(name) => Delivery::Env(name),
             LastWord::Script => Delivery::in_script(),
@@ -121,21 +130,21 @@ fn fill_in(server: &mut Container, last_word: LastWord, options: &[String], text
 /// The result of a search for a directive.
 enum Search<'a> {
     Unset,
-    /// The server's last options give this value, and no other text names one.
+    /// The server's final options set this value, and no other text sets the directive.
     Given(&'a str),
-    /// Some text names it, to an effect that only the interpreter could tell.
+    /// A text names the directive, but only the interpreter could determine the effect.
     Named,
 }
 
-fn search<'a>(name: &str, options: &'a [String], texts: &[String]) -> Search<'a> {
-    let mentions = texts.iter().flat_map(|text| find_mentions(name, text));
+fn search<'a>(directive: &str, final_options: &'a [String], pod_texts: &[String]) -> Search<'a> {
+    let mentions = pod_texts.iter().flat_map(|text| find_mentions(directive, text));
     let count = mentions.filter(|mention| *mention != Mention::Zero).count();
     if count == 0 {
         return Search::Unset;
     }
     let mut values = Vec::new();
-    for text in options {
-        match find_mentions(name, text).pop() {
+    for text in final_options {
+        match find_mentions(directive, text).pop() {
             Some(Mention::LastOption(value)) => values.push(value),
             _ => return Search::Named,
         }

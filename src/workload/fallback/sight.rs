@@ -1,4 +1,5 @@
-//! Whether configuration may reach a server from somewhere that no text shows: a Secret, an image, a volume, a download.
+//! Checks whether a server may get configuration from a source that the text search can't read: a Secret, an image, a
+//! volume or a download.
 
 use serde_json::Value;
 
@@ -10,24 +11,32 @@ use crate::workload::flavours::Flavours;
 use crate::workload::start::images::Images;
 use crate::workload::start::pod::Pod;
 
-/// Programs that bring in or decode text.
+/// Programs that download or decode text, and so may produce configuration that the search can't read.
 const FETCHERS: [&str; 11] =
     ["curl", "fetch", "wget", "git", "aws", "gsutil", "az", "vault", "kubectl", "base64", "tar"];
-/// Parts of the names of volumes that hold certificates, passwords or users, and no directives.
+/// Substrings of the names of volumes that contain certificates, passwords or users rather than directives.
 const CREDENTIALS: [&str; 8] = ["tls", "ssl", "cert", "passw", "auth", "acl", "token", "credential"];
-/// Files that Sentinels and Cluster nodes keep for themselves.
+/// The files in which Sentinels and Cluster nodes store their own state.
 const STATE_FILES: [&str; 2] = ["sentinel.conf", "nodes.conf"];
-/// Work of comparing two names.
+/// The cost of comparing two names, in units of the work budget.
 const WORK_OF_NAME: usize = 64;
 
-/// Returns true if `texts` hold all that configures a server. `options` end its command line.
-pub(super) fn is_all_in_sight(pod: &Pod, server: &Value, options: &[String], texts: &[String], meter: &Meter) -> bool {
-    if pod.is_injected() || !meter.work(4 * texts.iter().map(String::len).sum::<usize>()) {
+/// Returns true if `pod_texts` contain all configuration of a server. `final_options` are the texts that end its
+/// command line.
+pub(super) fn is_all_in_sight(
+    pod: &Pod,
+    server: &Value,
+    final_options: &[String],
+    pod_texts: &[String],
+    meter: &Meter,
+) -> bool {
+    if pod.is_injected() || !meter.work(4 * pod_texts.iter().map(String::len).sum::<usize>()) {
         return false;
     }
-    let given: Vec<&str> = options.iter().flat_map(|text| split_words(text)).filter(|word| is_file(word)).collect();
+    let argument_files: Vec<&str> =
+        final_options.iter().flat_map(|text| split_words(text)).filter(|word| is_file(word)).collect();
     let mut files = Vec::new();
-    for word in texts.iter().flat_map(|text| split_words(text)) {
+    for word in pod_texts.iter().flat_map(|text| split_words(text)) {
         if FETCHERS.contains(&base_name(word)) {
             return false;
         }
@@ -35,31 +44,32 @@ pub(super) fn is_all_in_sight(pod: &Pod, server: &Value, options: &[String], tex
             files.push(word);
         }
     }
-    if !meter.work(WORK_OF_NAME * files.len() * (1 + given.len())) {
+    if !meter.work(WORK_OF_NAME * files.len() * (1 + argument_files.len())) {
         return false;
     }
-    // A file that only the command line names is made by nothing that we see.
-    let is_made =
-        |file: &&str| files.iter().filter(|other| base_name(other) == base_name(file)).count() > options.len();
-    if !given.iter().all(is_made) {
+    // If only the command line names a configuration file, no visible script or ConfigMap creates it, so its content is
+    // unknown.
+    let is_named_elsewhere =
+        |file: &&str| files.iter().filter(|other| base_name(other) == base_name(file)).count() > final_options.len();
+    if !argument_files.iter().all(is_named_elsewhere) {
         return false;
     }
-    files.retain(|file| !given.contains(file) && !STATE_FILES.contains(&base_name(file)));
-    let sight = Sight { pod, meter, texts, other_files: &files };
+    files.retain(|file| !argument_files.contains(file) && !STATE_FILES.contains(&base_name(file)));
+    let visibility = Sight { pod, meter, texts: pod_texts, other_files: &files };
     let others = list(pod.template, "/spec/initContainers").iter().chain(list(pod.template, "/spec/containers"));
-    let mut writers = others.filter(|other| !std::ptr::eq(*other, server) && sight.may_write_for(other, server));
-    sight.sees_all_of(server) && writers.all(|writer| sight.sees_all_of(writer)) && !meter.is_spent()
+    let mut writers = others.filter(|other| !std::ptr::eq(*other, server) && visibility.may_write_for(other, server));
+    visibility.sees_all_of(server) && writers.all(|writer| visibility.sees_all_of(writer)) && !meter.is_spent()
 }
 
-/// Splits a text into words and paths, without its comment lines.
+/// Splits a text into words and paths, and skips comment lines.
 fn split_words(text: &str) -> impl Iterator<Item = &str> {
     let lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
     let words =
         lines.flat_map(|line| line.split(|letter: char| !letter.is_alphanumeric() && !"/.-_*".contains(letter)));
-    words.map(|word| word.trim_start_matches('-')) // `${FILE:-/data/redis.conf}`
+    words.map(|word| word.trim_start_matches('-')) // This strips the dash in `${FILE:-/data/redis.conf}`.
 }
 
-/// Returns true if a word may name configuration files.
+/// Returns true if a word may name configuration files: it ends in `.conf`, or is an absolute path that ends in `*`.
 fn is_file(word: &str) -> bool {
     word.ends_with(".conf") || (word.starts_with('/') && word.ends_with('*'))
 }
@@ -68,13 +78,13 @@ struct Sight<'a> {
     pod: &'a Pod<'a>,
     meter: &'a Meter,
     texts: &'a [String],
-    /// The configuration files that texts name beside the server's own.
+    /// The configuration files that the Pod's texts name, other than those on the server's command line.
     other_files: &'a [&'a str],
 }
 
 impl Sight<'_> {
-    /// Returns true if a container shares a writable volume with the server. A sidecar counts only if the manifest says what
-    /// it runs: the others are exporters and agents.
+    /// Returns true if a container shares a writable volume with the server. A sidecar counts only if it has a
+    /// `command`, since other sidecars are exporters and agents.
     fn may_write_for(&self, container: &Value, server: &Value) -> bool {
         let is_init = list(self.pod.template, "/spec/initContainers").iter().any(|init| std::ptr::eq(init, container));
         let (mounts, shared) = (list(container, "/volumeMounts"), list(server, "/volumeMounts"));
@@ -97,7 +107,7 @@ impl Sight<'_> {
             && list(container, "/volumeMounts").iter().all(|mount| self.sees_mount(mount))
     }
 
-    /// Returns true if a variable comes from no Secret, or is named and used like a credential.
+    /// Returns true if a variable does not come from a Secret, or is named and used like a credential.
     fn sees_variable(&self, variable: &Value) -> bool {
         let (name, key) = (text(variable, "/name"), text(variable, "/valueFrom/secretKeyRef/key"));
         if key.is_empty() {
@@ -130,8 +140,8 @@ impl Sight<'_> {
         holds_credentials || is_data
     }
 
-    fn has_source(&self, volume: &str, source: &str) -> bool {
-        self.pod.volume(volume).and_then(|volume| member(volume, source)).is_some_and(|source| !source.is_null())
+    fn has_source(&self, volume_name: &str, source: &str) -> bool {
+        self.pod.volume(volume_name).and_then(|volume| member(volume, source)).is_some_and(|source| !source.is_null())
     }
 }
 
@@ -139,12 +149,14 @@ fn is_read_only(mount: &Value) -> bool {
     member(mount, "readOnly") == Some(&Value::Bool(true))
 }
 
-/// Returns true if a line gives a variable to a file or a server, and not as the value of a password or user.
-fn hands_on_whole(line: &str, variable: &str) -> bool {
-    let Some(at) = ["$", "${", "$("].iter().find_map(|sign| line.find(&format!("{sign}{variable}"))) else {
+/// Returns true if a script line passes a variable to a file or a server, other than as the value of a password or
+/// user.
+fn hands_on_whole(script_line: &str, variable_name: &str) -> bool {
+    let Some(at) = ["$", "${", "$("].iter().find_map(|sigil| script_line.find(&format!("{sigil}{variable_name}")))
+    else {
         return false;
     };
-    let before = line.get(..at).unwrap_or_default().to_ascii_lowercase();
+    let before = script_line.get(..at).unwrap_or_default().to_ascii_lowercase();
     let is_value = ["pass", "auth", "user", "-a "].iter().any(|word| before.contains(word));
-    !is_value && (line.contains('>') || line.contains("-server"))
+    !is_value && (script_line.contains('>') || script_line.contains("-server"))
 }

@@ -5,15 +5,15 @@ use serde_json::{Value, json};
 use crate::kubernetes::Snapshot;
 use crate::workload::{Delivery, Fact, Role, Workload};
 
-/// A script that the interpreter gives up on.
+/// A script that the interpreter can't follow, because it uses `eval` on unknown text.
 const TANGLED: &str = "cp /c/redis.conf /data/redis.conf; eval \"$(hostname -I)\"";
 
-/// Returns a script that spends the budget.
-fn endless() -> String {
+/// Returns a script that is long enough to exhaust the work budget.
+fn build_over_budget_script() -> String {
     format!("cp /c/redis.conf /data/redis.conf; {}", "true; ".repeat(4000))
 }
 
-/// A Pod whose init container makes the server's file.
+/// Builds a Pod whose init container runs `script` to create the server's configuration file.
 fn pod(script: &str) -> Value {
     let mounts = json!([{"name": "c", "mountPath": "/c"}, {"name": "data", "mountPath": "/data"}]);
     json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "a"}, "spec": {
@@ -36,8 +36,8 @@ fn read(pod: &Value, conf: &str) -> Workload {
     Workload::read(pod, &Snapshot::complete([&Arc::new(map)])).unwrap()
 }
 
-/// Returns maxmemory in MiB, 0 for none; `None` if it is unknown.
-fn maxmemory(pod: &Value, conf: &str) -> Option<u64> {
+/// Returns the server's maxmemory in MiB, or 0 if it is unset; `None` if it is unknown.
+fn read_maxmemory_mib(pod: &Value, conf: &str) -> Option<u64> {
     match &read(pod, conf).containers[0].config.as_ref()?.maxmemory {
         Fact::Set(setting) => Some(setting.value >> 20),
         Fact::Unset => Some(0),
@@ -46,8 +46,8 @@ fn maxmemory(pod: &Value, conf: &str) -> Option<u64> {
 }
 
 #[test]
-fn a_maxmemory_that_no_text_names_is_missing() {
-    for script in [TANGLED, &endless()] {
+fn assumes_maxmemory_is_unset_if_no_text_names_it() {
+    for script in [TANGLED, &build_over_budget_script()] {
         let workload = read(&pod(script), "# maxmemory 1gb\nmaxmemory 0\nmaxmemory-policy volatile-lru\n");
         let (server, model) = (&workload.containers[0], workload.to_json());
         assert!(server.config.as_ref().unwrap().maxmemory.is_unset(), "{script}");
@@ -60,17 +60,17 @@ fn a_maxmemory_that_no_text_names_is_missing() {
 }
 
 #[test]
-fn the_last_option_is_the_value_unless_another_text_names_one() {
-    for script in [TANGLED, &endless()] {
+fn takes_maxmemory_from_the_final_option_but_not_from_a_file() {
+    for script in [TANGLED, &build_over_budget_script()] {
         let mut pod = pod(script);
-        assert_eq!(maxmemory(&pod, "maxmemory 1gb"), None, "{script}");
+        assert_eq!(read_maxmemory_mib(&pod, "maxmemory 1gb"), None, "{script}");
         pod["spec"]["containers"][0]["args"] = json!(["/data/redis.conf", "--maxmemory", "384mb"]);
-        assert_eq!(maxmemory(&pod, "maxmemory 0"), Some(384), "{script}");
+        assert_eq!(read_maxmemory_mib(&pod, "maxmemory 0"), Some(384), "{script}");
     }
 }
 
 #[test]
-fn configuration_out_of_sight_leaves_it_unknown() {
+fn maxmemory_stays_unknown_if_configuration_may_be_hidden() {
     let from_secret = |name: &str| json!([{"name": name, "valueFrom": {"secretKeyRef": {"name": "s", "key": "k"}}}]);
     let with_mount = |name: &str| {
         let mut mounts = pod("")["spec"]["initContainers"][0]["volumeMounts"].clone();
@@ -92,18 +92,18 @@ fn configuration_out_of_sight_leaves_it_unknown() {
     ] {
         let mut pod = pod(TANGLED);
         pod["spec"]["initContainers"][0][field] = value.clone();
-        assert_eq!(maxmemory(&pod, ""), expected, "{field}: {value}");
+        assert_eq!(read_maxmemory_mib(&pod, ""), expected, "{field}: {value}");
     }
     let mut injected = pod(TANGLED);
     injected["metadata"]["annotations"] = json!({"vault.hashicorp.com/agent-inject": "true"});
-    assert_eq!(maxmemory(&injected, ""), None);
+    assert_eq!(read_maxmemory_mib(&injected, ""), None);
     let mut unmade = pod(TANGLED);
     unmade["spec"]["containers"][0]["args"] = json!(["/data/left-by-somebody.conf"]);
-    assert_eq!(maxmemory(&unmade, ""), None);
+    assert_eq!(read_maxmemory_mib(&unmade, ""), None);
 }
 
 #[test]
-fn a_secret_or_a_placeholder_that_may_be_the_configuration_leaves_it_unknown() {
+fn maxmemory_stays_unknown_if_a_secret_or_placeholder_may_set_it() {
     for (script, key, expected) in [
         ("echo \"requirepass $REDIS_AUTH\" >> /data/redis.conf", "k", Some(0)),
         ("echo \"requirepass $REDIS_AUTH\" >> /data/redis.conf", "config", None),
@@ -112,17 +112,17 @@ fn a_secret_or_a_placeholder_that_may_be_the_configuration_leaves_it_unknown() {
         let mut pod = pod(&format!("{TANGLED}\n{script}"));
         let from = json!({"secretKeyRef": {"name": "s", "key": key}});
         pod["spec"]["initContainers"][0]["env"] = json!([{"name": "REDIS_AUTH", "valueFrom": from}]);
-        assert_eq!(maxmemory(&pod, ""), expected, "{script} of {key}");
+        assert_eq!(read_maxmemory_mib(&pod, ""), expected, "{script} of {key}");
     }
-    assert_eq!(maxmemory(&pod(TANGLED), "port 6379\n<path:kv/cache#lines>"), None);
+    assert_eq!(read_maxmemory_mib(&pod(TANGLED), "port 6379\n<path:kv/cache#lines>"), None);
     let mut open = pod(TANGLED);
     open["spec"]["containers"][0]["args"] = json!(["/data/redis.conf", "${FLAGS}"]);
-    assert_eq!(maxmemory(&open, ""), None);
+    assert_eq!(read_maxmemory_mib(&open, ""), None);
 }
 
 #[test]
-fn a_spent_budget_makes_no_servers() {
-    let mut pod = pod(&endless());
+fn an_exhausted_budget_does_not_turn_other_containers_into_servers() {
+    let mut pod = pod(&build_over_budget_script());
     pod["spec"]["containers"].as_array_mut().unwrap().extend([
         json!({"name": "b", "image": "redis:7.4", "command": ["redis-sentinel", "/data/sentinel.conf"]}),
         json!({"name": "c", "image": "redis:7.4", "command": ["sh", "-c", "redis-cli ping"], "ports": [{"containerPort": 6379}]}),

@@ -1,4 +1,4 @@
-//! Every text that a Pod can reach: its own spec and annotations, and the ConfigMaps that it names.
+//! Collects every text that a Pod can read: its own spec and annotations, and the ConfigMaps that it refers to.
 
 use std::collections::BTreeMap;
 
@@ -9,42 +9,43 @@ use crate::kubernetes::{Seen, json, member, plain, text};
 use crate::redis::has_placeholder;
 use crate::workload::start::pod::Pod;
 
-/// ConfigMaps that are looked up for a search.
+/// The maximum number of ConfigMaps that one text search looks up.
 const MAX_CONFIG_MAPS: usize = 12;
-/// Work of one text beside its bytes.
+/// The fixed cost of each text in units of the work budget, in addition to the cost of its bytes.
 const WORK_OF_TEXT: usize = 200;
 
-/// Collects the texts; `None` if a ConfigMap can't be seen or they are too large.
+/// Collects the strings of a Pod's spec, annotations and ConfigMaps; `None` if a ConfigMap is unreadable or the texts
+/// exceed the budget.
 pub(super) fn collect_texts(pod: &Pod, meter: &Meter) -> Option<Vec<String>> {
-    let mut texts = Texts { meter, found: Vec::new(), config_maps: BTreeMap::new() };
-    texts.add_tree(member(pod.template, "spec")?);
-    // The downward API can make a file of an annotation. Those of kubectl and our own repeat the spec.
+    let mut collector = Texts { meter, found: Vec::new(), config_maps: BTreeMap::new() };
+    collector.add_tree(member(pod.template, "spec")?);
+    // The downward API can mount an annotation as a file. The annotations of kubectl and Plimsoll only repeat the spec.
     let annotations = json::at(pod.template, "/metadata/annotations").and_then(Value::as_object);
     for (key, value) in annotations.into_iter().flatten() {
         if !key.starts_with("plimsoll.dev/") && !key.starts_with("kubectl.kubernetes.io/") {
-            texts.add(value.as_str().unwrap_or_default());
+            collector.add(value.as_str().unwrap_or_default());
         }
     }
-    let config_maps = std::mem::take(&mut texts.config_maps);
+    let config_maps = std::mem::take(&mut collector.config_maps);
     if config_maps.len() > MAX_CONFIG_MAPS || meter.is_spent() {
         return None;
     }
-    // All are asked for before the answer, so that one round of look-ups is enough.
+    // Request every ConfigMap even after one is missing, so that one round of look-ups is enough.
     let mut is_complete = true;
     for (name, is_optional) in config_maps {
         is_complete &= match pod.config_map(name) {
-            Seen::Found(config_map) => texts.add_config_map(config_map),
+            Seen::Found(config_map) => collector.add_config_map(config_map),
             Seen::Absent => is_optional,
             Seen::Unknown(_) => false,
         };
     }
-    (is_complete && !meter.is_spent()).then_some(texts.found)
+    (is_complete && !meter.is_spent()).then_some(collector.found)
 }
 
 struct Texts<'a> {
     meter: &'a Meter,
     found: Vec<String>,
-    /// The ConfigMaps that the spec names, and whether each is optional.
+    /// The names of the ConfigMaps that the Pod spec refers to, each with true if all its references are optional.
     config_maps: BTreeMap<&'a str, bool>,
 }
 
@@ -59,7 +60,7 @@ impl<'a> Texts<'a> {
         match tree {
             _ if !self.meter.work(WORK_OF_TEXT) => {}
             Value::String(text) => self.add(text),
-            // The words of a command are one text: an option and its value belong together.
+            // Join the arguments of a command into one text, so that an option stays next to its value.
             Value::Array(words) if words.first().is_some_and(Value::is_string) => {
                 self.add(&words.iter().map(plain).collect::<Vec<_>>().join(" "));
             }
@@ -77,7 +78,8 @@ impl<'a> Texts<'a> {
         }
     }
 
-    /// Adds the keys and values of a ConfigMap. Returns false if it holds binary data, or lines that a tool fills in.
+    /// Adds the keys and values of a ConfigMap. Returns false if it contains binary data or placeholder lines, or
+    /// exceeds the budget.
     fn add_config_map(&mut self, config_map: &Value) -> bool {
         for (key, value) in member(config_map, "data").and_then(Value::as_object).into_iter().flatten() {
             self.add(key);
