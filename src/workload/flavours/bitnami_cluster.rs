@@ -1,4 +1,5 @@
-//! Bitnami's charts `redis-cluster` and `valkey-cluster` and their images. They start as [`super::bitnami`]'s do.
+//! Bitnami's charts `redis-cluster` and `valkey-cluster` and their images, which start like those in
+//! [`super::bitnami`].
 
 use serde_json::Value;
 
@@ -13,12 +14,12 @@ use crate::workload::start::Startup;
 use crate::workload::start::entrypoint::Process;
 use crate::workload::topology::Topology;
 
-/// The flavour.
+/// The flavour of Bitnami's `redis-cluster` and `valkey-cluster` charts and images.
 pub(crate) struct BitnamiCluster;
 
-/// The variable whose words the start script of an image appends, and the version from which on it does: older ones set it and
-/// never read it. Source: bitnami/containers, pull request 78628 (`redis-cluster`, March 2025) and issue 80647
-/// (`valkey-cluster`, April 2025).
+/// Each cluster image, its flags variable, and the first version whose start script appends that variable to the
+/// command line. Older versions set the variable but never read it. Source: bitnami/containers, pull request 78628
+/// (`redis-cluster`, March 2025) and issue 80647 (`valkey-cluster`, April 2025).
 const FLAGS: [(&str, FlagsVariable, [u16; 3]); 2] =
     [("redis-cluster", REDIS_FLAGS, [7, 4, 3]), ("valkey-cluster", VALKEY_FLAGS, [8, 1, 2])];
 
@@ -66,7 +67,7 @@ impl FlavourFacts for BitnamiCluster {
     }
 }
 
-/// The variable for further flags, and whether this version of the image is known to read it.
+/// Returns the image's flags variable, and true if this version of the image is known to read it.
 fn flags_of_image(container: &Value, process: &Process) -> Option<(FlagsVariable, bool)> {
     if !bitnami_start::makes_configuration(container, process) {
         return None;

@@ -1,4 +1,4 @@
-//! What the scripts inside Bitnami's images do.
+//! Describes the effects of the shell scripts and functions inside Bitnami's images.
 //!
 //! Source: bitnami/containers, `prebuildfs/opt/bitnami/scripts` (`liblog.sh`, `libvalidations.sh`, `libos.sh`,
 //! `libfile.sh`) and `rootfs/opt/bitnami/scripts` of redis, redis-cluster, redis-sentinel and valkey. The functions are
@@ -7,19 +7,20 @@
 use crate::needs::Needs;
 use crate::shell::{Known, Shape, Text, Unknown, base_name};
 
-/// The folder of the scripts.
+/// The folder that contains the scripts in Bitnami's images.
 const FOLDER: &str = "/opt/bitnami/scripts/";
 
-/// What a script or function does. The functions have plain names, and so count in these images alone.
-pub(super) fn known_command(is_of_bitnami: bool, name: &str, arguments: &[Text]) -> Option<Known> {
-    if let Some(path) = name.strip_prefix(FOLDER) {
+/// Returns the effect of one of Bitnami's scripts or shell functions. The functions have generic names, so they are
+/// recognised only in Bitnami's images.
+pub(super) fn known_command(is_bitnami_image: bool, command_name: &str, arguments: &[Text]) -> Option<Known> {
+    if let Some(path) = command_name.strip_prefix(FOLDER) {
         return known_script(path);
     }
-    if !is_of_bitnami {
+    if !is_bitnami_image {
         return None;
     }
-    match name {
-        // They print to the standard error.
+    match command_name {
+        // These helper functions print only to standard error.
         "info" | "warn" | "debug" | "error" | "log" | "stderr_print" | "debug_execute" | "ensure_dir_exists" => {
             Some(Known::Nothing)
         }
@@ -34,10 +35,10 @@ pub(super) fn known_command(is_of_bitnami: bool, name: &str, arguments: &[Text])
         | "is_dir_empty"
         | "am_i_root"
         | "is_file_writable" => Some(Known::Answers(None)),
-        // It runs a command until that succeeds.
+        // `retry_while` repeats a command until it succeeds.
         "retry_while" => Some(Known::Evaluates(1)),
-        // Of the start scripts of the charts: a port of a node, and the hash of its name.
-        "get_port" | "host_id" => Some(Known::Prints(word_of(name))),
+        // The charts' start scripts define these functions, which print a node's port and the hash of its name.
+        "get_port" | "host_id" => Some(Known::Prints(word_of(command_name))),
         "replace_in_file" => Some(Known::ReplacesInFile),
         _ => None,
     }
@@ -45,7 +46,7 @@ pub(super) fn known_command(is_of_bitnami: bool, name: &str, arguments: &[Text])
 
 fn known_script(path: &str) -> Option<Known> {
     match base_name(path) {
-        // Libraries define functions.
+        // Sourcing a `lib*` script only defines functions.
         library if !path.contains('/') && library.starts_with("lib") => Some(Known::Nothing),
         "entrypoint.sh" => Some(Known::Runs(1)),
         "run.sh" => Some(Known::StartsServer),
@@ -53,13 +54,13 @@ fn known_script(path: &str) -> Option<Known> {
     }
 }
 
-fn word_of(function: &str) -> Text {
-    let mut line = Text::from(Unknown::new(Shape::Word, Needs::answer("what {} prints").with(function)));
+fn word_of(function_name: &str) -> Text {
+    let mut line = Text::from(Unknown::new(Shape::Word, Needs::answer("what {} prints").with(function_name)));
     line.push_str("\n");
     line
 }
 
-/// Whether a script takes the value of a variable for a yes.
+/// Returns true if Bitnami's scripts treat a variable's value as "yes".
 pub(super) fn is_yes(value: &str) -> bool {
     value == "1" || value.eq_ignore_ascii_case("yes") || value.eq_ignore_ascii_case("true")
 }

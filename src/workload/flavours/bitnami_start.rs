@@ -1,7 +1,8 @@
-//! How Bitnami's images start: what their entrypoint makes of the files and variables that it is given.
+//! Models how the entrypoint of Bitnami's images builds the configuration from mounted files and environment variables.
 //!
-//! Source: bitnami/containers, `rootfs/opt/bitnami/scripts` of redis and valkey: `entrypoint.sh`, `run.sh`, `redis-env.sh`
-//! and, in `libredis.sh`, `redis_configure_default`. Those of redis-cluster and valkey-cluster call the same, and keydb's are alike.
+//! Source: bitnami/containers, `rootfs/opt/bitnami/scripts` of redis and valkey: `entrypoint.sh`, `run.sh`,
+//! `redis-env.sh` and, in `libredis.sh`, `redis_configure_default`. The cluster images call the same function, and
+//! keydb's scripts are similar.
 
 use serde_json::Value;
 
@@ -15,17 +16,17 @@ use crate::workload::start::Startup;
 use crate::workload::start::entrypoint::Process;
 use crate::workload::start::way::{WayFiles, shown};
 
-/// The script that an image of Bitnami's runs when it is given nothing. Its folder says what it starts.
+/// The script that a Bitnami image runs by default. The script's folder names the product that it starts.
 const START_SCRIPT: &str = "/run.sh";
 
-/// A file mounted here is copied as it is, and nothing is made of the variables then.
+/// The paths from which the entrypoint copies a mounted file unchanged. The configuration variables are then ignored.
 const COPIED_FILES: [&str; 3] = [
     "/opt/bitnami/redis/mounted-etc/redis.conf",
     "/opt/bitnami/valkey/mounted-etc/valkey.conf",
     "/opt/bitnami/keydb/mounted-etc/keydb.conf",
 ];
 
-/// A file mounted here is what the entrypoint changes and adds to.
+/// The paths at which the entrypoint edits and extends a mounted configuration file.
 const CHANGED_FILES: [&str; 5] = [
     "/opt/bitnami/redis/etc/redis.conf",
     "/opt/bitnami/redis/etc/redis-default.conf",
@@ -37,12 +38,12 @@ const CHANGED_FILES: [&str; 5] = [
 const SENTINEL_FILES: [&str; 2] =
     ["/opt/bitnami/redis-sentinel/mounted-etc/sentinel.conf", "/opt/bitnami/redis-sentinel/etc/sentinel.conf"];
 
-/// Whether an image is one of Bitnami's, by its path.
+/// Returns true if the image reference contains `bitnami`.
 pub(super) fn is_image(image: &str) -> bool {
     image.contains("bitnami")
 }
 
-/// Whether a container is of an image of Bitnami's, or of a mirror of one: something is mounted where only those look.
+/// Returns true if a container runs a Bitnami image. A mirror is recognised by a volume mounted below `/opt/bitnami/`.
 pub(super) fn is_of_bitnami(container: &Value) -> bool {
     is_image(text(container, "/image")) || mounts_below(container, "/opt/bitnami/")
 }
@@ -51,12 +52,13 @@ fn mounts_below(container: &Value, folder: &str) -> bool {
     list(container, "/volumeMounts").iter().any(|mount| text(mount, "/mountPath").starts_with(folder))
 }
 
-/// What a start script of Bitnami's starts: `redis` of `/opt/bitnami/scripts/redis/run.sh`.
+/// Returns the product that a Bitnami start script runs, such as `redis` for `/opt/bitnami/scripts/redis/run.sh`.
 pub(super) fn start_script_of(path: &str) -> Option<&str> {
     path.strip_suffix(START_SCRIPT).map(base_name)
 }
 
-/// The scripts behind `/run.sh` and `/entrypoint.sh`. Old images had them there, and later ones keep links.
+/// Returns the effect of running `/run.sh` or `/entrypoint.sh`. Old images had the scripts at these paths, and later
+/// images keep symbolic links.
 pub(super) fn follow_link(container: &Value, path: &str) -> Option<Known> {
     if !matches!(path, START_SCRIPT | "/entrypoint.sh") || !is_of_bitnami(container) || mounts_below(container, path) {
         return None;
@@ -74,20 +76,22 @@ pub(super) fn runs_start_script(process: &Process) -> bool {
     process.runs.iter().chain(&process.argv).any(|path| path.ends_with(START_SCRIPT))
 }
 
-/// Whether Bitnami's entrypoint makes the configuration: its image is given nothing, or its start script is run.
+/// Returns true if Bitnami's entrypoint generates the configuration: the container has no command or arguments, or runs
+/// the start script.
 pub(super) fn makes_configuration(container: &Value, process: &Process) -> bool {
     let is_bare = process.argv.is_empty() && !process.scripted;
     (is_image(text(container, "/image")) && is_bare) || runs_start_script(process)
 }
 
-/// The `dir` that the build writes into the image's file. `REDIS_DATA_DIR` does not change it: at a start that folder is only
-/// created.
+/// Returns the `dir` that the image build writes into the default redis.conf. `REDIS_DATA_DIR` does not change `dir`:
+/// the start script only creates that folder.
 pub(super) fn data_directory(start: &Startup, product: &str) -> Option<String> {
     let is_known = is_image(text(start.container, "/image")) && matches!(product, "redis" | "valkey" | "keydb");
     (is_known && makes_configuration(start.container, &start.process)).then(|| format!("/bitnami/{product}/data"))
 }
 
-/// What the start script gives a server or Sentinel, as words of a command line: the file, and what it writes into that.
+/// Returns the configuration that Bitnami's start script gives a server or Sentinel, as command-line arguments: the
+/// file, followed by the directives that the script writes into it.
 pub(super) fn own_words(start: &Startup, files: &WayFiles, is_sentinel: bool) -> Option<Vec<String>> {
     if !is_of_bitnami(start.container) || is_official_image(text(start.container, "/image")) {
         return None;
@@ -108,7 +112,7 @@ pub(super) fn own_words(start: &Startup, files: &WayFiles, is_sentinel: bool) ->
     Some(words)
 }
 
-/// The variables of one product's images, `REDIS_…`, `VALKEY_…` or `KEYDB_…`.
+/// Reads the environment variables of one Bitnami product: `REDIS_…`, `VALKEY_…` or `KEYDB_…`.
 struct Variables<'v> {
     start: &'v Startup<'v>,
     files: &'v WayFiles<'v, 'v, 'v>,
@@ -124,15 +128,16 @@ impl<'v> Variables<'v> {
         Self { start, files, product: product.unwrap_or("redis") }
     }
 
-    /// A variable that is not empty. Each may be given by a file, which a second one names.
+    /// Returns the non-empty value of the variable `<PRODUCT>_<name>`. The value may come from a file that
+    /// `<PRODUCT>_<name>_FILE` names.
     fn get(&self, name: &str) -> Option<Text> {
         let name = format!("{}_{name}", self.product.to_ascii_uppercase());
         let value = read_variable(self.start, self.files, &name, Some(&format!("{name}_FILE")))?;
         (!value.is_empty()).then_some(value)
     }
 
-    /// What the variables say of persistence. Where nobody sets one of the append-only file, it is
-    /// [on](super::facts::FlavourFacts::appends_by_default).
+    /// Returns the `--appendonly` and `--save` arguments that the variables imply. If no variable sets it, the
+    /// append-only file is [on](super::facts::FlavourFacts::enables_aof_by_default).
     fn persistence(&self) -> Vec<String> {
         let mut words = Vec::new();
         let mut add = |option: &str, value: &str| words.extend([option.to_owned(), value.to_owned()]);
@@ -152,7 +157,7 @@ impl<'v> Variables<'v> {
             add("--save", &shown(&policy));
             return words;
         };
-        // `900#1 60#1000`
+        // The policy lists save points as `seconds#changes`, such as `900#1 60#1000`.
         for point in policy.split_whitespace() {
             words.push("--save".to_owned());
             words.extend(point.split('#').map(str::to_owned));
@@ -160,11 +165,11 @@ impl<'v> Variables<'v> {
         words
     }
 
-    /// The file that is included at the end, if there is one.
+    /// Returns the `--include` arguments for the overrides file that is loaded last; empty if that file does not exist.
     fn overrides(&self) -> Vec<String> {
         let named = self.get("OVERRIDES_FILE").map(|path| shown(&path));
         let is_there = match &named {
-            // Of one that is named and can't be seen nobody knows that it is not there.
+            // If a variable names the file and the path can't be inspected, the file may exist.
             Some(path) => !matches!(self.files.look(path), AtPath::Missing | AtPath::Folder),
             None => self.files.has_file(&self.default_overrides()),
         };

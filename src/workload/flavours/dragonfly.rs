@@ -1,6 +1,7 @@
-//! Dragonfly (dragonflydb/dragonfly f8eca6d), which speaks Redis' protocol and shares none of its configuration.
+//! Recognises Dragonfly (dragonflydb/dragonfly f8eca6d), which implements the Redis protocol but has its own
+//! configuration.
 //!
-//! Its container has `Role::Other` and no `Config`, so nothing that is made for Redis reads, queries or patches it.
+//! A Dragonfly container has `Role::Other` and no `Config`, so no code for Redis reads, queries or patches it.
 
 use serde_json::Value;
 
@@ -12,16 +13,16 @@ use crate::workload::start::entrypoint::Process;
 
 pub(in crate::workload) const NAME: &str = "dragonfly";
 
-/// The words that may precede the program.
+/// The wrapper programs and separators that may precede `dragonfly` on the command line.
 const WRAPPERS: [&str; 4] = ["tini", "dumb-init", "--", ENTRYPOINT];
-/// The image's script, which puts the program before options.
+/// The image's entrypoint script, which runs `dragonfly` if its arguments are options.
 const ENTRYPOINT: &str = "entrypoint.sh";
-/// Flags that no other program has. The operator always gives the second.
+/// Flags that only Dragonfly has. The Dragonfly operator always passes `--admin_nopass`.
 const OWN_FLAGS: [&str; 2] = ["--proactor_threads", "--admin_nopass"];
-/// Flags that tell the server from other programs of its name.
+/// Flags that distinguish the Dragonfly server from unrelated programs called `dragonfly`.
 const SERVER_FLAGS: [&str; 4] = ["--maxmemory", "--requirepass", "--cluster_mode", "--cache_mode"];
 
-/// The flavour.
+/// The flavour of workloads that run Dragonfly.
 pub(crate) struct Dragonfly;
 
 impl FlavourFacts for Dragonfly {
@@ -38,7 +39,8 @@ impl FlavourFacts for Dragonfly {
     }
 }
 
-/// Returns true if a container runs the server. Its image also runs `redis-cli`, and unrelated projects share its name.
+/// Returns true if a container runs the Dragonfly server. The image alone is no proof: it also contains `redis-cli`,
+/// and unrelated projects share its name.
 pub(in crate::workload) fn runs_dragonfly(container: &Value, process: &Process) -> bool {
     if find_first_flag(container).is_some() {
         return has_image(container) || gives_any(container, &OWN_FLAGS);
@@ -47,7 +49,7 @@ pub(in crate::workload) fn runs_dragonfly(container: &Value, process: &Process) 
     process.scripted && has_image(container) && (is_started || (process.unseen.is_some() && declares_port(container)))
 }
 
-/// Returns true if a command of a script begins with the server or with the image's entrypoint.
+/// Returns true if a command of the script runs `dragonfly` or the image's entrypoint.
 fn starts_server(script: &str) -> bool {
     script.split(['\n', ';', '|', '&']).any(|command| {
         let program = command.split_whitespace().find(|word| !["exec", "then", "else"].contains(word));
@@ -71,7 +73,8 @@ pub(in crate::workload) fn find_first_flag(container: &Value) -> Option<usize> {
     takes_options.then_some(index)
 }
 
-/// Accepts the project's images and their mirrors. Another image of that name needs a sign of the server.
+/// Returns true for the images of `dragonflydb` and their mirrors. Any other image called `dragonfly` counts only with
+/// the server's port, flags or password variable.
 fn has_image(container: &Value) -> bool {
     let image = text(container, "/image");
     let name = image_name(image);

@@ -1,4 +1,4 @@
-//! The questions that each flavour answers.
+//! The trait that describes a flavour: a family of Redis images and charts that start in the same manner.
 
 use serde_json::Value;
 
@@ -10,130 +10,133 @@ use crate::workload::start::entrypoint::Process;
 use crate::workload::start::way::WayFiles;
 use crate::workload::topology::Topology;
 
-/// What images and charts of one maker do on their own. A question that a flavour does not answer is asked of the others.
+/// The built-in behaviour of one publisher's images and charts. If a method returns `None` or false, the other flavours
+/// are tried.
 pub(crate) trait FlavourFacts: Sync {
-    /// The name in the model's JSON and in policies.
+    /// Returns the flavour's name in the model's JSON and in policies.
     fn name(&self) -> &'static str;
 
-    /// What it is, for the schema of policies.
+    /// Returns a one-sentence description of the flavour, for the schema of policies.
     fn summary(&self) -> &'static str;
 
-    /// Whether a server or Sentinel of this container makes its workload one of this flavour.
+    /// Returns true if a workload has this flavour when its server or Sentinel runs in `container`.
     fn is_it(&self, container: &Value, process: &Process) -> bool;
 
-    /// The role of an image that is given nothing, options, or a configuration file.
+    /// Returns the role of an image that is run without arguments, or with only options or a configuration file.
     fn role_of_image(&self, _image: &str) -> Option<Role> {
         None
     }
 
-    /// What a start script of its images runs, by the script's path.
+    /// Returns the role of the process that an image's start script runs, given the script's path.
     fn role_of_script(&self, _path: &str) -> Option<Role> {
         None
     }
 
-    /// Whether a start script of its images makes the whole command line, whatever the manifest says behind it.
+    /// Returns true if the process runs an image's start script that builds the server's command line itself.
     fn makes_command_line(&self, _process: &Process) -> bool {
         false
     }
 
-    /// The environment variable whose words its entrypoint appends to the command line.
+    /// Returns the environment variable whose value the image's entrypoint appends to the server's command line.
     fn flags_variable(&self, _container: &Value, _process: &Process) -> Option<FlagsVariable> {
         None
     }
 
-    /// What it takes to know what an image starts with `args`, where those replace its own start script.
+    /// Returns the description of the missing input for an image whose start script is replaced by `args`.
     fn replaced_start(&self, _image: &str) -> Option<&'static str> {
         None
     }
 
-    /// What its entrypoint gives a server or Sentinel where the manifest gives no words: the file that it reads, where one is
-    /// mounted, and the options that it adds or writes into that.
+    /// Returns the arguments that the image's entrypoint gives a server or Sentinel if the manifest has none: the
+    /// configuration file, if one is mounted, and the options that the entrypoint adds or writes into that file.
     fn own_words(&self, _start: &Startup, _files: &WayFiles, _is_sentinel: bool) -> Option<Vec<String>> {
         None
     }
 
-    /// The file that an image's default command names, which `args` would take from the server.
+    /// Returns the configuration file that an image's default command names. Setting `args` would drop that file.
     fn default_file(&self, _image: &str) -> Option<&'static str> {
         None
     }
 
-    /// The image's default command, where `args` replace it and so have to repeat it.
+    /// Returns the image's default command, if `args` replace it and so have to repeat it.
     fn default_command(&self, _image: &str) -> Option<&'static [&'static str]> {
         None
     }
 
-    /// The directives that rules read of a configuration file in the image.
+    /// Returns the lines that rules need from a configuration file that is built into the image.
     fn directives_of_file(&self, _image: &str, _path: &str) -> Option<&'static str> {
         None
     }
 
-    /// Whether an image is known to have nothing at a path.
+    /// Returns true if the image is known to contain no file or folder at `path`.
     fn lacks(&self, _image: &str, _path: &str) -> bool {
         false
     }
 
-    /// Whether nothing but this container's own start writes below a folder: it is empty before that.
+    /// Returns true if `path` is in a folder that starts empty and that only this container's own startup writes to.
     fn is_fresh_folder(&self, _container: &Value, _path: &str) -> bool {
         false
     }
 
-    /// A variable for further flags that only some versions or makers of the image read, and perhaps not this one.
+    /// Returns the name of a flags variable that only some versions or builds of the image read, if this image may
+    /// ignore it.
     fn doubtful_flags_variable(&self, _start: &Startup) -> Option<&'static str> {
         None
     }
 
-    /// Whether an image is known to set no variable of this name.
+    /// Returns true if the image is known not to set this environment variable.
     fn lacks_variable(&self, _image: &str, _name: &str) -> bool {
         false
     }
 
-    /// What is certain of a variable of its scripts, whoever sets it.
+    /// Returns the form that the value of a variable in the image's scripts is known to have, such as a single word.
     fn shape_of_variable(&self, _container: &Value, _name: &str) -> Option<Shape> {
         None
     }
 
-    /// What a program or function of its images does.
+    /// Returns the effect of a program or shell function that the image provides.
     fn known_command(&self, _container: &Value, _name: &str, _arguments: &[Text]) -> Option<Known> {
         None
     }
 
-    /// Whether the entrypoint turns the append-only file on where it makes the configuration and nobody says anything of it.
+    /// Returns true if the entrypoint generates a configuration with the append-only file on, and no variable overrides
+    /// that.
     fn appends_by_default(&self, _start: &Startup) -> bool {
         false
     }
 
-    /// Whether the configuration that the image brings has no save points.
+    /// Returns true if the image's default configuration has no save points.
     fn has_snapshots_off(&self, _start: &Startup) -> bool {
         false
     }
 
-    /// The directory that an image starts in, where the manifest says none.
+    /// Returns the image's working directory, which applies if the manifest sets no `workingDir`.
     fn working_directory(&self, _image: &str) -> Option<&'static str> {
         None
     }
 
-    /// Whether an image's entrypoint hands options to the server.
+    /// Returns true if the image's entrypoint passes options on to the server.
     fn takes_arguments(&self, _image: &str) -> bool {
         false
     }
 
-    /// The data directory that its entrypoint writes into the configuration which it makes where none is mounted.
+    /// Returns the data directory in the configuration that the entrypoint generates if no file is mounted.
     fn data_directory(&self, _start: &Startup) -> Option<String> {
         None
     }
 
-    /// The part of the chart's values that speaks of a container, by the workload that the chart made.
-    /// The host of the master that the image's start script takes from the environment.
+    /// Returns the master's host, if the image's start script takes it from an environment variable.
     fn master_host(&self, _start: &Startup) -> Option<String> {
         None
     }
 
-    /// The user that the entrypoint changes to without taking over a new volume.
+    /// Returns the user id that the entrypoint switches to without first making that user the owner of a new volume.
     fn user_without_volume(&self, _start: &Startup) -> Option<i64> {
         None
     }
 
-    /// What the image and the environment say of the topology; the configuration says the rest.
+    /// Returns the topology that the image and the environment variables indicate, without regard to the Redis
+    /// configuration.
     fn topology(&self, _start: &Startup) -> Option<Topology> {
         None
     }

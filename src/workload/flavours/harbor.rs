@@ -4,15 +4,17 @@
 
 use crate::workload::image::image_name;
 
-/// The file that the default command names.
+/// The configuration file that the default command of Harbor's images passes to the server.
 pub(super) const FILE: &str = "/etc/redis.conf";
 
-/// The directives of that file that rules read and that differ from the server's defaults. No version sets maxmemory.
+/// The directives in the image's redis.conf that rules read and that differ from the server's defaults. No version sets
+/// maxmemory.
 pub(super) const DIRECTIVES: &str = "dir /var/lib/redis\nprotected-mode no\n";
 
 pub(super) const WORKING_DIRECTORY: &str = "/var/lib/redis";
 
-/// The default command. The names are Harbor's alone, so they count in any registry.
+/// Returns the default command of a Harbor image. Only Harbor uses these image names, so they are recognised in any
+/// registry.
 pub(super) fn default_command(image: &str) -> Option<&'static [&'static str]> {
     match image_name(image) {
         "redis-photon" => Some(&["redis-server", FILE]),

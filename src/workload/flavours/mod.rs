@@ -1,7 +1,8 @@
-//! What images and charts do on their own, one file a flavour. A new one is a file here and a line in [`FLAVOURS`].
+//! The built-in behaviour of known images and charts, grouped into flavours. To add a flavour, add a file here and a
+//! line in [`FLAVOURS`].
 //!
-//! Each question is put to all flavours, and the first answer counts: a mirror may keep an image's scripts and files under
-//! another name. Only the name of a workload's flavour is that of the first which says that it is its own.
+//! Each query tries all flavours and uses the first result, since a mirror may keep an image's scripts and files under
+//! another name. A workload's own flavour is the first one that matches its container.
 
 mod bitnami;
 mod bitnami_cluster;
@@ -15,7 +16,7 @@ mod plain;
 mod sclorg;
 mod script;
 mod stack;
-/// Returns true for a data directory or a configuration file that these images have without anybody naming it.
+/// Returns true if `path` is a default data directory or configuration file of a known image.
 pub(crate) fn is_path_of_image(path: &str) -> bool {
     const PATHS: [&str; 10] = [
         "/bitnami/keydb/data",
@@ -55,7 +56,7 @@ use crate::kubernetes::{list, text};
 use crate::redis::is_official_image;
 use crate::shell::{Known, Shape, Text};
 
-/// All flavours. The last one takes what no other does.
+/// All flavours, in the order in which they are tried. The last flavour matches every container.
 const FLAVOURS: [&dyn FlavourFacts; 6] = [
     &dragonfly::Dragonfly,
     &bitnami::Bitnami,
@@ -65,46 +66,46 @@ const FLAVOURS: [&dyn FlavourFacts; 6] = [
     &plain::Plain,
 ];
 
-/// Who made a manifest, as far as its shape tells.
+/// The family of images or charts that a workload belongs to, such as Bitnami's or the official images.
 #[derive(Clone, Copy)]
 pub struct Flavour(&'static dyn FlavourFacts);
 
 impl Flavour {
-    /// All of them.
+    /// Lists all flavours.
     pub fn all() -> impl Iterator<Item = Self> {
         FLAVOURS.into_iter().map(Self)
     }
 
-    /// The one of this name.
+    /// Returns the flavour with this name; `None` if there is none.
     #[must_use]
     pub fn named(name: &str) -> Option<Self> {
         Self::all().find(|flavour| flavour.name() == name)
     }
 
-    /// The flavour of a server or Sentinel container; without one, that of anything else.
+    /// Returns the flavour of a server or Sentinel container, or the flavour `plain` if there is no such container.
     pub(crate) fn of_container(start: Option<&Startup>) -> Self {
         let plain = Self(&plain::Plain);
         let Some(start) = start else { return plain };
         Self::all().find(|flavour| flavour.0.is_it(start.container, &start.process)).unwrap_or(plain)
     }
 
-    /// The name in the model's JSON and in policies.
+    /// Returns the flavour's name in the model's JSON and in policies.
     #[must_use]
     pub fn name(self) -> &'static str {
         self.0.name()
     }
 
-    /// What it is, in a sentence.
+    /// Returns a one-sentence description of the flavour.
     #[must_use]
     pub fn summary(self) -> &'static str {
         self.0.summary()
     }
 
-    /// The part of the chart's values that speaks of a container, by the workload that the chart made; nothing where it is
-    /// no chart that we know.
+    /// Returns the section of the Helm values, such as `master`, that configures a container of the workload `object`;
+    /// `None` unless a known chart with such a section rendered the workload.
     #[must_use]
-    pub fn values_section(self, object: &Value, container: &str) -> Option<&'static str> {
-        charts::whole_fields_section(object, container)
+    pub fn values_section(self, object: &Value, container_name: &str) -> Option<&'static str> {
+        charts::whole_fields_section(object, container_name)
     }
 }
 
@@ -122,19 +123,20 @@ impl fmt::Debug for Flavour {
     }
 }
 
-/// The role of an image that is given nothing, options, or a configuration file.
+/// Returns the role of an image that is run without arguments, or with only options or a configuration file.
 pub(crate) fn role_of_image(image: &str) -> Option<Role> {
     FLAVOURS.iter().find_map(|flavour| flavour.role_of_image(image))
 }
 
-/// Whether an image is a public image of a server or Sentinel whose start is known, or a mirror that keeps its path.
+/// Returns true for a public server or Sentinel image whose startup Plimsoll models, or a mirror that keeps its path.
 pub(crate) fn is_known_image(image: &str) -> bool {
-    let has_known_maker =
+    let has_known_publisher =
         is_official_image(image) || bitnami_start::is_image(image) || default_command(image).is_some();
-    has_known_maker && role_of_image(image).is_some()
+    has_known_publisher && role_of_image(image).is_some()
 }
 
-/// The image's default command, where the container runs it and `args` have to repeat it before an option.
+/// Returns the image's default command, if the container runs it. `args` must repeat that command before any added
+/// option.
 pub(crate) fn running_default_command(start: &Startup) -> Option<&'static [&'static str]> {
     let is_bare = ["/command", "/args"].iter().all(|field| list(start.container, field).is_empty());
     default_command(text(start.container, "/image")).filter(|_| is_bare)
@@ -144,47 +146,47 @@ fn default_command(image: &str) -> Option<&'static [&'static str]> {
     FLAVOURS.iter().find_map(|flavour| flavour.default_command(image))
 }
 
-/// What a start script of an image's runs, by the script's path.
-pub(crate) fn role_of_script(path: &str) -> Option<Role> {
-    FLAVOURS.iter().find_map(|flavour| flavour.role_of_script(path))
+/// Returns the role of the process that an image's start script runs, given the script's path.
+pub(crate) fn role_of_script(script_path: &str) -> Option<Role> {
+    FLAVOURS.iter().find_map(|flavour| flavour.role_of_script(script_path))
 }
 
-/// Whether an image's start script makes the whole command line, whatever the manifest says behind it.
+/// Returns true if the process runs an image's start script that builds the server's command line itself.
 pub(crate) fn makes_command_line(process: &Process) -> bool {
     FLAVOURS.iter().any(|flavour| flavour.makes_command_line(process))
 }
 
-/// The environment variable whose words the entrypoint appends to the command line.
+/// Returns the environment variable whose value the image's entrypoint appends to the server's command line.
 pub(crate) fn flags_variable(container: &Value, process: &Process) -> Option<FlagsVariable> {
     FLAVOURS.iter().find_map(|flavour| flavour.flags_variable(container, process))
 }
 
-/// A variable for further flags that this image may not read.
+/// Returns the name of a flags variable that this version or build of the image may ignore.
 pub(crate) fn doubtful_flags_variable(start: &Startup) -> Option<&'static str> {
     FLAVOURS.iter().find_map(|flavour| flavour.doubtful_flags_variable(start))
 }
 
-/// What the image gives a server or Sentinel where the manifest gives no words.
+/// Returns the arguments that the image gives a server or Sentinel if the manifest has none.
 pub(crate) fn own_words(start: &Startup, files: &WayFiles, is_sentinel: bool) -> Vec<String> {
     FLAVOURS.iter().find_map(|flavour| flavour.own_words(start, files, is_sentinel)).unwrap_or_default()
 }
 
-/// The file that an image's default command names, which `args` would take from the server.
+/// Returns the configuration file that an image's default command names. Setting `args` would drop that file.
 pub(crate) fn default_file(image: &str) -> Option<&'static str> {
     FLAVOURS.iter().find_map(|flavour| flavour.default_file(image))
 }
 
-/// Whether the entrypoint turns the append-only file on where nobody says anything of it.
+/// Returns true if the image's entrypoint enables the append-only file, and no variable overrides that.
 pub(crate) fn appends_by_default(start: &Startup) -> bool {
     FLAVOURS.iter().any(|flavour| flavour.appends_by_default(start))
 }
 
-/// Whether the configuration that the image brings has no save points.
+/// Returns true if the image's default configuration has no save points.
 pub(crate) fn has_snapshots_off(start: &Startup) -> bool {
     FLAVOURS.iter().any(|flavour| flavour.has_snapshots_off(start))
 }
 
-/// What all flavours together know of images.
+/// Provides facts about known images to the interpreter of start scripts, by querying all flavours in order.
 pub(crate) struct Flavours;
 
 impl Images for Flavours {
@@ -228,27 +230,28 @@ impl Images for Flavours {
     }
 }
 
-/// Whether it is certain that an image's entrypoint hands options to the server.
+/// Returns true if the image's entrypoint is known to pass options on to the server.
 pub(crate) fn takes_arguments(image: &str) -> bool {
     FLAVOURS.iter().any(|flavour| flavour.takes_arguments(image))
 }
 
-/// The data directory that the entrypoint writes into the configuration which it makes where none is mounted.
+/// Returns the data directory in the configuration that the entrypoint generates if no file is mounted.
 pub(crate) fn data_directory(start: &Startup) -> Option<String> {
     FLAVOURS.iter().find_map(|flavour| flavour.data_directory(start))
 }
 
-/// The host of the master that the image's start script takes from the environment.
+/// Returns the master's host, if the image's start script takes it from an environment variable.
 pub(crate) fn master_host(start: &Startup) -> Option<String> {
     FLAVOURS.iter().find_map(|flavour| flavour.master_host(start))
 }
 
-/// The user that the entrypoint changes to without taking over a new volume.
+/// Returns the user id that the entrypoint switches to without first making that user the owner of a new volume.
 pub(crate) fn user_without_volume(start: &Startup) -> Option<i64> {
     FLAVOURS.iter().find_map(|flavour| flavour.user_without_volume(start))
 }
 
-/// What the image and the environment say of the topology: of several answers the strongest.
+/// Returns the topology that the image and the environment variables indicate. If flavours disagree,
+/// precedence decides.
 pub(crate) fn topology(start: &Startup) -> Option<Topology> {
     Topology::strongest(FLAVOURS.iter().filter_map(|flavour| flavour.topology(start)))
 }

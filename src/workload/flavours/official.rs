@@ -15,22 +15,22 @@ use crate::workload::role::Role;
 use crate::workload::start::Startup;
 use crate::workload::start::entrypoint::Process;
 
-/// The flavour.
+/// The flavour of Docker Hub's official `redis` and `valkey` images.
 pub(crate) struct Official;
 
-/// What the entrypoint of Valkey's images puts behind all other words, whatever it is given.
+/// The variable that the entrypoint of Valkey's images appends after all other arguments, for any command.
 const VALKEY_FLAGS: FlagsVariable = FlagsVariable::split_by_shell("VALKEY_EXTRA_FLAGS");
 
-/// What the entrypoint of Valkey's images does with options or a file.
+/// The command that Valkey's entrypoint runs if its arguments are options or a configuration file.
 const SERVER_WITH_FLAGS: &str = r#"exec valkey-server "$@" $VALKEY_EXTRA_FLAGS"#;
 
-/// What it does with a command.
+/// The command that Valkey's entrypoint runs if its arguments begin with a program.
 const COMMAND_WITH_FLAGS: &str = r#"exec "$@" $VALKEY_EXTRA_FLAGS"#;
 
-/// The number of the user `redis`.
+/// The user id of `redis` in the official images.
 const REDIS_USER: i64 = 999;
 
-/// What the root folders of Debian and Alpine hold, and `data`.
+/// The entries of the root folder in Debian and Alpine images, plus `data`.
 const ROOT_FOLDERS: [&str; 24] = [
     "bin",
     "boot",
@@ -76,13 +76,13 @@ impl FlavourFacts for Official {
         matches!(image_name(image), "redis" | "valkey" | "valkey-bundle").then_some(Role::Server)
     }
 
-    /// Only Valkey's entrypoint has one, which a `command` passes by.
+    /// Only Valkey's entrypoint reads a flags variable, and a `command` in the manifest bypasses the entrypoint.
     fn flags_variable(&self, container: &Value, process: &Process) -> Option<FlagsVariable> {
         let image = text(container, "/image");
         (reads_flags(image) && !process.scripted && runs_entrypoint(container)).then_some(VALKEY_FLAGS)
     }
 
-    /// Images of other makers have entrypoints of their own.
+    /// Valkey images from other publishers have their own entrypoints, which may ignore `VALKEY_EXTRA_FLAGS`.
     fn doubtful_flags_variable(&self, start: &Startup) -> Option<&'static str> {
         let image = text(start.container, "/image");
         let is_foreign = is_valkey(image) && !image.contains("bitnami") && !is_official(image);
@@ -90,29 +90,32 @@ impl FlavourFacts for Official {
         (is_foreign && is_given && runs_entrypoint(start.container)).then_some(VALKEY_FLAGS.name)
     }
 
-    /// Their Dockerfiles say `WORKDIR /data`.
+    /// The Dockerfiles of the official images set `WORKDIR /data`.
     fn working_directory(&self, image: &str) -> Option<&'static str> {
         is_official(image).then_some("/data")
     }
 
-    /// Of their own they have but `/data` in the root folder, nothing in `/tmp` and `/usr/local/etc`, and few programs.
+    /// The official images add only `/data` to the root folder, leave `/tmp` and `/usr/local/etc` empty, and contain
+    /// few programs.
     fn lacks(&self, image: &str, path: &str) -> bool {
         if let Some(program) = path.strip_prefix("/usr/bin/") {
             return lacks_program(image, program);
         }
         let top = path.trim_start_matches('/').split('/').next().unwrap_or_default();
-        let is_beside = !top.is_empty() && !ROOT_FOLDERS.contains(&top);
+        let is_outside_root_folders = !top.is_empty() && !ROOT_FOLDERS.contains(&top);
         let is_empty = ["/tmp/", "/usr/local/etc/"].iter().any(|folder| path.starts_with(folder));
-        is_official(image) && (is_beside || is_empty)
+        is_official(image) && (is_outside_root_folders || is_empty)
     }
 
-    /// Since 2020 their Dockerfiles set only `PATH` and what was installed, such as `REDIS_VERSION` and `VALKEY_DOWNLOAD_URL`.
+    /// Since 2020 the official Dockerfiles set only `PATH` and build variables, such as `REDIS_VERSION` and
+    /// `VALKEY_DOWNLOAD_URL`.
     fn lacks_variable(&self, image: &str, name: &str) -> bool {
         let is_of_build = name == "PATH" || ["_VERSION", "_URL", "_SHA"].iter().any(|end| name.ends_with(end));
         is_official(image) && !is_of_build
     }
 
-    /// The entrypoint gives options and files to the server, and runs anything else.
+    /// The official entrypoint passes options and `.conf` files to the server, and runs any other arguments as a
+    /// command.
     fn known_command(&self, container: &Value, name: &str, arguments: &[Text]) -> Option<Known> {
         let image = text(container, "/image");
         if let ("which", [program]) = (name, arguments)
@@ -139,8 +142,8 @@ impl FlavourFacts for Official {
         is_official(image)
     }
 
-    /// Since Redis 8 the entrypoint takes over only a folder that holds nothing but data files, and a new ext4 volume holds
-    /// `lost+found`. It becomes the user `redis` all the same.
+    /// Since Redis 8 the entrypoint changes a folder's owner only if the folder contains just data files, and a new
+    /// ext4 volume contains `lost+found`. The entrypoint switches to the user `redis` regardless.
     fn user_without_volume(&self, start: &Startup) -> Option<i64> {
         let image = text(start.container, "/image");
         let drops_root = runs_entrypoint(start.container)
@@ -151,33 +154,38 @@ impl FlavourFacts for Official {
     }
 }
 
-/// A tag without a number, such as `latest` or `alpine`, is the newest release. A digest alone does not say.
+/// Returns true for `redis` 8 or later. A tag without a number, such as `latest`, means the newest release; a digest
+/// without a version gives false.
 fn is_redis_8_or_later(image: &str) -> bool {
     image_name(image) == "redis" && tag_numbers(image).next().map_or(!image.contains('@'), |major| major >= 8)
 }
 
-/// Whether a container keeps the capabilities that changing its user takes.
+/// Returns true if a container keeps `SETUID` and `SETGID`, which the entrypoint needs to change its user.
 fn may_change_user(container: &Value) -> bool {
     keeps_capability(container, "SETUID") && keeps_capability(container, "SETGID")
 }
 
-/// Returns true if a container keeps one of the capabilities that it has by default.
-pub(crate) fn keeps_capability(container: &Value, name: &str) -> bool {
-    !lists_capability(container, "/securityContext/capabilities/drop", name)
-        || lists_capability(container, "/securityContext/capabilities/add", name)
+/// Returns true if a container keeps a default Linux capability: its security context does not drop it, or adds it
+/// back.
+pub(crate) fn keeps_capability(container: &Value, capability: &str) -> bool {
+    !lists_capability(container, "/securityContext/capabilities/drop", capability)
+        || lists_capability(container, "/securityContext/capabilities/add", capability)
 }
 
-fn lists_capability(container: &Value, pointer: &str, name: &str) -> bool {
+fn lists_capability(container: &Value, pointer: &str, capability: &str) -> bool {
     let mut words = said(container, pointer);
-    words.any(|word| word.eq_ignore_ascii_case("ALL") || word.trim_start_matches("CAP_").eq_ignore_ascii_case(name))
+    words.any(|word| {
+        word.eq_ignore_ascii_case("ALL") || word.trim_start_matches("CAP_").eq_ignore_ascii_case(capability)
+    })
 }
 
-/// Returns true if an image is known to name no user.
+/// Returns true if the image is known to set no `USER`, so that it starts as root.
 pub(crate) fn starts_as_root(image: &str) -> bool {
     is_official(image)
 }
 
-/// Returns true if the entrypoint, run as root, takes over `/data` and changes its user without testing whether it may.
+/// Returns true if the entrypoint, run as root, chowns `/data` and switches user without checking that it has the
+/// capabilities.
 pub(crate) fn changes_user_blindly(container: &Value) -> bool {
     let image = text(container, "/image");
     let server = match image_name(image) {
@@ -192,7 +200,7 @@ pub(crate) fn changes_user_blindly(container: &Value) -> bool {
     words.next().is_none_or(|first| first == server || first.starts_with('-') || first.ends_with(".conf"))
 }
 
-/// Whether an image of Docker Hub's own lacks a program: those of servers, and the small ones that init containers run.
+/// Returns true if an official Redis, Valkey, Alpine or `BusyBox` image is known to lack `program`.
 fn lacks_program(image: &str, program: &str) -> bool {
     let is_small = ["", "library/", "docker.io/", "docker.io/library/"].iter().any(|folder| {
         let name = image.strip_prefix(folder).and_then(|rest| rest.split([':', '@']).next());
@@ -206,7 +214,8 @@ fn lacks_program(image: &str, program: &str) -> bool {
     }
 }
 
-/// Docker Hub's own, or a mirror that keeps its path: nothing else is certain to be what Docker Hub has.
+/// Returns true for Docker Hub's official Redis and Valkey images, or a mirror that keeps their path. Any other image
+/// may have different contents.
 fn is_official(image: &str) -> bool {
     matches!(image_name(image), "redis" | "valkey" | "valkey-bundle") && is_official_image(image)
 }
@@ -215,19 +224,19 @@ fn is_valkey(image: &str) -> bool {
     matches!(image_name(image), "valkey" | "valkey-bundle")
 }
 
-/// Whether the image's entrypoint is known to append the variable.
+/// Returns true if the image's entrypoint is known to append `VALKEY_EXTRA_FLAGS` to the command line.
 fn reads_flags(image: &str) -> bool {
     is_valkey(image) && is_official(image) && appends_flags(image)
 }
 
-/// Whether the entrypoint of this version appends the variable: that came with 7.2.7 and 8.0.1.
+/// Returns true if this Valkey version's entrypoint appends `VALKEY_EXTRA_FLAGS`, which was added in 7.2.7 and 8.0.1.
 /// Source: valkey-io/valkey-container, pull request 41.
 fn appends_flags(image: &str) -> bool {
     let numbers: Vec<u16> = tag_numbers(image).collect();
     !matches!(numbers.as_slice(), [7, 2, 0..=6, ..] | [8, 0, 0, ..])
 }
 
-/// Whether the image's entrypoint runs: a `command` replaces it, unless that names it.
+/// Returns true if the image's entrypoint runs: the container has no `command`, or its `command` names the entrypoint.
 fn runs_entrypoint(container: &Value) -> bool {
     list(container, "/command").is_empty() || said(container, "/command").any(|word| is_entrypoint(&word))
 }
@@ -241,7 +250,7 @@ mod tests {
     use crate::workload::flavours::official::{appends_flags, is_official};
 
     #[test]
-    fn only_some_images_are_known_to_be_docker_hubs() {
+    fn recognises_official_images_and_their_mirrors() {
         for image in [
             "redis",
             "redis:7.4",
@@ -263,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_images_of_valkey_append_no_flags() {
+    fn early_valkey_images_do_not_append_extra_flags() {
         for (tag, appends) in [
             ("7.2.6", false),
             ("8.0.0-alpine", false),

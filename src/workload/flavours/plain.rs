@@ -1,4 +1,4 @@
-//! Anything else that runs a Redis server: a command of its own, or one of a few images that we know.
+//! The fallback flavour: a Redis server with a custom command, or an image of Redis Stack, `KeyDB`, Harbor or sclorg.
 
 use serde_json::Value;
 
@@ -15,10 +15,11 @@ use crate::workload::start::entrypoint::Process;
 use crate::workload::start::way::WayFiles;
 use crate::workload::topology::Topology;
 
-/// The flavour.
+/// The flavour of every Redis server that matches no other flavour.
 pub(crate) struct Plain;
 
-/// The default command of `KeyDB`'s image names this file, and the image has one. Its entrypoint takes options and files.
+/// The configuration file that `KeyDB`'s image contains and names in its default command. The image's entrypoint
+/// accepts options and files.
 /// Source: Snapchat/KeyDB, `pkg/docker/Dockerfile`.
 const KEYDB_FILE: &str = "/etc/keydb/keydb.conf";
 
@@ -47,7 +48,7 @@ impl FlavourFacts for Plain {
         runs_start_script(process)
     }
 
-    /// Redis Stack's start script puts one behind its own options.
+    /// Redis Stack's start script appends `REDIS_ARGS` after its own options.
     fn flags_variable(&self, container: &Value, process: &Process) -> Option<FlagsVariable> {
         let is_read = stack::is_image(text(container, "/image")) && is_bare(process);
         is_read.then_some(FlagsVariable::split_by_shell("REDIS_ARGS"))
@@ -97,12 +98,12 @@ impl FlavourFacts for Plain {
         sclorg::known_command(text(container, "/image"), name)
     }
 
-    /// `KeyDB`'s Dockerfile says `WORKDIR /data`, and so does its file.
+    /// `KeyDB`'s Dockerfile sets `WORKDIR /data`, and its keydb.conf uses the same directory.
     fn working_directory(&self, image: &str) -> Option<&'static str> {
         if harbor::is_image(image) { Some(harbor::WORKING_DIRECTORY) } else { is_keydb(image).then_some("/data") }
     }
 
-    /// The image of OpsTree's operator takes its mode from a variable.
+    /// The image of OpsTree's operator reads its topology from the variable `SETUP_MODE`.
     /// Source: OT-CONTAINER-KIT/redis, `entrypoint.sh`.
     fn topology(&self, start: &Startup) -> Option<Topology> {
         if !text(start.container, "/image").contains("opstree/") || !is_bare(&start.process) {
@@ -116,14 +117,14 @@ impl FlavourFacts for Plain {
     }
 }
 
-/// Whether a container starts its server by a script of Redis Stack's or sclorg's image.
+/// Returns true if a container starts its server through a script of the Redis Stack or sclorg image.
 pub(crate) fn runs_start_script(process: &Process) -> bool {
     let mut programs = process.runs.iter().map(|path| base_name(path));
     process.ways.iter().any(|way| way.is_of_image)
         && programs.any(|name| name == stack::WRAPPER || sclorg::START_SCRIPTS.contains(&name))
 }
 
-/// Whether the manifest leaves the start to the image.
+/// Returns true if the manifest gives no command, arguments or script, so that the image's default command runs.
 fn is_bare(process: &Process) -> bool {
     process.argv.is_empty() && !process.scripted
 }

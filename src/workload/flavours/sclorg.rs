@@ -1,7 +1,7 @@
 //! The images of Software Collections, which Red Hat and Fedora publish too: `sclorg/redis-7-c9s`, `rhel9/redis-7`.
 //!
-//! Their start script gives the server a file and then its own arguments. The file comes from the distribution's package and
-//! not from the image's sources, so it is unknown unless the manifest mounts one in its place.
+//! The start script passes the server a configuration file, followed by the script's arguments. The file comes from the
+//! distribution's package and not from the image's sources, so it is unknown unless the manifest mounts a replacement.
 //!
 //! Source: sclorg/redis-container and sclorg/valkey-container: the Dockerfiles, `run-redis` and `run-valkey`.
 
@@ -9,10 +9,10 @@ use crate::shell::{Known, base_name};
 use crate::workload::image::image_name;
 use crate::workload::start::Startup;
 
-/// The start scripts, which are the default commands.
+/// The start scripts that sclorg's images run as their default command.
 pub(super) const START_SCRIPTS: [&str; 2] = ["run-redis", "run-valkey"];
 
-/// The default command.
+/// Returns the default command of a sclorg image; `None` for any other image.
 pub(super) fn default_command(image: &str) -> Option<&'static [&'static str]> {
     if !is_image(image) {
         return None;
@@ -20,7 +20,7 @@ pub(super) fn default_command(image: &str) -> Option<&'static [&'static str]> {
     Some(if is_valkey(image) { &["run-valkey"] } else { &["run-redis"] })
 }
 
-/// Whether an image is one of these: its name, or else its folder, names the distribution.
+/// Returns true for a sclorg image, which is recognised by the Linux distribution in its name or its repository path.
 pub(super) fn is_image(image: &str) -> bool {
     let mut words = image_name(image).split('-');
     if !matches!(words.next(), Some("redis" | "valkey")) {
@@ -28,7 +28,7 @@ pub(super) fn is_image(image: &str) -> bool {
     }
     let folder = image.rsplit('/').nth(1).unwrap_or_default();
     match (words.next(), words.next(), words.next()) {
-        // OpenShift's image streams.
+        // OpenShift's image streams are called just `openshift/redis` or `openshift/valkey`.
         (None, _, _) => folder == "openshift",
         (Some(version), None, _) => is_number(version) && is_distribution(folder),
         (Some(version), Some(distribution), None) => is_number(version) && is_distribution(distribution),
@@ -36,9 +36,9 @@ pub(super) fn is_image(image: &str) -> bool {
     }
 }
 
-/// The entrypoint runs what it is given.
-pub(super) fn known_command(image: &str, name: &str) -> Option<Known> {
-    let known = match base_name(name) {
+/// Returns the effect of sclorg's entrypoint, which runs its arguments, or of a start script, which starts the server.
+pub(super) fn known_command(image: &str, command_name: &str) -> Option<Known> {
+    let known = match base_name(command_name) {
         "container-entrypoint" => Known::Runs(1),
         script if START_SCRIPTS.contains(&script) => Known::StartsServer,
         _ => return None,
@@ -46,7 +46,7 @@ pub(super) fn known_command(image: &str, name: &str) -> Option<Known> {
     is_image(image).then_some(known)
 }
 
-/// The file that the start script gives the server.
+/// Returns the path of the configuration file that sclorg's start script passes to the server.
 pub(super) fn find_file(start: &Startup, image: &str) -> String {
     const BEFORE_9: [&str; 7] = ["rhel7", "rhel8", "centos7", "centos8", "c8s", "-el7", "-el8"];
     let variable = if is_valkey(image) { "VALKEY_CONF" } else { "REDIS_CONF" };
@@ -63,7 +63,7 @@ fn is_valkey(image: &str) -> bool {
     image_name(image).starts_with("valkey")
 }
 
-/// `rhel9`, `centos7`, `c10s` or `fedora`.
+/// Returns true for the name of a distribution such as `rhel9`, `centos7`, `c10s` or `fedora`.
 fn is_distribution(word: &str) -> bool {
     let stream = word.strip_prefix('c').and_then(|rest| rest.strip_suffix('s'));
     let versions = [word.strip_prefix("rhel"), word.strip_prefix("centos"), stream];

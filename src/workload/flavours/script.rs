@@ -1,11 +1,11 @@
-//! A shell command or start script of somebody's own, in any image but Bitnami's.
+//! The flavour of a server that a custom shell command or start script runs, in any image but Bitnami's.
 
 use serde_json::Value;
 
 use super::facts::FlavourFacts;
 use crate::workload::start::entrypoint::Process;
 
-/// The flavour.
+/// The flavour of a server that a custom shell command or start script runs.
 pub(crate) struct Script;
 
 impl FlavourFacts for Script {

@@ -7,20 +7,21 @@ use crate::workload::image::image_name;
 use crate::workload::start::Startup;
 use crate::workload::start::way::{WayFiles, shown};
 
-/// The script that the package installs. It takes a file, adds its own options, then the rest of its arguments.
+/// The wrapper script that the Redis Stack package installs. It passes the server a configuration file, its own
+/// options, and then its remaining arguments.
 pub(super) const WRAPPER: &str = "redis-stack-server";
 
-/// The start script gives this file to the server, where it is there.
+/// The configuration file that Redis Stack's start script passes to the server, if the file exists.
 const FILE: &str = "/redis-stack.conf";
 
-/// The wrapper's `--dir`, where it can write there.
+/// The `--dir` that Redis Stack's wrapper script passes, if that directory is writable.
 const WRAPPER_DIRECTORY: &str = "/var/lib/redis-stack";
 
 pub(super) fn is_image(image: &str) -> bool {
     matches!(image_name(image), "redis-stack" | "redis-stack-server")
 }
 
-/// The arguments that the start script gives the server.
+/// Returns the arguments that Redis Stack's start script passes to the server.
 pub(super) fn words_of_start_script(start: &Startup, files: &WayFiles) -> Vec<String> {
     let mut words: Vec<String> = files.has_file(FILE).then(|| FILE.to_owned()).into_iter().collect();
     let directory = read_variable(start, files, "REDIS_DATA_DIR", None).filter(|value| !value.is_empty());
@@ -29,7 +30,8 @@ pub(super) fn words_of_start_script(start: &Startup, files: &WayFiles) -> Vec<St
     words
 }
 
-/// The options that the wrapper adds. They win over the file; without write access `dir` is the working directory.
+/// Returns the options that the wrapper script adds, which override the file. If `WRAPPER_DIRECTORY` is not writable,
+/// `dir` is the working directory.
 pub(super) fn words_of_wrapper(start: &Startup) -> Vec<String> {
     let is_writable = start.may_write(&format!("{WRAPPER_DIRECTORY}/.testfile")) == Some(true);
     let directory = if is_writable { WRAPPER_DIRECTORY } else { "${unknown}" };

@@ -1,5 +1,5 @@
-//! What a server has, and where an added directive would go, by image and by what the manifest gives it. Each row is what the
-//! image's own scripts do, whose sources are in the flavours' files.
+//! Tests a server's configuration and delivery for each image and manifest. The expected values follow the images' own
+//! scripts, which the flavours' files cite.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -12,7 +12,8 @@ use crate::workload::{Delivery, Fact, Role, Workload};
 
 const FLAGS: &str = "REDIS_EXTRA_FLAGS";
 
-/// A server by its image, with what else its container says. The ConfigMap `c` holds a file of each name.
+/// Reads a Pod with one server, built from `image` and the fields in `container`. The Pod has the ConfigMap `c` as a
+/// volume.
 fn read(image: &str, container: Value) -> Workload {
     let mut container = container;
     container["name"] = json!("redis");
@@ -33,7 +34,7 @@ fn read(image: &str, container: Value) -> Workload {
     Workload::read(&pod, &surroundings).unwrap_or_else(|| panic!("no Redis: {pod}"))
 }
 
-/// `700mb, rdb, by args`: maxmemory, persistence and how a directive would be delivered.
+/// Describes a server's maxmemory, persistence and delivery, as in `700mb, rdb, by args`.
 fn describe_server(image: &str, container: Value) -> String {
     let workload = read(image, container);
     let server = &workload.containers[0];
@@ -55,13 +56,13 @@ fn describe_server(image: &str, container: Value) -> String {
     format!("{maxmemory}, {persistence}, by {delivery}")
 }
 
-/// Containers whose `env` holds these variables.
+/// Builds a container whose `env` contains these variables.
 fn env(variables: &[(&str, &str)]) -> Value {
     let variables = variables.iter().map(|(name, value)| json!({"name": name, "value": value}));
     json!({"env": variables.collect::<Vec<_>>()})
 }
 
-fn mounted(path: &str, key: &str, beside: Value) -> Value {
+fn with_mounted_file(path: &str, key: &str, beside: Value) -> Value {
     let mut container = beside;
     container["volumeMounts"] = json!([{"name": "c", "mountPath": path, "subPath": key}]);
     container
@@ -95,7 +96,7 @@ fn bitnamis_start_script_reads_the_first_line_of_its_variable() {
 }
 
 #[test]
-fn a_variable_that_comes_from_elsewhere_is_not_hidden() {
+fn does_not_override_a_flags_variable_from_env_from() {
     let from_map = json!([{"configMapRef": {"name": "c"}}]);
     let from_secret = json!([{"secretRef": {"name": "s"}}]);
     for (image, persistence) in [("bitnami/redis:7.2.4", "aof"), ("redis/redis-stack-server:7.2.0-v10", "rdb")] {
@@ -127,7 +128,7 @@ fn options_do_not_reach_a_server_whose_start_script_they_replace() {
 }
 
 #[test]
-fn bitnamis_entrypoint_makes_the_configuration_of_files_and_variables() {
+fn bitnamis_entrypoint_builds_the_configuration_from_files_and_variables() {
     let both = json!({"volumeMounts": [{"name": "c", "mountPath": "/opt/bitnami/redis/mounted-etc"}]});
     let overrides = "/opt/bitnami/redis/mounted-etc/overrides.conf";
     let named = env(&[("REDIS_OVERRIDES_FILE", "/x/over.conf")]);
@@ -137,10 +138,10 @@ fn bitnamis_entrypoint_makes_the_configuration_of_files_and_variables() {
         "bitnami/redis:7.2.4",
         &[
             (both, "700mb, rdb, by REDIS_EXTRA_FLAGS"),
-            (mounted(overrides, "overrides.conf", json!({})), "100mb, aof, by REDIS_EXTRA_FLAGS"),
-            (mounted("/x/over.conf", "overrides.conf", named.clone()), "100mb, aof, by REDIS_EXTRA_FLAGS"),
+            (with_mounted_file(overrides, "overrides.conf", json!({})), "100mb, aof, by REDIS_EXTRA_FLAGS"),
+            (with_mounted_file("/x/over.conf", "overrides.conf", named.clone()), "100mb, aof, by REDIS_EXTRA_FLAGS"),
             (named, "unknown, unknown, by nothing"),
-            (mounted("/x/flags", "flags", flags_file), "300mb, aof, by hand"),
+            (with_mounted_file("/x/flags", "flags", flags_file), "300mb, aof, by hand"),
             (env(&[no_aof]), "none, none, by REDIS_EXTRA_FLAGS"),
             (env(&[no_aof, ("REDIS_RDB_POLICY_DISABLED", "true")]), "none, none, by REDIS_EXTRA_FLAGS"),
             (env(&[("REDIS_RDB_POLICY_DISABLED", "yes")]), "none, aof, by REDIS_EXTRA_FLAGS"),
@@ -190,26 +191,26 @@ fn valkeys_entrypoint_puts_its_variable_last() {
 }
 
 #[test]
-fn images_of_other_makers_read_files_of_their_own() {
+fn redis_stack_and_keydb_read_their_default_config_files() {
     assert_descriptions(
         "redis/redis-stack:7.2.0-v10",
         &[
             (json!({}), "none, rdb, by REDIS_ARGS"),
-            (mounted("/redis-stack.conf", "redis.conf", json!({})), "700mb, rdb, by REDIS_ARGS"),
+            (with_mounted_file("/redis-stack.conf", "redis.conf", json!({})), "700mb, rdb, by REDIS_ARGS"),
         ],
     );
     assert_descriptions(
         "eqalpha/keydb:x86_64_v6.3.4",
         &[
             (json!({}), "none, rdb, by hand"),
-            (mounted("/etc/keydb/keydb.conf", "redis.conf", json!({})), "700mb, rdb, by hand"),
+            (with_mounted_file("/etc/keydb/keydb.conf", "redis.conf", json!({})), "700mb, rdb, by hand"),
             (json!({"args": ["--hz", "10"]}), "none, rdb, by args"),
         ],
     );
-    // The official image reads none of these.
+    // The official image does not read the default configuration files of other images.
     assert_descriptions(
         "redis:7.2.4",
-        &[(mounted("/redis-stack.conf", "redis.conf", json!({})), "none, rdb, by args")],
+        &[(with_mounted_file("/redis-stack.conf", "redis.conf", json!({})), "none, rdb, by args")],
     );
     assert_descriptions("ghcr.io/acme/redis:7.2.4", &[(json!({}), "unknown, unknown, by nothing")]);
 }
@@ -234,7 +235,7 @@ fn bitnamis_images_start_alike_under_each_name() {
             (env(&[("KEYDB_EXTRA_FLAGS", "--maxmemory 700mb")]), "700mb, aof, by KEYDB_EXTRA_FLAGS"),
             (env(&[("KEYDB_AOF_ENABLED", "no")]), "none, none, by KEYDB_EXTRA_FLAGS"),
             (
-                mounted("/opt/bitnami/keydb/mounted-etc/keydb.conf", "redis.conf", json!({})),
+                with_mounted_file("/opt/bitnami/keydb/mounted-etc/keydb.conf", "redis.conf", json!({})),
                 "700mb, rdb, by KEYDB_EXTRA_FLAGS",
             ),
         ],
@@ -244,13 +245,15 @@ fn bitnamis_images_start_alike_under_each_name() {
 #[test]
 fn a_keydb_master_has_replicas_where_its_chart_mounts_their_probe() {
     let probe = "/opt/bitnami/scripts/health/ping_readiness_master.sh";
-    for (container, topology) in [(mounted(probe, "flags", json!({})), "replication"), (json!({}), "standalone")] {
+    for (container, topology) in
+        [(with_mounted_file(probe, "flags", json!({})), "replication"), (json!({}), "standalone")]
+    {
         assert_eq!(read("bitnami/keydb:6.3.4", container).topology.name(), topology);
     }
 }
 
 #[test]
-fn harbors_file_is_known_until_somebody_changes_it() {
+fn harbors_config_file_is_known_unless_a_script_edits_it() {
     let script = |script: &str| json!({"command": ["sh", "-c", script]});
     for image in ["goharbor/redis-photon:v2.4.1", "mirror.example/harbor/valkey-photon:dev"] {
         assert_descriptions(
@@ -258,7 +261,7 @@ fn harbors_file_is_known_until_somebody_changes_it() {
             &[
                 (json!({}), "none, rdb, by args"),
                 (json!({"args": ["redis-server", "/etc/redis.conf", "--maxmemory", "700mb"]}), "700mb, rdb, by args"),
-                (mounted("/etc/redis.conf", "redis.conf", json!({})), "700mb, rdb, by args"),
+                (with_mounted_file("/etc/redis.conf", "redis.conf", json!({})), "700mb, rdb, by args"),
                 (json!({"args": ["--maxmemory", "700mb"]}), "unknown, unknown, by nothing"),
                 (
                     script("sed -i s/a/b/ /etc/redis.conf; exec redis-server /etc/redis.conf"),
@@ -288,8 +291,8 @@ fn sclorgs_start_script_puts_its_arguments_behind_its_file() {
             &[
                 (json!({}), "unknown, unknown, by nothing"),
                 (json!({"args": [script, "--maxmemory", "300mb"]}), "300mb, unknown, by nothing"),
-                (mounted(file, "redis.conf", json!({})), "700mb, rdb, by args"),
-                (mounted(file, "redis.conf", command), "700mb, rdb, by args"),
+                (with_mounted_file(file, "redis.conf", json!({})), "700mb, rdb, by args"),
+                (with_mounted_file(file, "redis.conf", command), "700mb, rdb, by args"),
             ],
         );
     }
@@ -297,7 +300,7 @@ fn sclorgs_start_script_puts_its_arguments_behind_its_file() {
 
 #[test]
 fn redis_stacks_wrapper_takes_a_file_and_options() {
-    let file = |container| mounted("/c/redis.conf", "redis.conf", container);
+    let file = |container| with_mounted_file("/c/redis.conf", "redis.conf", container);
     assert_descriptions(
         "redis/redis-stack-server:7.4.0-v3",
         &[
@@ -320,7 +323,7 @@ fn opstrees_image_takes_its_mode_from_a_variable() {
 }
 
 #[test]
-fn each_flavour_has_a_name_of_its_own() {
+fn flavour_names_are_unique() {
     let names: BTreeSet<&str> = Flavour::all().map(Flavour::name).collect();
     assert_eq!(names.len(), Flavour::all().count());
     for flavour in Flavour::all() {

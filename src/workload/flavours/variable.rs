@@ -1,50 +1,57 @@
-//! The environment variables that an image's scripts read, as those find them.
+//! Reads environment variables as an image's scripts do, including values that come from a file.
 
 use crate::needs::Needs;
 use crate::shell::{AtPath, Piece, Shape, Text, World};
 use crate::workload::start::Startup;
 use crate::workload::start::way::{WayFiles, shown};
 
-/// A variable whose words an image's entrypoint appends to the command line.
+/// An environment variable whose value an image's entrypoint appends to the server's command line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct FlagsVariable {
     pub(crate) name: &'static str,
-    /// Another variable, which names a file: its text comes in place of this one's value.
+    /// The name of a second variable, which may name a file whose content replaces this variable's value.
     pub(crate) file: Option<&'static str>,
-    /// Whether the entrypoint reads its first line alone.
+    /// True if the entrypoint reads only the first line of the value.
     pub(crate) is_one_line: bool,
-    /// Whether its words follow the manifest's. If an option is repeated, the last one wins.
+    /// True if the variable's arguments come after the manifest's arguments, and so override them.
     pub(crate) is_last: bool,
 }
 
 impl FlagsVariable {
-    /// One whose value the entrypoint splits at blanks and line breaks and puts behind everything else.
+    /// Returns a variable that the entrypoint splits at blanks and newlines, and appends after all other arguments.
     pub(super) const fn split_by_shell(name: &'static str) -> Self {
         Self { name, file: None, is_one_line: false, is_last: true }
     }
 
-    /// Its words, as far as it is certain what they are, and what it would take to know the others.
+    /// Returns the variable's arguments up to the first unknown one, and the missing input for the rest.
     pub(crate) fn words(&self, start: &Startup, files: &WayFiles) -> (Vec<String>, Option<Needs>) {
         let value = read_variable(start, files, self.name, self.file).unwrap_or_default();
         split(&value, self.is_one_line)
     }
 }
 
-/// The value of a variable: the text of the file that the variable `file` names, else its own. Nothing where the manifest
-/// gives neither.
-pub(super) fn read_variable(start: &Startup, files: &WayFiles, name: &str, file: Option<&str>) -> Option<Text> {
-    /// The memory of a text that is split into words of one letter, for each of its bytes.
+/// Returns the content of the file that `file_variable` names, or else the value of the variable `name`; `None` if the
+/// manifest sets neither.
+pub(super) fn read_variable(
+    start: &Startup,
+    files: &WayFiles,
+    name: &str,
+    file_variable: Option<&str>,
+) -> Option<Text> {
+    /// The worst-case memory per byte of a value after it is split into words, which occurs with one-letter words.
     const SPLIT: usize = 64;
-    let value = find_value(start, files, name, file)?;
+    let value = find_value(start, files, name, file_variable)?;
     let meter = files.world.meter();
     Some(if meter.lend(SPLIT * value.size()) { value } else { Text::any(Needs::Budget) })
 }
 
-fn find_value(start: &Startup, files: &WayFiles, name: &str, file: Option<&str>) -> Option<Text> {
+fn find_value(start: &Startup, files: &WayFiles, name: &str, file_variable: Option<&str>) -> Option<Text> {
     let environment = &start.environment;
-    // A Secret that can't be seen is taken to set passwords, and not where a file of options is.
-    let Some(file) = file.filter(|file| environment.contains_key(file)) else { return environment.given(name) };
-    let Some(path) = environment.get(file) else { return Some(Text::any(Needs::variable(file))) };
+    // Assume that an unreadable Secret sets only passwords, and not the variable that names a file of options.
+    let Some(file_variable) = file_variable.filter(|file_variable| environment.contains_key(file_variable)) else {
+        return environment.given(name);
+    };
+    let Some(path) = environment.get(file_variable) else { return Some(Text::any(Needs::variable(file_variable))) };
     if path.is_empty() {
         return environment.given(name);
     }
@@ -57,9 +64,9 @@ fn find_value(start: &Startup, files: &WayFiles, name: &str, file: Option<&str>)
     }
 }
 
-/// The words of a text that a shell splits. An unknown piece is a part of a word where it can hold no blank, and is not an option
-/// where it follows one.
-fn split(text: &Text, is_one_line: bool) -> (Vec<String>, Option<Needs>) {
+/// Splits a text into words as a shell does, up to the first unknown piece that could be an option or contain a blank.
+/// Returns the words, and the missing input for that piece.
+fn split(text: &Text, first_line_only: bool) -> (Vec<String>, Option<Needs>) {
     let mut words: Vec<String> = Vec::new();
     let mut word = String::new();
     for piece in text.pieces() {
@@ -82,7 +89,7 @@ fn split(text: &Text, is_one_line: bool) -> (Vec<String>, Option<Needs>) {
         };
         for character in known.chars() {
             match character {
-                '\n' if is_one_line => {
+                '\n' if first_line_only => {
                     words.extend((!word.is_empty()).then_some(word));
                     return (words, None);
                 }
@@ -108,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn a_text_is_split_as_a_shell_does() {
+    fn splits_a_text_into_words_like_a_shell() {
         for (text, is_one_line, words) in [
             ("", true, &[][..]),
             (" --save 60\t1 ", true, &["--save", "60", "1"]),
@@ -118,9 +125,9 @@ mod tests {
             ("--hz 10\n--maxmemory 1gb", false, &["--hz", "10", "--maxmemory", "1gb"]),
             ("--save \"\"", false, &["--save", "\"\""]),
         ] {
-            let (found, hidden) = split(&text.into(), is_one_line);
+            let (actual, hidden) = split(&text.into(), is_one_line);
             assert_eq!(
-                (found.as_slice(), hidden),
+                (actual.as_slice(), hidden),
                 (&words.iter().map(|word| (*word).to_owned()).collect::<Vec<_>>()[..], None),
                 "{text:?}"
             );
@@ -128,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn a_password_hides_no_other_option() {
+    fn an_unknown_password_keeps_later_options_known() {
         let text = with_secret(Shape::Token, "--requirepass ", " --maxmemory 1gb");
         assert_eq!(split(&text, true).0, ["--requirepass", "${PW}", "--maxmemory", "1gb"]);
         for (shape, before) in [(Shape::Any, "--requirepass "), (Shape::Field, "--requirepass "), (Shape::Token, "")] {
