@@ -1,4 +1,4 @@
-//! The facts of a model that rest on assumptions, and the model without them.
+//! Tracks the facts of a model that depend on assumptions, and derives the model without those facts.
 
 use std::sync::Arc;
 
@@ -13,30 +13,31 @@ use super::unknown::{unknown_facts, unknown_facts_of};
 use super::unknown_fact::{FactName, UnknownFact};
 use crate::needs::Needs;
 
-/// The name under which an assumption about the delivery of a directive is listed.
+/// The field name that reports show for an assumption about the delivery of a directive.
 const DELIVERY: &str = "delivery";
 
-/// The assumptions without which no line of a configuration is proved.
+/// The assumptions that affect a whole configuration file: without them, no line of the file is proved.
 const OF_WHOLE_FILE: [Assumption; 3] = [Assumption::FirstStart, Assumption::Link, Assumption::LongPattern];
 
 impl Workload {
-    /// Lists the facts that rest on assumptions.
+    /// Lists the facts of all containers that depend on assumptions.
     pub(crate) fn assumed_facts(&self) -> impl Iterator<Item = &AssumedFact> {
         self.containers.iter().filter_map(|container| container.config.as_ref()).flat_map(|config| &config.assumed)
     }
 
-    /// Returns true if a fact was read through a symbolic link.
+    /// Returns true if a fact assumes that a symbolic link reads like a copy of its target.
     pub(crate) fn rests_on_link(&self) -> bool {
         self.assumed_facts().any(|assumed| assumed.assumptions.contains(&Assumption::Link))
     }
 
-    /// Lists each assumption with the field that rests on it, once.
+    /// Lists each distinct pair of a model field's name and an assumption that the field depends on.
     pub(crate) fn assumptions(&self) -> Vec<(&'static str, Assumption)> {
         let mut pairs = Vec::new();
         for assumed in self.assumed_facts() {
             pairs.extend(assumed.assumptions.iter().map(|assumption| (assumed.unknown.fact.field(), *assumption)));
         }
-        pairs.extend(self.servers().flat_map(Container::delivery_assumptions).map(|found| (DELIVERY, *found)));
+        pairs
+            .extend(self.servers().flat_map(Container::delivery_assumptions).map(|assumption| (DELIVERY, *assumption)));
         let mut listed = Vec::new();
         for pair in pairs {
             if !listed.contains(&pair) {
@@ -46,7 +47,7 @@ impl Workload {
         listed
     }
 
-    /// Returns the model with every assumed fact unknown again; `None` if nothing is assumed.
+    /// Returns a copy of the model in which every assumed fact is unknown; `None` if no fact is assumed.
     pub(crate) fn without_assumptions(&self) -> Option<Self> {
         self.assumed_facts().next()?;
         let mut proven = self.clone();
@@ -73,7 +74,8 @@ impl Workload {
         Some(proven)
     }
 
-    /// Notes the reading in which Secrets hide their projected volumes.
+    /// Stores a second model, read as if a Secret made all files of its projected volume unknown, as rulesets before
+    /// 0.7 do.
     pub(super) fn keep_hidden_reading(&mut self, reading: Reading) {
         self.is_cut_short |= reading.is_cut_short();
         let hidden = reading.workload();
@@ -85,7 +87,8 @@ impl Workload {
         }
     }
 
-    /// Returns the model in which Secrets hide their projected volumes; `None` if the Pod projects none.
+    /// Returns the model as read if a Secret made all files of its projected volume unknown; `None` if the Pod projects
+    /// no Secret.
     pub(crate) fn hidden_by_secrets(&self) -> Option<Self> {
         self.containers.iter().find_map(|container| container.config.as_ref()?.hidden_reading.as_ref())?;
         let mut model = self.clone();
@@ -93,7 +96,8 @@ impl Workload {
             let Some(config) = &mut container.config else { continue };
             let Some(hidden) = config.hidden_reading.take() else { continue };
             match &hidden.config {
-                // The same files give the same configuration, which a caller may have amended since.
+                // Both readings used the same files, so keep the current configuration, which a caller may have
+                // amended.
                 Some(before) if before.files == config.files && before.unseen == config.unseen => {}
                 Some(before) => config.clone_from(before),
                 None => (container.role, container.config, container.storage) = (Role::Unknown, None, None),
@@ -116,8 +120,9 @@ impl Workload {
         Some(model)
     }
 
-    /// Marks the configuration as assumed, for a start that fits the budget only by shortcuts. The budget decides what a
-    /// released ruleset may deny, so a faster reading must not prove more.
+    /// Marks the configuration's facts as assumed, for a start script that fits the work budget only because of the
+    /// interpreter's shortcuts. The budget limits what a released ruleset may deny, so an optimisation must not prove
+    /// more facts.
     pub(super) fn rest_on_shortcuts(&mut self) {
         use FactName::{MaxmemoryBytes, MaxmemoryPolicy, Persistence, Quorum, Storage};
         let assumed: Vec<FactName> = self.assumed_facts().map(|assumed| assumed.unknown.fact).collect();
@@ -129,7 +134,8 @@ impl Workload {
             if self.sentinels.is_none() {
                 facts.push(FactName::Topology);
             }
-            // A refusal leaves every fact unknown, and must not count as proved either.
+            // A configuration that the server rejects leaves every fact unknown, but the rejection must not count as
+            // proved either.
             if !is_refused(container) {
                 facts
                     .retain(|fact| !assumed.contains(fact) && self.unknown.iter().all(|unknown| unknown.fact != *fact));
@@ -143,14 +149,15 @@ impl Workload {
         }
     }
 
-    /// Returns `self`, which was read with `assumptions`, if it knows more than the `proven` model and contradicts it nowhere.
+    /// Returns `self`, a model read with `assumptions`, if it adds facts to the `proven` model and contradicts none;
+    /// otherwise `None`.
     pub(super) fn filling_in(mut self, proven: &Self, assumptions: &[Assumption]) -> Option<Self> {
-        let mut knows_more = false;
+        let mut adds_facts = false;
         let is_first_start = assumptions.contains(&Assumption::FirstStart);
         if is_first_start && proven.containers.iter().any(is_refused) {
             return None;
         }
-        // A line that is fatal in a copied file does not speak against an empty volume.
+        // A fatal line in a copied configuration file does not disprove the assumption that the volume is empty.
         let may_refuse = is_first_start && !assumptions.contains(&Assumption::UndeclaredVariable);
         for (container, before) in self.containers.iter_mut().zip(&proven.containers) {
             if before.role == Role::Unknown && !container.role.is_redis() {
@@ -159,9 +166,9 @@ impl Workload {
             }
             let is_new = before.role == Role::Unknown;
             let (unknown, unknown_before) = (unknown_facts_of(container), unknown_facts_of(before));
-            let knows_less = !is_new && !find_missing(&unknown, &unknown_before).is_empty();
+            let loses_facts = !is_new && !find_missing(&unknown, &unknown_before).is_empty();
             let is_other_role = !is_new && container.role != before.role;
-            if knows_less || is_other_role || (is_refused(container) && !is_refused(before) && !may_refuse) {
+            if loses_facts || is_other_role || (is_refused(container) && !is_refused(before) && !may_refuse) {
                 return None;
             }
             let mut assumed = find_missing(&with_facts_of_role(unknown_before), &unknown);
@@ -169,26 +176,27 @@ impl Workload {
                 assumed.extend(find_fact_of_file(container, before));
             }
             container.record_assumed(assumed, assumptions);
-            let is_reached_now = container.has_delivery() && before.lacks_delivery();
-            if let Some(config) = container.config.as_mut().filter(|_| is_reached_now) {
+            let gains_delivery = container.has_delivery() && before.lacks_delivery();
+            if let Some(config) = container.config.as_mut().filter(|_| gains_delivery) {
                 config.delivery_assumptions.extend(assumptions);
-                knows_more = true;
+                adds_facts = true;
             }
         }
         self.unknown = unknown_facts(&self);
-        let mut of_workload = find_missing(&proven.unknown, &self.unknown);
-        of_workload.retain(|unknown| matches!(unknown.fact, FactName::Topology | FactName::Quorum));
+        let mut workload_facts = find_missing(&proven.unknown, &self.unknown);
+        workload_facts.retain(|unknown| matches!(unknown.fact, FactName::Topology | FactName::Quorum));
         self.containers
             .iter_mut()
             .find(|container| container.role.is_redis())?
-            .record_assumed(of_workload, assumptions);
-        knows_more |= self.assumed_facts().next().is_some();
-        knows_more.then_some(self)
+            .record_assumed(workload_facts, assumptions);
+        adds_facts |= self.assumed_facts().next().is_some();
+        adds_facts.then_some(self)
     }
 }
 
 impl Container {
-    /// Returns true if a server's configuration is known and has no bound, but Plimsoll has no place to write one.
+    /// Returns true if the container is a server whose configuration is known and sets no maxmemory above 0, and
+    /// Plimsoll has no delivery through which to set one.
     pub(super) fn lacks_delivery(&self) -> bool {
         let is_bound = |config: &Config| config.maxmemory.value().is_some_and(|setting| setting.value > 0);
         let config = self.config.as_ref().filter(|config| config.unseen.is_none() && !is_bound(config));
@@ -203,7 +211,7 @@ impl Container {
     }
 }
 
-/// Adds the facts of a server to an unknown role: nothing was known of them either.
+/// Adds a server's facts to the unknown facts if the container's role is unknown, since they were then unknown too.
 fn with_facts_of_role(mut unknown: Vec<UnknownFact>) -> Vec<UnknownFact> {
     use FactName::{MaxmemoryBytes, MaxmemoryPolicy, Persistence, Storage};
     if let Some(role) = unknown.iter().find(|unknown| unknown.fact == FactName::Role).cloned() {
@@ -214,7 +222,6 @@ fn with_facts_of_role(mut unknown: Vec<UnknownFact>) -> Vec<UnknownFact> {
     unknown
 }
 
-/// Makes one fact of a container unknown.
 fn forget(container: &mut Container, unknown: &UnknownFact) {
     if matches!(unknown.fact, FactName::Role | FactName::Storage) {
         container.storage = None;
@@ -228,16 +235,18 @@ fn forget(container: &mut Container, unknown: &UnknownFact) {
     }
 }
 
-/// Returns a fact that stands for a configuration file which only `container` has read, if no other fact does.
-fn find_fact_of_file(container: &Container, before: &Container) -> Option<UnknownFact> {
-    let needs = before.config.as_ref()?.unseen.clone()?;
-    let fact = if container.role == Role::Sentinel { FactName::Quorum } else { FactName::Persistence };
-    container.config.as_ref()?.unseen.is_none().then(|| UnknownFact { fact, needs, at: container.at.clone() })
+/// Returns an unknown fact to represent a configuration file that is readable only with assumptions; `None` if the file
+/// was readable without them, or is still unreadable.
+fn find_fact_of_file(assumed: &Container, proven: &Container) -> Option<UnknownFact> {
+    let needs = proven.config.as_ref()?.unseen.clone()?;
+    let fact = if assumed.role == Role::Sentinel { FactName::Quorum } else { FactName::Persistence };
+    assumed.config.as_ref()?.unseen.is_none().then(|| UnknownFact { fact, needs, at: assumed.at.clone() })
 }
 
-/// Makes the lines of a file unknown that a kept volume may hold in another version, and with them what the server refuses.
+/// Makes a configuration file's directives unknown and drops its errors, since a persistent volume may contain another
+/// version of the file.
 fn forget_file(container: &mut Container, unknown: &UnknownFact) {
-    // Facts of the whole workload are recorded with its first container.
+    // Facts of the whole workload are recorded on its first Redis container, but may not concern that container.
     let is_own = match unknown.fact {
         FactName::Topology => false,
         FactName::Quorum => container.role == Role::Sentinel,
@@ -249,12 +258,12 @@ fn forget_file(container: &mut Container, unknown: &UnknownFact) {
     }
 }
 
-/// Returns the facts that `others` does not have.
-fn find_missing(facts: &[UnknownFact], others: &[UnknownFact]) -> Vec<UnknownFact> {
-    facts.iter().filter(|one| others.iter().all(|other| other.fact != one.fact)).cloned().collect()
+/// Returns the entries of `facts` whose fact name does not occur in `excluded`.
+fn find_missing(facts: &[UnknownFact], excluded: &[UnknownFact]) -> Vec<UnknownFact> {
+    facts.iter().filter(|unknown| excluded.iter().all(|other| other.fact != unknown.fact)).cloned().collect()
 }
 
-/// Returns true if the server would not start. An assumption that leads there is wrong.
+/// Returns true if the server certainly rejects its configuration. An assumption that leads to this result is wrong.
 fn is_refused(container: &Container) -> bool {
     container.config.iter().flat_map(|config| &config.problems).any(|problem| problem.certain)
 }

@@ -1,4 +1,4 @@
-//! Ordinary assumptions. They fill in facts that can't be proved, are always reported, and never lead to a denial.
+//! The assumptions that fill in facts that can't be proved. They are always reported, and never lead to a denial.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use super::unknown_fact::UnknownFact;
 
-/// Something that holds for nearly every Redis, and that no manifest proves.
+/// A statement that is true for nearly every Redis workload, but that no manifest proves.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Assumption {
     Password,
@@ -21,7 +21,7 @@ pub(crate) enum Assumption {
 }
 
 impl Assumption {
-    /// Returns the words that follow "assuming that".
+    /// Returns the clause that follows "assuming that" in a message.
     pub(crate) fn words(self) -> &'static str {
         match self {
             Self::Password => "a password is one word",
@@ -37,22 +37,22 @@ impl Assumption {
     }
 }
 
-/// Returns `assuming that … and …`.
+/// Joins the distinct assumptions into the text `assuming that … and …`.
 pub(crate) fn describe_assumptions<'a>(assumptions: impl IntoIterator<Item = &'a Assumption>) -> String {
     let distinct: BTreeSet<&Assumption> = assumptions.into_iter().collect();
-    let words: Vec<&str> = distinct.into_iter().map(|assumption| assumption.words()).collect();
-    format!("assuming that {}", words.join(" and "))
+    let descriptions: Vec<&str> = distinct.into_iter().map(|assumption| assumption.words()).collect();
+    format!("assuming that {}", descriptions.join(" and "))
 }
 
-/// A fact that is known only by assumptions.
+/// A fact of the model that is known only if assumptions are made.
 #[derive(Debug, Clone)]
 pub(crate) struct AssumedFact {
-    /// The fact as it is without them.
+    /// The unknown fact that the model has without the assumptions.
     pub(crate) unknown: UnknownFact,
     pub(crate) assumptions: Vec<Assumption>,
 }
 
-/// The assumptions that one reading has used. The default allows none. Clones share the record.
+/// Records the assumptions used while one model is read. The default tracker allows none. Clones share their state.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Assumptions(Option<Rc<Record>>);
 
@@ -64,17 +64,17 @@ struct Record {
 }
 
 impl Assumptions {
-    /// Returns a record for a reading that may assume.
+    /// Returns a tracker that allows every assumption except that about symbolic links.
     pub(crate) fn allowed() -> Self {
         Self(Some(Rc::default()))
     }
 
-    /// Returns a record for a reading that may also follow links.
+    /// Returns a tracker that allows every assumption, including that a symbolic link reads like a copy of its target.
     pub(crate) fn with_links() -> Self {
         Self(Some(Rc::new(Record { allows_link: true, ..Record::default() })))
     }
 
-    /// Notes that a script makes a link. Returns true if this reading follows it.
+    /// Records that a script creates a symbolic link. Returns true if the link may be treated as a copy of its target.
     pub(crate) fn assume_link(&self) -> bool {
         let Some(record) = &self.0 else { return false };
         record.has_met_link.set(true);
@@ -85,7 +85,7 @@ impl Assumptions {
         self.0.as_ref().is_some_and(|record| record.has_met_link.get())
     }
 
-    /// Records an assumption. Returns false if this reading may not assume.
+    /// Records the use of an assumption. Returns false, and records nothing, if assumptions are not allowed.
     pub(crate) fn assume(&self, assumption: Assumption) -> bool {
         let Some(record) = &self.0 else { return false };
         record.used.borrow_mut().insert(assumption);
@@ -101,9 +101,12 @@ impl Assumptions {
     }
 }
 
-/// Returns true if a variable and the Secret's key that it takes suggest a credential, and neither suggests configuration.
-pub(crate) fn is_credential(variable: &str, key: &str) -> bool {
-    (names_credential(variable) || names_credential(key)) && !names_configuration(variable) && !names_configuration(key)
+/// Returns true if the name of a variable or of its Secret key suggests a credential, and neither suggests
+/// configuration.
+pub(crate) fn is_credential(variable_name: &str, secret_key: &str) -> bool {
+    (names_credential(variable_name) || names_credential(secret_key))
+        && !names_configuration(variable_name)
+        && !names_configuration(secret_key)
 }
 
 /// Returns true if the name of a variable, key or file suggests a password or another credential.
@@ -126,7 +129,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn credentials_are_told_from_configuration_by_name() {
+    fn distinguishes_credential_names_from_configuration_names() {
         for name in ["REDIS_PASSWORD", "default-password", "REQUIREPASS", "AUTH", "redis-key", "SECRET_2", "REDIS_PWD"]
         {
             assert!(names_credential(name), "{name}");

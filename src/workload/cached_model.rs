@@ -1,4 +1,4 @@
-//! A model with all that it was read from: for as long as that is the same, so is the model.
+//! A cache entry: a model and the inputs that it was read from. The entry is valid while those inputs are unchanged.
 
 use std::sync::Arc;
 
@@ -11,23 +11,24 @@ use super::start::pod::Pod;
 use super::start::script_cache::ScriptCache;
 use crate::kubernetes::{Inventory, Lookup, Recorder, Recording, json};
 
-/// Bytes that one model may have been read from: larger ones are rare, and would drive out all others.
+/// The largest size of a cached model's input objects. Larger inputs are rare, and would evict all other entries.
 const MAX_SOURCE_BYTES: usize = 256 << 10;
-/// Its sources count twice: as trees, and for the texts that the model copies from them.
+/// An entry's inputs count twice towards its size: as JSON trees, and as the strings that the model copies from them.
 const COPIES_OF_SOURCES: usize = 2;
 
-/// A model with all that it was read from.
+/// A cached model, with the workload object and the look-ups that it was read from.
 #[derive(Debug)]
 pub(super) struct CachedModel {
     reading: Reading,
     object: Arc<Value>,
     recording: Recording,
-    /// The memory that all of it takes.
+    /// The estimated memory of the whole cache entry.
     pub(super) bytes: usize,
 }
 
 impl CachedModel {
-    /// Reads an object. The second value is nothing where the reading can't be cached: it is too large, or was cut short.
+    /// Reads the model of an object, and builds its cache entry. The entry is `None` if the object is no workload, is
+    /// too large, or was not read to the end.
     pub(super) fn read(
         object: &Arc<Value>,
         inventory: &dyn Inventory,
@@ -36,27 +37,30 @@ impl CachedModel {
         let recorder = Recorder::new(inventory);
         let Some(pod) = Pod::of_workload(object, &recorder, scripts) else { return (Reading::NotRedis, None) };
         let startups = follow_startups(&pod);
-        let room = pod.meter.room();
+        let free_bytes = pod.meter.room();
         let reading = read_workload(&pod, startups);
-        // Includes and scripts make much of little text.
-        let config_bytes = room.saturating_sub(pod.meter.room());
+        // Includes and scripts can expand a small input into a large configuration, so count the memory actually used.
+        let config_bytes = free_bytes.saturating_sub(pod.meter.room());
         let ran_out = pod.meter.ran_out_with_cache();
         drop(pod);
         if ran_out {
-            // What is unknown is not denied, so earlier requests must never make a fact unknown.
+            // Read again without the script cache: an unknown fact is never denied, so earlier requests must not make
+            // one unknown.
             drop((reading, recorder));
             return Self::read(object, inventory, None);
         }
 
         let recording = recorder.into_recording();
-        let left = json::left_after(object, MAX_SOURCE_BYTES).and_then(|left| recording.left_after(left));
-        let Some(left) = left.filter(|_| !reading.is_cut_short()) else { return (reading, None) };
+        let spare_bytes =
+            json::left_after(object, MAX_SOURCE_BYTES).and_then(|spare_bytes| recording.left_after(spare_bytes));
+        let Some(spare_bytes) = spare_bytes.filter(|_| !reading.is_cut_short()) else { return (reading, None) };
         let model_bytes = if let Reading::Workload(workload) = &reading { workload.size() } else { 0 };
-        let bytes = (MAX_SOURCE_BYTES - left) * COPIES_OF_SOURCES + config_bytes.max(model_bytes);
+        let bytes = (MAX_SOURCE_BYTES - spare_bytes) * COPIES_OF_SOURCES + config_bytes.max(model_bytes);
         (reading.clone(), Some(Self { reading, object: Arc::clone(object), recording, bytes }))
     }
 
-    /// The reading of `object`, where nothing differs from this one but resources, probes or the governing Service.
+    /// Returns the cached model, updated for `object`; `None` if more than the resources, the probes or the governing
+    /// Service changed.
     pub(super) fn recall(&self, object: &Value, inventory: &dyn Inventory) -> Option<Reading> {
         let mut is_service_changed = false;
         for lookup in self.recording.find_changes(inventory) {

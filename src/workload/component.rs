@@ -1,12 +1,13 @@
-//! A workload that an operator makes, named after the resource that users write.
+//! Attributes the model of an operator's child workload to the custom resource that the user wrote.
 
 use super::fact::Fact;
 use super::model::Workload;
 use crate::kubernetes::{Kind, ObjectRef, Place};
 
 impl Workload {
-    /// Renames the model after an operator's resource, for reports. `locate` translates the origins of its values.
-    pub(crate) fn put_under(&mut self, resource: ObjectRef, locate: &dyn Fn(&Place) -> Place) {
+    /// Names the model after an operator's custom resource, for reports. `to_resource_place` maps the origin of each
+    /// value to its place in that resource.
+    pub(crate) fn put_under(&mut self, resource: ObjectRef, to_resource_place: &dyn Fn(&Place) -> Place) {
         let mut places: Vec<&mut Place> = Vec::new();
         for config in self.containers.iter_mut().filter_map(|container| container.config.as_mut()) {
             if let Fact::Set(setting) = &mut config.maxmemory {
@@ -21,12 +22,12 @@ impl Workload {
             places.push(&mut quorum.origin);
         }
         for place in places {
-            *place = locate(place);
+            *place = to_resource_place(place);
         }
         self.object = resource;
     }
 
-    /// Returns true if it is named after an operator's resource.
+    /// Returns true if the model is named after an operator's custom resource.
     pub(crate) fn is_under_resource(&self) -> bool {
         Kind::of(&self.object).is_some_and(Kind::is_operator_resource)
     }

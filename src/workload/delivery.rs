@@ -1,4 +1,4 @@
-//! How a directive reaches a server: the one place where it takes effect and wins.
+//! Chooses a server's delivery: the place where an added directive takes effect and overrides all others.
 
 use std::borrow::Cow;
 
@@ -19,8 +19,8 @@ use crate::kubernetes::{list, text, words};
 use crate::shell::{After, SEVERAL_SERVERS, base_name};
 
 impl Container {
-    /// How this directive reaches the server: as any other does, but where the start script gives it on the command line,
-    /// which wins over every file.
+    /// Returns the delivery for one directive. This is the container's usual delivery, unless the start script passes
+    /// the directive on the command line, which overrides every file.
     #[must_use]
     pub fn delivery_of(&self, directive: &str) -> Cow<'_, Delivery> {
         let is_file = matches!(self.delivery, Delivery::Overlay(_) | Delivery::Display(_));
@@ -32,52 +32,56 @@ impl Container {
         Cow::Borrowed(&self.delivery)
     }
 
-    /// Returns true if Plimsoll has a place to write directives.
+    /// Returns true if Plimsoll has a place where it can write directives for this container.
     pub(super) fn has_delivery(&self) -> bool {
         !matches!(self.delivery, Delivery::Display(_) | Delivery::Unknown(_)) || self.delivers_in_script("maxmemory")
     }
 
-    /// Lists the assumptions that the delivery rests on.
+    /// Lists the assumptions that the container's delivery depends on.
     pub(crate) fn delivery_assumptions(&self) -> &[Assumption] {
         let config = self.config.as_ref().filter(|_| self.has_delivery());
         config.map_or(&[], |config| &config.delivery_assumptions)
     }
 }
 
-/// Finds the place where an option ends the command line of a server. The server's files need not be known for that.
-pub(crate) fn find_last_word(start: &Startup, read: &Read) -> Option<LastWord> {
-    if read.fails_to_start() || !read.ways.iter().all(|way| way.takes_options) {
+/// Finds the place where an option can be appended to the end of a server's command line, even if its files are
+/// unknown.
+pub(crate) fn find_last_word(start: &Startup, reading: &Read) -> Option<LastWord> {
+    if reading.fails_to_start() || !reading.ways.iter().all(|path_config| path_config.takes_options) {
         return None;
     }
-    if !is_scripted(start) && read.ways.iter().all(|way| way.hidden.is_none()) {
-        match find_delivery(start, read, 1) {
+    if !is_scripted(start) && reading.ways.iter().all(|path_config| path_config.hidden.is_none()) {
+        match find_delivery(start, reading, 1) {
             Delivery::Args => return Some(LastWord::Args),
             Delivery::Env(name) => return Some(LastWord::Env(name)),
             _ => {}
         }
     }
     let script = start.process.scripted.then(|| InlineScript::of(start.container))??;
-    (!may_run_several(start, read, &script)).then_some(LastWord::Script)
+    (!may_run_several(start, reading, &script)).then_some(LastWord::Script)
 }
 
-/// Returns true if servers may run side by side: each would get the share of the whole limit.
-fn may_run_several(start: &Startup, read: &Read, script: &InlineScript) -> bool {
-    let is_one = read.ways.len() == 1 && read.config.unseen.is_none();
-    let is_beside = read.ways.iter().any(|way| way.after == After::IsBeside) || script.text.contains("daemonize yes");
-    (is_beside && !is_one) || start.process.unseen == Some(SEVERAL_SERVERS)
+/// Returns true if the script may run several servers at once. Each would get a maxmemory derived from the whole memory
+/// limit.
+fn may_run_several(start: &Startup, reading: &Read, script: &InlineScript) -> bool {
+    let has_single_known_path = reading.ways.len() == 1 && reading.config.unseen.is_none();
+    let runs_in_background = reading.ways.iter().any(|path_config| path_config.after == After::IsBeside)
+        || script.text.contains("daemonize yes");
+    (runs_in_background && !has_single_known_path) || start.process.unseen == Some(SEVERAL_SERVERS)
 }
 
-/// How directives reach one server container.
-pub(crate) fn delivery(start: &Startup, read: &Read, servers: usize) -> Delivery {
-    match &read.config.unseen {
+/// Chooses the delivery of directives for one server container. The delivery is unknown if the configuration is
+/// unreadable.
+pub(crate) fn delivery(start: &Startup, reading: &Read, server_count: usize) -> Delivery {
+    match &reading.config.unseen {
         Some(needs) => Delivery::Unknown(needs.clone()),
-        None => find_delivery(start, read, servers),
+        None => find_delivery(start, reading, server_count),
     }
 }
 
-fn find_delivery(start: &Startup, read: &Read, servers: usize) -> Delivery {
+fn find_delivery(start: &Startup, reading: &Read, server_count: usize) -> Delivery {
     let Startup { mounts, process, .. } = start;
-    let takes_options = read.ways.iter().all(|way| way.takes_options);
+    let takes_options = reading.ways.iter().all(|path_config| path_config.takes_options);
     if !takes_options && !process.scripted {
         return Delivery::Display(
             "redis-server may take what is added for a value of the last option: first split that option into separate arguments"
@@ -93,18 +97,18 @@ fn find_delivery(start: &Startup, read: &Read, servers: usize) -> Delivery {
         ));
     }
     if process.scripted {
-        return match overlay(start, read, servers) {
+        return match overlay(start, reading, server_count) {
             Ok(overlay) => Delivery::Overlay(overlay),
             Err(why) => Delivery::Display(why.to_string()),
         };
     }
-    if read.config.image_command.is_some() {
+    if reading.config.image_command.is_some() {
         return Delivery::Args;
     }
     deliver_by_args(mounts.container, process)
 }
 
-/// Whether `args` are the server's own words: it is named itself, or the image's entrypoint hands them on.
+/// Returns true if the container's `args` reach the server, directly or through the image's entrypoint.
 pub(crate) fn hands_on_args(container: &Value, process: &Process) -> bool {
     let is_server = process.argv.first().is_some_and(|program| base_name(program).ends_with("-server"));
     is_server
@@ -114,7 +118,7 @@ pub(crate) fn hands_on_args(container: &Value, process: &Process) -> bool {
 }
 
 fn deliver_by_args(container: &Value, process: &Process) -> Delivery {
-    // A lone `-` at the end is standard input, and stops being it when words follow.
+    // A final `-` makes the server read its configuration from standard input, but only while it is the last argument.
     if process.argv.last().is_some_and(|word| word == "-") {
         return Delivery::Display("it reads its configuration from standard input: write the line there".to_owned());
     }
@@ -130,7 +134,7 @@ fn deliver_by_args(container: &Value, process: &Process) -> Delivery {
     ))
 }
 
-/// The variable of the image's entrypoint, where what is written into `env` is what that reads.
+/// Returns the delivery through the entrypoint's flags variable, or advice if a value written to `env` would not work.
 fn deliver_by_env(start: &Startup, variable: FlagsVariable) -> Delivery {
     let FlagsVariable { name, file, is_one_line, .. } = variable;
     if let Some(file) =
@@ -143,7 +147,7 @@ fn deliver_by_env(start: &Startup, variable: FlagsVariable) -> Delivery {
     let entry = list(start.container, "/env").iter().rfind(|entry| text(entry, "/name") == name);
     let is_from_elsewhere = match entry {
         Some(entry) => entry.get("valueFrom").is_some_and(|from| !from.is_null()),
-        // An entry of `env` would hide what `envFrom` gives.
+        // Adding an `env` entry would override a value that `envFrom` provides.
         None => start.environment.may_hold(name),
     };
     if is_from_elsewhere {
@@ -165,8 +169,8 @@ mod tests {
     use crate::kubernetes::Snapshot;
     use crate::workload::{Delivery, Workload};
 
-    /// How directives reach a server that is started so, with `/c/redis.conf` of a ConfigMap.
-    fn delivery(container: Value) -> Delivery {
+    /// Returns the delivery for a server container that mounts a ConfigMap with `/c/redis.conf`.
+    fn read_delivery(container: Value) -> Delivery {
         let mut container = container;
         container["name"] = json!("redis");
         container["volumeMounts"] = json!([{"name": "c", "mountPath": "/c"}]);
@@ -180,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_others_read_stays_as_it_is() {
+    fn does_not_overlay_a_file_that_a_script_or_probe_reads() {
         let start = |script: &str| json!({"image": "redis:7.4", "command": ["sh", "-c", script]});
         for (script, is_overlaid) in [
             ("exec redis-server /c/redis.conf", true),
@@ -208,32 +212,32 @@ mod tests {
             ("cd /c; cat *.conf | grep ^port; cd /; exec redis-server /c/redis.conf", false),
             ("trap 'grep ^port /c/redis.conf' TERM; redis-server /c/redis.conf & wait", false),
         ] {
-            let found = delivery(start(script));
-            assert_eq!(matches!(found, Delivery::Overlay(_)), is_overlaid, "{script}: {found:?}");
+            let actual = read_delivery(start(script));
+            assert_eq!(matches!(actual, Delivery::Overlay(_)), is_overlaid, "{script}: {actual:?}");
         }
         let mut probed = start("exec redis-server /c/redis.conf");
         let command = json!(["sh", "-c", "redis-cli -a \"$(grep requirepass /c/redis.conf | cut -d' ' -f2)\" ping"]);
         probed["livenessProbe"] = json!({"exec": {"command": command}});
-        let Delivery::Display(why) = delivery(probed) else { panic!("its probe would find nothing") };
+        let Delivery::Display(why) = read_delivery(probed) else { panic!("its probe would find nothing") };
         assert_eq!(why, "the livenessProbe may read /c/redis.conf itself: write the line there");
         for (probe, is_overlaid) in [("cd /c; cat *.conf", false), ("cat \"$CONF\"", false), ("redis-cli ping", true)] {
             let mut probed = start("exec redis-server /c/redis.conf");
             probed["env"] = json!([{"name": "CONF", "value": "/c/redis.conf"}]);
             probed["readinessProbe"] = json!({"exec": {"command": ["sh", "-c", probe]}});
-            assert_eq!(matches!(delivery(probed), Delivery::Overlay(_)), is_overlaid, "{probe}");
+            assert_eq!(matches!(read_delivery(probed), Delivery::Overlay(_)), is_overlaid, "{probe}");
         }
     }
 
     #[test]
-    fn our_folder_is_not_put_where_an_include_finds_it() {
+    fn detects_an_include_pattern_that_matches_folders() {
         let finds = |text: &str| super::super::overlay::includes_folders(&json!({"data": {"redis.conf": text}}));
         assert!(finds("include /c/*/redis.conf\n") && finds("port 1\n INCLUDE \"/c/[a-z]*/x.conf\""));
         assert!(!finds("include /c/conf.d/*.conf\n") && !finds("# /c/*/x\nport 1"));
     }
 
     #[test]
-    fn nothing_is_added_behind_words_that_would_swallow_it() {
-        let args = |image: &str| delivery(json!({"image": image, "args": ["--requirepass x"]}));
+    fn does_not_append_args_that_would_be_parsed_as_a_value() {
+        let args = |image: &str| read_delivery(json!({"image": image, "args": ["--requirepass x"]}));
         assert_eq!(args("redis:7.4"), Delivery::Args);
         assert!(matches!(args("redis:7.0.2"), Delivery::Display(_)));
     }

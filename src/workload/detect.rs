@@ -1,5 +1,5 @@
-//! What a container does, from its process and image. Evidence that proves nothing (names, labels, ports) alone makes
-//! [`Role::Unknown`]: reported, never patched.
+//! Detects a container's role from its process and image. Weak evidence alone (names, labels, ports) gives
+//! [`Role::Unknown`], and such a container is reported but never patched.
 
 use serde_json::Value;
 
@@ -11,11 +11,11 @@ use crate::kubernetes::{list, said, text};
 use crate::needs::Needs;
 use crate::shell::{base_name, is_server, mentions_server};
 
-/// Images that speak of Redis and are none.
+/// Images that are related to Redis but are not Redis servers.
 const OTHER_IMAGES: [&str; 8] =
     ["redis-commander", "redisinsight", "redis-operator", "redis-shake", "envoy", "haproxy", "twemproxy", "dragonfly"];
 
-/// Programs of Redis' that serve nothing.
+/// The programs shipped with Redis and its forks that are not servers.
 const CLIENTS: [&str; 7] = [
     "redis-cli",
     "valkey-cli",
@@ -26,7 +26,7 @@ const CLIENTS: [&str; 7] = [
     "redis-check-rdb",
 ];
 
-/// Images of Redis' modules: each is a server that loads one. How they start is not followed.
+/// The images of Redis modules, each a server that loads a module. Plimsoll does not model their entrypoints.
 const MODULE_IMAGES: [&str; 10] = [
     "rejson",
     "rebloom",
@@ -40,8 +40,8 @@ const MODULE_IMAGES: [&str; 10] = [
     "falkordb-server",
 ];
 
-/// Words that appear beside a server's name in the names of its images and containers. Any other word may say that it is a
-/// tool, a client or a service of somebody's: `redis-ui`, `redis-backup`.
+/// Words that accompany "redis" in the names of server images and containers. Any other word may indicate a tool, a
+/// client or an application, as in `redis-ui` or `redis-backup`.
 const SERVER_WORDS: [&str; 36] = [
     "server",
     "master",
@@ -81,7 +81,7 @@ const SERVER_WORDS: [&str; 36] = [
     "docker",
 ];
 
-/// The role of a container.
+/// Detects the role of a container, such as server, Sentinel or exporter.
 pub(crate) fn detect_role(container: &Value, process: &Process) -> Role {
     match find_role(container, process) {
         role @ (Role::Exporter | Role::Proxy) => role,
@@ -91,8 +91,8 @@ pub(crate) fn detect_role(container: &Value, process: &Process) -> Role {
     }
 }
 
-/// Returns the role of a container whose script is too large. A known image is a server if the script has a command that
-/// starts one, or if the container declares the server's port and shows no client.
+/// Guesses the role of a container whose script is too large to interpret. A known image counts as a server if the
+/// script has a command that starts one, or if the container declares port 6379 and runs no client.
 fn role_of_unfinished(container: &Value) -> Role {
     let words: Vec<_> = said(container, "/command").chain(said(container, "/args")).collect();
     let has_port = |number: i64| list(container, "/ports").iter().any(|port| port["containerPort"] == number);
@@ -105,7 +105,7 @@ fn role_of_unfinished(container: &Value) -> Role {
     if is_known && serves && !may_be_sentinel { Role::Server } else { Role::Unknown }
 }
 
-/// What it would take to know what a container runs.
+/// Returns the missing input that would determine the role of a container whose role is unknown.
 pub(crate) fn needs_of_role(container: &Value, process: &Process) -> Needs {
     let is_run = process.has_command || flavours::takes_arguments(text(container, "/image"));
     let program = process.argv.first().filter(|_| is_run && !process.scripted);
@@ -121,7 +121,7 @@ pub(crate) fn needs_of_role(container: &Value, process: &Process) -> Needs {
     }
 }
 
-/// Whether an image is that of an exporter, a proxy or a tool, whatever else its name says.
+/// Returns true if the image is an exporter, a proxy or a tool, even if its name contains "redis".
 pub(crate) fn is_other_program(image: &str) -> bool {
     let name = image_name(image);
     name.contains("exporter")
@@ -163,12 +163,12 @@ fn role_by_arguments(process: &Process) -> Role {
     if process.argv.iter().any(|word| word == "--sentinel") { Role::Sentinel } else { Role::Server }
 }
 
-/// The role of a container that is given words which start with no server.
+/// Returns the role of a container whose `command` or `args` do not begin with a server program.
 fn role_of_command(image: &str, container: &Value, process: &Process) -> Role {
     let first = process.argv.first().map_or("", String::as_str);
     let role_of_image = flavours::role_of_image(image);
     if !process.has_command && (first.starts_with('-') || first.ends_with(".conf")) {
-        // The entrypoint takes options and files.
+        // The image's entrypoint passes options and configuration files to the server.
         match role_of_image {
             Some(Role::Server) => return role_by_arguments(process),
             Some(role) => return role,
@@ -187,12 +187,13 @@ fn role_of_command(image: &str, container: &Value, process: &Process) -> Role {
     if !process.has_command {
         return guess_role(container);
     }
-    // A program that starts others, such as supervisord, in a container that is called a server.
+    // A program such as supervisord may start a server, if the container's name suggests one.
     let may_start_server = process.unfollowed.is_some() && is_server_name(text(container, "/name"));
     if may_start_server { Role::Unknown } else { Role::Other }
 }
 
-/// Whether a program is given a server to start: by its name, which behind an option is a host's, or in a line of code.
+/// Returns true if an argument names a server program, alone or in a line of code. After an option, such a name is
+/// taken for a host name.
 fn names_server(argv: &[String]) -> bool {
     let mut before = "-";
     for word in argv {
@@ -205,20 +206,20 @@ fn names_server(argv: &[String]) -> bool {
     false
 }
 
-/// The role of a container whose script starts no server that was seen.
+/// Returns the role of a container in whose script the interpreter found no start of a server.
 fn role_of_scripted(image: &str, container: &Value, process: &Process) -> Role {
     if let Some(role) = process.runs.iter().rev().find_map(|path| flavours::role_of_script(path)) {
         return role;
     }
     match (&process.unseen, flavours::role_of_image(image)) {
-        // A script that we could not read, in an image that is made for one thing: a copy of the data may be made with it too.
+        // The script is unreadable, and a Redis image without a Redis port or probe may just as well run a backup.
         (Some(_), Some(_)) if !declares_port(container) && !is_pinged(container) => Role::Unknown,
         (Some(_), Some(role)) => {
-            let mut said = said(container, "/command").chain(said(container, "/args"));
-            if said.any(|word| word.contains("sentinel")) { Role::Sentinel } else { role }
+            let mut words = said(container, "/command").chain(said(container, "/args"));
+            if words.any(|word| word.contains("sentinel")) { Role::Sentinel } else { role }
         }
         (Some(_), None) => guess_role(container),
-        // It is followed to an end before the server that it names: a command fails, or what it waits for never comes.
+        // The script names a server, but the interpreter stopped before it: a command fails, or a wait never ends.
         (None, Some(_))
             if sets_directives(container)
                 || said(container, "/command").chain(said(container, "/args")).any(|script| runs_server(&script)) =>
@@ -230,21 +231,22 @@ fn role_of_scripted(image: &str, container: &Value, process: &Process) -> Role {
     }
 }
 
-/// Whether a line of a script begins with a server, which a client only speaks of.
+/// Returns true if a command of the script runs a server program. A mere mention, as in a client's arguments, does not
+/// count.
 fn runs_server(script: &str) -> bool {
     runs(script, is_server)
 }
 
-fn runs(script: &str, is_wanted: impl Fn(&str) -> bool) -> bool {
+fn runs(script: &str, is_wanted_program: impl Fn(&str) -> bool) -> bool {
     const BEFORE: [&str; 6] = ["exec", "then", "do", "else", "nohup", "nice"];
     script.split(['\n', ';', '|', '&', '(', '{']).any(|command| {
         let program = command.split_whitespace().find(|word| !BEFORE.contains(word) && !word.contains('='));
-        program.is_some_and(|program| is_wanted(base_name(program)))
+        program.is_some_and(|program| is_wanted_program(base_name(program)))
     })
 }
 
-/// An image that we don't know: unknown where it serves Redis' port under a name of Redis', or where image and container are
-/// both called a server; else unrelated to Redis.
+/// Guesses the role for an unknown image: `Role::Unknown` if its names, ports, probes or options suggest a Redis
+/// server, and otherwise `Role::Other`.
 fn guess_role(container: &Value) -> Role {
     let [name, image] = [text(container, "/name"), image_name(text(container, "/image"))];
     let looks_like_server = MODULE_IMAGES.contains(&image)
@@ -259,19 +261,20 @@ fn guess_role(container: &Value) -> Role {
     }
 }
 
-/// Whether a container declares a port of Redis'.
+/// Returns true if the container declares the port of Redis (6379) or of Sentinel (26379).
 fn declares_port(container: &Value) -> bool {
     let mut ports = list(container, "/ports").iter().map(|port| port.get("containerPort").and_then(Value::as_i64));
     ports.any(|port| matches!(port, Some(6379 | 26379)))
 }
 
-/// Whether a name is that of a server and says nothing else: `redis-7`, `mirrored-library-redis`, `valkey-bundle`.
+/// Returns true if a name denotes a Redis server and nothing else, such as `redis-7`, `mirrored-library-redis` or
+/// `valkey-bundle`.
 pub(super) fn is_server_name(name: &str) -> bool {
     let mut is_server = false;
     for word in name.split(['-', '_', '.']) {
         match word.trim_end_matches(|letter: char| letter.is_ascii_digit()) {
             "redis" | "valkey" | "keydb" => is_server = true,
-            // `c9s`, `el8` and other versions.
+            // Allow the usual words of server names, and version suffixes such as `c9s` and `el8`.
             other if other.is_empty() || SERVER_WORDS.contains(&other) => {}
             _ if word.len() <= 4 && word.contains(|letter: char| letter.is_ascii_digit()) => {}
             _ => return false,
@@ -280,7 +283,7 @@ pub(super) fn is_server_name(name: &str) -> bool {
     is_server
 }
 
-/// Whether an argument, or an option in a variable, is one that only Redis' own servers have.
+/// Returns true if an argument or an environment variable contains an option that only Redis servers have.
 fn sets_directives(container: &Value) -> bool {
     let variables = list(container, "/env").iter().map(|entry| text(entry, "/value"));
     let mut options = variables.flat_map(str::split_whitespace);
@@ -296,7 +299,7 @@ fn names_redis(text: &str) -> bool {
     ["redis", "valkey", "keydb"].iter().any(|name| text.contains(name))
 }
 
-/// Whether a probe asks a Redis server.
+/// Returns true if the liveness or readiness probe runs `redis-cli` or `valkey-cli`.
 fn is_pinged(container: &Value) -> bool {
     let commands = ["/livenessProbe/exec/command", "/readinessProbe/exec/command"];
     let mut words = commands.iter().flat_map(|command| said(container, command));
@@ -322,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn reads_roles_off_image_and_command() {
+    fn detects_roles_from_image_and_command() {
         for (container, expected) in [
             (json!({"image": "redis:7.4"}), Role::Server),
             (json!({"image": "redis:7.4", "args": ["--appendonly", "yes"]}), Role::Server),
@@ -366,7 +369,7 @@ mod tests {
     }
 
     #[test]
-    fn a_script_that_is_not_seen_may_be_anything_in_an_image_of_redis() {
+    fn an_unreadable_script_is_a_server_only_with_a_port_or_probe() {
         let process = Process { scripted: true, unseen: Some(Needs::Budget), ..Process::default() };
         for (container, role) in [
             (json!({"image": "redis:7.4", "command": ["sh", "/scripts/backup.sh"]}), Role::Unknown),
@@ -381,7 +384,7 @@ mod tests {
     }
 
     #[test]
-    fn a_script_runs_a_server_or_speaks_of_one() {
+    fn distinguishes_running_a_server_from_mentioning_it() {
         for (script, runs) in [
             ("sed -i s/a/b/ /conf/redis.conf && exec redis-server /conf/redis.conf", true),
             ("if true; then PORT=1 /usr/local/bin/valkey-server; fi", true),
@@ -392,7 +395,7 @@ mod tests {
     }
 
     #[test]
-    fn a_command_that_is_one_word_is_reported() {
+    fn reports_a_command_line_written_as_one_string() {
         let needs = |argv: &[&str]| {
             let argv = argv.iter().map(|word| (*word).to_owned()).collect();
             needs_of_role(&json!({"image": "redis"}), &Process { argv, has_command: true, ..Process::default() })

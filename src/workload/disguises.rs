@@ -1,5 +1,5 @@
-//! The two facts that the released model has no variant for, and keeps as [`Delivery::Display`]: that a container runs
-//! Dragonfly, and that a directive is delivered in a script. No other file knows how they are kept.
+//! Encodes two facts as [`Delivery::Display`], since the public model has no variant for them: that a container runs
+//! Dragonfly, and that a directive is delivered in an inline script. No other file depends on this encoding.
 
 use super::config::LastWord;
 use super::model::{Container, Delivery, Workload};
@@ -22,19 +22,20 @@ impl Delivery {
 }
 
 impl Workload {
-    /// Lists the containers that run Dragonfly; none in a Pod that also runs Redis.
+    /// Lists the containers that run Dragonfly. The list is empty if the Pod also runs Redis.
     pub(crate) fn dragonflies(&self) -> impl Iterator<Item = &Container> {
         self.containers.iter().filter(|container| self.is_dragonfly() && container.is_dragonfly())
     }
 }
 
 impl Container {
-    /// The public model has no role for Dragonfly. Of the containers with [`Role::Other`], only its has another delivery.
+    /// Returns true if the container runs Dragonfly. The public model has no such role, so Dragonfly is the only
+    /// [`Role::Other`] whose delivery is not the `NO_SERVER` message.
     fn is_dragonfly(&self) -> bool {
         self.role == Role::Other && !matches!(&self.delivery, Delivery::Display(why) if why == NO_SERVER)
     }
 
-    /// Returns the role that users see: to them a Dragonfly is a server.
+    /// Returns the role to show to users, in which Dragonfly counts as a server.
     pub(crate) fn shown_role(&self) -> Role {
         if self.is_dragonfly() { Role::Server } else { self.role }
     }

@@ -9,11 +9,11 @@ use super::start::pod::Pod;
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Seen, json, selects};
 use crate::needs::Needs;
 
-/// The version that ended with Kubernetes 1.25 (kubernetes.io, "Deprecated API Migration Guide").
+/// The PodDisruptionBudget API version that Kubernetes 1.25 removed (kubernetes.io, "Deprecated API Migration Guide").
 const FORMER: &str = "policy/v1beta1";
 
-/// The budgets of the namespace that select the Pods; unset where none does. A workload of one Pod is not asked about: a
-/// drain takes it in any case.
+/// Returns the PodDisruptionBudgets that select the workload's Pods; unset if there are none. No look-up is made for a
+/// workload with a single Pod, since a node drain evicts that Pod in any case.
 pub(crate) fn read_disruption_budgets(pod: &Pod, replicas: Option<u64>) -> Fact<Vec<ObjectRef>> {
     if replicas.is_none_or(|replicas| replicas < 2) {
         return Fact::Unset;
@@ -26,13 +26,13 @@ pub(crate) fn read_disruption_budgets(pod: &Pod, replicas: Option<u64>) -> Fact<
     };
     let labels = json::at(pod.template, "/metadata/labels").and_then(Value::as_object);
     let selecting = budgets.iter().filter(|budget| selects(json::at(budget, "/spec/selector"), labels));
-    let (covering, former): (Vec<ObjectRef>, Vec<ObjectRef>) =
+    let (covering, outdated): (Vec<ObjectRef>, Vec<ObjectRef>) =
         selecting.map(|budget| ObjectRef::of(budget)).partition(|budget| budget.api_version != FORMER);
-    match former.first() {
-        Some(former) if covering.is_empty() => Fact::Unknown(
+    match outdated.first() {
+        Some(outdated) if covering.is_empty() => Fact::Unknown(
             Needs::thing("{} as policy/v1, since no API server serves {} any more")
                 .because("{} uses {}, which Kubernetes no longer serves; use policy/v1")
-                .with(Needs::object(former.clone()))
+                .with(Needs::object(outdated.clone()))
                 .with_own(&FORMER),
         ),
         _ if covering.is_empty() => Fact::Unset,

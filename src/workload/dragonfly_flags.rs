@@ -1,6 +1,7 @@
-//! The flags that a Dragonfly starts with: its command line, the flag files that this names, and `DFLY_` variables.
+//! Reads Dragonfly's flags from its command line, the flag files named there, and `DFLY_` environment variables.
 //!
-//! The syntax is that of Abseil's flags. The last of a name wins, and a variable counts only where no flag has its name.
+//! The syntax is that of Abseil's flags. The last occurrence of a flag wins, and a variable counts only if the flag is
+//! absent.
 
 use serde_json::Value;
 
@@ -15,7 +16,7 @@ use crate::kubernetes::{Inventory, ObjectRef, Place, Pointer, Recorder, list, te
 use crate::needs::Needs;
 use crate::shell::Text;
 
-/// The flags that are read here and may have their value in the next word.
+/// The Dragonfly flags that Plimsoll reads and whose value may be in the next argument.
 const WITH_VALUE: [&str; 23] = [
     "aclfile",
     "admin_bind",
@@ -41,44 +42,45 @@ const WITH_VALUE: [&str; 23] = [
     "tls_key_file",
     "unixsocket",
 ];
-/// The switches that are read here. `--noNAME` turns one off.
+/// The boolean Dragonfly flags that Plimsoll reads. `--noNAME` sets such a flag to false.
 const SWITCHES: [&str; 5] = ["admin_nopass", "df_snapshot_format", "no_tls_on_admin_port", "tls", "tls_replication"];
-/// The most flags that are read. The server has about 300.
+/// The maximum number of flags to read from one container. Dragonfly defines about 300.
 const MAX_FLAGS: usize = 1000;
 
-/// One flag of the command line or of a flag file.
+/// A Dragonfly flag from the command line or from a flag file.
 struct Flag {
     name: String,
     value: Text,
     at: Place,
 }
 
-/// The flags of one container.
+/// The flags of one Dragonfly container.
 pub(crate) struct DragonflyFlags {
     given: Vec<Flag>,
-    /// The last word or file that could not be read, and the number of flags before it, which it may override.
+    /// The missing input for the last unreadable argument or file, and the number of earlier flags, which it may
+    /// override.
     hidden: Option<(Needs, usize)>,
     environment: Environment,
-    /// The names in the container's `env`, in order.
+    /// The names of the variables in the container's `env`, in order.
     variables: Vec<String>,
     container: Place,
 }
 
 impl DragonflyFlags {
-    /// Reads the flags of the container at `at` in a workload.
-    pub(crate) fn read(object: &Value, at: &Pointer, inventory: &dyn Inventory) -> Option<Self> {
+    /// Reads the Dragonfly flags of the container at `container_at` in a workload object.
+    pub(crate) fn read(object: &Value, container_at: &Pointer, inventory: &dyn Inventory) -> Option<Self> {
         let recorder = Recorder::new(inventory);
         let pod = Pod::of_workload(object, &recorder, None)?;
-        Some(Self::of_container(&pod, at.find(object)?, at))
+        Some(Self::of_container(&pod, container_at.find(object)?, container_at))
     }
 
-    pub(super) fn of_container<'a>(pod: &'a Pod<'a>, container: &'a Value, at: &Pointer) -> Self {
+    pub(super) fn of_container<'a>(pod: &'a Pod<'a>, container: &'a Value, container_at: &Pointer) -> Self {
         let mut flags = Self {
             given: Vec::new(),
             hidden: None,
             environment: Environment::read(pod, container),
             variables: list(container, "/env").iter().map(|entry| text(entry, "/name").to_owned()).collect(),
-            container: Place::new(ObjectRef::of(pod.object), at.clone()),
+            container: Place::new(ObjectRef::of(pod.object), container_at.clone()),
         };
         let mounts = Mounts::of_manifest(pod, container, &flags.environment);
         match find_first_flag(container) {
@@ -90,31 +92,31 @@ impl DragonflyFlags {
         flags
     }
 
-    /// Returns the value in force. A switch without a value is `true`.
-    pub(crate) fn get(&self, name: &str) -> Fact<Setting<String>> {
+    /// Returns the effective value of a flag. A boolean flag without a value is `true`.
+    pub(crate) fn get(&self, flag_name: &str) -> Fact<Setting<String>> {
         let first_certain = self.hidden.as_ref().map_or(0, |(_, count)| *count);
-        if let Some(flag) = self.given.iter().skip(first_certain).rfind(|flag| flag.name == name) {
-            return to_fact(name, &flag.value, flag.at.clone());
+        if let Some(flag) = self.given.iter().skip(first_certain).rfind(|flag| flag.name == flag_name) {
+            return to_fact(flag_name, &flag.value, flag.at.clone());
         }
         match &self.hidden {
             Some((needs, _)) => Fact::Unknown(needs.clone()),
-            None => self.variable(name),
+            None => self.variable(flag_name),
         }
     }
 
-    /// Returns the variable `DFLY_name`, whether or not a flag overrides it.
-    pub(crate) fn variable(&self, name: &str) -> Fact<Setting<String>> {
-        let Some(value) = self.environment.given(&format!("DFLY_{name}")) else { return Fact::Unset };
-        to_fact(name, &value, self.variable_place(name))
+    /// Returns the value of the variable `DFLY_<flag_name>`, even if a command-line flag overrides it.
+    pub(crate) fn variable(&self, flag_name: &str) -> Fact<Setting<String>> {
+        let Some(value) = self.environment.given(&format!("DFLY_{flag_name}")) else { return Fact::Unset };
+        to_fact(flag_name, &value, self.variable_place(flag_name))
     }
 
-    /// Lists the `DFLY_` variables that are surely set, without that prefix.
+    /// Lists the names of the `DFLY_` variables that are certainly set, without that prefix.
     pub(crate) fn variable_names(&self) -> impl Iterator<Item = &str> {
-        self.environment.names().filter_map(|name| name.strip_prefix("DFLY_"))
+        self.environment.names().filter_map(|variable| variable.strip_prefix("DFLY_"))
     }
 
-    pub(crate) fn variable_place(&self, name: &str) -> Place {
-        let variable = format!("DFLY_{name}");
+    pub(crate) fn variable_place(&self, flag_name: &str) -> Place {
+        let variable = format!("DFLY_{flag_name}");
         let at = match self.variables.iter().rposition(|written| *written == variable) {
             Some(index) => self.container.at.key("env").key(index),
             None => self.container.at.key("envFrom"),
@@ -122,12 +124,12 @@ impl DragonflyFlags {
         Place::new(self.container.object.clone(), at)
     }
 
-    /// Returns true if `env` or a ConfigMap surely gives the variable `DFLY_name`.
-    pub(crate) fn has_variable(&self, name: &str) -> bool {
-        self.environment.contains_key(&format!("DFLY_{name}"))
+    /// Returns true if `env` or a ConfigMap certainly sets the variable `DFLY_<flag_name>`.
+    pub(crate) fn has_variable(&self, flag_name: &str) -> bool {
+        self.environment.contains_key(&format!("DFLY_{flag_name}"))
     }
 
-    /// Lists the flags of the command line and of flag files: name, value if it is known, and place.
+    /// Lists the flags from the command line and from flag files, each as its name, its value if known, and its place.
     pub(crate) fn written(&self) -> impl Iterator<Item = (&str, Option<&str>, &Place)> {
         self.given.iter().map(|flag| (flag.name.as_str(), flag.value.known(), &flag.at))
     }
@@ -141,13 +143,13 @@ impl DragonflyFlags {
         }
     }
 
-    fn add_command_line(&mut self, mounts: &Mounts, first: usize) {
+    fn add_command_line(&mut self, mounts: &Mounts, first_flag_index: usize) {
         let mut words = Vec::new();
         for field in ["command", "args"] {
             let written = mounts.container[field].as_array().into_iter().flatten();
             words.extend(written.enumerate().map(|(index, word)| (field, index, word)));
         }
-        let mut words = words.into_iter().skip(first);
+        let mut words = words.into_iter().skip(first_flag_index);
         while let Some((field, index, word)) = words.next() {
             let word = self.environment.read_word(word);
             if self.given.len() >= MAX_FLAGS || !mounts.pod.meter.keep(word.size()) {
@@ -196,7 +198,8 @@ impl DragonflyFlags {
         }
     }
 
-    /// Splits `--name=value`; `None` for a word that is no flag, or may become any.
+    /// Splits `--name=value`. Returns `None` if the argument is no flag, or if its name is unknown, which also makes
+    /// earlier flags unknown.
     fn split_flag(&mut self, word: &Text) -> Option<(String, Option<Text>)> {
         let start = word.known_start();
         let (head, value) = start.split_once('=').map_or((start, None), |(head, value)| (head, Some(value)));

@@ -1,5 +1,6 @@
-//! What a server takes from other objects than its workload: its configuration from ConfigMaps, its memory limit from a
-//! LimitRange. They change without a rollout, so what held at one is known only to who wrote it down.
+//! The settings that a server takes from other objects: directives from ConfigMaps, and the memory limit from a
+//! LimitRange. They can change without a rollout, so their values at a rollout are known later only if they were
+//! recorded.
 
 use super::fact::Fact;
 use super::model::{Container, Workload};
@@ -7,19 +8,19 @@ use super::unknown::unknown_facts;
 use crate::kubernetes::{Lookup, Quantity};
 use crate::needs::Needs;
 
-/// The names of the recorded directives.
+/// The directives that are recorded as external settings.
 const DIRECTIVES: [&str; 2] = ["maxmemory", "maxmemory-policy"];
-/// The name of the memory limit.
+/// The name under which the memory limit is recorded as an external setting.
 const LIMIT: &str = "limit";
 
-/// One fact of a server that may come from another object.
+/// A setting of a server that may come from another object, such as a ConfigMap or a LimitRange.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ExternalSetting {
-    /// The server's container.
+    /// The name of the server's container.
     pub container: String,
-    /// `maxmemory`, `maxmemory-policy` or `limit`.
+    /// The name of the setting: `maxmemory`, `maxmemory-policy` or `limit`.
     pub name: String,
-    /// As redis.conf has it, or as a Kubernetes quantity; nothing where it is certainly unset.
+    /// The value in redis.conf syntax or as a Kubernetes quantity; `None` if the setting is certainly unset.
     pub value: Option<String>,
 }
 
@@ -30,7 +31,8 @@ impl ExternalSetting {
 }
 
 impl Workload {
-    /// All such facts that are known. A workload that reads no ConfigMap says the whole configuration itself.
+    /// Lists the external settings whose values are known. Directives are listed only if the workload reads a
+    /// ConfigMap.
     #[must_use]
     pub fn outside_facts(&self) -> Vec<ExternalSetting> {
         let reads_config_maps = self.references.iter().any(is_config_map);
@@ -51,42 +53,44 @@ impl Workload {
         facts
     }
 
-    /// Takes a fact as it is known to have been. What the workload says itself stays.
-    pub fn assume(&mut self, fact: &ExternalSetting) {
+    /// Overrides the model with the recorded value of an external setting. A memory limit in the manifest is kept.
+    pub fn assume(&mut self, setting: &ExternalSetting) {
         let object = self.object.clone();
-        let servers = self.containers.iter_mut().filter(|container| container.name == fact.container);
+        let servers = self.containers.iter_mut().filter(|container| container.name == setting.container);
         for server in servers {
             let place = crate::kubernetes::Place::new(object.clone(), server.at.clone());
-            if fact.name != LIMIT {
+            if setting.name != LIMIT {
                 if let Some(config) = &mut server.config {
-                    config.assume(&fact.name, fact.value.as_deref(), &place);
+                    config.assume(&setting.name, setting.value.as_deref(), &place);
                 }
             } else if takes_default_limit(server) {
-                let limit = fact.value.as_deref().and_then(|value| Quantity::parse(value).ok()?.bytes());
+                let limit = setting.value.as_deref().and_then(|value| Quantity::parse(value).ok()?.bytes());
                 server.memory.default_limit = limit;
             }
         }
         self.unknown = unknown_facts(self);
     }
 
-    /// Fills unknown facts from a later state, so that a value that may have been the same does not count as a change.
+    /// Fills unknown facts from a later state of the workload, so that a value that may have been the same does not
+    /// count as a change.
     pub fn fill_unknown(&mut self, later: &Self) {
         for server in &mut self.containers {
             let Some(now) = later.containers.iter().find(|now| now.name == server.name) else { continue };
             let (Some(config), Some(known)) = (&mut server.config, &now.config) else { continue };
-            // How much of a limit a maxmemory takes is known of both or of neither.
+            // Copy the memory limit along with maxmemory, so that their ratio does not mix the two states.
             if config.fill_unknown(known) || server.memory.default_unseen.is_some() {
                 server.memory = now.memory.clone();
             }
         }
     }
 
-    /// Leaves open how its servers are configured, since somebody tells them more than the manifest: `needs` says who.
+    /// Marks the configuration of all servers as unknown, because something besides the manifest configures them.
+    /// `needs` names that source.
     pub fn leave_configuration_open(&mut self, needs: &Needs) {
         for config in self.containers.iter_mut().filter_map(|container| container.config.as_mut()) {
             config.leave_open(needs);
         }
-        // Spotahome's file holds a placeholder, which the operator replaces on the running Sentinels.
+        // The Spotahome operator writes a placeholder quorum into the file, and replaces it on the running Sentinels.
         if let Some(sentinels) = &mut self.sentinels {
             sentinels.quorum = Fact::Unknown(needs.clone());
         }
@@ -98,7 +102,7 @@ fn is_config_map(lookup: &Lookup) -> bool {
     matches!(lookup, Lookup::Object(object) if object.kind == "ConfigMap")
 }
 
-/// Whether a LimitRange decides of the limit, and what it gives is known.
+/// Returns true if the server's memory limit depends only on a LimitRange default, and that default is known.
 fn takes_default_limit(server: &Container) -> bool {
     let memory = &server.memory;
     memory.limit.is_none()
@@ -116,7 +120,7 @@ mod tests {
     use super::*;
     use crate::kubernetes::Snapshot;
 
-    fn set(container: Value) -> Value {
+    fn build_stateful_set(container: Value) -> Value {
         let mut container = container;
         container["name"] = json!("redis");
         container["image"] = json!("redis:7.4");
@@ -146,8 +150,8 @@ mod tests {
     }
 
     #[test]
-    fn what_comes_from_elsewhere_is_recorded_and_restored() {
-        let object = set(json!({"args": ["/conf/redis.conf"]}));
+    fn lists_and_restores_external_settings() {
+        let object = build_stateful_set(json!({"args": ["/conf/redis.conf"]}));
         let then = read(&object, "maxmemory 100mb\n");
         let some = |text: &str| Some(text.to_owned());
         let expected = [("maxmemory", some("100mb")), ("maxmemory-policy", None), ("limit", some("512Mi"))];
@@ -162,8 +166,9 @@ mod tests {
     }
 
     #[test]
-    fn what_the_workload_says_itself_is_not_recorded() {
-        let mut object = set(json!({"args": ["--maxmemory", "100mb"], "resources": {"limits": {"memory": "1Gi"}}}));
+    fn does_not_list_settings_from_the_manifest() {
+        let mut object =
+            build_stateful_set(json!({"args": ["--maxmemory", "100mb"], "resources": {"limits": {"memory": "1Gi"}}}));
         object["spec"]["template"]["spec"]["volumes"] = json!([{"name": "conf", "emptyDir": {}}]);
         let mut workload = read(&object, "");
         assert_eq!(list_settings(&workload), []);
@@ -173,8 +178,8 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_known_of_what_is_left_open() {
-        let mut workload = read(&set(json!({"args": ["/conf/redis.conf"]})), "maxmemory 100mb\n");
+    fn leaving_the_configuration_open_makes_all_values_unknown() {
+        let mut workload = read(&build_stateful_set(json!({"args": ["/conf/redis.conf"]})), "maxmemory 100mb\n");
         let needs = Needs::thing("its RedisFailover");
         workload.leave_configuration_open(&needs);
         let config = workload.containers[0].config.as_ref().unwrap();

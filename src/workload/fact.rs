@@ -1,21 +1,21 @@
-//! What is known of one field of the model: it is set, certainly unset, or hidden from us.
+//! The three states of a field of the model: set, certainly unset, or unknown.
 
 use crate::kubernetes::Place;
 use crate::needs::Needs;
 
-/// A field of the model that may be hidden from us. Every rule has to say what it does in all three cases.
+/// A field of the model that may be unknown. Every rule has to handle all three states.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Fact<T> {
-    /// Seen.
+    /// The field is known to have this value.
     Set(T),
-    /// Certainly set by nobody.
+    /// The field is known to have no value.
     Unset,
-    /// Not determined, and what it would take.
+    /// The field could not be determined without this missing input.
     Unknown(Needs),
 }
 
 impl<T> Fact<T> {
-    /// The value, where one is set and seen.
+    /// Returns the value; `None` if the fact is unset or unknown.
     pub fn value(&self) -> Option<&T> {
         match self {
             Self::Set(value) => Some(value),
@@ -23,7 +23,7 @@ impl<T> Fact<T> {
         }
     }
 
-    /// What it would take to see it; nothing where it was seen.
+    /// Returns the missing input of an unknown fact; `None` if the fact is known.
     pub fn needs(&self) -> Option<&Needs> {
         match self {
             Self::Set(_) | Self::Unset => None,
@@ -31,24 +31,24 @@ impl<T> Fact<T> {
         }
     }
 
-    /// Whether it was seen, set or unset.
+    /// Returns true if the fact is known to be set or known to be unset.
     pub fn is_known(&self) -> bool {
         !self.is_unknown()
     }
 
-    /// Whether it could not be seen.
+    /// Returns true if the fact could not be determined.
     pub fn is_unknown(&self) -> bool {
         matches!(self, Self::Unknown(_))
     }
 
-    /// Whether it is certainly unset.
+    /// Returns true if the fact is certainly unset.
     pub fn is_unset(&self) -> bool {
         matches!(self, Self::Unset)
     }
 }
 
 impl<T> From<Option<T>> for Fact<T> {
-    /// A field that was seen: its value, or that there is none.
+    /// Converts `Some` into `Fact::Set`, and `None` into `Fact::Unset`.
     fn from(value: Option<T>) -> Self {
         value.map_or(Self::Unset, Self::Set)
     }
@@ -57,8 +57,8 @@ impl<T> From<Option<T>> for Fact<T> {
 /// A value with the place that it comes from.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Setting<T> {
-    /// The value.
+    /// The value of the setting.
     pub value: T,
-    /// The object, the JSON pointer in it and the line inside.
+    /// The place that sets the value: the object, the JSON pointer into it, and the line within that field.
     pub origin: Place,
 }

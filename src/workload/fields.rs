@@ -1,5 +1,6 @@
-//! The fields of the model as `inspect -o json` prints it and as custom rules read it: their names, types and meanings.
-//! This is a contract. `docs/schemas/inspect.schema.json` and the meanings in `docs/reference/workload-fields.md` are written from here.
+//! The fields of the model as `inspect -o json` prints them and as custom rules read them. The names, types and
+//! meanings are a public contract. `docs/schemas/inspect.schema.json` and the descriptions in
+//! `docs/reference/workload-fields.md` are generated from this file.
 
 use std::borrow::Cow;
 
@@ -179,12 +180,12 @@ pub(crate) struct AssumedView {
     pub(crate) assumption: &'static str,
 }
 
-/// One probe as declared, without passwords.
+/// A probe as the manifest declares it, without passwords.
 #[derive(Debug, Serialize)]
 #[serde(transparent)]
 pub(crate) struct ProbeView(pub(crate) Value);
 
-/// The fields are Kubernetes' own and shown as they are written, whatever their type: so none is promised here.
+/// The schema declares no types for a probe's fields, since they are copied from the manifest as written.
 impl JsonSchema for ProbeView {
     fn schema_name() -> Cow<'static, str> {
         "probe".into()

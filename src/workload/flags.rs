@@ -1,16 +1,17 @@
-//! Which servers take directives from a variable, which their entrypoint appends to the command line.
+//! Decides whether a server takes directives from an environment variable that its entrypoint appends to the command
+//! line.
 
 use super::flavours::variable::FlagsVariable;
 use super::flavours::{flags_variable, role_of_script};
 use super::start::Startup;
 
-/// Whether directives reach the server through what its start script reads.
+/// Returns true if directives must reach the server through its start script, because no flags variable applies.
 pub(crate) fn is_scripted(start: &Startup) -> bool {
     start.process.scripted && find_variable(start).is_none()
 }
 
-/// The variable that takes directives: that of the entrypoint, unless there are `args` that come behind it, or that nobody
-/// has used it beside.
+/// Returns the entrypoint's flags variable, if directives should be added there. If the container has arguments, the
+/// variable is used only if it comes after them and may already be set.
 pub(crate) fn find_variable(start: &Startup) -> Option<FlagsVariable> {
     let variable = flags_variable(start.container, &start.process)?;
     let last = start.process.argv.last();

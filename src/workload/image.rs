@@ -1,13 +1,13 @@
-//! The name of an image and the numbers of its tag.
+//! Parses a container image reference into its name, its tag and the tag's version numbers.
 
-/// The image's last path segment without tag and digest.
+/// Returns the last path segment of an image reference, without tag and digest.
 pub(crate) fn image_name(image: &str) -> &str {
     let image = image.split('@').next().unwrap_or(image);
     let name = image.rsplit('/').next().unwrap_or(image);
     name.split(':').next().unwrap_or_default()
 }
 
-/// The image without tag and digest, and its tag.
+/// Splits an image reference into its repository and its tag, and drops the digest.
 pub(crate) fn split_image(image: &str) -> (&str, Option<&str>) {
     let path = image.split('@').next().unwrap_or(image);
     match path.rsplit_once(':') {
@@ -16,7 +16,7 @@ pub(crate) fn split_image(image: &str) -> (&str, Option<&str>) {
     }
 }
 
-/// The numbers at the start of an image's tag: 7, 4 and 2 of `redis:7.4.2-alpine`.
+/// Returns the version numbers at the start of an image's tag, such as 7, 4 and 2 for `redis:7.4.2-alpine`.
 pub(crate) fn tag_numbers(image: &str) -> impl Iterator<Item = u16> {
     let path = image.split('@').next().unwrap_or(image);
     let name = path.rsplit('/').next().unwrap_or(path);

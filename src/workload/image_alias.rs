@@ -1,4 +1,5 @@
-//! Private images that a policy declares to behave as public ones. A workload is read with the public names in their place.
+//! Image aliases: a policy can declare that a private image behaves like a public image. The workload is then read with
+//! the public name.
 
 use std::sync::Arc;
 
@@ -12,16 +13,17 @@ use super::reading::Reading;
 use super::role::Role;
 use crate::kubernetes::{Kind, ObjectRef, Pointer, json, list, text};
 
-/// The source of aliases: the policies in force.
+/// A source of image aliases, implemented by the active policies.
 pub(crate) trait ImageAliases {
-    /// The public image that an image of this workload behaves as.
+    /// Returns the public image that `image` is declared to behave like in this workload.
     fn find_alias(&self, object: &Value, image: &str) -> Option<String>;
 }
 
-/// Publishers who build images of their own, with other entrypoints.
+/// Publishers that build their own Redis images, whose entrypoints differ from those of the known images.
 const OTHER_MAKERS: [&str; 4] = ["opstree", "chainguard", "dhi.io", "ubuntu"];
 
-/// Guesses the public image that the private one of a server or Sentinel is a copy of. Only a person can confirm that.
+/// Guesses the public image of which a server's or Sentinel's private image is a copy. The user has to confirm the
+/// guess.
 pub(crate) fn guess_original(container: &Container, object: &Value) -> Option<String> {
     let may_serve = match container.role {
         Role::Server | Role::Sentinel => true,
@@ -37,7 +39,9 @@ fn guess_by_signs(container: &Value) -> Option<String> {
         return None;
     }
     let words: Vec<&str> = image_name(image).split(['-', '_', '.']).collect();
-    let has = |word: &str| words.iter().any(|one| one.trim_end_matches(|letter: char| letter.is_ascii_digit()) == word);
+    let has = |word: &str| {
+        words.iter().any(|candidate| candidate.trim_end_matches(|letter: char| letter.is_ascii_digit()) == word)
+    };
     let product = ["redis", "valkey", "keydb"].into_iter().find(|product| has(product))?;
     let original = match product {
         _ if has_signs_of_bitnami(container) => {
@@ -53,52 +57,54 @@ fn guess_by_signs(container: &Value) -> Option<String> {
         "valkey" => "valkey/valkey".to_owned(),
         _ => "eqalpha/keydb".to_owned(),
     };
-    // A company's own numbering must not be taken for an old server with known flaws.
+    // A company's own version number must not be mistaken for an old Redis version with known flaws.
     let has_own_number = tag_numbers(image).next().is_some_and(|major| !(5..100).contains(&major));
     let original = if has_own_number { format!("{original}:latest") } else { original };
     (is_known_image(&original) && split_image(image).0 != split_image(&original).0).then_some(original)
 }
 
 fn has_signs_of_bitnami(container: &Value) -> bool {
-    // Their tags end like `-debian-12-r0`.
+    // Bitnami's image tags end in a suffix such as `-debian-12-r0`.
     let tag = split_image(text(container, "/image")).1.unwrap_or_default();
-    let has_their_tag = tag.split_once("-debian-").is_some_and(|(_, end)| end.contains("-r"));
-    has_their_tag || json::mentions_any(container, &["bitnami", "BITNAMI_", "ALLOW_EMPTY_PASSWORD"])
+    let has_bitnami_tag = tag.split_once("-debian-").is_some_and(|(_, end)| end.contains("-r"));
+    has_bitnami_tag || json::mentions_any(container, &["bitnami", "BITNAMI_", "ALLOW_EMPTY_PASSWORD"])
 }
 
-/// Reads an object with `read`, with aliases in the place of its images.
+/// Reads the model of an object with `read_model`, after replacing each image by its alias.
 pub(super) fn read_with_aliases(
     object: &Arc<Value>,
     aliases: &dyn ImageAliases,
-    read: &dyn Fn(&Arc<Value>) -> Reading,
+    read_model: &dyn Fn(&Arc<Value>) -> Reading,
 ) -> Reading {
-    let Some(aliased) = replace_images(object, aliases) else { return read(object) };
-    match (read(object), read(&Arc::new(aliased))) {
-        (Reading::Workload(own), Reading::Workload(aliased)) if !hides_anything(&own, &aliased) => {
+    let Some(aliased) = replace_images(object, aliases) else { return read_model(object) };
+    match (read_model(object), read_model(&Arc::new(aliased))) {
+        (Reading::Workload(original), Reading::Workload(aliased)) if !hides_anything(&original, &aliased) => {
             restore_images(aliased, object)
         }
-        // An alias is never an exemption. Its look-ups stay wanted, since their answers may show more.
-        (Reading::Workload(mut own), aliased) => {
-            let references = &mut Arc::make_mut(&mut own).references;
+        // An alias must never exempt a workload, so keep the original model. Add the aliased reading's look-ups, since
+        // their results may reveal more.
+        (Reading::Workload(mut original), aliased) => {
+            let references = &mut Arc::make_mut(&mut original).references;
             references.extend_from_slice(aliased.references());
             references.sort();
             references.dedup();
-            Reading::Workload(own)
+            Reading::Workload(original)
         }
         (_, Reading::Workload(aliased)) => restore_images(aliased, object),
-        (own, Reading::NotRedis) => own,
+        (original, Reading::NotRedis) => original,
         (_, undecided) => undecided,
     }
 }
 
-/// A copy of a workload with aliases in the place of its images; `None` if none has one.
+/// Returns a copy of a workload object with each image replaced by its alias; `None` if no image has an alias.
 fn replace_images(object: &Value, aliases: &dyn ImageAliases) -> Option<Value> {
     let template = Pointer::new(Kind::of(&ObjectRef::of(object))?.template?);
     let mut copy: Option<Value> = None;
     for field in ["/spec/containers", "/spec/initContainers"] {
         for (index, container) in list(template.find(object)?, field).iter().enumerate() {
             let image = text(container, "/image");
-            // A pattern such as `team/redis*` matches the exporter too, and our options would stop that.
+            // An alias pattern such as `team/redis*` matches the exporter too, which Plimsoll's server options would
+            // break.
             if is_known_image(image) || is_other_program(image) {
                 continue;
             }
@@ -110,16 +116,17 @@ fn replace_images(object: &Value, aliases: &dyn ImageAliases) -> Option<Value> {
     copy
 }
 
-/// Whether the aliases take away a server, a Sentinel or a maxmemory that is seen without them.
-fn hides_anything(own: &Workload, aliased: &Workload) -> bool {
+/// Returns true if the aliased model lacks a server, a Sentinel or a maxmemory that the original model has.
+fn hides_anything(original: &Workload, aliased: &Workload) -> bool {
     let has_maxmemory =
         |container: &Container| container.config.as_ref().is_some_and(|config| config.maxmemory.value().is_some());
-    own.containers.iter().zip(&aliased.containers).any(|(own, aliased)| {
-        (own.role.is_redis() && aliased.role != own.role) || (has_maxmemory(own) && !has_maxmemory(aliased))
+    original.containers.iter().zip(&aliased.containers).any(|(original, aliased)| {
+        (original.role.is_redis() && aliased.role != original.role)
+            || (has_maxmemory(original) && !has_maxmemory(aliased))
     })
 }
 
-/// Puts the images back as they are written.
+/// Replaces the aliases in the model with the image names from the manifest.
 fn restore_images(mut workload: Arc<Workload>, object: &Value) -> Reading {
     for container in &mut Arc::make_mut(&mut workload).containers {
         if let Some(written) = container.at.find(object) {
@@ -136,7 +143,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_original_is_guessed_from_the_name_and_the_container() {
+    fn guesses_the_public_image_from_the_name_and_the_mounts() {
         for (image, mount, expected) in [
             ("images.example.com/docker-remote/redis:7.4.1", "/data", Some("redis")),
             ("images.example.com:5000/mirrored-library-redis@sha256:0a", "/data", Some("redis")),

@@ -1,4 +1,4 @@
-//! The script of a container that is started by `sh -c '…'`, and the commands in it that start a server.
+//! Finds the script of a container that is started with `sh -c '…'`, and the script's commands that start a server.
 
 use std::ops::Range;
 
@@ -9,25 +9,27 @@ use super::role::Role;
 use crate::kubernetes::list;
 use crate::shell::{Dialect, Word, base_name, find_commands, is_server, is_wrapper};
 
-/// Bytes of the longest script that gets options. An update parses it several times, outside the budget of a reading.
+/// The size of the longest script to which Plimsoll adds options. An update parses the script several times, outside
+/// the work budget.
 const MAX_BYTES: usize = 16 << 10;
-/// Words before the script: a few wrappers, the shell and its options.
+/// The maximum number of arguments to search for the script: enough for a few wrappers, the shell and its options.
 const MAX_WORDS: usize = 16;
 
 /// A script in a container's `command` or `args` that starts a server.
 #[derive(Debug)]
 pub(crate) struct InlineScript<'a> {
-    /// `command` or `args`.
+    /// The container field that contains the script: `command` or `args`.
     pub(crate) field: &'static str,
-    /// The script's index in that list.
+    /// The script's index in the container's `command` or `args`.
     pub(crate) index: usize,
     pub(crate) text: &'a str,
-    /// The commands that start a server, each up to the end of its last word, in order. There is at least one.
+    /// The byte ranges in `text` of the commands that start a server, each up to the end of its last word. The list is
+    /// ordered and never empty.
     pub(crate) commands: Vec<Range<usize>>,
 }
 
 impl<'a> InlineScript<'a> {
-    /// Finds the script of a container; `None` if it has none, or no command in it names the server.
+    /// Finds the inline script of a container; `None` if there is none, or if none of its commands starts a server.
     pub(crate) fn of(container: &'a Value) -> Option<Self> {
         let (command, args) = (list(container, "/command"), list(container, "/args"));
         let words: Vec<&str> = command.iter().chain(args).take(MAX_WORDS).map_while(Value::as_str).collect();
@@ -44,7 +46,7 @@ impl<'a> InlineScript<'a> {
     }
 }
 
-/// Finds the word that a shell runs because of `-c`.
+/// Returns the index of the argument that a shell runs as its `-c` script, and the shell's dialect.
 fn find_script(words: &[&str]) -> Option<(usize, Dialect)> {
     let shell = words.iter().position(|word| is_shell(word))?;
     let dialect = if base_name(words.get(shell)?) == "bash" { Dialect::Bash } else { Dialect::Posix };
@@ -57,7 +59,7 @@ fn find_script(words: &[&str]) -> Option<(usize, Dialect)> {
         if !word.starts_with("--") {
             is_inline |= word.contains('c');
             if word.ends_with('o') {
-                rest.next(); // `-o pipefail`
+                rest.next(); // Skip the option's value, as in `-o pipefail`.
             }
         }
     }
@@ -68,7 +70,8 @@ fn is_shell(word: &str) -> bool {
     matches!(base_name(word), "sh" | "ash" | "dash" | "bash")
 }
 
-/// Returns true if a command starts a server, itself or through wrappers, and so hands further words to it.
+/// Returns true if a command starts a server, directly or through wrappers, so that appended arguments reach the
+/// server.
 fn starts_server(words: &[Word]) -> bool {
     let words: Vec<&str> = words.iter().map(|word| word.literal().unwrap_or_default()).collect();
     let Some(position) = words.iter().position(|word| is_server_program(word)) else { return false };
@@ -95,9 +98,9 @@ mod tests {
 
     fn commands(script: &str) -> Vec<String> {
         let container = json!({"command": ["tini", "--", "/bin/bash", "-eo", "pipefail", "-c"], "args": [script]});
-        let Some(found) = InlineScript::of(&container) else { return Vec::new() };
-        assert_eq!((found.field, found.index), ("args", 0));
-        found.command_texts().map(str::to_owned).collect()
+        let Some(inline_script) = InlineScript::of(&container) else { return Vec::new() };
+        assert_eq!((inline_script.field, inline_script.index), ("args", 0));
+        inline_script.command_texts().map(str::to_owned).collect()
     }
 
     #[test]
