@@ -177,7 +177,7 @@ impl Workload {
             }
             container.record_assumed(assumed, assumptions);
             let gains_delivery = container.has_delivery() && before.lacks_delivery();
-            if let Some(config) = container.config.as_mut().filter(|_| gains_delivery) {
+            if gains_delivery && let Some(config) = &mut container.config {
                 config.delivery_assumptions.extend(assumptions);
                 adds_facts = true;
             }

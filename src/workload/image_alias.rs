@@ -30,7 +30,10 @@ pub(crate) fn guess_original(container: &Container, object: &Value) -> Option<St
         Role::Unknown => is_server_name(image_name(&container.image)),
         _ => false,
     };
-    container.at.find(object).filter(|_| may_serve).and_then(guess_by_signs)
+    if !may_serve {
+        return None;
+    }
+    guess_by_signs(container.at.find(object)?)
 }
 
 fn guess_by_signs(container: &Value) -> Option<String> {

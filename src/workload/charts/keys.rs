@@ -183,7 +183,7 @@ impl Section {
     /// Returns the Helm values keys under which to add a directive; `None` if the chart has none, or sets the directive
     /// itself.
     pub(crate) fn find_directives(&self, directive: &str) -> Option<Directives> {
-        self.directives.filter(|_| !self.fixed_directives.contains(&directive))
+        if self.fixed_directives.contains(&directive) { None } else { self.directives }
     }
 
     /// Returns the Helm values key from which the chart takes the server's command-line options.
@@ -194,7 +194,10 @@ impl Section {
     /// Returns the Helm values keys from which the chart takes the lines of a configuration file.
     pub(crate) fn source_of_file(&self, file_name: &str) -> Option<Directives> {
         let is_shared = ["redis.conf", "valkey.conf"].contains(&file_name);
-        self.shared_lines.filter(|_| is_shared).map(Directives::Lines).or(self.directives)
+        match self.shared_lines {
+            Some(key) if is_shared => Some(Directives::Lines(key)),
+            _ => self.directives,
+        }
     }
 }
 

@@ -61,7 +61,7 @@ impl LoadedWay {
             stdin,
             files: &files,
         });
-        let places = Places::new(start, (command, written), &loaded);
+        let places = Places::new(start, command, written, &loaded);
         let is_bare = args.is_empty() && command.argv.is_empty() && !start.process.scripted;
         let is_baked = is_bare && server.may_bake_configuration();
         let baked = is_baked.then(|| Needs::thing("the configuration inside the image"));
@@ -117,7 +117,8 @@ impl LoadedWay {
     /// Returns the missing input for an unreadable file that could change the directive `name`; `None` if there is no
     /// such file.
     pub(crate) fn needs_file(&self, name: &str) -> Option<Needs> {
-        self.unread.clone().filter(|_| !self.loaded.is_certain(name))
+        let needs = self.unread.as_ref()?;
+        if self.loaded.is_certain(name) { None } else { Some(needs.clone()) }
     }
 }
 

@@ -37,7 +37,7 @@ struct File {
 
 impl Places {
     /// Builds the places for one execution path, whose arguments are at `position` in the manifest.
-    pub(crate) fn new(start: &Startup, (command, position): (&StartCommand, Option<Written>), loaded: &Loaded) -> Self {
+    pub(crate) fn new(start: &Startup, command: &StartCommand, position: Option<Written>, loaded: &Loaded) -> Self {
         let mut files = BTreeMap::new();
         for path in &loaded.files {
             if !files.contains_key(path)

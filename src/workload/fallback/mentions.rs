@@ -25,8 +25,11 @@ pub(super) fn find_mentions<'a>(directive: &str, text: &'a str) -> Vec<Mention<'
     let mut mentions = Vec::new();
     let mut offset = 0;
     for line in plain.split_inclusive('\n') {
-        let is_comment = line.trim_start().starts_with('#');
-        for start in finder.find_iter(line.as_bytes()).filter(|_| !is_comment) {
+        if line.trim_start().starts_with('#') {
+            offset += line.len();
+            continue;
+        }
+        for start in finder.find_iter(line.as_bytes()) {
             let (before, after) = (line.get(..start).unwrap_or_default(), line.get(start + directive.len()..));
             let longer = after.and_then(|after| after.strip_prefix('-')).unwrap_or_default();
             if LONGER_NAMES.iter().any(|rest| longer.starts_with(rest)) {

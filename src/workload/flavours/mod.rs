@@ -139,7 +139,7 @@ pub(crate) fn is_known_image(image: &str) -> bool {
 /// option.
 pub(crate) fn running_default_command(start: &Startup) -> Option<&'static [&'static str]> {
     let is_bare = ["/command", "/args"].iter().all(|field| list(start.container, field).is_empty());
-    default_command(text(start.container, "/image")).filter(|_| is_bare)
+    if is_bare { default_command(text(start.container, "/image")) } else { None }
 }
 
 fn default_command(image: &str) -> Option<&'static [&'static str]> {
