@@ -57,7 +57,8 @@ fn starts_server(script: &str) -> bool {
     })
 }
 
-/// Returns the index of the first flag in `command` followed by `args`; `None` if they start a shell or another program.
+/// Returns the index of Dragonfly's first flag in `command` followed by `args`; `None` if they start a shell or another
+/// program.
 pub(in crate::workload) fn find_first_flag(container: &Value) -> Option<usize> {
     let mut takes_options = list(container, "/command").is_empty();
     let mut index = 0;
