@@ -1,5 +1,5 @@
-//! What runs beside a container's start: its `postStart` hook, its probes, and the other containers of its Pod. Whatever
-//! these write or set, the server may find or not.
+//! The processes that run concurrently with a container's startup: its `postStart` hook, its probes, and the Pod's
+//! other containers. The server may or may not see the files and settings that these change.
 
 use std::rc::Rc;
 
@@ -20,18 +20,18 @@ use crate::shell::{Effects, Invocation, RunMode, Text, base_name};
 use crate::workload::assumption::Assumption;
 use crate::workload::image::image_name;
 
-/// Variables that are looked for in scripts because they hold the path of a file.
+/// The maximum number of environment variables containing a file's path that scripts are searched for.
 const MAX_VARIABLES: usize = 16;
 
-/// Takes from what is known of a start what others may change meanwhile.
+/// Records in `process` the files and settings that the `postStart` hook, probes or other containers may change.
 pub(super) fn follow_beside(world: &ContainerWorld, process: &mut Process) {
     const HOOK: &str = "the postStart hook";
     let Effects { touched, outcome } = follow_post_start(world);
-    for way in &mut process.ways {
+    for command in &mut process.ways {
         if touched.any {
-            way.files.forget_all(&Needs::answer("what the postStart hook writes"));
+            command.files.forget_all(&Needs::answer("what the postStart hook writes"));
         }
-        way.spoiled.extend(touched.written.iter().map(|path| (path.clone(), HOOK.to_owned())));
+        command.spoiled.extend(touched.written.iter().map(|path| (path.clone(), HOOK.to_owned())));
     }
     let is_sentinel = process.starts_sentinel();
     process.changes = process.changes.take().or(outcome.changes).or_else(|| changed_beside(world, is_sentinel));
@@ -40,7 +40,8 @@ pub(super) fn follow_beside(world: &ContainerWorld, process: &mut Process) {
     }
 }
 
-/// The containers that run at the same time, as far as the budget goes: past it no configuration is known anyway.
+/// Lists the Pod's other containers and native sidecars. Stops when the budget is spent, since the configuration is
+/// unknown then anyway.
 fn list_other_containers<'a>(world: &ContainerWorld<'_, 'a>) -> impl Iterator<Item = &'a Value> {
     let template = world.mounts.pod.template;
     let sidecars = list(template, "/spec/initContainers").iter();
@@ -56,16 +57,16 @@ fn follow_post_start(world: &ContainerWorld) -> Effects {
     if command.is_empty() {
         return Effects::default();
     }
-    // The kubelet expands no variables in it.
+    // The kubelet does not expand `$(VAR)` in a hook's command.
     let words: Vec<Text> = command.iter().map(|word| Text::from(plain(word))).collect();
     world.run(&Invocation::new(RunMode::Hook, words, world.directory))
 }
 
-/// What the probes of a container, and the other containers of its Pod, may set while its server runs.
+/// Returns a missing input that names the probe or other container that may reconfigure the running server, if any.
 fn changed_beside(world: &ContainerWorld, is_sentinel: bool) -> Option<Needs> {
     let (pod, container) = (world.mounts.pod, world.mounts.container);
-    let has_setter = scripts_of(pod).any(|(_, script)| script_sets_config(pod, script, is_sentinel));
-    let sets = |said: &[String]| command_sets_config(pod, said, is_sentinel, has_setter);
+    let has_reconfiguring_script = scripts_of(pod).any(|(_, script)| script_sets_config(pod, script, is_sentinel));
+    let sets = |words: &[String]| command_sets_config(pod, words, is_sentinel, has_reconfiguring_script);
     for probe in ["startupProbe", "readinessProbe", "livenessProbe"] {
         if sets(&take_words(pod, said(container, &format!("/{probe}/exec/command")))) {
             return Some(Needs::answer("what its {} sets while the server runs").with(probe));
@@ -75,47 +76,50 @@ fn changed_beside(world: &ContainerWorld, is_sentinel: bool) -> Option<Needs> {
     Some(Needs::answer("what container {} sets while the server runs").with(text(other, "/name")))
 }
 
-/// Whether a command, or a script that it calls, reconfigures the server. `has_setter`: some script of the Pod does.
-fn command_sets_config(pod: &Pod, said: &[String], is_sentinel: bool, has_setter: bool) -> bool {
+/// Returns true if a command, or a script that it calls, reconfigures the server. The scripts are searched only if
+/// `has_reconfiguring_script` is true, that is, if any script of the Pod does so.
+fn command_sets_config(pod: &Pod, command_words: &[String], is_sentinel: bool, has_reconfiguring_script: bool) -> bool {
     let sets = |script: &str| script_sets_config(pod, script, is_sentinel);
-    sets(&said.join(" ")) || (has_setter && scripts_behind(pod, said).iter().any(|(_, script)| sets(script)))
+    sets(&command_words.join(" "))
+        || (has_reconfiguring_script && scripts_behind(pod, command_words).iter().any(|(_, script)| sets(script)))
 }
 
 fn script_sets_config(pod: &Pod, script: &str, is_sentinel: bool) -> bool {
     says_config_set(script, &pod.meter) || (is_sentinel && says_quorum_set(script))
 }
 
-/// Whether another container may set something by words that only running its script would show: it is a client, or has an image
-/// with one and a script that is not seen.
-fn may_set(world: &ContainerWorld, other: &Value) -> bool {
+/// Returns true if simulating another container shows that it may reconfigure the server. Only a container that calls a
+/// Redis client, or that runs a command in a Redis image, is simulated.
+fn may_set(world: &ContainerWorld, sidecar: &Value) -> bool {
     let pod = world.mounts.pod;
-    let said = said_by(pod, other);
-    let scripts = scripts_behind(pod, &said);
-    let is_of_redis = !said.is_empty() && matches!(image_name(text(other, "/image")), "redis" | "valkey" | "keydb");
-    let is_client = is_of_redis || speaks_of(&said, &scripts, "-cli");
-    if runs_server(&said, &scripts) || !is_client || is_reinitializer(pod, other) {
+    let command_words = said_by(pod, sidecar);
+    let scripts = scripts_behind(pod, &command_words);
+    let has_redis_image =
+        !command_words.is_empty() && matches!(image_name(text(sidecar, "/image")), "redis" | "valkey" | "keydb");
+    let is_client = has_redis_image || speaks_of(&command_words, &scripts, "-cli");
+    if runs_server(&command_words, &scripts) || !is_client || is_reinitializer(pod, sidecar) {
         return false;
     }
-    let environment = Environment::read(pod, other);
-    let mounts = Mounts::of_manifest(pod, other, &environment);
+    let environment = Environment::read(pod, sidecar);
+    let mounts = Mounts::of_manifest(pod, sidecar, &environment);
     match run_sidecar(world, &mounts, &environment) {
-        Some(effects) => effects.outcome.changes.is_some() || (is_of_redis && !effects.outcome.hidden.is_empty()),
-        None => speaks_of(&said, &scripts, "maxmemory") || !world.assume(Assumption::NamedNowhere),
+        Some(effects) => effects.outcome.changes.is_some() || (has_redis_image && !effects.outcome.hidden.is_empty()),
+        None => speaks_of(&command_words, &scripts, "maxmemory") || !world.assume(Assumption::NamedNowhere),
     }
 }
 
-/// Whether the words of a container or the scripts behind them hold a text.
-fn speaks_of(said: &[String], scripts: &[(&str, &str)], text: &str) -> bool {
-    mentions_name(said, text) || scripts.iter().any(|(_, script)| script.contains(text))
+/// Returns true if a container's command, or a script that it calls, contains `needle`.
+fn speaks_of(command_words: &[String], scripts: &[(&str, &str)], needle: &str) -> bool {
+    mentions_name(command_words, needle) || scripts.iter().any(|(_, script)| script.contains(needle))
 }
 
-/// Whether they name a server or a Sentinel, which is what the container is for then.
-fn runs_server(said: &[String], scripts: &[(&str, &str)]) -> bool {
-    ["-server", "-sentinel"].iter().any(|program| speaks_of(said, scripts, program))
+/// Returns true if a command or its scripts name a server or a Sentinel, which the container is then taken to run.
+fn runs_server(command_words: &[String], scripts: &[(&str, &str)]) -> bool {
+    ["-server", "-sentinel"].iter().any(|program| speaks_of(command_words, scripts, program))
 }
 
-/// Runs the command line of another container of the same Pod, which has these mounts and this environment. It is run
-/// once for all the others; `None` if it is too large.
+/// Simulates the command of another container in the Pod, given its mounts and environment. The result is cached for
+/// the whole Pod. Returns `None` if the script exceeds the budget.
 fn run_sidecar(world: &ContainerWorld, mounts: &Mounts, environment: &Environment) -> Option<Rc<Effects>> {
     let (pod, address) = (mounts.pod, std::ptr::from_ref(mounts.container));
     if let Some(effects) = pod.effects.borrow().get(&address) {
@@ -132,8 +136,8 @@ fn run_sidecar(world: &ContainerWorld, mounts: &Mounts, environment: &Environmen
     effects
 }
 
-/// Which probe or hook of a container may read a file itself: it, a script that it calls, or a variable that one of them uses names
-/// the file or its folder.
+/// Returns the name of a probe or hook that may read the file at `path`. That is the case if its command, a script that
+/// it calls, or a variable that they use names the file or its folder.
 pub(crate) fn reads_beside(world: &ContainerWorld, path: &str) -> Option<&'static str> {
     const COMMANDS: [(&str, &str); 5] = [
         ("startupProbe", "/startupProbe/exec/command"),
@@ -144,24 +148,27 @@ pub(crate) fn reads_beside(world: &ContainerWorld, path: &str) -> Option<&'stati
     ];
     let pod = world.mounts.pod;
     let folder = path.rsplit_once('/').map_or(path, |(folder, _)| folder);
-    let said_of_file = [base_name(path), if folder.is_empty() { path } else { folder }];
+    let file_names = [base_name(path), if folder.is_empty() { path } else { folder }];
     let mut variables = Vec::new();
     for variable in list(world.mounts.container, "/env") {
         let value = text(variable, "/value");
         pod.meter.work(WORK_OF_FIELD + value.len() / SEARCHED);
-        if said_of_file.iter().any(|said| value.contains(said)) {
+        if file_names.iter().any(|needle| value.contains(needle)) {
             variables.push(text(variable, "/name"));
         }
     }
-    // Where so many variables hold the path, one of them is likely to be used.
+    // If this many variables contain the path, assume that the command uses one of them.
     let is_everywhere = variables.len() > MAX_VARIABLES;
-    let names = |text: &str| is_everywhere || said_of_file.iter().chain(&variables).any(|said| text.contains(said));
+    let refers_to_file =
+        |text: &str| is_everywhere || file_names.iter().chain(&variables).any(|needle| text.contains(needle));
     for (name, command) in COMMANDS {
-        let said = take_words(pod, said(world.mounts.container, command));
-        if said.iter().any(|word| names(word)) || scripts_behind(pod, &said).iter().any(|(_, script)| names(script)) {
+        let words = take_words(pod, said(world.mounts.container, command));
+        if words.iter().any(|word| refers_to_file(word))
+            || scripts_behind(pod, &words).iter().any(|(_, script)| refers_to_file(script))
+        {
             return Some(name);
         }
-        // The configuration may be known by now, so a search that the budget ended must not count as one that found nothing.
+        // The configuration may already be known, so a search that ran out of budget must count as a match.
         if pod.meter.is_spent() && !list(world.mounts.container, command).is_empty() {
             return Some(name);
         }
@@ -169,65 +176,65 @@ pub(crate) fn reads_beside(world: &ContainerWorld, path: &str) -> Option<&'stati
     None
 }
 
-/// Whether a text gives Sentinels another quorum while they run.
+/// Returns true if a script appears to change the quorum at run time with `SENTINEL SET`.
 fn says_quorum_set(script: &str) -> bool {
-    let said = script.to_ascii_lowercase();
-    said.contains("sentinel set") && said.contains("quorum")
+    let lowercase = script.to_ascii_lowercase();
+    lowercase.contains("sentinel set") && lowercase.contains("quorum")
 }
 
-/// Forgets the files of shared volumes that another container writes. It is followed only where its scripts name one, or a variable
-/// that may hold the name.
-fn spoil_by(other: &Value, world: &ContainerWorld, process: &mut Process) {
+/// Records the files on shared volumes that another container writes, so that their content counts as unknown. The
+/// container is simulated only if its scripts name such a file, or use a variable that may contain the name.
+fn spoil_by(sidecar: &Value, world: &ContainerWorld, process: &mut Process) {
     let pod = world.mounts.pod;
     let mut shared: Vec<String> = Vec::new();
-    for way in &process.ways {
-        shared.extend(way.files.written_in_volumes().map(str::to_owned));
+    for command in &process.ways {
+        shared.extend(command.files.written_in_volumes().map(str::to_owned));
     }
-    shared.retain(|file| mounts_volume_of(pod, other, file));
+    shared.retain(|file| mounts_volume_of(pod, sidecar, file));
     if shared.is_empty() {
         return;
     }
-    let said = said_by(pod, other);
-    let scripts = scripts_behind(pod, &said);
-    let may_hold_name = speaks_of(&said, &scripts, "$") && !runs_server(&said, &scripts);
-    if !may_hold_name && !shared.iter().any(|file| mentions_file(&said, &scripts, file)) {
+    let words = said_by(pod, sidecar);
+    let scripts = scripts_behind(pod, &words);
+    let may_name_by_variable = speaks_of(&words, &scripts, "$") && !runs_server(&words, &scripts);
+    if !may_name_by_variable && !shared.iter().any(|file| mentions_file(&words, &scripts, file)) {
         return;
     }
-    if is_reinitializer(pod, other) {
+    if is_reinitializer(pod, sidecar) {
         return;
     }
-    let environment = Environment::read(pod, other);
-    let mounts = Mounts::of_manifest(pod, other, &environment);
+    let environment = Environment::read(pod, sidecar);
+    let mounts = Mounts::of_manifest(pod, sidecar, &environment);
     let mut written: Vec<String> = Vec::new();
     if let Some(effects) = run_sidecar(world, &mounts, &environment) {
         let places = effects.touched.written.iter().filter_map(|path| mounts.place_in_volume(path));
         written.extend(places.filter_map(|(mount, inner)| world.mounts.path_of(text(mount, "/name"), &inner)));
     } else {
-        // Of a script that is too large, only the text is known.
-        if !may_hold_name || world.assume(Assumption::NamedNowhere) {
-            shared.retain(|file| mentions_file(&said, &scripts, file));
+        // The script is too large to simulate, so only its text is searched.
+        if !may_name_by_variable || world.assume(Assumption::NamedNowhere) {
+            shared.retain(|file| mentions_file(&words, &scripts, file));
         }
         let places = shared.iter().filter_map(|file| file.split_once(':'));
         written.extend(places.filter_map(|(volume, inner)| world.mounts.path_of(volume, inner)));
     }
-    let who = format!("container {}", text(other, "/name"));
+    let writer = format!("container {}", text(sidecar, "/name"));
     for path in written {
-        for way in &mut process.ways {
-            way.spoiled.push((path.clone(), who.clone()));
+        for command in &mut process.ways {
+            command.spoiled.push((path.clone(), writer.clone()));
         }
     }
 }
 
-/// Whether a container mounts the volume of a file, given as `volume:path`.
-fn mounts_volume_of(pod: &Pod, container: &Value, file: &str) -> bool {
+/// Returns true if a container mounts the volume of a file, which is given as `volume:path`.
+fn mounts_volume_of(pod: &Pod, container: &Value, volume_and_path: &str) -> bool {
     let mounts = list(container, "/volumeMounts");
     pod.meter.work(WORK_OF_FIELD * mounts.len());
-    let volume = file.split_once(':').map_or("", |(volume, _)| volume);
+    let volume = volume_and_path.split_once(':').map_or("", |(volume, _)| volume);
     mounts.iter().any(|mount| text(mount, "/name") == volume)
 }
 
-/// Whether a command or its scripts name a file, given as `volume:path`.
-fn mentions_file(said: &[String], scripts: &[(&str, &str)], file: &str) -> bool {
-    let path = file.split_once(':').map_or(file, |(_, inner)| inner);
-    speaks_of(said, scripts, base_name(path))
+/// Returns true if a command or its scripts contain the base name of a file, which is given as `volume:path`.
+fn mentions_file(words: &[String], scripts: &[(&str, &str)], volume_and_path: &str) -> bool {
+    let path = volume_and_path.split_once(':').map_or(volume_and_path, |(_, inner)| inner);
+    speaks_of(words, scripts, base_name(path))
 }

@@ -1,4 +1,4 @@
-//! What the scripts of a container find: its mounts, its environment, and what is known of its image.
+//! The shell interpreter's view of a container: its mounts, its environment, and the known contents of its image.
 
 use std::borrow::Cow;
 
@@ -29,12 +29,12 @@ const FOLDERS: [&str; 14] = [
     "/root",
 ];
 
-/// Files that hold the name of the Pod.
+/// The files that contain the Pod's host name.
 const HOST_NAME_FILES: [&str; 2] = ["/proc/sys/kernel/hostname", "/etc/hostname"];
 
-/// Whether a shell, the container's runtime or the kubelet may set a variable that the manifest does not: those of Services are
-/// called `CACHE_SERVICE_HOST` and `CACHE_PORT_6379_TCP`. Webhooks of clouds and of tracing add some of their own.
-fn is_set_by_others(name: &str) -> bool {
+/// Returns true if a shell, the container runtime, the kubelet or an injecting webhook (cloud, tracing) may set a
+/// variable that the manifest does not. The kubelet's are named like `CACHE_SERVICE_HOST` and `CACHE_PORT_6379_TCP`.
+fn is_set_by_others(variable_name: &str) -> bool {
     const SHELL: [&str; 24] = [
         "COLUMNS", "DIRSTACK", "EUID", "GROUPS", "HOME", "HOSTNAME", "HOSTTYPE", "IFS", "LINENO", "LINES", "MACHTYPE",
         "OLDPWD", "OPTARG", "OPTERR", "OPTIND", "OSTYPE", "PATH", "PPID", "PWD", "RANDOM", "SECONDS", "SHLVL", "TERM",
@@ -42,37 +42,39 @@ fn is_set_by_others(name: &str) -> bool {
     ];
     const BEGINNINGS: [&str; 13] =
         ["_", "BASH", "COMP_", "EPOCH", "FUNC", "HIST", "PIPE", "PS", "SHELL", "SRANDOM", "AWS_", "AZURE_", "OTEL_"];
-    SHELL.contains(&name) || BEGINNINGS.iter().any(|start| name.starts_with(start)) || is_of_service(name)
+    SHELL.contains(&variable_name)
+        || BEGINNINGS.iter().any(|prefix| variable_name.starts_with(prefix))
+        || is_of_service(variable_name)
 }
 
-/// Whether a variable is called like those that the kubelet sets for Services.
-fn is_of_service(name: &str) -> bool {
-    name.contains("_SERVICE_") || name.contains("_PORT")
+/// Returns true if a variable is named like those that the kubelet sets for Services.
+fn is_of_service(variable_name: &str) -> bool {
+    variable_name.contains("_SERVICE_") || variable_name.contains("_PORT")
 }
 
-/// Returns true if the images that we know may set a variable of this name: they say only what was installed.
-fn is_of_build(name: &str) -> bool {
-    ["_VERSION", "_URL", "_SHA", "_REVISION", "_APP_NAME"].iter().any(|end| name.ends_with(end))
-        || name.starts_with("OS_")
+/// Returns true if a known image may set a variable of this name. Such variables only describe the installed software.
+fn is_of_build(variable_name: &str) -> bool {
+    ["_VERSION", "_URL", "_SHA", "_REVISION", "_APP_NAME"].iter().any(|end| variable_name.ends_with(end))
+        || variable_name.starts_with("OS_")
 }
 
-/// A container before its first command.
+/// The state of a container before its first command runs, against which its scripts are simulated.
 pub(crate) struct ContainerWorld<'s, 'a> {
     pub(crate) mounts: &'s Mounts<'a>,
     pub(crate) environment: &'s Environment,
-    /// The working directory, where it is known.
+    /// The working directory, if known.
     pub(crate) directory: Option<&'s str>,
-    /// Whether it keeps its own files: a Sentinel writes what it was given into its file again and again, and so what its
-    /// script finds at a restart is what the script made.
+    /// True if a private emptyDir counts as empty at startup. This is set for a Sentinel, which keeps rewriting its
+    /// configuration file, so that after a restart its script finds only what the script itself created.
     pub(crate) keeps_files: bool,
-    /// Whether it is an init container: an emptyDir holds what those before it left, and nothing else.
+    /// True for an init container, whose emptyDirs contain only the files that earlier init containers wrote.
     pub(crate) is_init: bool,
-    /// What is known of images.
+    /// The built-in knowledge about container images.
     pub(crate) images: &'s dyn Images,
 }
 
 impl ContainerWorld<'_, '_> {
-    /// Runs a command line in it.
+    /// Simulates a command line in this container, using the script cache if there is one.
     pub(super) fn run(&self, invocation: &Invocation) -> Effects {
         let pod = self.mounts.pod;
         match pod.scripts {
@@ -85,7 +87,7 @@ impl ContainerWorld<'_, '_> {
         FOLDERS.contains(&path) || self.directory == Some(path) || self.mounts.are_below(path)
     }
 
-    /// Whether the image is known to have nothing at a path, and nobody puts it there.
+    /// Returns true if the image is known to lack `path`, and no injector may add it.
     fn lacks(&self, path: &str) -> bool {
         !self.is_injected() && self.images.lacks(text(self.mounts.container, "/image"), path)
     }
@@ -94,7 +96,8 @@ impl ContainerWorld<'_, '_> {
         self.meter().is_spent() || self.mounts.pod.is_injected()
     }
 
-    /// Returns true if a path is a password in a mounted Secret, and this reading may assume that it is one word.
+    /// Returns true if `path` is a password file in a mounted Secret, and the password may be assumed to be one shell
+    /// word.
     fn assumes_password(&self, path: &str) -> bool {
         let volume = self.mounts.mount(path).and_then(|(_, mount, _)| self.mounts.volume(text(mount, "/name")));
         let is_secret = volume.is_some_and(|volume| member(volume, "secret").is_some());
@@ -214,13 +217,13 @@ impl World for ContainerWorld<'_, '_> {
         self.assume(Assumption::Address)
     }
 
-    fn assumes_one_line(&self, start: &str) -> bool {
-        find_assumption(start).is_some_and(|assumption| self.assume(assumption))
+    fn assumes_one_line(&self, line_start: &str) -> bool {
+        find_assumption(line_start).is_some_and(|assumption| self.assume(assumption))
     }
 
     fn shape_of_variable(&self, name: &str) -> Shape {
         let shape = self.images.shape_of_variable(self.mounts.container, name);
-        // Where only the kubelet may set it, it is an address, a number or a name.
+        // A variable that only the kubelet may set contains an address, a number or a name, and so no whitespace.
         let is_of_service = is_of_service(name) && !self.environment.may_hold(name);
         let image = text(self.mounts.container, "/image");
         if is_of_service && !self.is_injected() && self.images.lacks_variable(image, name) {
@@ -234,9 +237,10 @@ impl World for ContainerWorld<'_, '_> {
     }
 }
 
-/// Returns the assumption by which the rest of a line that begins so holds no line break.
-fn find_assumption(line: &str) -> Option<Assumption> {
-    let mut words = line.split_whitespace();
+/// Returns the assumption under which the unknown rest of a redis.conf line contains no line break, given the line's
+/// start.
+fn find_assumption(line_start: &str) -> Option<Assumption> {
+    let mut words = line_start.split_whitespace();
     let name = words.next().filter(|name| *name != "sentinel").or_else(|| words.next())?;
     match name {
         "requirepass" | "masterauth" | "primaryauth" | "auth-pass" | "sentinel-pass" => Some(Assumption::Password),

@@ -1,5 +1,5 @@
-//! Which process a container runs: its command line behind wrappers, shells and start scripts, or each of several that its
-//! scripts may come to.
+//! Finds the process that a container runs, behind wrappers, shells and start scripts. Branches in a script may give
+//! several possible start commands.
 
 use std::collections::BTreeSet;
 
@@ -15,77 +15,80 @@ use crate::needs::Needs;
 use crate::shell::{ANY_FILE, Invocation, Outcome, RunMode, Shared, Start, Text, World, base_name, is_server};
 use crate::workload::start::filesystem::{Found, Mounts};
 
-/// Work and memory of a word of a command line beside its characters, up to the directive that it is.
+/// The work and memory charged to the budget for each argument, beyond its characters. It covers parsing the argument
+/// into a directive.
 const WORK_OF_WORD: usize = 400;
 
-/// How a container starts.
+/// The result of simulating a container's entrypoint: the program that it runs, and the commands that may start a
+/// server.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Process {
-    /// The program and its arguments, after wrappers; empty where the image decides. Of several starts the first one. What
-    /// is not known of a word reads `${…}`.
+    /// The program and its arguments, without wrappers; empty if the image's default applies. With several start
+    /// commands, this is the first. An unknown part of an argument is shown as `${…}`.
     pub(crate) argv: Vec<String>,
-    /// Whether a shell or script is between the manifest and the program.
+    /// True if a shell or script runs between the manifest's command and the program.
     pub(crate) scripted: bool,
-    /// Whether the manifest names a `command`.
+    /// True if the manifest sets `command`.
     pub(crate) has_command: bool,
-    /// What it would take to follow the start, where it could not be.
+    /// The missing input, if the startup could not be simulated.
     pub(crate) unseen: Option<Needs>,
-    /// The same of a program that the manifest names itself: it may start anything.
+    /// The missing input, if the manifest directly names a program that can't be simulated and so may start anything.
     pub(crate) unfollowed: Option<Needs>,
-    /// Whether there was no budget left to follow all of it.
+    /// True if the budget ran out before the simulation finished.
     pub(crate) is_unfinished: bool,
-    /// What it would take to see a script that is an object's: whether it starts a server is open until then.
+    /// The missing input, if a script in another object could not be read. That script may start a server.
     pub(crate) unread: Option<Needs>,
-    /// Where the words of `argv` are in the manifest; nothing where they are a script's.
+    /// The position of `argv` in the manifest; `None` if the arguments come from a script.
     pub(crate) written: Option<Written>,
-    /// The script that was followed, by its place.
+    /// The place of the start script that was simulated.
     pub(crate) script_at: Option<Place>,
-    /// The script that is not there, if nothing else can start a server.
+    /// The path of a start script that does not exist, if nothing else can start a server.
     pub(crate) missing_script: Option<String>,
-    /// Programs of the script that were not followed.
+    /// The programs that the script calls and that were not simulated.
     pub(crate) runs: Vec<String>,
-    /// Each way in which it starts a server; one of them happens.
+    /// The possible commands that start a server. One of them runs.
     pub(crate) ways: Vec<StartCommand>,
-    /// What may change a running server's configuration.
+    /// The missing input, if a command may reconfigure the running server.
     pub(crate) changes: Option<Needs>,
-    /// Files of which something else than a server reads the text: they have to stay as they are.
+    /// The files that a program other than the server reads. An overlay must not change them.
     pub(crate) searched: BTreeSet<String>,
 }
 
 impl Process {
-    /// Estimates the memory that it takes, in bytes.
+    /// Estimates the memory that this value uses, in bytes.
     pub(super) fn size(&self) -> usize {
-        let ways = self.ways.iter().map(|way| estimate_bytes(&(&way.argv, &way.files, &way.input)));
-        estimate_bytes(&(&self.argv, &self.runs, &self.searched)) + ways.sum::<usize>()
+        let command_sizes =
+            self.ways.iter().map(|command| estimate_bytes(&(&command.argv, &command.files, &command.input)));
+        estimate_bytes(&(&self.argv, &self.runs, &self.searched)) + command_sizes.sum::<usize>()
     }
 
-    /// Whether every way to start that was found starts a Sentinel.
+    /// Returns true if a script starts the container, and every possible start command starts a Sentinel.
     pub(crate) fn starts_sentinel(&self) -> bool {
         self.scripted && !self.ways.is_empty() && self.ways.iter().all(StartCommand::is_sentinel)
     }
 }
 
-/// The position of words in a manifest's `command` followed by its `args`.
+/// The position of a process's arguments within a container's `command` followed by its `args`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Written {
-    /// How many of these precede the first word: wrappers such as `tini --`.
+    /// The number of manifest entries before the first argument, which belong to wrappers such as `tini --`.
     pub(crate) skipped: usize,
-    /// How many of these are of `command`.
+    /// The number of entries in `command`.
     pub(crate) command: usize,
 }
 
 impl Written {
-    /// The list and the index in it of a word.
-    pub(crate) fn place(self, word: usize) -> (&'static str, usize) {
-        let at = word + self.skipped;
+    /// Returns the field (`command` or `args`) and the index within it of the argument at `argv_index`.
+    pub(crate) fn place(self, argv_index: usize) -> (&'static str, usize) {
+        let at = argv_index + self.skipped;
         at.checked_sub(self.command).map_or(("command", at), |at| ("args", at))
     }
 }
 
-/// The words of a container as the kubelet expands them.
+/// A container's `command` followed by its `args`, with `$(VAR)` expanded as the kubelet does.
 pub(crate) struct CommandLine {
     pub(crate) words: Vec<Text>,
-    /// How many of them are of `command`.
+    /// The number of leading `words` that come from `command`.
     pub(crate) command: usize,
 }
 
@@ -98,7 +101,7 @@ impl CommandLine {
         for word in list(container, "/command").iter().chain(list(container, "/args")) {
             let word = world.environment.read_word(word);
             if !world.meter().keep(WORK_OF_WORD + word.size()) {
-                break; // Nothing comes of the rest.
+                break; // The budget is spent, so the remaining arguments can't be used.
             }
             bytes += word.size();
             line.words.push(if bytes > MAX_WORDS_BYTES { too_long() } else { word });
@@ -106,7 +109,8 @@ impl CommandLine {
         line
     }
 
-    /// Reads the words as they are written, which takes no budget. Those past a bound are unknown.
+    /// Reads `command` and `args` without expanding variables, which costs no budget. Arguments past a size limit are
+    /// unknown.
     fn read_unexpanded(container: &Value) -> Self {
         const MAX_WORDS: usize = 64;
         const MAX_BYTES: usize = 512;
@@ -114,7 +118,8 @@ impl CommandLine {
         let mut words = Vec::new();
         for word in list(container, "/command").iter().chain(list(container, "/args")) {
             let Some(word) = word.as_str().filter(|word| word.len() <= MAX_BYTES && words.len() < MAX_WORDS) else {
-                words.extend([Text::any(Needs::Budget), Text::any(Needs::Budget)]); // One alone passes for a value.
+                // Two unknown words are added, because a single one would be taken for an option's value.
+                words.extend([Text::any(Needs::Budget), Text::any(Needs::Budget)]);
                 break;
             };
             words.push(Text::from(word));
@@ -122,7 +127,8 @@ impl CommandLine {
         Self { words, command }
     }
 
-    /// Whether the image's entrypoint takes them for itself: none, options, or a configuration file.
+    /// Returns true if the image's entrypoint handles the arguments: there is no `command`, and `args` is empty or
+    /// starts with an option or a configuration file.
     pub(crate) fn is_for_image(&self) -> bool {
         if self.command > 0 {
             return false;
@@ -136,71 +142,77 @@ impl CommandLine {
     }
 }
 
-/// What a container that is at `at` runs. `volumes` is what earlier containers left.
-pub(crate) fn follow_entrypoint(world: &ContainerWorld, volumes: &Volumes, at: &Pointer) -> Process {
+/// Simulates the entrypoint of the container at `container_at`. `volumes` contains the files that init containers
+/// wrote.
+pub(crate) fn follow_entrypoint(world: &ContainerWorld, volumes: &Volumes, container_at: &Pointer) -> Process {
     let files = volumes.files.clone();
-    let mut line = CommandLine::read(world);
+    let mut command_line = CommandLine::read(world);
     if world.meter().is_spent() {
-        line = CommandLine::read_unexpanded(world.mounts.container);
+        command_line = CommandLine::read_unexpanded(world.mounts.container);
     }
-    let has_command = line.command > 0;
+    let has_command = command_line.command > 0;
     let directory = world.directory.map(str::to_owned);
-    if line.is_for_image() {
+    if command_line.is_for_image() {
         let written = Some(Written { skipped: 0, command: 0 });
-        let mut way = StartCommand::of_image(&line.words, files, directory);
-        let argv = way.argv.clone();
+        let mut command = StartCommand::of_image(&command_line.words, files, directory);
+        let argv = command.argv.clone();
         let replaced = world.images.replaced_start(text(world.mounts.container, "/image"));
-        if let Some(needs) = replaced.filter(|_| !line.words.is_empty()) {
-            way.argv.clear();
-            way.hidden = Some(Needs::thing(needs));
+        if let Some(needs) = replaced.filter(|_| !command_line.words.is_empty()) {
+            command.argv.clear();
+            command.hidden = Some(Needs::thing(needs));
         }
-        return Process { argv, written, ways: vec![way], ..Process::default() };
+        return Process { argv, written, ways: vec![command], ..Process::default() };
     }
     if world.meter().is_spent() {
-        return read_unfollowed(&line, directory);
+        return read_unfollowed(&command_line, directory);
     }
     let has_stdin = json::at(world.mounts.container, "/stdin") == Some(&Value::Bool(true));
     let mut invocation =
-        Invocation { mode: RunMode::Entrypoint, words: line.words.clone(), directory, files, has_stdin };
+        Invocation { mode: RunMode::Entrypoint, words: command_line.words.clone(), directory, files, has_stdin };
     let mut outcome = world.run(&invocation).outcome;
     let may_be_kept = follow_first_start(world, volumes, &mut invocation, &mut outcome);
-    let mut ways = outcome.starts.iter().map(StartCommand::of_start);
-    if ways.any(|way| WayFiles { world, way: &way }.is_blurred()) {
+    let mut commands = outcome.starts.iter().map(StartCommand::of_start);
+    if commands.any(|command| WayFiles { world, way: &command }.is_blurred()) {
         invocation.mode = RunMode::EntrypointByPaths;
         outcome = world.meter().run_within_part(|| world.run(&invocation).outcome).unwrap_or(outcome);
     }
     if may_be_kept {
-        // An overlay would not reach the copy on a kept volume.
+        // The script may keep an older copy of the configuration on a volume, and an overlay would not reach that copy.
         outcome.searched.insert(ANY_FILE.to_owned());
     }
-    Process { has_command, ..read_outcome(world, &line, outcome, at) }
+    Process { has_command, ..read_outcome(world, &command_line, outcome, container_at) }
 }
 
 /// Returns the process of a sidecar whose script does not fit into the budget of sidecars.
-pub(super) fn read_too_large(world: &ContainerWorld, volumes: &Volumes, at: &Pointer) -> Process {
-    let line = CommandLine::read_unexpanded(world.mounts.container);
-    if line.is_for_image() || world.meter().is_spent() {
-        return follow_entrypoint(world, volumes, at);
+pub(super) fn read_too_large(world: &ContainerWorld, volumes: &Volumes, container_at: &Pointer) -> Process {
+    let command_line = CommandLine::read_unexpanded(world.mounts.container);
+    if command_line.is_for_image() || world.meter().is_spent() {
+        return follow_entrypoint(world, volumes, container_at);
     }
-    let process = read_unfollowed(&line, world.directory.map(str::to_owned));
+    let process = read_unfollowed(&command_line, world.directory.map(str::to_owned));
     Process { unseen: Some(Needs::Budget), is_unfinished: process.ways.is_empty(), ..process }
 }
 
-/// Returns the process of a container for which no budget is left: a server only if its first word names one.
-fn read_unfollowed(line: &CommandLine, directory: Option<String>) -> Process {
-    let has_command = line.command > 0;
-    if !line.words.first().and_then(Text::known).is_some_and(|program| is_server(base_name(program))) {
+/// Guesses a container's process after the budget is spent. It counts as a server only if its first argument names one.
+fn read_unfollowed(command_line: &CommandLine, directory: Option<String>) -> Process {
+    let has_command = command_line.command > 0;
+    if !command_line.words.first().and_then(Text::known).is_some_and(|program| is_server(base_name(program))) {
         return Process { has_command, scripted: true, unseen: Some(Needs::Budget), ..Process::default() };
     }
-    let way = StartCommand::of_image(&line.words, Shared::default(), directory);
-    let written = Some(Written { skipped: 0, command: line.command });
-    Process { argv: way.argv.clone(), has_command, written, ways: vec![way], ..Process::default() }
+    let command = StartCommand::of_image(&command_line.words, Shared::default(), directory);
+    let written = Some(Written { skipped: 0, command: command_line.command });
+    Process { argv: command.argv.clone(), has_command, written, ways: vec![command], ..Process::default() }
 }
 
-/// From what running the words came to.
-fn read_outcome(world: &ContainerWorld, line: &CommandLine, outcome: Outcome, at: &Pointer) -> Process {
+/// Converts the outcome of simulating a command line into the container's process.
+fn read_outcome(
+    world: &ContainerWorld,
+    command_line: &CommandLine,
+    outcome: Outcome,
+    container_at: &Pointer,
+) -> Process {
     let has_program = !outcome.has_script && outcome.starts.is_empty();
-    // A script that goes on for long, calls only what is known and speaks of no server is more likely to watch one.
+    // A script that exhausts the budget, calls only known programs and names no server most likely monitors one.
     let is_watcher = !outcome.names_server && outcome.programs.is_empty();
     let starts_nothing = outcome.starts.is_empty() && outcome.hidden.is_empty() && outcome.programs.is_empty();
     let hidden = outcome.hidden.into_iter().find(|needs| !(is_watcher && *needs == Needs::Budget));
@@ -217,7 +229,7 @@ fn read_outcome(world: &ContainerWorld, line: &CommandLine, outcome: Outcome, at
         ..Process::default()
     };
     if outcome.has_script {
-        process.script_at = script_place(world.mounts, line, outcome.scripts.last(), at);
+        process.script_at = script_place(world.mounts, command_line, outcome.scripts.last(), container_at);
     }
     for start in &outcome.starts {
         if start.is_of_image {
@@ -226,39 +238,48 @@ fn read_outcome(world: &ContainerWorld, line: &CommandLine, outcome: Outcome, at
         process.ways.push(StartCommand::of_start(start));
     }
     if !process.ways.iter().all(StartCommand::is_sentinel) {
-        // A Sentinel beside a server, or in its place, says nothing of how the server is configured.
-        process.ways.retain(|way| !way.is_sentinel());
+        // A Sentinel that starts beside or instead of a server does not affect the server's configuration.
+        process.ways.retain(|command| !command.is_sentinel());
     }
     match process.ways.first() {
         Some(first) if !first.is_of_image => process.argv.clone_from(&first.argv),
-        _ if !outcome.has_script => process.argv = line.words.iter().map(super::way::shown).collect(),
+        _ if !outcome.has_script => process.argv = command_line.words.iter().map(super::way::shown).collect(),
         _ => {}
     }
     if process.ways.is_empty() && process.scripted && process.unseen.is_none() {
         process.unseen = process.runs.last().map(|program| Needs::answer("what {} starts").with(program));
     }
     if !outcome.has_script {
-        process.written = written_of(line, outcome.starts.first());
+        process.written = written_of(command_line, outcome.starts.first());
     }
     process
 }
 
-/// The position of a start's words among the manifest's, of which they are the last.
-fn written_of(line: &CommandLine, start: Option<&Start>) -> Option<Written> {
-    let Some(start) = start else { return Some(Written { skipped: 0, command: line.command }) };
-    let skipped = line.words.len().checked_sub(start.words.len())?;
-    (line.words.get(skipped..)? == start.words.as_slice()).then_some(Written { skipped, command: line.command })
+/// Returns the position of a server's arguments in the manifest; `None` unless they are the end of the command line.
+fn written_of(command_line: &CommandLine, start: Option<&Start>) -> Option<Written> {
+    let Some(start) = start else { return Some(Written { skipped: 0, command: command_line.command }) };
+    let skipped = command_line.words.len().checked_sub(start.words.len())?;
+    (command_line.words.get(skipped..)? == start.words.as_slice())
+        .then_some(Written { skipped, command: command_line.command })
 }
 
-/// The location of the followed script: in an object's file, else in the manifest's own words.
-fn script_place(mounts: &Mounts, line: &CommandLine, path: Option<&String>, at: &Pointer) -> Option<Place> {
-    if let Some(path) = path
-        && let Found::File(source) = mounts.find(path)
+/// Returns the place of the start script: the mounted file at `script_path`, else the inline script in `command` or
+/// `args`.
+fn script_place(
+    mounts: &Mounts,
+    command_line: &CommandLine,
+    script_path: Option<&String>,
+    container_at: &Pointer,
+) -> Option<Place> {
+    if let Some(script_path) = script_path
+        && let Found::File(source) = mounts.find(script_path)
     {
         return Some(source.place);
     }
-    let inline =
-        line.words.iter().position(|word| word.known().is_some_and(|word| word.contains(char::is_whitespace)))?;
-    let (list, index) = Written { skipped: 0, command: line.command }.place(inline);
-    Some(Place::new(ObjectRef::of(mounts.pod.object), at.join(list).key(index)))
+    let inline = command_line
+        .words
+        .iter()
+        .position(|word| word.known().is_some_and(|word| word.contains(char::is_whitespace)))?;
+    let (list, index) = Written { skipped: 0, command: command_line.command }.place(inline);
+    Some(Place::new(ObjectRef::of(mounts.pod.object), container_at.join(list).key(index)))
 }

@@ -1,4 +1,4 @@
-//! The environment variables that a container starts with, as the kubelet makes them, as far as they can be seen.
+//! Resolves a container's environment variables as the kubelet does, as far as their values can be read.
 
 use std::collections::BTreeMap;
 
@@ -10,32 +10,32 @@ use crate::needs::Needs;
 use crate::shell::{Shape, Text, Unknown};
 use crate::workload::assumption::{Assumption, Assumptions, is_credential};
 
-/// Bytes of one argument or variable that are followed. Linux starts no program with 128 KiB (`MAX_ARG_STRLEN`); references
-/// that repeat each other make as much of a few bytes.
+/// The maximum size in bytes of one expanded argument or variable. Linux starts no program with a value of 128 KiB
+/// (`MAX_ARG_STRLEN`), and nested `$(VAR)` references can expand a few bytes to that size.
 const MAX_WORD_BYTES: usize = 32 << 10;
-/// Work of reading a variable.
+/// The work charged to the budget for reading one variable.
 const WORK_OF_VARIABLE: usize = 700;
-/// Memory of one beside its name and value.
+/// The memory charged to the budget for one variable, beyond its name and value.
 const VARIABLE: usize = 160;
-/// Bytes of all arguments, and of all variables.
+/// The maximum total size in bytes of a container's arguments, and separately of its variables.
 pub(super) const MAX_WORDS_BYTES: usize = 256 << 10;
 
-/// The word that stands for an assumed password inside another word or a script, which have to be known whole.
+/// The stand-in for an unknown password inside an argument or inline script, which can be parsed only if fully known.
 const ANY_PASSWORD: &str = "password";
 
 /// The environment of a container.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Environment {
     values: BTreeMap<String, Text>,
-    /// What it would take to see variables that are not among them.
+    /// The missing input, if a source that can't be read may define more variables.
     hidden: Option<Needs>,
-    /// Whether the kubelet adds variables for the Services of the namespace.
+    /// True if the kubelet adds variables for the namespace's Services (`enableServiceLinks`).
     has_services: bool,
     assumptions: Assumptions,
 }
 
 impl Environment {
-    /// Reads `envFrom` and `env`, the later of which wins.
+    /// Reads a container's `envFrom` and then its `env`. A later definition of a variable overrides an earlier one.
     pub(crate) fn read(pod: &Pod, container: &Value) -> Self {
         let links = json::at(pod.template, "/spec/enableServiceLinks");
         let has_services = links != Some(&Value::Bool(false));
@@ -65,82 +65,86 @@ impl Environment {
         environment
     }
 
-    /// The value of a variable, where it can be seen.
+    /// Returns the value of a variable; `None` if it is not declared or not fully known.
     pub(crate) fn get(&self, name: &str) -> Option<&str> {
         self.values.get(name)?.known()
     }
 
-    /// The value that the manifest gives a variable, or that a source which can't be seen may give it; nothing where neither
-    /// does.
+    /// Returns the value that the manifest gives a variable, or an unknown text if an unreadable source may set it;
+    /// otherwise `None`.
     pub(crate) fn given(&self, name: &str) -> Option<Text> {
         self.values.get(name).cloned().or_else(|| self.hidden.is_some().then(|| Text::any(Needs::variable(name))))
     }
 
-    /// The value of a variable as scripts find it: the image may set what the manifest does not.
+    /// Returns the value of a variable as scripts see it. An undeclared variable is unknown, since the image may set
+    /// it.
     pub(crate) fn text(&self, name: &str) -> Text {
         if let Some(value) = self.values.get(name) {
             return value.clone();
         }
         let shape = match name {
             "HOSTNAME" => Shape::Word,
-            // A PATH with blanks breaks every script that names one.
+            // `PATH` is taken to contain no spaces, since they would break every script that uses it unquoted.
             "PATH" => Shape::Field,
-            // What `envFrom` takes from a Secret may be one of its keys, or none.
+            // A Secret in `envFrom` either sets this password, which is one word, or leaves it unset.
             _ if self.hidden.is_some() && is_password(name) => Shape::Field,
             _ => Shape::Any,
         };
         Unknown::new(shape, Needs::variable(name)).into()
     }
 
-    /// Whether the manifest gives a variable of this name.
+    /// Returns true if the manifest declares a variable with this name.
     pub(crate) fn contains_key(&self, name: &str) -> bool {
         self.values.contains_key(name)
     }
 
-    /// Lists the variables that the manifest gives.
+    /// Lists the names of the variables that the manifest declares.
     pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
         self.values.keys().map(String::as_str)
     }
 
-    /// Whether the manifest gives a variable, or a source that can't be seen may.
+    /// Returns true if the manifest declares a variable, or if an unreadable source may declare it.
     pub(crate) fn may_hold(&self, name: &str) -> bool {
         self.values.contains_key(name) || self.hidden.is_some()
     }
 
-    /// A word of `command` or `args`, or the value of a variable. The API server refuses `true` and `false`, which YAML makes of
-    /// `yes` and `no` too: which of these was written nobody can tell.
-    pub(crate) fn read_word(&self, word: &Value) -> Text {
-        match word {
+    /// Expands an entry of `command` or `args`, or a variable's value. A boolean gives an unknown text: the API server
+    /// rejects it, and YAML also parses `yes` and `no` as booleans, so the original spelling is lost.
+    pub(crate) fn read_word(&self, value: &Value) -> Text {
+        match value {
             Value::Bool(_) => Unknown::new(
                 Shape::Word,
                 Needs::thing("a quoted string instead of true or false")
                     .because("a value is an unquoted boolean; put it in quotes"),
             )
             .into(),
-            word => self.expand(&plain(word)),
+            value => self.expand(&plain(value)),
         }
     }
 
-    /// `$(NAME)` as Kubernetes expands it in `command`, `args` and `env`: what is not declared stays as it is written.
-    pub(crate) fn expand(&self, word: &str) -> Text {
+    /// Expands `$(NAME)` as Kubernetes does in `command`, `args` and `env`. A reference to an undeclared variable stays
+    /// as written.
+    pub(crate) fn expand(&self, unexpanded: &str) -> Text {
         let mut expanded = Text::default();
-        let mut bytes = word.len();
-        let mut rest = word;
-        // Behind the last `)` no reference ends: to search there for each `$(` would take quadratic time.
-        let unclosed = word.rsplit(')').next().map_or(0, str::len);
+        let mut bytes = unexpanded.len();
+        let mut rest = unexpanded;
+        // No reference can end after the last `)`. Searching that tail for each `$(` would take quadratic time.
+        let unclosed = unexpanded.rsplit(')').next().map_or(0, str::len);
         while let Some(at) = rest.find('$') {
             expanded.push_str(rest.get(..at).unwrap_or_default());
-            let behind = rest.get(at + 1..).unwrap_or_default();
-            if let Some(after) = behind.strip_prefix('$') {
+            let after_dollar = rest.get(at + 1..).unwrap_or_default();
+            if let Some(after) = after_dollar.strip_prefix('$') {
                 expanded.push_str("$");
                 rest = after;
                 continue;
             }
-            let named =
-                behind.strip_prefix('(').filter(|inner| inner.len() > unclosed).and_then(|inner| inner.split_once(')'));
+            let named = after_dollar
+                .strip_prefix('(')
+                .filter(|inner| inner.len() > unclosed)
+                .and_then(|inner| inner.split_once(')'));
             let Some((name, after)) = named else {
                 expanded.push_str("$");
-                rest = behind;
+                rest = after_dollar;
                 continue;
             };
             let value = self.reference(name);
@@ -177,11 +181,11 @@ impl Environment {
         }
     }
 
-    /// Adds what an entry of `envFrom` takes from a ConfigMap or Secret.
-    fn add_source(&mut self, pod: &Pod, from: &Value) {
-        let name = text(from, "/configMapRef/name");
-        let secret = text(from, "/secretRef/name");
-        let optional = json::at(from, "/configMapRef/optional") == Some(&Value::Bool(true));
+    /// Adds the variables that an `envFrom` entry takes from a ConfigMap or Secret.
+    fn add_source(&mut self, pod: &Pod, env_from: &Value) {
+        let name = text(env_from, "/configMapRef/name");
+        let secret = text(env_from, "/secretRef/name");
+        let optional = json::at(env_from, "/configMapRef/optional") == Some(&Value::Bool(true));
         if name.is_empty() {
             if !secret.is_empty() {
                 self.hide(pod, &Needs::thing("Secret {}, which Plimsoll does not read").with(secret));
@@ -193,7 +197,7 @@ impl Environment {
             Seen::Absent if optional => return,
             Seen::Absent | Seen::Unknown(_) => return self.hide(pod, &Needs::object(pod.config_map_ref(name))),
         };
-        let prefix = text(from, "/prefix");
+        let prefix = text(env_from, "/prefix");
         for (key, value) in config_map.get("data").and_then(Value::as_object).into_iter().flatten() {
             if !take_variable(pod, prefix.len() + key.len()) {
                 return self.hide(pod, &Needs::Budget);
@@ -202,7 +206,7 @@ impl Environment {
         }
     }
 
-    /// A source that can't be seen may set any name, those of earlier sources too.
+    /// Marks all variables so far as unknown, because an unreadable source may override any of them.
     fn hide(&mut self, pod: &Pod, needs: &Needs) {
         pod.meter.work(WORK_OF_FIELD * self.values.len());
         let hidden = Text::any(needs.clone());
@@ -212,15 +216,15 @@ impl Environment {
         self.hidden.get_or_insert_with(|| needs.clone());
     }
 
-    /// Returns true if a variable that takes `key` of a Secret is a password, and so one word.
-    fn is_one_word(&self, name: &str, key: &Value) -> bool {
-        if is_password(name) && member(key, "optional") != Some(&Value::Bool(true)) {
+    /// Returns true if a variable that is set from a Secret is a password, and so counts as one shell word.
+    fn is_one_word(&self, name: &str, secret_key_ref: &Value) -> bool {
+        if is_password(name) && member(secret_key_ref, "optional") != Some(&Value::Bool(true)) {
             return true;
         }
-        is_credential(name, text(key, "/key")) && self.assumptions.assume(Assumption::Password)
+        is_credential(name, text(secret_key_ref, "/key")) && self.assumptions.assume(Assumption::Password)
     }
 
-    /// The value of an entry of `env`; nothing where it sets none.
+    /// Resolves the value of an `env` entry; `None` if the entry refers to an optional key that is absent.
     fn value_of(&self, pod: &Pod, container: &Value, entry: &Value) -> Option<Text> {
         if let Some(value) = member(entry, "value").filter(|value| !value.is_null()) {
             return Some(self.read_word(value));
@@ -256,7 +260,7 @@ impl Environment {
         if let Some(path) = json::at(from, "/fieldRef/fieldPath").and_then(Value::as_str) {
             return Some(pod_field(pod, path).unwrap_or_else(|| {
                 let shape = match path {
-                    // The API server takes no blanks in a label, but it may be empty or missing.
+                    // A label's value can't contain spaces, but it may be empty or missing.
                     _ if path.starts_with("metadata.labels['") => Shape::Field,
                     _ if path.starts_with("metadata.labels") || path.starts_with("metadata.annotations") => Shape::Any,
                     _ => Shape::Word,
@@ -268,12 +272,12 @@ impl Environment {
     }
 }
 
-/// Takes what a variable with a name of this length costs; whether there was as much.
-fn take_variable(pod: &Pod, name: usize) -> bool {
-    pod.meter.work(WORK_OF_VARIABLE) && pod.meter.keep(VARIABLE + name)
+/// Charges the budget for one variable. Returns false if the budget is spent.
+fn take_variable(pod: &Pod, name_len: usize) -> bool {
+    pod.meter.work(WORK_OF_VARIABLE) && pod.meter.keep(VARIABLE + name_len)
 }
 
-/// What stands for words that no program can be given.
+/// Returns the unknown text that replaces arguments or variables that are too long to start a program with.
 pub(super) fn too_long() -> Text {
     Text::any(
         Needs::thing("arguments and variables that are short enough for a program")
@@ -281,36 +285,38 @@ pub(super) fn too_long() -> Text {
     )
 }
 
-/// Whether a variable is called a password: that is one word, or the server that is given it would not come up.
+/// Returns true if a variable is named like a password. A password is taken to be one word, or the server would not
+/// start.
 fn is_password(name: &str) -> bool {
     let name = name.to_ascii_uppercase();
     name.contains("PASSWORD") || name.contains("PASSWD") || ["PASS", "PW", "AUTH"].iter().any(|end| name.ends_with(end))
 }
 
-/// Whether the kubelet may add a variable of this name for a Service.
+/// Returns true if the kubelet may add a variable with this name for a Service.
 fn is_of_service(name: &str) -> bool {
     let is_upper = name.bytes().all(|byte| byte.is_ascii_uppercase() || byte.is_ascii_digit() || byte == b'_');
     is_upper && (name.contains("_SERVICE_") || name.ends_with("_PORT") || name.contains("_PORT_"))
 }
 
-/// A label or annotation of the Pod that the template gives.
-fn pod_field(pod: &Pod, path: &str) -> Option<Text> {
-    let (map, key) = path.split_once("['")?;
+/// Resolves a `fieldRef` to a label or annotation of the Pod template; `None` for any other field.
+fn pod_field(pod: &Pod, field_path: &str) -> Option<Text> {
+    let (map, key) = field_path.split_once("['")?;
     let key = key.strip_suffix("']")?;
     let at = format!("/{}", map.replace('.', "/"));
     field(pod.template, &at, key).map(Text::from)
 }
 
-/// `limits.memory` of the container itself, divided and rounded up as the kubelet does.
-fn resource_field(container: &Value, resource: &Value) -> Option<Text> {
-    let own = text(container, "/name");
-    let of = text(resource, "/containerName");
-    if text(resource, "/resource") != "limits.memory" || !(of.is_empty() || of == own) {
+/// Resolves a `resourceFieldRef` to the container's own `limits.memory`, divided and rounded up as the kubelet does.
+fn resource_field(container: &Value, field_ref: &Value) -> Option<Text> {
+    let own_name = text(container, "/name");
+    let referenced_name = text(field_ref, "/containerName");
+    if text(field_ref, "/resource") != "limits.memory" || !(referenced_name.is_empty() || referenced_name == own_name) {
         return None;
     }
     let limit = plain(json::at(container, "/resources/limits/memory")?);
     let limit = Quantity::parse(&limit).ok()?.bytes()?;
-    let divisor = match member(resource, "divisor").map(plain).filter(|divisor| !divisor.is_empty() && divisor != "0") {
+    let divisor = match member(field_ref, "divisor").map(plain).filter(|divisor| !divisor.is_empty() && divisor != "0")
+    {
         None => 1,
         Some(divisor) => Quantity::parse(&divisor).ok()?.bytes()?,
     };

@@ -1,4 +1,5 @@
-//! From a path in a container to the key of a ConfigMap, through mounts, items and projections, before any script ran.
+//! Resolves a path in a container to a ConfigMap key, through mounts, `items` and projected volumes, before any script
+//! runs.
 
 use std::borrow::Cow;
 
@@ -14,7 +15,7 @@ use crate::needs::Needs;
 use crate::shell::normalise;
 use crate::workload::placeholder::is_to_be_filled_in;
 
-/// The fields of a projected source that name a file whose content the kubelet gets.
+/// The fields of a projected source that name a file whose content the kubelet supplies.
 const KUBELET_FILES: [&str; 5] = [
     "/serviceAccountToken/path",
     "/clusterTrustBundle/path",
@@ -23,38 +24,38 @@ const KUBELET_FILES: [&str; 5] = [
     "/podCertificate/certificateChainPath",
 ];
 
-/// A file that was found.
+/// The content of a mounted file, with the place that it comes from.
 #[derive(Debug, Clone)]
 pub(crate) struct Source<'a> {
-    /// The location of its text.
+    /// The ConfigMap key or annotation that contains the file's text.
     pub(crate) place: Place,
-    /// Borrowed if it is stored as text.
+    /// The file's text. It is borrowed unless it was decoded from `binaryData`.
     pub(crate) text: Cow<'a, str>,
 }
 
-/// What is at a path.
+/// The result of looking up a path in a container's mounts.
 #[derive(Debug, Clone)]
 pub(crate) enum Found<'a> {
     File(Source<'a>),
     Missing,
     Folder,
-    /// What it would take to see it.
+    /// The path can't be resolved without this missing input.
     Unknown(Needs),
 }
 
-/// The files of one container: what its mounts show.
+/// The volume mounts of one container, through which its files are looked up.
 pub(crate) struct Mounts<'a> {
     pub(crate) pod: &'a Pod<'a>,
     pub(crate) container: &'a Value,
-    /// Who runs its commands.
+    /// The user that runs the container's commands.
     pub(super) user: User,
-    /// The mounts of the container: the path without the slash at its end, the mount, and what of its volume it shows;
-    /// nothing where that is not known.
+    /// The container's mounts, each as its `mountPath` without a trailing slash, its `volumeMounts` entry, and its
+    /// `subPath`, which is `None` if unknown.
     by_path: Vec<(&'a str, &'a Value, Option<String>)>,
 }
 
 impl<'a> Mounts<'a> {
-    /// The files as the manifest mounts them, before any start script.
+    /// Reads a container's mounts as the manifest declares them, before any start script runs.
     pub(crate) fn of_manifest(pod: &'a Pod<'a>, container: &'a Value, environment: &Environment) -> Self {
         let mut by_path = Vec::new();
         for mount in list(container, "/volumeMounts") {
@@ -73,7 +74,7 @@ impl<'a> Mounts<'a> {
         Self { pod, container, user: User::of_container(pod.template, container), by_path }
     }
 
-    /// Whether something is mounted at or below a folder.
+    /// Returns true if a volume is mounted at or below `folder`.
     pub(crate) fn are_below(&self, folder: &str) -> bool {
         self.by_path.iter().any(|(path, _, _)| {
             let rest = path.strip_prefix(folder.trim_end_matches('/'));
@@ -81,7 +82,8 @@ impl<'a> Mounts<'a> {
         })
     }
 
-    /// Where in its volume a path is: the mount, and the path in the volume; nothing where that is not known.
+    /// Returns the mount that contains `path`, and the corresponding path within the volume. `None` if the path is on
+    /// no volume, or if the mount's `subPathExpr` is unknown.
     pub(crate) fn place_in_volume(&self, path: &str) -> Option<(&'a Value, String)> {
         let (index, mount, rest) = self.mount(path)?;
         let (_, _, sub_path) = self.by_path.get(index)?;
@@ -93,37 +95,37 @@ impl<'a> Mounts<'a> {
         Some((mount, inner))
     }
 
-    /// Whether a path is a link which the kubelet makes: to the files of an object in `..data`, where the whole volume is
-    /// mounted.
+    /// Returns true if `path` is one of the kubelet's symlinks into `..data`. These exist if a ConfigMap, Secret or
+    /// similar volume is mounted without a `subPath`.
     pub(crate) fn is_link(&self, path: &str) -> bool {
         let Some((index, mount, rest)) = self.mount(path) else { return false };
         let is_whole = self.by_path.get(index).is_some_and(|(_, _, sub_path)| sub_path.as_deref() == Some(""));
         is_whole && !rest.is_empty() && !rest.contains('/') && self.is_of_object(mount)
     }
 
-    /// The mount that a path is under: its index, the mount, and the rest of the path.
+    /// Returns the mount that contains `path`: its index, its `volumeMounts` entry, and the rest of the path below it.
     pub(crate) fn mount<'p>(&self, path: &'p str) -> Option<(usize, &'a Value, &'p str)> {
         self.pod.meter.work(WORK_OF_FIELD / 4 * self.by_path.len() + path.len());
         let mut longest = 0;
-        let mut found = None;
+        let mut best_match = None;
         for (index, (mount_path, mount, _)) in self.by_path.iter().enumerate() {
             let Some(rest) = path.strip_prefix(mount_path) else { continue };
             let is_under = !mount_path.is_empty() && (rest.is_empty() || rest.starts_with('/'));
-            // Of two mounts at one path the later one is seen.
+            // If two mounts have the same path, the later mount hides the earlier.
             if is_under && mount_path.len() >= longest {
                 longest = mount_path.len();
-                found = Some((index, *mount, rest.trim_start_matches('/')));
+                best_match = Some((index, *mount, rest.trim_start_matches('/')));
             }
         }
-        found
+        best_match
     }
 
-    /// The volume of a mount, by its name.
+    /// Returns the Pod's volume with this name.
     pub(crate) fn volume(&self, name: &str) -> Option<&'a Value> {
         self.pod.volume(name)
     }
 
-    /// What is at a path.
+    /// Looks up the file or folder that the mounts provide at `path`.
     pub(crate) fn find(&self, path: &str) -> Found<'a> {
         if !self.pod.meter.work(WORK_OF_LOOKUP) {
             return Found::Unknown(Needs::Budget);
@@ -171,9 +173,10 @@ impl<'a> Mounts<'a> {
         )
     }
 
-    /// The key that is to make the file at a path, where its ConfigMap has none of that name, with those that it has.
+    /// Describes the ConfigMap key that should provide the file at `path` but does not exist, and lists the existing
+    /// keys.
     pub(crate) fn missing_key(&self, path: &str) -> Option<Needs> {
-        /// Keys that are named.
+        /// The maximum number of existing keys that the message lists.
         const MAX_NAMED: usize = 3;
         let (mount, inner) = self.place_in_volume(path)?;
         let source = member(self.volume(text(mount, "/name"))?, "configMap")?;
@@ -182,13 +185,14 @@ impl<'a> Mounts<'a> {
         let item = list(source, "/items").iter().find(|item| text(item, "/path") == inner);
         let key = item.map_or(inner.as_str(), |item| text(item, "/key"));
         let maps = ["data", "binaryData"].map(|field| member(config_map, field).and_then(Value::as_object));
-        let there: Vec<&str> = maps.into_iter().flatten().flat_map(|map| map.keys()).map(String::as_str).collect();
-        if key.is_empty() || there.contains(&key) {
+        let existing_keys: Vec<&str> =
+            maps.into_iter().flatten().flat_map(|map| map.keys()).map(String::as_str).collect();
+        if key.is_empty() || existing_keys.contains(&key) {
             return None;
         }
-        let has = match there.get(..MAX_NAMED.min(there.len())) {
+        let has = match existing_keys.get(..MAX_NAMED.min(existing_keys.len())) {
             None | Some([]) => "nothing".to_owned(),
-            Some(first) if first.len() < there.len() => format!("{} and others", first.join(", ")),
+            Some(first) if first.len() < existing_keys.len() => format!("{} and others", first.join(", ")),
             Some(all) => all.join(", "),
         };
         let object = Needs::object(self.pod.config_map_ref(name));
@@ -201,11 +205,11 @@ impl<'a> Mounts<'a> {
         )
     }
 
-    /// The path at which a file of a volume shows, where there is one.
-    pub(crate) fn path_of(&self, volume: &str, inner: &str) -> Option<String> {
+    /// Returns the path in the container at which a file of a volume appears; `None` if the file is not mounted.
+    pub(crate) fn path_of(&self, volume_name: &str, path_in_volume: &str) -> Option<String> {
         for (path, mount, sub_path) in &self.by_path {
-            let Some(sub_path) = sub_path.as_deref().filter(|_| text(mount, "/name") == volume) else { continue };
-            let Some(rest) = inner.strip_prefix(sub_path) else { continue };
+            let Some(sub_path) = sub_path.as_deref().filter(|_| text(mount, "/name") == volume_name) else { continue };
+            let Some(rest) = path_in_volume.strip_prefix(sub_path) else { continue };
             if sub_path.is_empty() || rest.is_empty() || rest.starts_with('/') {
                 return Some(normalise(&format!("{path}/{rest}")).into_owned());
             }
@@ -213,8 +217,8 @@ impl<'a> Mounts<'a> {
         None
     }
 
-    /// Whether what is at a path is an emptyDir that no init container mounts, or is not a volume: nobody wrote there before
-    /// this container, but itself.
+    /// Returns true if `path` is on no volume, or in an emptyDir that no init container mounts. No earlier container
+    /// can have written there.
     pub(crate) fn is_own_volume(&self, path: &str) -> bool {
         let Some((_, mount, _)) = self.mount(path) else { return true };
         let name = text(mount, "/name");
@@ -226,13 +230,13 @@ impl<'a> Mounts<'a> {
                 .any(|container| list(container, "/volumeMounts").iter().any(|mount| text(mount, "/name") == name))
     }
 
-    /// Whether a path is in an emptyDir.
+    /// Returns true if `path` is in an emptyDir.
     pub(crate) fn is_empty_dir(&self, path: &str) -> bool {
         let volume = self.mount(path).and_then(|(_, mount, _)| self.volume(text(mount, "/name")));
         volume.is_some_and(|volume| member(volume, "emptyDir").is_some())
     }
 
-    /// Whether a path is in an emptyDir that no other container mounts.
+    /// Returns true if `path` is in an emptyDir that no other container mounts.
     pub(crate) fn is_private_volume(&self, path: &str) -> bool {
         let Some((_, mount, _)) = self.mount(path) else { return false };
         let name = text(mount, "/name");
@@ -246,7 +250,7 @@ impl<'a> Mounts<'a> {
         users == 1 && self.volume(name).is_some_and(|volume| member(volume, "emptyDir").is_some())
     }
 
-    /// Takes what it costs to go through the mounts of all containers.
+    /// Charges the budget for scanning the mounts of all containers.
     fn count_mounts(&self) {
         for containers in ["/spec/containers", "/spec/initContainers"] {
             for container in list(self.pod.template, containers) {
@@ -255,12 +259,12 @@ impl<'a> Mounts<'a> {
         }
     }
 
-    /// The names in a folder that one ConfigMap makes.
+    /// Lists the file names in a folder at which a whole ConfigMap is mounted; `None` for any other folder.
     pub(crate) fn list(&self, folder: &str) -> Option<Vec<String>> {
         let folder = normalise(folder);
-        let (mount, inner) = self.place_in_volume(&folder)?;
+        let (mount, path_in_volume) = self.place_in_volume(&folder)?;
         let volume = self.volume(text(mount, "/name"))?;
-        let source = member(volume, "configMap").filter(|_| inner.is_empty())?;
+        let source = member(volume, "configMap").filter(|_| path_in_volume.is_empty())?;
         let items = list(source, "/items");
         if !self.pod.meter.work(4 * WORK_OF_FIELD * items.len()) {
             return None;
@@ -284,10 +288,10 @@ impl<'a> Mounts<'a> {
         }
     }
 
-    fn find_in_config_map(&self, name: &str, source: &Value, inner: &str) -> Found<'a> {
-        // The kubelet links every file to the one of this name in `..data`.
-        let inner = inner.strip_prefix("..data/").unwrap_or(inner);
-        let key = key_of(source, inner);
+    fn find_in_config_map(&self, name: &str, source: &Value, path_in_volume: &str) -> Found<'a> {
+        // The kubelet makes each file a symlink to the file of the same name in `..data`.
+        let path_in_volume = path_in_volume.strip_prefix("..data/").unwrap_or(path_in_volume);
+        let key = key_of(source, path_in_volume);
         self.pod.meter.work(WORK_OF_FIELD * list(source, "/items").len());
         let optional = member(source, "optional") == Some(&Value::Bool(true));
         let config_map = match self.pod.config_map(name) {
@@ -298,11 +302,11 @@ impl<'a> Mounts<'a> {
             }
             Seen::Unknown(_) => return Found::Unknown(Needs::object(self.pod.config_map_ref(name))),
         };
-        if inner.is_empty() {
+        if path_in_volume.is_empty() {
             return Found::Folder;
         }
-        if inner.starts_with("..") {
-            return Found::Unknown(Needs::thing("{}, which the kubelet makes").with(inner));
+        if path_in_volume.starts_with("..") {
+            return Found::Unknown(Needs::thing("{}, which the kubelet makes").with(path_in_volume));
         }
         let Some(key) = key else { return Found::Missing };
         if let Some(text) = field(config_map, "/data", key) {
@@ -322,46 +326,47 @@ impl<'a> Mounts<'a> {
         Found::Missing
     }
 
-    fn find_in_projected(&self, projected: &Value, inner: &str) -> Found<'a> {
-        if inner.is_empty() {
+    fn find_in_projected(&self, projected: &Value, path_in_volume: &str) -> Found<'a> {
+        if path_in_volume.is_empty() {
             return Found::Folder;
         }
-        // Where paths collide the last source wins, as seen under a kubelet.
+        // If paths collide, the last source wins, as observed with a real kubelet.
         for source in list(projected, "/sources").iter().rev() {
             if !self.pod.meter.work(WORK_OF_LOOKUP) {
                 return Found::Unknown(Needs::Budget);
             }
             if let Some(config_map) = member(source, "configMap") {
-                match self.find_in_config_map(text(config_map, "/name"), config_map, inner) {
+                match self.find_in_config_map(text(config_map, "/name"), config_map, path_in_volume) {
                     Found::Missing => {}
-                    found => return found,
+                    lookup => return lookup,
                 }
             }
             let items = list(source, "/downwardAPI/items");
             self.pod.meter.work(WORK_OF_FIELD * items.len());
             for item in items {
-                if text(item, "/path") == inner {
+                if text(item, "/path") == path_in_volume {
                     return self.find_annotation(text(item, "/fieldRef/fieldPath"));
                 }
             }
             if let Some(secret) = member(source, "secret").filter(|secret| !text(secret, "/name").is_empty()) {
                 self.pod.meter.work(WORK_OF_FIELD * list(secret, "/items").len());
-                if self.pod.secrets_hide_volumes || may_give(secret, inner) {
+                if self.pod.secrets_hide_volumes || may_give(secret, path_in_volume) {
                     let needs = Needs::thing("Secret {}, which Plimsoll does not read");
                     return Found::Unknown(needs.with(text(secret, "/name")));
                 }
             }
-            if KUBELET_FILES.iter().any(|at| may_be_at(text(source, at), inner)) {
-                return Found::Unknown(Needs::thing("{}, which the kubelet makes").with(inner));
+            if KUBELET_FILES.iter().any(|at| may_be_at(text(source, at), path_in_volume)) {
+                return Found::Unknown(Needs::thing("{}, which the kubelet makes").with(path_in_volume));
             }
         }
         Found::Missing
     }
 
-    /// A field of the Pod that a downward API item projects: only annotations hold configuration.
-    fn find_annotation(&self, path: &str) -> Found<'a> {
-        let key = path.strip_prefix("metadata.annotations['").and_then(|rest| rest.strip_suffix("']"));
-        let Some(key) = key else { return Found::Unknown(Needs::thing("the Pod's {}").with(path)) };
+    /// Looks up the Pod field that a downward API item projects. Only annotations are resolved, since only they contain
+    /// configuration.
+    fn find_annotation(&self, field_path: &str) -> Found<'a> {
+        let key = field_path.strip_prefix("metadata.annotations['").and_then(|rest| rest.strip_suffix("']"));
+        let Some(key) = key else { return Found::Unknown(Needs::thing("the Pod's {}").with(field_path)) };
         match field(self.pod.template, "/metadata/annotations", key) {
             Some(text) => {
                 let at = self.pod.template_at.join("metadata/annotations").key(key);
@@ -372,34 +377,35 @@ impl<'a> Mounts<'a> {
     }
 }
 
-/// Returns true if a projected Secret may have a file or folder at a path. Without `items` it may have any key.
-fn may_give(secret: &Value, inner: &str) -> bool {
+/// Returns true if a projected Secret may provide a file or folder at a path. Without `items`, the Secret may have any
+/// key.
+fn may_give(secret: &Value, path_in_volume: &str) -> bool {
     let items = list(secret, "/items");
-    // The kubelet's own folders hold the files of all sources.
-    let inner = inner.strip_prefix("..data/").unwrap_or(inner);
-    inner.starts_with("..")
-        || (items.is_empty() && !inner.contains('/'))
-        || items.iter().any(|item| may_be_at(text(item, "/path"), inner))
+    // The kubelet's folders, whose names start with `..`, contain the files of all sources.
+    let path_in_volume = path_in_volume.strip_prefix("..data/").unwrap_or(path_in_volume);
+    path_in_volume.starts_with("..")
+        || (items.is_empty() && !path_in_volume.contains('/'))
+        || items.iter().any(|item| may_be_at(text(item, "/path"), path_in_volume))
 }
 
-/// Returns true if a projected file may be at a path, or in a folder there.
-fn may_be_at(file: &str, inner: &str) -> bool {
-    let rest = file.trim_start_matches("./").strip_prefix(inner);
-    rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/')) || is_to_be_filled_in(file)
+/// Returns true if `projected_path` may equal `path_in_volume` or lie below it.
+fn may_be_at(projected_path: &str, path_in_volume: &str) -> bool {
+    let rest = projected_path.trim_start_matches("./").strip_prefix(path_in_volume);
+    rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/')) || is_to_be_filled_in(projected_path)
 }
 
-/// What `binaryData` holds, where that is a text.
+/// Decodes a `binaryData` value; `None` unless it is base64 of UTF-8 text.
 fn decode(encoded: &str) -> Option<String> {
     let encoded: String = encoded.split_ascii_whitespace().collect();
     String::from_utf8(STANDARD.decode(encoded).ok()?).ok()
 }
 
-/// The key whose file a volume of a ConfigMap has at a path.
-fn key_of<'s>(source: &'s Value, inner: &'s str) -> Option<&'s str> {
-    let items = list(source, "/items");
+/// Returns the ConfigMap key that a ConfigMap volume would mount at a path, honouring `items`.
+fn key_of<'s>(volume_source: &'s Value, path_in_volume: &'s str) -> Option<&'s str> {
+    let items = list(volume_source, "/items");
     if items.is_empty() {
-        return (!inner.contains('/')).then_some(inner);
+        return (!path_in_volume.contains('/')).then_some(path_in_volume);
     }
-    let item = items.iter().find(|item| text(item, "/path").trim_start_matches("./") == inner);
+    let item = items.iter().find(|item| text(item, "/path").trim_start_matches("./") == path_in_volume);
     item.map(|item| text(item, "/key"))
 }

@@ -1,7 +1,9 @@
-//! Scripts that make a configuration file unless it exists: `test -f /data/redis.conf || cp …`, `cp -n`, a marker file.
+//! Handles scripts that create a configuration file unless it exists: `test -f /data/redis.conf || cp …`, `cp -n`, or a
+//! marker file.
 //!
-//! Such a script is run again without the files that it makes. That is an assumption, since the volume may hold older ones. Init
-//! containers and Sentinels need none for an emptyDir: their [`ContainerWorld`] knows that it is empty.
+//! Such a script is simulated again as if the files that it creates were absent. That is an assumption, since the
+//! volume may contain older files. Init containers and Sentinels need no assumption for an emptyDir, which their
+//! [`ContainerContext`] treats as empty.
 
 use super::container::ContainerWorld;
 use crate::kubernetes::text;
@@ -12,12 +14,12 @@ use crate::workload::assumption::Assumption;
 #[derive(Default)]
 pub(crate) struct Volumes {
     pub(super) files: Shared<Files>,
-    /// The names of those into which an init container may have written anything.
+    /// The names of the volumes into which an init container may have written anything.
     pub(super) unseen: Vec<String>,
 }
 
-/// Replaces an invocation and its outcome with those of the first start, if only that shows a configuration file. Returns true
-/// if it did.
+/// Simulates a script again as on the Pod's first start. If only that makes a configuration file known, replaces
+/// `invocation` and `outcome` with the new ones and returns true.
 pub(super) fn follow_first_start(
     world: &ContainerWorld,
     volumes: &Volumes,
@@ -37,20 +39,24 @@ pub(super) fn follow_first_start(
     for path in outcome.made.iter().filter(|path| may_lack(world, volumes, path)) {
         first.files.lack(path, world);
     }
-    let Some(found) = world.meter().run_within_part(|| world.run(&first).outcome) else { return false };
-    if found.hidden.len() > outcome.hidden.len() || !wanted.iter().any(|path| is_read(world, &found, path)) {
+    let Some(first_outcome) = world.meter().run_within_part(|| world.run(&first).outcome) else { return false };
+    if first_outcome.hidden.len() > outcome.hidden.len()
+        || !wanted.iter().any(|path| is_read(world, &first_outcome, path))
+    {
         return false;
     }
-    (*invocation, *outcome) = (first, found);
+    (*invocation, *outcome) = (first, first_outcome);
     world.assume(Assumption::FirstStart)
 }
 
-/// Lists the configuration files that a script makes. A Cluster node's own file holds no directives.
+/// Lists the configuration files that a script creates if they are absent. A Cluster's `nodes.conf` is skipped, since
+/// it contains no directives.
 pub(super) fn list_made_configuration(outcome: &Outcome) -> impl Iterator<Item = &String> {
     outcome.made.iter().filter(|path| path.ends_with(".conf") && base_name(path) != "nodes.conf")
 }
 
-/// Returns true if every server that a script starts finds a known file at a path. For a script that starts none, its end counts.
+/// Returns true if the file at `path` is known whenever the script starts a server. If the script starts no server, the
+/// files at its end are checked.
 fn is_read(world: &ContainerWorld, outcome: &Outcome, path: &str) -> bool {
     let mut ends: Vec<&Shared<Files>> = outcome.starts.iter().map(|start| &start.files).collect();
     if ends.is_empty() {
@@ -59,10 +65,11 @@ fn is_read(world: &ContainerWorld, outcome: &Outcome, path: &str) -> bool {
     !ends.is_empty() && ends.iter().all(|files| matches!(files.look(path, world), AtPath::File(_)))
 }
 
-/// Returns true if a path is on a volume, and only an earlier start may have put something there.
+/// Returns true if `path` is on a volume, and only an earlier start of the Pod may have created it.
 fn may_lack(world: &ContainerWorld, volumes: &Volumes, path: &str) -> bool {
     let Some((_, mount, _)) = world.mounts.mount(path) else { return false };
-    // A server that looks for a file in its own emptyDir expects it from elsewhere, such as an injected container.
+    // If a server looks for a file in an unshared emptyDir, the file comes from elsewhere, such as an injected
+    // container.
     !world.is_given(path)
         && !world.mounts.is_private_volume(path)
         && !volumes.unseen.iter().any(|volume| volume == text(mount, "/name"))

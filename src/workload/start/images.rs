@@ -1,41 +1,41 @@
-//! What a start has to know of images: asked of the flavours, which know it.
+//! The knowledge about container images that simulating a startup needs. The `flavours` module provides it.
 
 use serde_json::Value;
 
 use crate::kubernetes::text;
 use crate::shell::{Known, Shape, Text};
 
-/// What is known of images and of the scripts in them.
+/// The built-in knowledge about container images and the scripts in them.
 pub(crate) trait Images: Sync {
-    /// The directory that an image starts in, where the manifest says none.
+    /// Returns the working directory of an image, which applies if the manifest sets no `workingDir`.
     fn working_directory(&self, image: &str) -> Option<&'static str>;
 
-    /// What it takes to know what an image starts with `args`, where those replace its own start script.
+    /// Describes the missing input for an image whose start script is replaced by `args`; `None` for other images.
     fn replaced_start(&self, image: &str) -> Option<&'static str>;
 
-    /// The directives that rules read of a configuration file in the image.
+    /// Returns the directives of a configuration file that ships in the image, limited to those that rules read.
     fn directives_of_file(&self, image: &str, path: &str) -> Option<&'static str>;
 
-    /// Returns true if the image of a container brings no configuration and no variables that we don't know of.
+    /// Returns true if a container's image has no configuration and no variables other than those that Plimsoll knows.
     fn is_known(&self, container: &Value) -> bool;
 
-    /// Whether an image is known to have nothing at a path.
+    /// Returns true if an image is known to have no file or folder at `path`.
     fn lacks(&self, image: &str, path: &str) -> bool;
 
-    /// Whether nothing but this container's own start writes below a folder: it is empty before that.
+    /// Returns true if `path` is in a folder that is empty until this container's own startup writes to it.
     fn is_fresh_folder(&self, container: &Value, path: &str) -> bool;
 
-    /// Whether an image is known to set no variable of this name.
+    /// Returns true if an image is known to set no variable with this name.
     fn lacks_variable(&self, image: &str, name: &str) -> bool;
 
-    /// What is certain of a variable of its scripts, whoever sets it.
+    /// Returns the characters that a variable of the image's scripts can contain, regardless of its source.
     fn shape_of_variable(&self, container: &Value, name: &str) -> Shape;
 
-    /// What a program or function of its image does; nothing where that is not known.
+    /// Returns the effect of a program or shell function in the container's image; `None` if it is unknown.
     fn known_command(&self, container: &Value, name: &str, arguments: &[Text]) -> Option<Known>;
 }
 
-/// The working directory of a container: the manifest's, else the image's; nothing where that is not known.
+/// Returns a container's working directory: its `workingDir`, else the image's default; `None` if unknown.
 pub(super) fn directory_of<'a>(container: &'a Value, images: &dyn Images) -> Option<&'a str> {
     match text(container, "/workingDir") {
         "" => images.working_directory(text(container, "/image")),

@@ -1,6 +1,6 @@
-//! How a container starts, in two steps: the words of its manifest and the scripts behind them are run over what is known,
-//! which says in which ways a server may be started and what is in its files then; the readers of configuration, storage
-//! and topology go by that.
+//! Simulates the startup of a container. Its `command`, `args` and scripts are run against the known files and
+//! variables. That gives the possible start commands of a server, each with its files at that moment. Configuration,
+//! storage and topology are then read from these.
 
 use serde_json::Value;
 
@@ -34,31 +34,32 @@ mod transcript;
 mod user;
 pub(crate) mod way;
 
-/// How one container starts: what the readers of its configuration, storage and topology go by.
+/// The simulated startup of one container, from which its configuration, storage and topology are read.
 pub(crate) struct Startup<'a> {
-    /// The Pod template that it is in.
+    /// The Pod template that contains the container.
     pub(crate) pod: &'a Pod<'a>,
     /// The container as declared.
     pub(crate) container: &'a Value,
-    /// Where it is.
+    /// The container's path in the object.
     pub(crate) at: Pointer,
-    /// Its environment, as far as it can be seen.
+    /// The container's environment variables, as far as they can be read.
     pub(crate) environment: Environment,
-    /// What it runs.
+    /// The process that the container runs.
     pub(crate) process: Process,
-    /// Its files as the manifest mounts them.
+    /// The container's files as the manifest mounts them.
     pub(crate) mounts: Mounts<'a>,
-    /// What is known of images.
+    /// The built-in knowledge about container images.
     images: &'static dyn Images,
 }
 
 impl<'a> Startup<'a> {
-    /// Whether the server can change what is at a path; nothing where the image decides who may.
+    /// Returns true if the server can write to `path`; `None` if that depends on the permissions in the image.
     pub(crate) fn may_write(&self, path: &str) -> Option<bool> {
         self.mounts.is_writable(path, self.images)
     }
 
-    /// Follows the start of a container of `pod` that is at `at`. `prepared` is what init containers left in its volumes.
+    /// Simulates the startup of the container at the path `at`. `prepared` contains the files that init containers
+    /// wrote.
     pub(crate) fn follow(pod: &'a Pod<'a>, (at, container): (Pointer, &'a Value), prepared: &Prepared) -> Self {
         let images = prepared.images;
         let environment = Environment::read(pod, container);
@@ -86,12 +87,12 @@ impl<'a> Startup<'a> {
         Self { pod, container, at, environment, process, mounts, images }
     }
 
-    /// The working directory before any script: the manifest's, else the image's; nothing where that is not known.
+    /// Returns the working directory before any script runs: `workingDir`, else the image's default; `None` if unknown.
     pub(crate) fn directory(&self) -> Option<&'a str> {
         directory_of(self.container, self.images)
     }
 
-    /// What its scripts find.
+    /// Returns the files, variables and image against which this container's scripts are simulated.
     pub(crate) fn world(&self) -> ContainerWorld<'_, 'a> {
         ContainerWorld {
             mounts: &self.mounts,
@@ -103,31 +104,32 @@ impl<'a> Startup<'a> {
         }
     }
 
-    /// The file of an object that a file begins with, in one of its ways to start.
-    pub(crate) fn source_of(&self, way: &StartCommand, path: &str) -> Option<Source<'a>> {
-        let origin = self.origin_of(way, path)?;
+    /// Returns the mounted file that the file at `path` begins with when `start_command` runs, such as the original of
+    /// a copy.
+    pub(crate) fn source_of(&self, start_command: &StartCommand, path: &str) -> Option<Source<'a>> {
+        let origin = self.origin_of(start_command, path)?;
         match self.mounts.find(&origin) {
             Found::File(source) => Some(source),
             Found::Missing | Found::Folder | Found::Unknown(_) => None,
         }
     }
 
-    /// The path of that file.
-    pub(crate) fn origin_of(&self, way: &StartCommand, path: &str) -> Option<String> {
+    /// Returns the path of the mounted file that the file at `path` begins with when `start_command` runs.
+    pub(crate) fn origin_of(&self, start_command: &StartCommand, path: &str) -> Option<String> {
         let world = self.world();
-        match (WayFiles { world: &world, way }).look(path) {
+        match (WayFiles { world: &world, way: start_command }).look(path) {
             AtPath::File(content) => content.origin.as_deref().map(str::to_owned),
             AtPath::Missing | AtPath::Folder | AtPath::Unknown(_) => None,
         }
     }
 }
 
-/// Follows a container's command, and once more if it is a Sentinel and did not look like one, or the other way round.
-fn follow_process(world: &ContainerWorld, prepared: &Prepared, at: &Pointer) -> Process {
-    let process = entrypoint::follow_entrypoint(world, &prepared.volumes, at);
+/// Simulates a container's command. Repeats the simulation if the first guess, Sentinel or not, proves wrong.
+fn follow_process(world: &ContainerWorld, prepared: &Prepared, container_at: &Pointer) -> Process {
+    let process = entrypoint::follow_entrypoint(world, &prepared.volumes, container_at);
     let keeps_files = process.starts_sentinel();
     if keeps_files == world.keeps_files {
         return process;
     }
-    entrypoint::follow_entrypoint(&ContainerWorld { keeps_files, ..*world }, &prepared.volumes, at)
+    entrypoint::follow_entrypoint(&ContainerWorld { keeps_files, ..*world }, &prepared.volumes, container_at)
 }

@@ -1,4 +1,4 @@
-//! What the commands of a container may do with its files: change them, or run them.
+//! Decides which files the commands of a container may write or execute.
 
 use serde_json::Value;
 
@@ -6,40 +6,41 @@ use super::filesystem::Mounts;
 use super::images::Images;
 use crate::kubernetes::{list, member, text};
 
-/// Folders of an image in which everybody may write.
+/// The folders of an image that every user may write to.
 const FOR_ALL: [&str; 3] = ["/tmp", "/var/tmp", "/dev/shm"];
 
-/// The bits of a file's mode with which somebody may run it.
+/// The execute bits of a file mode.
 const EXECUTABLE: i64 = 0o111;
 
 impl Mounts<'_> {
-    /// Whether a mount gives what is at a path, and no command of the container can change it: the file of an object, or
-    /// a volume that is mounted read-only.
+    /// Returns true if `path` is on a mount that the container can't change: a volume built from API objects, or a
+    /// read-only volume.
     pub(crate) fn is_given(&self, path: &str) -> bool {
         let Some((_, mount, _)) = self.mount(path) else { return false };
         is_read_only(mount) || self.is_of_object(mount) || self.is_read_only_volume(mount)
     }
 
-    /// Whether the volume of a mount is read-only wherever it is mounted.
+    /// Returns true if a mount's volume is read-only in itself, regardless of the mount's `readOnly`.
     fn is_read_only_volume(&self, mount: &Value) -> bool {
         let volume = self.volume(text(mount, "/name")).and_then(Value::as_object);
         volume.into_iter().flatten().any(|(kind, source)| kind == "image" || is_read_only(source))
     }
 
-    /// The user of the manifest that runs the commands, where that is not root.
+    /// Returns the container's `runAsUser`; `None` if it is unset or root.
     pub(crate) fn plain_user(&self) -> Option<i64> {
         self.user.plain
     }
 
-    /// Whether the volume of a mount is made of objects.
+    /// Returns true if a mount's volume is a ConfigMap, Secret, projected or downward API volume.
     pub(crate) fn is_of_object(&self, mount: &Value) -> bool {
         self.volume(text(mount, "/name")).is_some_and(is_object_volume)
     }
 
-    /// Whether a command of the container can change what is at a path; nothing where the image decides who may.
+    /// Returns true if the container's commands can write to `path`; `None` if that depends on the permissions in the
+    /// image.
     pub(crate) fn is_writable(&self, path: &str, images: &dyn Images) -> Option<bool> {
         if self.mount(path).is_some() {
-            // A volume belongs to the server: one that can't write there does not come up.
+            // File ownership on a volume is ignored: a server that can't write to its volume does not start anyway.
             return Some(!self.is_given(path));
         }
         let is_below = |folder: &str| is_in_folder(path, folder);
@@ -50,25 +51,25 @@ impl Mounts<'_> {
             .then_some(true)
     }
 
-    /// Whether a path is in a folder that the image provides for the server.
+    /// Returns true if `path` is in a folder that the image provides for the server.
     fn is_server_path(&self, path: &str, images: &dyn Images) -> bool {
         let directory = images.working_directory(text(self.container, "/image"));
         directory.is_some_and(|folder| is_in_folder(path, folder)) || images.is_fresh_folder(self.container, path)
     }
 
-    /// Whether the file of a ConfigMap may be run as a program: its mode says so.
+    /// Returns false if `path` is a ConfigMap's file whose mode has no execute bit, and true for any other path.
     pub(crate) fn is_executable(&self, path: &str) -> bool {
         let Some((mount, inner)) = self.place_in_volume(path) else { return true };
         let source = self.volume(text(mount, "/name")).and_then(|volume| member(volume, "configMap"));
         let Some(source) = source.filter(|source| !source.is_null()) else { return true };
         let item = list(source, "/items").iter().find(|item| text(item, "/path") == inner);
         let mode = item.and_then(|item| member(item, "mode")).or_else(|| member(source, "defaultMode"));
-        // Without one it is 0644.
+        // The default mode is 0644, which is not executable.
         mode.and_then(Value::as_i64).is_some_and(|mode| mode & EXECUTABLE != 0)
     }
 }
 
-/// Whether the files of a volume come from API objects.
+/// Returns true if the files of a volume come from API objects.
 fn is_object_volume(volume: &Value) -> bool {
     ["configMap", "secret", "projected", "downwardAPI"]
         .iter()
@@ -79,7 +80,7 @@ fn is_in_folder(path: &str, folder: &str) -> bool {
     path.strip_prefix(folder).is_some_and(|rest| rest.starts_with('/'))
 }
 
-/// Whether a mount or the source of a volume says that nothing is written there.
-fn is_read_only(mount: &Value) -> bool {
-    member(mount, "readOnly") == Some(&Value::Bool(true))
+/// Returns true if a mount or a volume source has `readOnly: true`.
+fn is_read_only(mount_or_source: &Value) -> bool {
+    member(mount_or_source, "readOnly") == Some(&Value::Bool(true))
 }

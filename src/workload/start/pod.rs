@@ -15,17 +15,17 @@ use crate::needs::Needs;
 use crate::shell::{Effects, Text};
 use crate::workload::assumption::Assumptions;
 
-/// Work of looking at a field of an object.
+/// The work charged to the budget for reading one field of an object.
 pub(super) const WORK_OF_FIELD: usize = 32;
-/// Work of finding an object that was looked up.
+/// The work charged to the budget for finding an object in the inventory.
 pub(super) const WORK_OF_LOOKUP: usize = 500;
 
-/// Texts up to this size are copied as often as they are read.
+/// The size in bytes up to which a text is copied on each read instead of being cached.
 const SMALL: usize = 256;
 
-/// A Pod template and its surroundings: what all its containers share.
+/// A Pod template with the inventory, budget and caches that the analyses of all its containers share.
 pub(crate) struct Pod<'a> {
-    /// The object that holds the template.
+    /// The workload object that contains the Pod template.
     pub(crate) object: &'a Value,
     pub(crate) namespace: &'a str,
     pub(crate) template: &'a Value,
@@ -35,24 +35,25 @@ pub(crate) struct Pod<'a> {
     pub(crate) volumes: BTreeMap<&'a str, &'a Value>,
     /// The indices of the object's claim templates, by name.
     pub(crate) claim_templates: BTreeMap<&'a str, usize>,
-    /// The objects around it. Whatever is looked up here is something that the model needs.
+    /// The other known objects. Each look-up is recorded as a dependency of the model.
     pub(crate) inventory: &'a Recorder<'a>,
-    /// Scripts that were run before, where somebody keeps them.
+    /// The cache of simulated scripts, if the caller provides one.
     pub(super) scripts: Option<&'a ScriptCache>,
-    /// What reading it has taken so far.
+    /// The work and memory budget for building this model.
     pub(crate) meter: Meter,
-    /// The assumptions that this reading has used, if it may use any.
+    /// The assumptions used so far for this model, if assumptions are allowed.
     pub(crate) assumptions: Assumptions,
     /// True if a projected Secret hides every file of the sources before it, as it does under rulesets before 0.7.
     pub(crate) secrets_hide_volumes: bool,
-    /// Long texts of objects that were read, by where they are in memory: containers share files.
+    /// The long texts that were already read, keyed by memory address, since containers share files.
     texts: RefCell<HashMap<*const u8, Text>>,
-    /// The effects of each container on the others, by its address; `None` for a script that is too large.
+    /// The simulated effects of each sidecar, keyed by its memory address; `None` if its script exceeds the budget.
     pub(super) effects: RefCell<HashMap<*const Value, Option<Rc<Effects>>>>,
 }
 
 impl<'a> Pod<'a> {
-    /// The Pod template of a workload; nothing for other objects, and for a ReplicaSet whose Deployment says the same.
+    /// Returns the Pod template of a workload. `None` for other kinds, and for an object that a controller created from
+    /// another, such as a Deployment's ReplicaSet.
     pub(crate) fn of_workload(
         object: &'a Value,
         inventory: &'a Recorder<'a>,
@@ -84,7 +85,7 @@ impl<'a> Pod<'a> {
         })
     }
 
-    /// Returns the same Pod for a second reading, which may assume and has a meter of its own.
+    /// Returns a copy for a second analysis, which uses `assumptions` and has its own budget.
     pub(crate) fn with_assumptions(&self, assumptions: Assumptions) -> Self {
         Self {
             template_at: self.template_at.clone(),
@@ -98,7 +99,8 @@ impl<'a> Pod<'a> {
         }
     }
 
-    /// Returns the same Pod for a reading in which Secrets hide their projected volumes; `None` if it projects none.
+    /// Returns a copy in which a projected Secret hides the files of earlier sources, as under rulesets before 0.7.
+    /// `None` if the Pod projects no Secret.
     pub(crate) fn hidden_by_secrets(&self) -> Option<Self> {
         let mut sources = self.volumes.values().flat_map(|volume| list(volume, "/projected/sources"));
         let has_secret = !self.secrets_hide_volumes && sources.any(|source| source["secret"].is_object());
@@ -108,20 +110,21 @@ impl<'a> Pod<'a> {
         })
     }
 
-    /// Runs a sidecar's script by [`Meter::run_apart`]. The texts that it reads are dropped with it.
-    pub(super) fn run_apart<T>(&self, run: impl FnOnce() -> T, size: impl FnOnce(&T) -> usize) -> Option<T> {
+    /// Runs a sidecar's simulation on a separate budget, by [`Meter::run_apart`]. The texts that it caches are dropped
+    /// afterwards.
+    pub(super) fn run_apart<T>(&self, run: impl FnOnce() -> T, result_size: impl FnOnce(&T) -> usize) -> Option<T> {
         let texts = self.texts.take();
-        let done = self.meter.run_apart(run, size);
+        let result = self.meter.run_apart(run, result_size);
         self.texts.replace(texts);
-        done
+        result
     }
 
     pub(crate) fn without_cache(self) -> Self {
         Self { scripts: None, ..self }
     }
 
-    /// Returns true if an annotation asks for files or variables that are put into the Pod when it is created, such as
-    /// `vault.hashicorp.com/agent-inject`. The proxies of meshes bring none.
+    /// Returns true if an annotation asks a webhook to inject files or variables into the Pod, such as
+    /// `vault.hashicorp.com/agent-inject`. Service meshes don't count, since their proxies add neither.
     pub(crate) fn is_injected(&self) -> bool {
         const MESHES: [&str; 3] = ["istio.io/", "linkerd.io/", "kuma.io/"];
         let annotations = json::at(self.template, "/metadata/annotations").and_then(Value::as_object);
@@ -134,7 +137,8 @@ impl<'a> Pod<'a> {
         false
     }
 
-    /// The containers and native sidecars, with their places. An init container with `restartPolicy: Always` is a sidecar.
+    /// Lists the containers and native sidecars with their paths. A native sidecar is an init container with
+    /// `restartPolicy: Always`.
     pub(crate) fn list_containers(&self) -> Vec<(Pointer, &'a Value)> {
         let mut containers = Vec::new();
         for (field, is_init) in [("/spec/containers", false), ("/spec/initContainers", true)] {
@@ -148,17 +152,18 @@ impl<'a> Pod<'a> {
         containers
     }
 
-    /// The volume of this name.
+    /// Returns the volume with this name.
     pub(crate) fn volume(&self, name: &str) -> Option<&'a Value> {
         self.volumes.get(name).copied()
     }
 
-    /// Whether a claim template of a StatefulSet has this name: it wins over a volume.
+    /// Returns true if the StatefulSet has a claim template with this name, which overrides a volume of the same name.
     pub(crate) fn has_claim_template(&self, name: &str) -> bool {
         self.claim_templates.contains_key(name)
     }
 
-    /// A text of an object, as scripts read it; unknown where there is no room for it.
+    /// Converts a string from an object into the shell interpreter's `Text`, which is unknown if the memory budget is
+    /// spent.
     pub(crate) fn read_text(&self, text: &'a str) -> Text {
         let mut texts = self.texts.borrow_mut();
         if let Some(known) = texts.get(&text.as_ptr()).filter(|known| known.size() == text.len()) {
@@ -167,19 +172,19 @@ impl<'a> Pod<'a> {
         if !self.meter.keep(text.len()) {
             return Text::any(Needs::Budget);
         }
-        let read = Text::from(text);
+        let converted = Text::from(text);
         if text.len() > SMALL {
-            texts.insert(text.as_ptr(), read.clone());
+            texts.insert(text.as_ptr(), converted.clone());
         }
-        read
+        converted
     }
 
-    /// What a ConfigMap of its namespace is called.
+    /// Returns a reference to the named ConfigMap in the Pod's namespace.
     pub(crate) fn config_map_ref(&self, name: &str) -> ObjectRef {
         ObjectRef::new("v1", "ConfigMap", self.namespace, name)
     }
 
-    /// A ConfigMap of its namespace.
+    /// Looks up the named ConfigMap in the Pod's namespace.
     pub(crate) fn config_map(&self, name: &str) -> Seen<&'a Value> {
         self.inventory.first(&Lookup::Object(self.config_map_ref(name)))
     }

@@ -1,4 +1,4 @@
-//! The words of a Pod's containers and the scripts that they name, searched without running them.
+//! Searches the commands of a Pod's containers, and the scripts that they name, as plain text without simulating them.
 
 use std::borrow::Cow;
 
@@ -10,30 +10,31 @@ use crate::budget::Meter;
 use crate::kubernetes::{said, text};
 use crate::shell::is_unrelated;
 
-/// Bytes of a text that are searched in the time in which one is read.
+/// The number of bytes that can be searched for one unit of the work budget.
 pub(super) const SEARCHED: usize = 4;
-/// Work of a search, whatever it goes through.
+/// The fixed work charged to the budget for each search, regardless of the text's length.
 const WORK_OF_FIND: usize = 200;
 
 pub(crate) fn said_by(pod: &Pod, container: &Value) -> Vec<String> {
     take_words(pod, said(container, "/command").chain(said(container, "/args")))
 }
 
-/// The words for which there is room.
+/// Collects a command's words until the memory budget is spent.
 pub(super) fn take_words<'w>(pod: &Pod, words: impl Iterator<Item = Cow<'w, str>>) -> Vec<String> {
     words.take_while(|word| pod.meter.lend(WORK_OF_FIELD + word.len())).map(Cow::into_owned).collect()
 }
 
-pub(super) fn mentions_name(said: &[String], name: &str) -> bool {
-    said.iter().any(|word| word.contains(name))
+pub(super) fn mentions_name(command_words: &[String], needle: &str) -> bool {
+    command_words.iter().any(|word| word.contains(needle))
 }
 
-/// Whether a text holds `config set`, in whatever case and quotes, or a client library's call: `config_set(`, `configSet(`.
+/// Returns true if a script contains `config set`, in any case and quoting, or a client library's `config_set(` or
+/// `configSet(`.
 pub(super) fn says_config_set(script: &str, meter: &Meter) -> bool {
     let text = script.as_bytes();
-    let found = memmem::find_iter(text, b"onfig").chain(memmem::find_iter(text, b"ONFIG"));
-    // Most scripts hold no such word at all.
-    found.take_while(|_| meter.work(WORK_OF_FIND)).any(|at| {
+    let positions = memmem::find_iter(text, b"onfig").chain(memmem::find_iter(text, b"ONFIG"));
+    // Most scripts don't contain "config" at all, so the search starts from that word.
+    positions.take_while(|_| meter.work(WORK_OF_FIND)).any(|at| {
         let rest = script.get(at + "onfig".len()..).unwrap_or_default();
         let next = rest.trim_start_matches(|letter: char| !letter.is_ascii_alphanumeric());
         let Some((word, setting)) = next.split_at_checked("set".len()) else { return false };
@@ -44,7 +45,8 @@ pub(super) fn says_config_set(script: &str, meter: &Meter) -> bool {
     })
 }
 
-/// The scripts in the ConfigMaps of a Pod, by their names. None is looked up for this alone.
+/// Lists the name and text of each file, other than `*.conf`, in the Pod's ConfigMap volumes. Only ConfigMaps that the
+/// inventory already has are used; this causes no look-up.
 pub(super) fn scripts_of<'a>(pod: &Pod<'a>) -> impl Iterator<Item = (&'a str, &'a str)> {
     let volumes = pod.volumes.values().take_while(|_| pod.meter.work(WORK_OF_FIELD));
     let names = volumes.map(|volume| text(volume, "/configMap/name"));
@@ -56,20 +58,21 @@ pub(super) fn scripts_of<'a>(pod: &Pod<'a>) -> impl Iterator<Item = (&'a str, &'
     files.filter(|(name, script)| !name.ends_with(".conf") && pod.meter.work(script.len() / SEARCHED))
 }
 
-/// The scripts that words name, and those that these name in turn.
-pub(crate) fn scripts_behind<'a>(pod: &Pod<'a>, said: &[String]) -> Vec<(&'a str, &'a str)> {
-    let search: usize = said.iter().map(|word| WORK_OF_FIELD + word.len() / SEARCHED).sum();
-    let mut left: Vec<(&str, &str)> = scripts_of(pod).take_while(|_| pod.meter.work(search)).collect();
-    let mut behind: Vec<(&str, &str)> = left.extract_if(.., |(name, _)| mentions_name(said, name)).collect();
-    let mut read = 0;
-    while let Some((_, script)) = behind.get(read) {
-        read += 1;
-        if !pod.meter.work(left.len() * (WORK_OF_FIND + script.len() / SEARCHED)) {
+/// Returns the name and text of each ConfigMap script that a command names, directly or through other scripts.
+pub(crate) fn scripts_behind<'a>(pod: &Pod<'a>, command_words: &[String]) -> Vec<(&'a str, &'a str)> {
+    let search: usize = command_words.iter().map(|word| WORK_OF_FIELD + word.len() / SEARCHED).sum();
+    let mut remaining: Vec<(&str, &str)> = scripts_of(pod).take_while(|_| pod.meter.work(search)).collect();
+    let mut called: Vec<(&str, &str)> =
+        remaining.extract_if(.., |(name, _)| mentions_name(command_words, name)).collect();
+    let mut next_index = 0;
+    while let Some((_, script)) = called.get(next_index) {
+        next_index += 1;
+        if !pod.meter.work(remaining.len() * (WORK_OF_FIND + script.len() / SEARCHED)) {
             break;
         }
-        behind.extend(left.extract_if(.., |(name, _)| script.contains(*name)));
+        called.extend(remaining.extract_if(.., |(name, _)| script.contains(*name)));
     }
-    behind
+    called
 }
 
 #[cfg(test)]
@@ -77,7 +80,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn config_set_is_found_as_people_write_it() {
+    fn finds_config_set_in_its_common_spellings() {
         for script in [
             "redis-cli config set save ''",
             "redis-cli CONFIG  SET x 1",

@@ -1,4 +1,4 @@
-//! What init containers leave in the volumes of their Pod.
+//! Simulates the init containers of a Pod, to find the files that they write to its volumes.
 
 use serde_json::Value;
 
@@ -16,27 +16,27 @@ use crate::kubernetes::{Pointer, list, member, text};
 use crate::shell::{Files, Invocation, Outcome, RunMode, Shared, World};
 use crate::workload::assumption::Assumption;
 
-/// More init containers than this are not followed.
+/// The maximum number of init containers. If a Pod has more, none is simulated and its volumes' content is unknown.
 const MAX_INIT_CONTAINERS: usize = 16;
 
-/// What the containers of a Pod find.
+/// The state of a Pod after its init containers have run, from which each container's startup is simulated.
 pub(crate) struct Prepared {
-    /// What init containers left in its volumes.
+    /// The files that init containers wrote to the Pod's volumes.
     pub(super) volumes: Volumes,
     /// The container whose scripts are charged to the Pod's own budget.
     pub(super) main: Option<Pointer>,
-    /// What is known of images.
+    /// The built-in knowledge about container images.
     pub(crate) images: &'static dyn Images,
 }
 
 impl Prepared {
-    /// Runs the init containers one after the other.
+    /// Simulates the init containers in order.
     pub(crate) fn of_pod(pod: &Pod, images: &'static dyn Images) -> Self {
         Self { volumes: prepare_volumes(pod, images), main: find_main_container(pod), images }
     }
 }
 
-/// What is in the volumes when the last init container ends.
+/// Returns the content of the volumes after the last init container has ended.
 fn prepare_volumes(pod: &Pod, images: &dyn Images) -> Volumes {
     let containers = list(pod.template, "/spec/initContainers");
     let mut volumes = Volumes::default();
@@ -64,7 +64,8 @@ fn prepare_volumes(pod: &Pod, images: &dyn Images) -> Volumes {
     volumes
 }
 
-/// Runs one init container. One that can't be followed may have changed all that it can write.
+/// Applies one init container's writes to `volumes`. If it can't be simulated, every volume that it can write becomes
+/// unknown.
 fn run_container(world: &ContainerWorld, volumes: &mut Volumes) {
     let after = follow_container(world, volumes);
     let is_unseen = after.as_ref().is_none_or(|files| files.unknown_changes().is_some());
@@ -85,7 +86,7 @@ fn run_container(world: &ContainerWorld, volumes: &mut Volumes) {
     volumes.files = files;
 }
 
-/// Returns the files at the end of an init container; `None` if it can't be followed.
+/// Returns the files at the end of an init container; `None` if the container can't be simulated.
 fn follow_container(world: &ContainerWorld, volumes: &Volumes) -> Option<Shared<Files>> {
     let line = CommandLine::read(world);
     if line.is_for_image() {
@@ -98,16 +99,17 @@ fn follow_container(world: &ContainerWorld, volumes: &Volumes) -> Option<Shared<
     if is_blurred(world, &outcome) {
         invocation.mode = RunMode::EntrypointByPaths;
         let by_paths = world.meter().run_within_part(|| world.run(&invocation).outcome);
-        outcome = by_paths.filter(|found| found.hidden.is_empty() && !is_blurred(world, found)).unwrap_or(outcome);
+        outcome =
+            by_paths.filter(|retried| retried.hidden.is_empty() && !is_blurred(world, retried)).unwrap_or(outcome);
     }
     if outcome.hidden.is_empty() { outcome.files } else { None }
 }
 
-/// Returns true if joined branches are why a configuration file that a script makes is unknown.
+/// Returns true if a configuration file that a script creates is unknown because the script's branches were merged.
 fn is_blurred(world: &ContainerWorld, outcome: &Outcome) -> bool {
     let Some(files) = &outcome.files else { return false };
-    let way = StartCommand { files: files.clone(), ..StartCommand::default() };
-    list_made_configuration(outcome).any(|path| WayFiles { world, way: &way }.is_blurred_file(path))
+    let command = StartCommand { files: files.clone(), ..StartCommand::default() };
+    list_made_configuration(outcome).any(|path| WayFiles { world, way: &command }.is_blurred_file(path))
 }
 
 fn has_configuration(files: &Files) -> bool {
@@ -117,12 +119,12 @@ fn has_configuration(files: &Files) -> bool {
 /// Returns true if a container's command and scripts name a snapshot or an append-only file, and no configuration.
 fn is_restore(world: &ContainerWorld) -> bool {
     let pod = world.mounts.pod;
-    let said = said_by(pod, world.mounts.container);
-    let mut texts: Vec<&str> = said.iter().map(String::as_str).collect();
-    texts.extend(scripts_behind(pod, &said).into_iter().map(|(_, script)| script));
+    let command_words = said_by(pod, world.mounts.container);
+    let mut texts: Vec<&str> = command_words.iter().map(String::as_str).collect();
+    texts.extend(scripts_behind(pod, &command_words).into_iter().map(|(_, script)| script));
     names_any(&texts, &[".rdb", ".aof", "appendonlydir"]) && !names_any(&texts, &[".conf", "maxmemory"])
 }
 
-fn names_any(texts: &[&str], words: &[&str]) -> bool {
-    texts.iter().any(|text| words.iter().any(|word| text.contains(word)))
+fn names_any(texts: &[&str], needles: &[&str]) -> bool {
+    texts.iter().any(|text| needles.iter().any(|needle| text.contains(needle)))
 }

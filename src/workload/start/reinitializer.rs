@@ -1,6 +1,7 @@
-//! A sidecar that runs the script of an init container again, such as `split-brain-fix` of the chart redis-ha.
+//! Recognises a sidecar that runs an init container's script again, such as `split-brain-fix` in the chart redis-ha.
 //!
-//! It is not followed: it writes what the init container wrote, and following it would spend the budget.
+//! Such a sidecar is not simulated: it writes the same files as the init container, and simulating it would spend the
+//! budget.
 
 use serde_json::Value;
 
@@ -15,11 +16,11 @@ pub(super) fn is_reinitializer(pod: &Pod, container: &Value) -> bool {
     if init_containers.is_empty() {
         return false;
     }
-    let said = said_by(pod, container);
-    if said.iter().any(|word| may_configure(pod, word)) {
+    let command_words = said_by(pod, container);
+    if command_words.iter().any(|word| may_configure(pod, word)) {
         return false;
     }
-    let scripts = scripts_behind(pod, &said);
+    let scripts = scripts_behind(pod, &command_words);
     if scripts.is_empty() {
         return false;
     }
@@ -32,7 +33,7 @@ pub(super) fn is_reinitializer(pod: &Pod, container: &Value) -> bool {
             return false;
         }
     }
-    // Without a server beside it, it may start one by a name that no script spells.
+    // If no container names a server, this container may start one under a name that no script spells out.
     let mut containers = list(pod.template, "/spec/containers").iter();
     is_repeated && containers.any(|other| said_by(pod, other).iter().any(|word| mentions_server(word)))
 }

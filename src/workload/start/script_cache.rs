@@ -1,7 +1,7 @@
-//! Start scripts that were run before, each with a [`Transcript`] of what it found.
+//! A cache of simulated start scripts, each with a [`QueryLog`] of the inputs that it read.
 //!
-//! Scripts are most of the work of reading a workload, and few changes reach them. They find the same in each Pod of a workload,
-//! after a restart, and where a fix changes another container.
+//! Scripts are most of the work of reading a workload, and few changes affect them. Their inputs are the same in each
+//! Pod of a workload, after a restart, and after a fix to another container.
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -11,22 +11,22 @@ use super::transcript::{Transcriber, Transcript};
 use crate::budget::{Cost, estimate_bytes};
 use crate::shell::{Effects, Invocation, World};
 
-/// Bytes of all runs together, and of one.
+/// The maximum total size of the cached runs, in bytes.
 const MAX_BYTES: usize = 3 << 20;
 const MAX_RUN_BYTES: usize = 384 << 10;
-/// Runs that are kept: so few that they can be searched one by one.
+/// The maximum number of cached runs. It is small enough for a linear search.
 const MAX_RUNS: usize = 128;
-/// Runs of one invocation that are tried: before and after its look-ups, with and without fixes.
+/// The maximum number of cached runs that are tried for one command: before and after look-ups, with and without fixes.
 const MAX_TRIED: usize = 4;
-/// A run that takes less work, some twenty commands, is not worth its place.
+/// The least work, about twenty shell commands, for which a run is worth caching.
 const MIN_WORK: usize = 50_000;
 
-/// The runs that were used last, the latest first.
+/// A cache of simulated script runs, with the most recently used first.
 #[derive(Default)]
 pub(crate) struct ScriptCache(Mutex<VecDeque<Arc<CachedRun>>>);
 
 struct CachedRun {
-    /// Namespaces share nothing: the time of an answer would tell one tenant what another one runs.
+    /// Namespaces share no runs, because response times would reveal to one tenant which scripts another tenant runs.
     namespace: String,
     invocation: Invocation,
     transcript: Transcript,
@@ -36,7 +36,8 @@ struct CachedRun {
 }
 
 impl ScriptCache {
-    /// What comes of an invocation in a container of `namespace`. It is run only where no earlier run holds.
+    /// Returns the effects of a command in a container of `namespace`. The command is simulated only if no cached run
+    /// is valid.
     pub(super) fn run(&self, namespace: &str, invocation: &Invocation, world: &dyn World) -> Effects {
         let meter = world.meter();
         for run in self.find_runs(namespace, invocation) {
@@ -61,11 +62,11 @@ impl ScriptCache {
 
     fn find_runs(&self, namespace: &str, invocation: &Invocation) -> Vec<Arc<CachedRun>> {
         let runs = self.lock();
-        let alike = runs.iter().filter(|run| run.namespace == namespace && run.invocation == *invocation);
-        alike.take(MAX_TRIED).cloned().collect()
+        let matching = runs.iter().filter(|run| run.namespace == namespace && run.invocation == *invocation);
+        matching.take(MAX_TRIED).cloned().collect()
     }
 
-    /// Adds a run or moves it to the front. The last ones make room.
+    /// Adds a run or moves it to the front, and evicts the least recently used runs if the cache is full.
     fn put_first(&self, run: &Arc<CachedRun>) {
         let mut runs = self.lock();
         runs.retain(|other| !Arc::ptr_eq(other, run));
@@ -95,7 +96,7 @@ mod tests {
     use crate::workload::read::{follow_startups, read_workload};
     use crate::workload::start::pod::Pod;
 
-    /// A Pod whose script is long enough to be cached, and sets `$M` for its server.
+    /// Returns a Pod whose script is long enough to be cached, and passes `$M` as the server's maxmemory.
     fn pod_running(script: &str) -> Value {
         let script = format!("{}M=1mb; {script}; exec redis-server --maxmemory $M", "true; ".repeat(30));
         json!({
@@ -111,7 +112,7 @@ mod tests {
         })
     }
 
-    /// The whole reading, with its references.
+    /// Returns the `Debug` text of the Pod's whole model, including its references.
     fn read_pod(object: &Value, scripts: Option<&ScriptCache>) -> String {
         let mut snapshot = Snapshot::new();
         for (name, size) in [("one", "3mb"), ("two", "4mb")] {
@@ -127,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn a_script_runs_again_only_where_it_finds_something_else() {
+    fn reruns_a_script_only_if_its_inputs_changed() {
         for (script, at, value, runs_again) in [
             ("M=$V", "/spec/containers/0/env/0/value", json!("6mb"), true),
             ("M=${W:-7mb}", "/spec/containers/0/env/0/name", json!("W"), true),
@@ -155,14 +156,14 @@ mod tests {
     }
 
     #[test]
-    fn a_run_that_the_budget_ended_is_not_kept() {
+    fn does_not_cache_a_run_that_exceeded_the_budget() {
         let scripts = ScriptCache::default();
         read_pod(&pod_running(&format!("f() {{ {} }}; {}true", "true; ".repeat(60), "f; ".repeat(60))), Some(&scripts));
         assert!(scripts.lock().is_empty());
     }
 
     #[test]
-    fn old_runs_make_room_by_what_they_wrote() {
+    fn counts_written_files_when_evicting_runs() {
         let scripts = ScriptCache::default();
         for number in 100..200 {
             let script = format!("F={number}; {}for N in $(seq 8); do echo \"$F\" >/d/$N; done", "F=$F$F; ".repeat(11));

@@ -1,4 +1,5 @@
-//! Tells the server's container from its sidecars before any script is run, so that theirs don't spend its budget.
+//! Distinguishes the server's container from its sidecars before any script is simulated, so that sidecars don't spend
+//! the server's budget.
 
 use serde_json::Value;
 
@@ -8,10 +9,11 @@ use crate::kubernetes::{Pointer, list, said, text};
 use crate::shell::mentions_server;
 use crate::workload::image::image_name;
 
-/// Containers among which the server is looked for.
+/// The maximum number of containers that are searched for the server.
 const MAX_SEARCHED: usize = 16;
 
-/// Returns the first container that looks like a server, else the first of all. A wrong guess only charges another budget.
+/// Returns the path of the first container that looks like a server, else of the first container. A wrong guess only
+/// changes which budget a container is charged to.
 pub(super) fn find_main_container(pod: &Pod) -> Option<Pointer> {
     let containers = pod.list_containers();
     let mut searched = containers.iter().take(if containers.len() > 1 { MAX_SEARCHED } else { 0 });
@@ -23,15 +25,16 @@ fn says_server(pod: &Pod, container: &Value) -> bool {
     if text(container, "/name").contains("sentinel") {
         return false;
     }
-    let is_of_redis = matches!(image_name(text(container, "/image")), "redis" | "valkey" | "keydb");
-    let said = said_by(pod, container);
-    let runs_image = said.first().is_none_or(|first| first.starts_with('-') || first.ends_with(".conf"));
-    (is_of_redis && runs_image && list(container, "/command").is_empty())
-        || said.iter().any(|word| mentions_server(word))
-        || scripts_behind(pod, &said).iter().any(|(_, script)| mentions_server(script))
+    let has_redis_image = matches!(image_name(text(container, "/image")), "redis" | "valkey" | "keydb");
+    let command_words = said_by(pod, container);
+    let runs_image = command_words.first().is_none_or(|first| first.starts_with('-') || first.ends_with(".conf"));
+    (has_redis_image && runs_image && list(container, "/command").is_empty())
+        || command_words.iter().any(|word| mentions_server(word))
+        || scripts_behind(pod, &command_words).iter().any(|(_, script)| mentions_server(script))
 }
 
-/// Returns true if a container looks like a Sentinel: then it is followed as one first.
+/// Returns true if a container's name or command mentions Sentinel. The container is then first simulated as a
+/// Sentinel.
 pub(super) fn says_sentinel(container: &Value) -> bool {
     let mut words = said(container, "/command").chain(said(container, "/args"));
     text(container, "/name").contains("sentinel") || words.any(|word| word.contains("sentinel"))

@@ -1,4 +1,5 @@
-//! All that a script asked of its container, with the answers. In a container that answers the same it does the same.
+//! Records the queries that a simulated script makes about its container, with their results. The script behaves the
+//! same in any container that gives the same results.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -7,34 +8,34 @@ use std::hash::Hash;
 use crate::budget::{Meter, estimate_bytes};
 use crate::shell::{AtPath, Known, Shape, Text, World};
 
-/// Bytes after which nothing more is recorded.
+/// The maximum size of a query log, in bytes. A larger log is discarded.
 const MAX_BYTES: usize = 192 << 10;
 
-/// Asks one question again, and says whether the answer is the same.
+/// Repeats one recorded query, and returns true if the result is unchanged.
 type Check = Box<dyn Fn(&dyn World) -> bool + Send + Sync>;
 
-/// The questions of one run, with their answers.
+/// The queries about its container that one script run made, with their results.
 #[derive(Default)]
 pub(super) struct Transcript {
     checks: Vec<Check>,
-    /// The memory that it takes.
+    /// The estimated memory that the log uses.
     pub(super) bytes: usize,
 }
 
 impl Transcript {
-    /// Whether `world` gives the same answers. It is asked in the script's order and only up to the first difference, so nothing
-    /// is looked up that the script would not ask for.
+    /// Returns true if `world` gives the recorded results. The queries are repeated in the script's order and stop at
+    /// the first difference, so they cause no look-up that the script would not cause.
     pub(super) fn holds_in(&self, world: &dyn World) -> bool {
         self.checks.iter().all(|check| check(world))
     }
 }
 
-/// Answers as another world does, and writes a transcript.
+/// A `World` that forwards each query to another `World` and records the result.
 pub(super) struct Transcriber<'a> {
     world: &'a dyn World,
-    /// Nothing once it has grown too large.
+    /// The queries so far; `None` once the log exceeds `MAX_BYTES`.
     transcript: RefCell<Option<Transcript>>,
-    /// The paths and names that were asked about, by method: scripts repeat their questions.
+    /// The arguments that were already recorded, by method name, since scripts repeat their queries.
     asked: RefCell<BTreeMap<&'static str, BTreeSet<String>>>,
 }
 
@@ -43,22 +44,22 @@ impl<'a> Transcriber<'a> {
         Self { world, transcript: RefCell::new(Some(Transcript::default())), asked: RefCell::default() }
     }
 
-    /// The transcript; nothing where it grew too large.
+    /// Returns the recorded queries; `None` if the log grew too large.
     pub(super) fn into_transcript(self) -> Option<Transcript> {
         self.transcript.into_inner()
     }
 
-    fn ask<T>(&self, method: &'static str, subject: &str, question: fn(&dyn World, &str) -> T) -> T
+    fn ask<T>(&self, method: &'static str, argument: &str, query: fn(&dyn World, &str) -> T) -> T
     where
         T: Clone + Eq + Hash + Send + Sync + 'static,
     {
-        let answer = question(self.world, subject);
-        let mut asked = self.asked.borrow_mut();
-        let subjects = asked.entry(method).or_default();
-        if self.is_recording() && !subjects.contains(subject) {
-            subjects.insert(subject.to_owned());
-            self.record((subject.to_owned(), answer.clone()), move |world, (subject, answer)| {
-                question(world, subject) == *answer
+        let answer = query(self.world, argument);
+        let mut recorded = self.asked.borrow_mut();
+        let arguments = recorded.entry(method).or_default();
+        if self.is_recording() && !arguments.contains(argument) {
+            arguments.insert(argument.to_owned());
+            self.record((argument.to_owned(), answer.clone()), move |world, (argument, answer)| {
+                query(world, argument) == *answer
             });
         }
         answer
@@ -79,7 +80,7 @@ impl<'a> Transcriber<'a> {
     }
 }
 
-// A method that was left to its default would not be recorded.
+// The lint ensures that every `World` method is overridden, since a default method would not be recorded.
 #[deny(clippy::missing_trait_methods)]
 impl World for Transcriber<'_> {
     fn meter(&self) -> &Meter {
@@ -138,8 +139,8 @@ impl World for Transcriber<'_> {
         self.ask("assumes_one_address", "", |world, _| world.assumes_one_address())
     }
 
-    fn assumes_one_line(&self, start: &str) -> bool {
-        self.ask("assumes_one_line", start, |world, start| world.assumes_one_line(start))
+    fn assumes_one_line(&self, line_start: &str) -> bool {
+        self.ask("assumes_one_line", line_start, |world, line_start| world.assumes_one_line(line_start))
     }
 
     fn shape_of_variable(&self, name: &str) -> Shape {

@@ -1,14 +1,14 @@
-//! Who runs the commands of a container.
+//! The user that runs the commands of a container.
 
 use serde_json::Value;
 
 use crate::kubernetes::json;
 
-/// Who runs the commands of a container, as its security context says.
+/// The user that runs a container's commands, according to the `securityContext`.
 pub(super) struct User {
-    /// The one that the manifest names, where that is not root; without a name the image's own user runs them.
+    /// The `runAsUser`; `None` if it is root, or if it is unset and the image's default user applies.
     pub(super) plain: Option<i64>,
-    /// Whether nothing can be written but volumes.
+    /// True if `readOnlyRootFilesystem` is set, so that only volumes are writable.
     pub(super) has_read_only_root: bool,
 }
 

@@ -1,4 +1,4 @@
-//! One way in which a container starts its server: the command line, and the files as they are then.
+//! One possible command with which a container starts its server, and the files at that moment.
 
 use std::sync::Arc;
 
@@ -8,41 +8,42 @@ use crate::needs::Needs;
 use crate::redis::{self, FileSeen, UnseenPart};
 use crate::shell::{After, AtPath, Content, Files, Piece, Shape, Shared, Start, Text, World};
 
-/// Work of a directive of a configuration file.
+/// The work charged to the budget for each directive of a configuration file.
 const WORK_OF_DIRECTIVE: usize = 800;
 
-/// One way in which a container starts its server.
+/// One possible command with which a container starts its server. Branches in a start script may give several.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct StartCommand {
-    /// The program and its words, or the words for the image's own program or start script; what is not known of one reads
-    /// `${…}`.
+    /// The program and its arguments, or only the arguments if the image's entrypoint or start script receives them. An
+    /// unknown part is shown as `${…}`.
     pub(crate) argv: Vec<String>,
-    /// Why more words may follow.
+    /// The missing input, if unknown arguments may follow `argv`.
     pub(crate) hidden: Option<Needs>,
-    /// The files as scripts left them.
+    /// The container's files, as the start scripts left them.
     pub(crate) files: Shared<Files>,
-    /// Files that something else writes at the same time, and what: `the postStart hook`.
+    /// The files that another process writes concurrently, each as its path and the writer, such as `the postStart
+    /// hook`.
     pub(crate) spoiled: Vec<(String, String)>,
-    /// The working directory, where it is known.
+    /// The working directory, if known.
     pub(crate) directory: Option<String>,
-    /// Its standard input, if known.
+    /// The server's standard input, if known.
     pub(crate) input: Option<String>,
-    /// What the script does after it.
+    /// The script's behaviour after it has started the server.
     pub(crate) after: After,
-    /// What it takes to know which file its first argument names, where that is not known.
+    /// The missing input, if the first argument, which names the configuration file, is unknown.
     pub(crate) unknown_file: Option<Needs>,
-    /// Whether a start script of the image makes the command line.
+    /// True if a start script in the image builds the final command line.
     pub(crate) is_of_image: bool,
 }
 
 impl StartCommand {
-    /// The way of an image's own entrypoint with these words.
-    pub(super) fn of_image(words: &[Text], files: Shared<Files>, directory: Option<String>) -> Self {
-        let (argv, hidden) = render_arguments(words, &[], true);
+    /// Returns the start command for the image's own entrypoint with these arguments.
+    pub(super) fn of_image(arguments: &[Text], files: Shared<Files>, directory: Option<String>) -> Self {
+        let (argv, hidden) = render_arguments(arguments, &[], true);
         Self { argv, hidden, files, directory, ..Self::default() }
     }
 
-    /// The way of a server that a script starts.
+    /// Returns the start command for a server that a simulated script starts.
     pub(super) fn of_start(start: &Start) -> Self {
         let words = start.words.get(usize::from(start.is_of_image)..).unwrap_or_default();
         let (argv, hidden) = render_arguments(words, &start.optional, start.is_of_image);
@@ -55,32 +56,35 @@ impl StartCommand {
             directory: start.directory.clone(),
             input: start.input.as_ref().and_then(Text::known).map(str::to_owned),
             after: start.after,
-            unknown_file: words.get(usize::from(!start.is_of_image)).and_then(Text::unknown).map(|it| it.needs.clone()),
+            unknown_file: words
+                .get(usize::from(!start.is_of_image))
+                .and_then(Text::unknown)
+                .map(|unknown| unknown.needs.clone()),
         }
     }
 
-    /// Whether it starts a Sentinel.
+    /// Returns true if this command starts a Sentinel.
     pub(crate) fn is_sentinel(&self) -> bool {
         let is_program = self.argv.first().is_some_and(|program| program.ends_with("-sentinel"));
         is_program || self.argv.iter().any(|word| word == "--sentinel")
     }
 }
 
-/// The words as far as it is certain what each of them is, and why those behind are not known. An unknown word is a value
-/// where it follows an option; anywhere else it could be an option itself.
+/// Renders a command's arguments up to the first unknown word that could be an option, and returns the missing input
+/// for the rest. An unknown word directly after an option is taken as that option's value.
 fn render_arguments(
     words: &[Text],
-    optional: &[(usize, Arc<[Text]>)],
+    conditional_groups: &[(usize, Arc<[Text]>)],
     is_without_program: bool,
 ) -> (Vec<String>, Option<Needs>) {
     let mut argv: Vec<String> = Vec::new();
-    for at in 0..=words.len() {
-        let word = words.get(at);
-        for (_, run) in optional.iter().filter(|(before, _)| *before == at) {
-            if let Some(value) = missing_value(run, word, &argv) {
+    for index in 0..=words.len() {
+        let word = words.get(index);
+        for (_, group) in conditional_groups.iter().filter(|(before, _)| *before == index) {
+            if let Some(value) = missing_value(group, word, &argv) {
                 argv.push(shown(value));
-            } else if !add_optional(run, word, &mut argv) {
-                let needs = run.iter().find_map(Text::unknown).map(|unknown| unknown.needs.clone());
+            } else if !add_optional(group, word, &mut argv) {
+                let needs = group.iter().find_map(Text::unknown).map(|unknown| unknown.needs.clone());
                 return (argv, Some(needs.unwrap_or(Needs::branch("adds words"))));
             }
         }
@@ -89,11 +93,11 @@ fn render_arguments(
             argv.push(word.known().unwrap_or_default().to_owned());
             continue;
         };
-        let is_file = at == usize::from(!is_without_program);
+        let is_file = index == usize::from(!is_without_program);
         let is_value = argv.last().is_some_and(|last| last.starts_with("--") && last.len() > 2 && !last.contains(' '));
         let starts_known = !word.known_start().is_empty() && !word.known_start().starts_with('-');
         let is_one_word = word.shape() <= Shape::Field
-            && words.get(at + 1).is_none_or(|next| next.known_start().starts_with("--"))
+            && words.get(index + 1).is_none_or(|next| next.known_start().starts_with("--"))
             && argv.iter().any(|word| word.starts_with("--"));
         if !(word.shape() == Shape::Word || is_file || is_value || starts_known || is_one_word) {
             return (argv, Some(unknown.needs.clone()));
@@ -103,33 +107,34 @@ fn render_arguments(
     (argv, None)
 }
 
-/// The word that may not be there, where the option before it has too few values without it: no server starts then.
-fn missing_value<'t>(run: &'t [Text], next: Option<&Text>, argv: &[String]) -> Option<&'t Text> {
-    let [word] = run else { return None };
+/// Returns a conditional word as certain if the preceding option lacks a value without it, since no server would start
+/// then.
+fn missing_value<'t>(conditional_words: &'t [Text], next_word: Option<&Text>, argv: &[String]) -> Option<&'t Text> {
+    let [word] = conditional_words else { return None };
     let at = argv.iter().rposition(|word| word.starts_with("--"))?;
     let values = argv.len() - 1 - at;
     let takes_two = matches!(argv.get(at).map(String::as_str), Some("--replicaof" | "--slaveof"));
-    let is_last = next.is_none_or(|next| next.known_start().starts_with("--"));
+    let is_last = next_word.is_none_or(|next_word| next_word.known_start().starts_with("--"));
     let is_missing = if takes_two { values < 2 } else { values == 0 && is_last };
     (is_missing && word.known().is_none() && word.shape() <= Shape::Field).then_some(word)
 }
 
-/// Adds whole options that may be there or not: each is named, its value is not known. Not where one could be the value of
-/// an option, or have what comes behind for its own.
-fn add_optional(run: &[Text], next: Option<&Text>, argv: &mut Vec<String>) -> bool {
+/// Appends options that a script passes only on some branches, each with an unknown value. Returns false if such an
+/// option could be the previous option's value, or could take the next word as its own value.
+fn add_optional(conditional_words: &[Text], next_word: Option<&Text>, argv: &mut Vec<String>) -> bool {
     let is_option = |word: &Text| word.known().is_some_and(|word| word.starts_with("--") && !word.contains(' '));
     let awaits_value = argv.last().is_some_and(|last| last.starts_with("--"));
-    if awaits_value || !run.first().is_some_and(is_option) || !next.is_none_or(is_option) {
+    if awaits_value || !conditional_words.first().is_some_and(is_option) || !next_word.is_none_or(is_option) {
         return false;
     }
-    for word in run.iter().filter(|word| is_option(word)) {
+    for word in conditional_words.iter().filter(|word| is_option(word)) {
         argv.push(word.known().unwrap_or_default().to_owned());
         argv.push("${unknown}".to_owned());
     }
     true
 }
 
-/// A text with `${…}` for what is not known of it.
+/// Formats a text with a `${…}` placeholder for each unknown part.
 pub(crate) fn shown(text: &Text) -> String {
     let mut shown = String::new();
     for piece in text.pieces() {
@@ -144,30 +149,30 @@ pub(crate) fn shown(text: &Text) -> String {
     shown
 }
 
-/// The files of a server, as it finds them when it starts.
+/// The files that a server finds at the moment when one start command runs.
 pub(crate) struct WayFiles<'w, 's, 'a> {
     pub(crate) world: &'w ContainerWorld<'s, 'a>,
     pub(crate) way: &'w StartCommand,
 }
 
 impl WayFiles<'_, '_, '_> {
-    /// What is at a path.
+    /// Looks up the file or folder at `path`. A file that another process writes concurrently is unknown.
     pub(crate) fn look(&self, path: &str) -> AtPath {
         if redis::has_placeholder(path.as_bytes()) && path.contains("${") {
             let is_first = self.way.argv.get(usize::from(!self.way.is_of_image)).is_some_and(|first| first == path);
             let needs = self.way.unknown_file.clone().filter(|needs| is_first && matches!(needs, Needs::Branch(_)));
             return AtPath::Unknown(needs.unwrap_or_else(|| Needs::thing("the file {}").with(path)));
         }
-        if let Some((_, who)) = self.way.spoiled.iter().find(|(spoiled, _)| spoiled == path) {
-            return AtPath::Unknown(Needs::thing("the text of {}, which {} writes").with(path).with(who));
+        if let Some((_, writer)) = self.way.spoiled.iter().find(|(written, _)| written == path) {
+            return AtPath::Unknown(Needs::thing("the text of {}, which {} writes").with(path).with(writer));
         }
         self.way.files.look(path, self.world)
     }
 
-    /// The text of a file as the grammar reads it; the error says what it would take.
+    /// Reads a file for the redis.conf parser. The error names the missing input.
     fn read_text(&self, path: &str) -> Result<FileSeen, Needs> {
         match self.look(path) {
-            // It is copied once more where it is joined with others.
+            // The budget is charged twice, because the text is copied again when it is joined with other files.
             AtPath::File(content) if !self.world.meter().lend(2 * content.size()) => Err(Needs::Budget),
             AtPath::File(content) => Ok(FileSeen::Text(render_content(&content, self.world)?.into_bytes())),
             AtPath::Missing => Ok(FileSeen::Missing),
@@ -176,7 +181,8 @@ impl WayFiles<'_, '_, '_> {
         }
     }
 
-    /// A known file of the image, unless a mount hides it or a script has touched it. Scripts never see this summary.
+    /// Returns the known directives of a file in the image, unless a mount hides the file or a script has changed it.
+    /// Simulated scripts never see this summary.
     fn read_image_file(&self, path: &str) -> Option<FileSeen> {
         let ContainerWorld { images, mounts, .. } = self.world;
         let directives = images.directives_of_file(text(mounts.container, "/image"), path)?;
@@ -184,18 +190,19 @@ impl WayFiles<'_, '_, '_> {
         is_untouched.then(|| FileSeen::Text(directives.as_bytes().to_vec()))
     }
 
-    /// Whether branches of the script are why nothing is certain of its options, or of its configuration file.
+    /// Returns true if the server's options or its configuration file are unknown because of branches in the start
+    /// script.
     pub(crate) fn is_blurred(&self) -> bool {
         let file = self.way.argv.get(1).filter(|word| word.starts_with('/'));
         matches!(self.way.hidden, Some(Needs::Branch(_))) || file.is_some_and(|path| self.is_blurred_file(path))
     }
 
-    /// Returns true if branches of the script are why a configuration file can't be read.
+    /// Returns true if a configuration file can't be read because of branches in the start script.
     pub(super) fn is_blurred_file(&self, path: &str) -> bool {
         matches!(self.read_text(path), Err(Needs::Branch(_)))
     }
 
-    /// What it would take to read what the grammar could not.
+    /// Returns the missing input for a part of the configuration that the redis.conf parser could not read.
     pub(crate) fn needs(&self, unseen: &redis::Unseen) -> Needs {
         match unseen.what {
             UnseenPart::File => self.read_text(&unseen.path).err().unwrap_or(Needs::Budget),
@@ -209,7 +216,8 @@ impl WayFiles<'_, '_, '_> {
         }
     }
 
-    /// Whether there is a file at a path. What an object mounts and is not seen is there all the same.
+    /// Returns true if a file exists at `path`. An unreadable path on a read-only mount, such as a Secret, counts as
+    /// existing.
     pub(crate) fn has_file(&self, path: &str) -> bool {
         match self.look(path) {
             AtPath::File(_) => true,
@@ -233,19 +241,20 @@ impl redis::Files for WayFiles<'_, '_, '_> {
     }
 }
 
-/// A file as the grammar reads it: a value that is not known reads `${…}`, and so does that of a line which may not be
-/// there. The error says what it takes where it is not certain which directives it holds.
+/// Renders a file for the redis.conf parser. An unknown value, and the value of a line that only some branches write,
+/// become `${…}`. Returns the missing input if it is uncertain which directives the file contains.
 fn render_content(content: &Content, world: &ContainerWorld) -> Result<String, Needs> {
     const NEEDS: Needs = Needs::branch("writes a line");
     let mut text = String::new();
-    let mut is_behind_uncertain = false;
+    let mut follows_uncertain = false;
     for (at, part) in content.parts().iter().enumerate() {
-        // What begins in the middle of a line is a part of it, or of another one.
+        // Conditional text must consist of whole lines. Otherwise it is unclear which line the adjoining text belongs
+        // to.
         let begins_line = at == 0 || part.text.known_start().starts_with('\n');
-        if !begins_line && (is_behind_uncertain || !part.is_certain) {
+        if !begins_line && (follows_uncertain || !part.is_certain) {
             return Err(NEEDS);
         }
-        is_behind_uncertain = !part.is_certain;
+        follows_uncertain = !part.is_certain;
         if part.is_certain {
             render_part(&part.text, &mut text, world)?;
             continue;
@@ -257,32 +266,33 @@ fn render_content(content: &Content, world: &ContainerWorld) -> Result<String, N
     Ok(text)
 }
 
-fn render_part(part: &Text, text: &mut String, world: &ContainerWorld) -> Result<(), Needs> {
+fn render_part(part: &Text, rendered: &mut String, world: &ContainerWorld) -> Result<(), Needs> {
     for piece in part.pieces() {
         match piece {
-            Piece::Known(known) => text.push_str(known),
+            Piece::Known(known) => rendered.push_str(known),
             Piece::Unknown(unknown) => {
-                let line = text.rsplit('\n').next().unwrap_or_default();
+                let line = rendered.rsplit('\n').next().unwrap_or_default();
                 let names_directive = line.trim_start().contains([' ', '\t']);
                 if !names_directive || (unknown.shape.may_break() && !world.assumes_one_line(line)) {
                     return Err(unknown.needs.clone());
                 }
-                text.push_str(&shown(&unknown.clone().into()));
+                rendered.push_str(&shown(&unknown.clone().into()));
             }
         }
     }
     Ok(())
 }
 
-/// A line that may not be there: its directive is named, its value is not known. Nothing where it does more than set one.
-fn render_uncertain(line: &Text, text: &mut String) -> Option<()> {
+/// Appends a line that only some branches write, as its directive with an unknown value. Returns `None` if the
+/// directive is unknown or does more than set a value, as `include` does.
+fn render_uncertain(line: &Text, rendered: &mut String) -> Option<()> {
     let start = line.known_start().trim_start();
     if (start.is_empty() && line.known().is_some()) || start.starts_with('#') {
         return Some(());
     }
     let mut words = start.split([' ', '\t', '\n']);
     let name = words.next()?;
-    // A name is complete where something follows it.
+    // The directive's name is complete only if known text follows it, or if the whole line is known.
     if name.len() == start.len() && line.unknown().is_some() {
         return None;
     }
@@ -291,15 +301,15 @@ fn render_uncertain(line: &Text, text: &mut String) -> Option<()> {
         "include" | "loadmodule" => None,
         "sentinel" if second.eq_ignore_ascii_case("monitor") || second.is_empty() => None,
         "sentinel" => {
-            text.extend(["\nsentinel ", second, " ${unknown}"]);
+            rendered.extend(["\nsentinel ", second, " ${unknown}"]);
             Some(())
         }
         "replicaof" | "slaveof" => {
-            text.extend(["\n", name, " ${unknown} 6379"]);
+            rendered.extend(["\n", name, " ${unknown} 6379"]);
             Some(())
         }
         _ => {
-            text.extend(["\n", name, " ${unknown}"]);
+            rendered.extend(["\n", name, " ${unknown}"]);
             Some(())
         }
     }
