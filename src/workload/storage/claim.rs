@@ -1,4 +1,4 @@
-//! A claim, as it is written in a template or stored in the cluster.
+//! A PersistentVolumeClaim, as written in a template or stored in the cluster.
 
 use serde_json::Value;
 
@@ -6,34 +6,35 @@ use crate::kubernetes::{ObjectRef, Pointer, json, list, text};
 use crate::workload::long_names::shorten_name;
 use crate::workload::resources::Amount;
 
-/// There are four access modes. Of a list that repeats them over and over none is read.
+/// The longest `accessModes` list that is read. Only four modes exist, so a longer list is ignored.
 const MAX_MODES: usize = 8;
 
-/// What is claimed.
+/// The size, access modes and storage class of a PersistentVolumeClaim or claim template.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Claim {
-    /// The object that it is written in: the claim itself, or the workload with its template.
+    /// The object that declares the claim: the claim itself, or the workload that has its template.
     pub object: ObjectRef,
-    /// The storage: what is asked for, or what a bound claim got where that is more. `at` is a place in `object`.
+    /// The requested storage, or a bound claim's capacity if that is larger. The amount's path points into `object`.
     pub storage: Option<Amount>,
-    /// As written: `ReadWriteOnce`, `ReadWriteOncePod`, `ReadWriteMany`, `ReadOnlyMany`.
+    /// The access modes as written: `ReadWriteOnce`, `ReadWriteOncePod`, `ReadWriteMany` or `ReadOnlyMany`.
     pub access_modes: Vec<String>,
-    /// The name of its storage class; nothing where that is the cluster's default.
+    /// The name of the storage class; `None` for the cluster's default.
     pub storage_class: Option<String>,
 }
 
 impl Claim {
-    /// Reads the `spec` of a claim that is at `at` in an object, and what a bound claim got.
-    pub(super) fn read(object: ObjectRef, at: &Pointer, spec: &Value, got: Option<&Value>) -> Self {
-        let storage_at = at.join("resources/requests/storage");
-        let got = got.and_then(|got| Amount::read(got, storage_at.clone()));
-        let asked = json::at(spec, "/resources/requests/storage").and_then(|asked| Amount::read(asked, storage_at));
+    /// Reads a claim from its `spec`. `capacity` is the `status.capacity.storage` of a bound claim.
+    pub(super) fn read(object: ObjectRef, spec_at: &Pointer, spec: &Value, capacity: Option<&Value>) -> Self {
+        let storage_at = spec_at.join("resources/requests/storage");
+        let capacity = capacity.and_then(|capacity| Amount::read(capacity, storage_at.clone()));
+        let requested =
+            json::at(spec, "/resources/requests/storage").and_then(|requested| Amount::read(requested, storage_at));
         let modes = Some(list(spec, "/accessModes")).filter(|modes| modes.len() <= MAX_MODES).unwrap_or_default();
         let class = text(spec, "/storageClassName");
         Self {
             object,
-            // Of two that are equal the last is taken: as it was written.
-            storage: got.into_iter().chain(asked).max_by_key(|amount| amount.bytes),
+            // On a tie, `max_by_key` returns the last amount, which is the request as the user wrote it.
+            storage: capacity.into_iter().chain(requested).max_by_key(|amount| amount.bytes),
             access_modes: modes
                 .iter()
                 .filter_map(Value::as_str)
@@ -44,13 +45,13 @@ impl Claim {
         }
     }
 
-    /// Reads a claim of the cluster's.
+    /// Reads a PersistentVolumeClaim object.
     pub(super) fn read_object(claim: &Value) -> Self {
         let spec = claim.get("spec").unwrap_or(&Value::Null);
         Self::read(ObjectRef::of(claim), &Pointer::new("/spec"), spec, json::at(claim, "/status/capacity/storage"))
     }
 
-    /// Whether only one node, or one Pod, may write to it at a time.
+    /// Returns true if only one node, or only one Pod, may write to the claim at a time.
     #[must_use]
     pub fn is_exclusive(&self) -> bool {
         let has_mode = |mode: &str| self.access_modes.iter().any(|written| written == mode);

@@ -1,5 +1,5 @@
-//! The directory of the RDB and AOF files: the configuration's `dir`, else what the image is known to start in or to write
-//! into the configuration; of any other image it is unknown.
+//! Finds the directory of the RDB and AOF files: the `dir` directive, else a known image's working directory or
+//! configured default. For any other image, the directory is unknown.
 
 use crate::kubernetes::text;
 use crate::needs::Needs;
@@ -12,36 +12,38 @@ use crate::workload::flavours;
 use crate::workload::image::image_name;
 use crate::workload::start::Startup;
 
-/// Reads the data directory of one server; `read` is what that reads at start.
-pub(super) fn read_directory(start: &Startup, read: &Read) -> Fact<String> {
-    if let Some(needs) = &read.config.unseen {
+/// Reads the data directory of one server. `reading` is the configuration that the server loads.
+pub(super) fn read_directory(startup: &Startup, reading: &Read) -> Fact<String> {
+    if let Some(needs) = &reading.config.unseen {
         return Fact::Unknown(needs.clone());
     }
-    if !read.are_alike(|loaded| loaded.directory.clone()) {
-        return Fact::Unknown(distinguish_ways(&read.ways));
+    if !reading.are_alike(|loaded| loaded.directory.clone()) {
+        return Fact::Unknown(distinguish_ways(&reading.ways));
     }
-    let Some(loaded) = read.loaded() else { return Fact::Unset };
+    let Some(loaded) = reading.loaded() else { return Fact::Unset };
     let written = loaded.last("dir").and_then(|dir| dir.words.first()?.text());
     let directory = match (written, &loaded.directory) {
         (Some(written), Some(_)) if has_placeholder(written.as_bytes()) => {
             return Fact::Unknown(Needs::directive("dir"));
         }
         (Some(written), Some(directory)) => {
-            let is_seen = written.starts_with('/') || working_directory(start).is_some();
+            let is_seen = written.starts_with('/') || working_directory(startup).is_some();
             is_seen.then(|| directory.clone())
         }
-        _ => working_directory(start).or_else(|| flavours::data_directory(start).filter(|_| loaded.files.is_empty())),
+        _ => {
+            working_directory(startup).or_else(|| flavours::data_directory(startup).filter(|_| loaded.files.is_empty()))
+        }
     };
     if let Some(directory) = directory {
         return Fact::Set(normalise(&directory).into_owned());
     }
-    let image = image_name(text(start.container, "/image"));
+    let image = image_name(text(startup.container, "/image"));
     Fact::Unknown(Needs::thing("the directory in which image {} starts its server").with(image))
 }
 
-/// The working directory of the server when it starts, where all ways to start have the same.
-fn working_directory(start: &Startup) -> Option<String> {
-    let mut directories = start.process.ways.iter().map(|way| &way.directory);
+/// Returns the server's working directory at startup, if all start commands have the same.
+fn working_directory(startup: &Startup) -> Option<String> {
+    let mut directories = startup.process.ways.iter().map(|command| &command.directory);
     let first = directories.next()?.clone()?;
     directories.all(|other| other.as_deref() == Some(first.as_str())).then_some(first)
 }

@@ -1,4 +1,4 @@
-//! Where a server writes its data set: the directory, the volume that it is in, and the claim behind that.
+//! The storage of a server's data set: the directory, the volume that contains it, and that volume's claim.
 
 use super::fact::Fact;
 use crate::kubernetes::Pointer;
@@ -13,24 +13,23 @@ mod volumes;
 pub use self::claim::Claim;
 pub use self::obstacle::Obstacle;
 
-/// Where a server writes its data set.
+/// The directory and volume to which a server writes its data set.
 #[derive(Debug, Clone)]
 pub struct Storage {
-    /// The directory of its RDB and AOF files, absolute.
+    /// The absolute path of the directory of the RDB and AOF files.
     pub directory: Fact<String>,
-    /// The volume that the directory is in; nothing where that is its data is on no volume, and is lost when the
-    /// container restarts.
-    /// Known without the directory where the container mounts nothing that a server could write to.
+    /// The volume that contains the directory. Unset if the data is on no volume, and so is lost when the container
+    /// restarts. If the container mounts no data volume, this is unset even if the directory is unknown.
     pub volume: Fact<Volume>,
-    /// The mounts of claims that outlive a Pod, where the directory is in no volume. Other volumes may be there for other
-    /// reasons: the node's time zone, secrets through a driver.
+    /// The mounts of persistent claims that go unused because the directory is on no volume. Other volumes are not
+    /// listed, since they may serve other purposes, such as the node's time zone or a secrets driver.
     pub missed: Vec<Pointer>,
-    /// What keeps the server from writing to the directory, where something does.
+    /// The reason why the server can't write to the directory, if any.
     pub obstacle: Option<Obstacle>,
 }
 
 impl Storage {
-    /// What it would take to see the volume, and the claim behind it.
+    /// Returns the missing input, if the volume or its claim is unknown.
     #[must_use]
     pub fn needs(&self) -> Option<&Needs> {
         match &self.volume {
@@ -40,13 +39,13 @@ impl Storage {
         }
     }
 
-    /// Whether the data files are in memory.
+    /// Returns true if the data files are on a memory-backed emptyDir.
     #[must_use]
     pub fn is_in_memory(&self) -> bool {
         matches!(&self.volume, Fact::Set(Volume { source: VolumeSource::Memory, .. }))
     }
 
-    /// The volume and the claim behind it, where there is one and it is seen.
+    /// Returns the data volume and its claim, if the volume has a claim and that claim is known.
     #[must_use]
     pub fn claimed(&self) -> Option<(&Volume, &Claim)> {
         let volume = self.volume.value()?;
@@ -54,33 +53,33 @@ impl Storage {
     }
 }
 
-/// The volume that holds a data set.
+/// The volume that contains a server's data set.
 #[derive(Debug, Clone)]
 pub struct Volume {
-    /// Its name in the Pod template.
+    /// The volume's name in the Pod template.
     pub name: String,
-    /// The mount in the container.
+    /// The path of the container's `volumeMounts` entry.
     pub mount: Pointer,
-    /// The folder in it that the server writes to, without slashes around it.
+    /// The folder within the volume that the server writes to, without leading or trailing slashes.
     pub folder: String,
-    /// Whether each Pod may have a folder of its own in it: the mount has a `subPathExpr`.
+    /// True if the mount has a `subPathExpr`, so that each Pod may have its own folder in the volume.
     pub is_split: bool,
-    /// What it is.
+    /// The volume's type, with its claim if it has one.
     pub source: VolumeSource,
 }
 
-/// What a volume is.
+/// The type of a volume.
 #[derive(Debug, Clone)]
 pub enum VolumeSource {
-    /// A claim for each Pod of a StatefulSet: the smallest of those that are seen, else the template.
+    /// A StatefulSet's claim template. Contains the smallest existing claim that is known, else the template.
     ClaimTemplate(Claim),
-    /// A claim by its name.
+    /// A PersistentVolumeClaim that the volume refers to by name.
     Claim(String, Fact<Claim>),
-    /// A claim that is made for a Pod and ends with it.
+    /// A generic ephemeral volume, whose claim is created and deleted with the Pod.
     EphemeralClaim(Claim),
-    /// A directory that ends with the Pod.
+    /// An emptyDir on disk, which is deleted with the Pod.
     EmptyDir,
-    /// The same in memory, where its content counts against the containers' limits.
+    /// An emptyDir with `medium: Memory`, whose content counts against the containers' memory limits.
     Memory,
     /// A directory of the node.
     HostPath,
@@ -89,7 +88,7 @@ pub enum VolumeSource {
 }
 
 impl VolumeSource {
-    /// The name in the model's JSON.
+    /// Returns the volume type's name in the model's JSON.
     #[must_use]
     pub fn name(&self) -> &'static str {
         match self {
@@ -102,7 +101,7 @@ impl VolumeSource {
         }
     }
 
-    /// The claim behind it, where there is one and it is seen.
+    /// Returns the volume's claim, if it has one and that claim is known.
     #[must_use]
     pub fn claim(&self) -> Option<&Claim> {
         match self {

@@ -1,4 +1,4 @@
-//! From a server's start to where it writes its data set.
+//! Derives the storage of a server's data set from its startup and configuration.
 
 use serde_json::Value;
 
@@ -14,17 +14,17 @@ use crate::workload::fact::Fact;
 use crate::workload::model::Workload;
 use crate::workload::start::Startup;
 
-/// The storage of one server container; `read` is what the server reads at start.
-pub(crate) fn read_storage(start: &Startup, read: &Read) -> Storage {
-    let volumes = Volumes { start };
-    let mounts = data_mounts(start, &volumes);
-    let directory = read_directory(start, read);
-    // A claim that is mounted read-only is not the container's own file system either.
-    let mounted = list(start.container, "/volumeMounts").iter();
+/// Reads the storage of one server container. `reading` is the configuration that the server loads.
+pub(crate) fn read_storage(startup: &Startup, reading: &Read) -> Storage {
+    let volumes = Volumes { start: startup };
+    let mounts = data_mounts(startup, &volumes);
+    let directory = read_directory(startup, reading);
+    // Read-only mounts count here too: a directory on a read-only claim is not in the container's root file system.
+    let mounted = list(startup.container, "/volumeMounts").iter();
     let has_volumes = mounted.map(|mount| text(mount, "/name")).any(|name| volumes.may_hold_data(name));
     let volume = match &directory {
         _ if !has_volumes => Fact::Unset,
-        Fact::Set(directory) => match (find_volume(&volumes, directory, read), unknown_changes(start)) {
+        Fact::Set(directory) => match (find_volume(&volumes, directory, reading), unknown_changes(startup)) {
             (Fact::Unset, Some(change)) => {
                 Fact::Unknown(Needs::thing("the directory that {} is after {}").with(directory).with(change))
             }
@@ -34,7 +34,7 @@ pub(crate) fn read_storage(start: &Startup, read: &Read) -> Storage {
         Fact::Unknown(needs) => Fact::Unknown(needs.clone()),
     };
     if directory.is_unknown() {
-        // Looked up together with what hides the directory, a claim costs no round of its own.
+        // Request the claims now, with the object that the directory depends on, to save a round of look-ups.
         for (_, name) in &mounts {
             drop(volumes.read_source(name));
         }
@@ -47,43 +47,44 @@ pub(crate) fn read_storage(start: &Startup, read: &Read) -> Storage {
             }
         }
     }
-    let obstacle = find_obstacle(start, &directory, &volume);
+    let obstacle = find_obstacle(startup, &directory, &volume);
     Storage { directory, volume, missed, obstacle }
 }
 
-/// The volume that holds what a server loads at start, for the directory of its files.
-fn find_volume(volumes: &Volumes, directory: &str, read: &Read) -> Fact<Volume> {
-    let has_aof = matches!(read.config.persistence.value(), Some(Persistence::Aof | Persistence::Both));
+/// Returns the volume from which a server loads its data at startup, given its data directory.
+fn find_volume(volumes: &Volumes, directory: &str, reading: &Read) -> Fact<Volume> {
+    let has_aof = matches!(reading.config.persistence.value(), Some(Persistence::Aof | Persistence::Both));
     let candidates = [
-        // Since Redis 7 the append-only files have a folder of their own, and a snapshot beside them is not loaded.
+        // Since Redis 7, append-only files have their own folder, and the server ignores an RDB snapshot beside that
+        // folder.
         has_aof.then(|| format!("{directory}/appendonlydir")),
         Some(directory.to_owned()),
-        // A link in all images.
+        // `/var/run` is a symlink to `/run` in all images.
         directory.strip_prefix("/var/run").map(|rest| format!("/run{rest}")),
     ];
-    let found = candidates.iter().flatten().map(|directory| volumes.volume_of(directory));
-    found.into_iter().find(|volume| !volume.is_unset()).unwrap_or(Fact::Unset)
+    let candidate_volumes = candidates.iter().flatten().map(|directory| volumes.volume_of(directory));
+    candidate_volumes.into_iter().find(|volume| !volume.is_unset()).unwrap_or(Fact::Unset)
 }
 
-/// What a start script did that may have made a link of the data directory, in any of the ways to start.
-fn unknown_changes<'s>(start: &'s Startup) -> Option<&'s Needs> {
-    start.process.ways.iter().find_map(|way| way.files.unknown_changes())
+/// Returns a step of a start script whose effect on files is unknown. It may have made the data directory a symlink.
+fn unknown_changes<'s>(startup: &'s Startup) -> Option<&'s Needs> {
+    startup.process.ways.iter().find_map(|command| command.files.unknown_changes())
 }
 
-/// The mounts that a server could write a data set to: where each is, and the name of its volume.
-fn data_mounts<'a>(start: &Startup<'a>, volumes: &Volumes) -> Vec<(Pointer, &'a str)> {
+/// Lists the mounts that a server could write its data set to, each as its path in the object and its volume's name.
+fn data_mounts<'a>(startup: &Startup<'a>, volumes: &Volumes) -> Vec<(Pointer, &'a str)> {
     let mut mounts = Vec::new();
-    for (index, mount) in list(start.container, "/volumeMounts").iter().enumerate() {
+    for (index, mount) in list(startup.container, "/volumeMounts").iter().enumerate() {
         let name = text(mount, "/name");
         if mount.get("readOnly") != Some(&Value::Bool(true)) && volumes.may_hold_data(name) {
-            mounts.push((start.at.join("volumeMounts").key(index), name));
+            mounts.push((startup.at.join("volumeMounts").key(index), name));
         }
     }
     mounts
 }
 
 impl Workload {
-    /// Whether Pods of a workload mount this claim: a volume names it, or it is what a claim template makes for one of them.
+    /// Returns true if a workload's Pods mount the named claim, either through a volume or through a claim template.
     #[must_use]
     pub fn mounts_claim(object: &Value, claim: &str) -> bool {
         let pod = if text(object, "/kind") == "Pod" { "" } else { "/spec/template" };
@@ -95,8 +96,8 @@ impl Workload {
     }
 }
 
-/// The ordinal of the Pod that a claim of a template is for.
-fn parse_ordinal(claim: &str, template: &str, set: &str) -> Option<u32> {
-    let ordinal = claim.strip_prefix(template)?.strip_prefix('-')?;
-    ordinal.strip_prefix(set)?.strip_prefix('-')?.parse().ok()
+/// Returns the Pod's ordinal from a claim name of the form `<template>-<set>-<ordinal>`.
+fn parse_ordinal(claim_name: &str, template_name: &str, stateful_set_name: &str) -> Option<u32> {
+    let ordinal = claim_name.strip_prefix(template_name)?.strip_prefix('-')?;
+    ordinal.strip_prefix(stateful_set_name)?.strip_prefix('-')?.parse().ok()
 }

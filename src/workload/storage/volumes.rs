@@ -1,6 +1,6 @@
 //! The volumes that a container mounts, and the claims behind them.
 //!
-//! A claim that can't be seen is unknown, and so is one that is not there: it may be applied a moment later.
+//! A claim that can't be read is unknown. So is a claim that does not exist, since it may be applied a moment later.
 
 use serde_json::Value;
 
@@ -11,7 +11,7 @@ use crate::needs::Needs;
 use crate::workload::fact::Fact;
 use crate::workload::start::Startup;
 
-/// Live claims of a set are looked for up to this many Pods.
+/// The maximum number of a StatefulSet's Pods whose existing claims are considered.
 const MAX_CLAIMS: u64 = 16;
 
 /// Reads the volumes of one container.
@@ -20,12 +20,12 @@ pub(super) struct Volumes<'a> {
 }
 
 impl Volumes<'_> {
-    /// Whether a server could write a data set to this volume: configuration is read-only.
-    pub(super) fn may_hold_data(&self, name: &str) -> bool {
+    /// Returns true if a server could write its data set to this volume. Volumes built from API objects are read-only.
+    pub(super) fn may_hold_data(&self, volume_name: &str) -> bool {
         const READ_ONLY: [&str; 4] = ["configMap", "secret", "projected", "downwardAPI"];
-        let volume = self.start.pod.volume(name);
+        let volume = self.start.pod.volume(volume_name);
         let is_read_only = READ_ONLY.iter().any(|kind| volume.and_then(|volume| source_of(volume, kind)).is_some());
-        self.claim_template(name).is_some() || !is_read_only
+        self.claim_template(volume_name).is_some() || !is_read_only
     }
 
     pub(super) fn volume_of(&self, directory: &str) -> Fact<Volume> {
@@ -47,14 +47,15 @@ impl Volumes<'_> {
         }
     }
 
-    /// The claim template of a StatefulSet with this name, and its location. It wins over a volume of the same name.
+    /// Returns the path and value of the StatefulSet's claim template with this name. It overrides a volume of the same
+    /// name.
     fn claim_template(&self, name: &str) -> Option<(Pointer, &Value)> {
         let templates = list(self.start.pod.object, "/spec/volumeClaimTemplates");
         let index = *self.start.pod.claim_templates.get(name)?;
         Some((Pointer::new("/spec/volumeClaimTemplates").key(index), templates.get(index)?))
     }
 
-    /// What the volume of this name is; nothing where the Pod template has none.
+    /// Reads the type and claim of the named volume; `None` if the Pod template has no such volume.
     pub(super) fn read_source(&self, name: &str) -> Option<VolumeSource> {
         let own_ref = || ObjectRef::of(self.start.pod.object);
         if let Some((at, template)) = self.claim_template(name) {
@@ -68,8 +69,9 @@ impl Volumes<'_> {
             return Some(VolumeSource::Claim(name.to_owned(), self.find_claim(name)));
         }
         if let Some(ephemeral) = source_of(volume, "ephemeral") {
-            let index =
-                list(self.start.pod.template, "/spec/volumes").iter().position(|one| std::ptr::eq(one, volume))?;
+            let index = list(self.start.pod.template, "/spec/volumes")
+                .iter()
+                .position(|candidate| std::ptr::eq(candidate, volume))?;
             let at = self.start.pod.template_at.join("spec/volumes").key(index);
             let spec = json::at(ephemeral, "/volumeClaimTemplate/spec").unwrap_or(&Value::Null);
             let claim = Claim::read(own_ref(), &at.join("ephemeral/volumeClaimTemplate/spec"), spec, None);
@@ -99,9 +101,10 @@ impl Volumes<'_> {
         }
     }
 
-    /// The smallest of the claims that the Pods of a set have already: a template can't be changed, its claims can grow.
-    /// The first of them is asked for; of the others those count that somebody put into the inventory.
-    fn smallest_claim(&self, template: &str) -> Option<Claim> {
+    /// Returns the smallest existing claim that a StatefulSet created from a template. The template is immutable, but
+    /// its claims can be expanded. Only the first Pod's claim is looked up; the others count if the inventory already
+    /// has them.
+    fn smallest_claim(&self, template_name: &str) -> Option<Claim> {
         let pod = self.start.pod;
         let name = text(pod.object, "/metadata/name");
         if name.is_empty() || text(pod.object, "/kind") != "StatefulSet" {
@@ -110,7 +113,7 @@ impl Volumes<'_> {
         let number = |at: &str| json::at(pod.object, at).and_then(Value::as_u64);
         let first = number("/spec/ordinals/start").unwrap_or(0);
         let count = number("/spec/replicas").unwrap_or(1).clamp(1, MAX_CLAIMS);
-        let claim_of = |ordinal: u64| self.claim_ref(&format!("{template}-{name}-{ordinal}"));
+        let claim_of = |ordinal: u64| self.claim_ref(&format!("{template_name}-{name}-{ordinal}"));
         let mut claims = Vec::new();
         claims.extend(pod.inventory.object(&claim_of(first)).found());
         for ordinal in (first..first.saturating_add(count)).skip(1) {
@@ -121,12 +124,12 @@ impl Volumes<'_> {
     }
 }
 
-/// What a volume says of itself under this kind.
-fn source_of<'a>(volume: &'a Value, kind: &str) -> Option<&'a Value> {
-    volume.get(kind).filter(|source| !source.is_null())
+/// Returns a volume's source of the given type, such as `emptyDir`; `None` if it is absent or null.
+fn source_of<'a>(volume: &'a Value, volume_type: &str) -> Option<&'a Value> {
+    volume.get(volume_type).filter(|source| !source.is_null())
 }
 
-/// Whether a volume says what it is: the API server makes any other an emptyDir.
+/// Returns true if a volume declares a source. The API server defaults a volume without a source to an emptyDir.
 fn names_a_kind(volume: &Value) -> bool {
     let fields = volume.as_object().into_iter().flatten();
     fields.filter(|(field, source)| *field != "name" && !source.is_null()).count() > 0
