@@ -9,9 +9,9 @@ use crate::workload::flavours::Flavours;
 use crate::workload::image::{image_name, split_image, tag_numbers};
 use crate::workload::start::images::Images as _;
 
-/// The words in the makers' tags. Any other may be that of a local build.
+/// The non-numeric parts of official image tags. A tag with any other part may belong to a local build.
 const TAG_WORDS: [&str; 8] = ["", "latest", "alpine", "stretch", "buster", "bullseye", "bookworm", "trixie"];
-/// The beginnings of paths that configurations bring along from a host or from another image.
+/// Path prefixes that the official images lack, and that configurations copied from a host or another image use.
 const ABSENT: [&str; 19] = [
     "/data/",
     "/etc/certs",
@@ -34,13 +34,13 @@ const ABSENT: [&str; 19] = [
     "/var/run/redis",
 ];
 
-/// Returns true for `redis` and `valkey/valkey` under one of their makers' tags.
+/// Returns true for the images `redis` and `valkey/valkey` with an official tag.
 pub(super) fn is_stock_server(image: &str) -> bool {
-    let words = split_image(image).1.unwrap_or_default().split(['-', '.']);
-    let mut words = words.map(|word| word.trim_end_matches(|letter: char| letter.is_ascii_digit()));
+    let tag_parts = split_image(image).1.unwrap_or_default().split(['-', '.']);
+    let mut tag_parts = tag_parts.map(|tag_part| tag_part.trim_end_matches(|letter: char| letter.is_ascii_digit()));
     matches!(image_name(image), "redis" | "valkey")
         && is_official_image(image)
-        && words.all(|word| TAG_WORDS.contains(&word))
+        && tag_parts.all(|tag_part| TAG_WORDS.contains(&tag_part))
 }
 
 /// Returns true for Docker Hub's `busybox` and `alpine`, which init containers often run.
@@ -58,7 +58,7 @@ pub(super) fn lacks_path(image: &str, path: &str) -> bool {
         // The modules came with Redis 8.
         return image_name(image) == "valkey" || tag_numbers(image).next().is_some_and(|major| major < 8);
     }
-    Flavours.lacks(image, path) || ABSENT.iter().any(|start| path.starts_with(start))
+    Flavours.lacks(image, path) || ABSENT.iter().any(|prefix| path.starts_with(prefix))
 }
 
 /// Returns true if no folder of the image has a program of this name.
@@ -72,7 +72,7 @@ pub(super) fn lacks_program(image: &str, program: &str) -> bool {
         && match name {
             "bash" => is_alpine,
             "curl" | "envsubst" | "keydb-server" | "keydb-cli" | "redis-stack-server" => true,
-            // Valkey's image has links under Redis' names.
+            // Valkey's image has `redis-*` symlinks, but Redis' image has no `valkey-*` programs.
             "valkey-server" | "valkey-sentinel" | "valkey-cli" => image_name(image) == "redis",
             _ => false,
         }

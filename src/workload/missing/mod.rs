@@ -1,4 +1,5 @@
-//! The programs, files and folders that a Pod needs to start, and provably lacks. They are read on demand, not with the model.
+//! Finds the programs, files and folders that a Pod needs to start and provably lacks. This runs on demand, not while
+//! the model is built.
 
 mod image;
 mod paths;
@@ -26,7 +27,7 @@ use crate::redis::{Applied, Loaded, Stage};
 
 const TLS_FILES: [&str; 4] = ["tls-cert-file", "tls-key-file", "tls-ca-cert-file", "tls-dh-params-file"];
 
-/// Something that a container lacks.
+/// A program, file or folder that a container needs and lacks.
 pub(crate) struct MissingFile {
     pub(crate) container: String,
     pub(crate) needed_by: NeededBy,
@@ -41,14 +42,14 @@ pub(crate) enum NeededBy {
     Command,
     /// A start script that was written for Bitnami's image.
     BitnamiScript,
-    /// The probe with this field name.
+    /// The probe with this field name, such as `livenessProbe`.
     Probe(&'static str),
-    /// The server, as its configuration file or an `include`.
+    /// The server, which needs the file as its configuration file or for an `include`.
     Configuration,
     Directive(&'static str),
 }
 
-/// Lists the first thing that each container and init container lacks.
+/// Lists the first missing file of each container and init container.
 pub(crate) fn find_missing_files(workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Vec<MissingFile> {
     let recorder = Recorder::new(inventory);
     let Some(pod) = Pod::of_workload(object, &recorder, None).filter(|pod| !pod.is_injected()) else {
@@ -58,9 +59,9 @@ pub(crate) fn find_missing_files(workload: &Workload, object: &Value, inventory:
     let mut missing = Vec::new();
     for field in ["/spec/initContainers", "/spec/containers"] {
         for (index, container) in list(pod.template, field).iter().enumerate() {
-            let start = Startup::follow(&pod, (pod.template_at.join(field).key(index), container), &prepared);
-            let model = workload.containers.iter().find(|model| model.at == start.at);
-            let file = find_in_container(&start, model);
+            let startup = Startup::follow(&pod, (pod.template_at.join(field).key(index), container), &prepared);
+            let model = workload.containers.iter().find(|model| model.at == startup.at);
+            let file = find_in_container(&startup, model);
             if pod.meter.is_spent() {
                 return missing;
             }
@@ -70,71 +71,75 @@ pub(crate) fn find_missing_files(workload: &Workload, object: &Value, inventory:
     missing
 }
 
-/// `model` is `None` for an init container.
-fn find_in_container(start: &Startup, model: Option<&Container>) -> Option<MissingFile> {
-    if let Some(program) = find_in_entrypoint(start) {
-        return Some(MissingFile::of_program(start, NeededBy::Command, program));
+/// Returns the first file that a container lacks. `model` is `None` for an init container.
+fn find_in_container(startup: &Startup, model: Option<&Container>) -> Option<MissingFile> {
+    if let Some(program) = find_in_entrypoint(startup) {
+        return Some(MissingFile::of_program(startup, NeededBy::Command, program));
     }
     let model = model.filter(|model| model.role.is_redis() || model.role == Role::Unknown)?;
-    if let Some(script) = find_bitnami_script(start) {
-        return Some(MissingFile::of_program(start, NeededBy::BitnamiScript, script));
+    if let Some(script) = find_bitnami_script(startup) {
+        return Some(MissingFile::of_program(startup, NeededBy::BitnamiScript, script));
     }
-    if let Some(path) = &start.process.missing_script {
-        return Some(MissingFile::of_program(start, NeededBy::Command, find_file(start, &[], path)?));
+    if let Some(path) = &startup.process.missing_script {
+        return Some(MissingFile::of_program(startup, NeededBy::Command, find_file(startup, &[], path)?));
     }
-    let ways = &start.process.ways;
-    if ways.is_empty() || start.process.unseen.is_some() {
+    let start_commands = &startup.process.ways;
+    if start_commands.is_empty() || startup.process.unseen.is_some() {
         return None;
     }
-    // One way that works is enough.
-    let in_all_ways: Option<Vec<MissingFile>> = ways.iter().map(|way| find_in_way(start, way, model.role)).collect();
-    if let Some(files) = in_all_ways {
+    // A file is reported only if every possible start command lacks one.
+    let missing_in_all: Option<Vec<MissingFile>> =
+        start_commands.iter().map(|command| find_in_way(startup, command, model.role)).collect();
+    if let Some(files) = missing_in_all {
         return files.into_iter().next();
     }
     for probe in ["startupProbe", "readinessProbe", "livenessProbe"] {
-        if let Some(program) = find_in_command(start, ways, &words(&start.container[probe], "/exec/command")) {
-            return Some(MissingFile::of_program(start, NeededBy::Probe(probe), program));
+        if let Some(program) =
+            find_in_command(startup, start_commands, &words(&startup.container[probe], "/exec/command"))
+        {
+            return Some(MissingFile::of_program(startup, NeededBy::Probe(probe), program));
         }
     }
     None
 }
 
-fn find_in_way(start: &Startup, way: &StartCommand, role: Role) -> Option<MissingFile> {
+fn find_in_way(startup: &Startup, start_command: &StartCommand, role: Role) -> Option<MissingFile> {
     // Another image's entrypoint may change the command line.
-    if way.is_of_image || !(start.process.has_command || is_stock_server(text(start.container, "/image"))) {
+    if start_command.is_of_image || !(startup.process.has_command || is_stock_server(text(startup.container, "/image")))
+    {
         return None;
     }
-    let ways = std::slice::from_ref(way);
-    if start.process.scripted
-        && let Some(program) = find_program(start, ways, way.argv.first()?)
+    let commands = std::slice::from_ref(start_command);
+    if startup.process.scripted
+        && let Some(program) = find_program(startup, commands, start_command.argv.first()?)
     {
-        return Some(MissingFile::of_program(start, NeededBy::Command, program));
+        return Some(MissingFile::of_program(startup, NeededBy::Command, program));
     }
-    let read = LoadedWay::read(start, way, role == Role::Sentinel);
-    let container = text(start.container, "/name").to_owned();
-    for path in &read.loaded.files {
-        let Some(absence) = find_absence(start, ways, path) else { continue };
-        let unseen = read.loaded.unseen.iter().find(|unseen| unseen.path == *path).map(|unseen| &unseen.origin);
+    let config = LoadedWay::read(startup, start_command, role == Role::Sentinel);
+    let container = text(startup.container, "/name").to_owned();
+    for path in &config.loaded.files {
+        let Some(absence) = find_absence(startup, commands, path) else { continue };
+        let unseen = config.loaded.unseen.iter().find(|unseen| unseen.path == *path).map(|unseen| &unseen.origin);
         let unopened =
-            read.loaded.problems.iter().find(|problem| problem.stage == Stage::Open).map(|problem| &problem.origin);
+            config.loaded.problems.iter().find(|problem| problem.stage == Stage::Open).map(|problem| &problem.origin);
         let at = match unseen.or(unopened) {
-            Some(Some(include)) => read.places.of_origin(include),
-            _ => place_of_command(start),
+            Some(Some(include)) => config.places.of_origin(include),
+            _ => place_of_command(startup),
         };
-        // Options that were written into the same word may hold a password.
+        // The argument may contain options after the path, and those may include a password, so they are cut off.
         let path = path.split_once(char::is_whitespace).map_or(path.clone(), |(first, _)| format!("{first} …"));
         return Some(MissingFile { container, needed_by: NeededBy::Configuration, path, absence, at });
     }
     // A line that was not read may override the others.
-    if read.unseen().is_some() {
+    if config.unseen().is_some() {
         return None;
     }
-    for NamedPath { directive, line, path } in list_named_paths(&read.loaded) {
-        let Some(absence) = find_absence(start, ways, path) else { continue };
+    for NamedPath { directive, line, path } in list_named_paths(&config.loaded) {
+        let Some(absence) = find_absence(startup, commands, path) else { continue };
         if directive == "aclfile" && matches!(absence, Absence::WrongSubPath(_)) {
-            continue; // A folder reads as a file without users.
+            continue; // Redis reads a folder as an ACL file without users.
         }
-        let at = read.places.of_origin(&line.origin);
+        let at = config.places.of_origin(&line.origin);
         return Some(MissingFile {
             container,
             needed_by: NeededBy::Directive(directive),
@@ -143,9 +148,9 @@ fn find_in_way(start: &Startup, way: &StartCommand, role: Role) -> Option<Missin
             at,
         });
     }
-    let (path, origin) = read.missing_directory.as_ref()?;
-    let absence = find_absence(start, ways, path)?;
-    let at = read.places.of_origin(origin);
+    let (path, origin) = config.missing_directory.as_ref()?;
+    let absence = find_absence(startup, commands, path)?;
+    let at = config.places.of_origin(origin);
     Some(MissingFile { container, needed_by: NeededBy::Directive("dir"), path: path.clone(), absence, at })
 }
 
@@ -163,7 +168,7 @@ fn list_named_paths(loaded: &Loaded) -> Vec<NamedPath<'_>> {
     }
     let mut paths = Vec::new();
     for directive in directives {
-        // These two take effect line by line. Of the others the last line wins.
+        // Every `dir` and `loadmodule` line takes effect. For the other directives, the last line wins.
         let lines: Vec<&Applied> = match directive {
             "dir" | "loadmodule" => loaded.all(directive).collect(),
             _ => loaded.last(directive).into_iter().collect(),
@@ -183,20 +188,20 @@ fn first_word(line: &Applied) -> &str {
     line.words.first().and_then(|word| word.text()).unwrap_or_default()
 }
 
-fn place_of_command(start: &Startup) -> Place {
-    let field = if list(start.container, "/command").is_empty() { "args" } else { "command" };
-    Place::new(ObjectRef::of(start.pod.object), start.at.key(field))
+fn place_of_command(startup: &Startup) -> Place {
+    let field = if list(startup.container, "/command").is_empty() { "args" } else { "command" };
+    Place::new(ObjectRef::of(startup.pod.object), startup.at.key(field))
 }
 
 impl MissingFile {
-    fn of_program(start: &Startup, needed_by: NeededBy, program: MissingProgram) -> Self {
-        let mut at = place_of_command(start);
+    fn of_program(startup: &Startup, needed_by: NeededBy, program: MissingProgram) -> Self {
+        let mut at = place_of_command(startup);
         match needed_by {
-            NeededBy::Probe(probe) => at.at = start.at.key(probe),
-            NeededBy::BitnamiScript => at.at = start.at.key("image"),
+            NeededBy::Probe(probe) => at.at = startup.at.key(probe),
+            NeededBy::BitnamiScript => at.at = startup.at.key("image"),
             _ => {}
         }
-        let container = text(start.container, "/name").to_owned();
+        let container = text(startup.container, "/name").to_owned();
         Self { container, needed_by, path: program.name, absence: program.absence, at }
     }
 }

@@ -1,4 +1,4 @@
-//! Proof that a container has nothing at a path.
+//! Proves that a path does not exist in a container.
 
 use serde_json::Value;
 
@@ -14,87 +14,92 @@ use crate::workload::start::way::StartCommand;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Absence {
     NotInImage,
-    /// The volume of this name has no such file.
+    /// The volume with this name has no such file.
     NotInVolume(String),
     /// The mount's `subPath` names no file of this volume, so the kubelet mounts an empty folder.
     WrongSubPath(String),
-    /// A command line, an option or shell syntax stands where a program belongs.
+    /// A whole command line, an option or shell syntax is written in place of a program name.
     NoProgramName,
-    /// The file of a ConfigMap lacks the mode to be run.
+    /// The ConfigMap's file is mounted without an executable mode.
     NotExecutable,
 }
 
-/// Returns why nothing is at an absolute path once the scripts of `ways` have run; `None` if something may be there.
-pub(super) fn find_absence(start: &Startup, ways: &[StartCommand], path: &str) -> Option<Absence> {
+/// Returns the reason why an absolute path does not exist after the start scripts have run; `None` if it may exist.
+pub(super) fn find_absence(startup: &Startup, start_commands: &[StartCommand], path: &str) -> Option<Absence> {
     if !path.starts_with('/') || path.contains("..") || has_placeholder(path.as_bytes()) {
         return None;
     }
     let path = normalise(path);
     let inside = format!("{path}/");
-    // The runtime makes the folders above a mount, and the working directory.
-    let mounts = list(start.container, "/volumeMounts");
+    // The container runtime creates the working directory and the parent folders of each mount.
+    let mounts = list(startup.container, "/volumeMounts");
     if mounts.iter().any(|mount| text(mount, "/mountPath").trim_end_matches('/').starts_with(&inside))
-        || format!("{}/", text(start.container, "/workingDir")).starts_with(&inside)
+        || format!("{}/", text(startup.container, "/workingDir")).starts_with(&inside)
     {
         return None;
     }
-    let image = text(start.container, "/image");
-    let Some((_, mount, rest)) = start.mounts.mount(&path) else {
-        return (lacks_path(image, &path) && !may_be_made(start, ways, &path)).then_some(Absence::NotInImage);
+    let image = text(startup.container, "/image");
+    let Some((_, mount, rest)) = startup.mounts.mount(&path) else {
+        return (lacks_path(image, &path) && !may_be_made(startup, start_commands, &path))
+            .then_some(Absence::NotInImage);
     };
     let name = text(mount, "/name");
-    if start.pod.has_claim_template(name) {
+    if startup.pod.has_claim_template(name) {
         return None;
     }
-    if start.mounts.is_private_volume(&path) {
-        let is_empty = !rest.is_empty() && is_stock_server(image) && !may_be_made(start, ways, &path);
+    if startup.mounts.is_private_volume(&path) {
+        let is_empty = !rest.is_empty() && is_stock_server(image) && !may_be_made(startup, start_commands, &path);
         return is_empty.then_some(Absence::NotInVolume(name.to_owned()));
     }
-    let (_, inner) = start.mounts.place_in_volume(&path)?;
-    let inner = inner.trim_start_matches("./");
-    if inner.is_empty() || has_placeholder(inner.as_bytes()) || !lacks_file(start, start.pod.volume(name)?, inner) {
+    let (_, path_in_volume) = startup.mounts.place_in_volume(&path)?;
+    let path_in_volume = path_in_volume.trim_start_matches("./");
+    if path_in_volume.is_empty()
+        || has_placeholder(path_in_volume.as_bytes())
+        || !lacks_file(startup, startup.pod.volume(name)?, path_in_volume)
+    {
         return None;
     }
     Some(if rest.is_empty() { Absence::WrongSubPath(name.to_owned()) } else { Absence::NotInVolume(name.to_owned()) })
 }
 
-/// Returns true if a start script or a hook may have put something at a path.
-pub(super) fn may_be_made(start: &Startup, ways: &[StartCommand], path: &str) -> bool {
-    if ways.is_empty() {
+/// Returns true if a start script or a `postStart` hook may have created `path`.
+pub(super) fn may_be_made(startup: &Startup, start_commands: &[StartCommand], path: &str) -> bool {
+    if start_commands.is_empty() {
         return false;
     }
-    let words = said_by(start.pod, start.container);
-    let scripts = scripts_behind(start.pod, &words);
+    let words = said_by(startup.pod, startup.container);
+    let scripts = scripts_behind(startup.pod, &words);
     let mut texts = words.iter().map(String::as_str).chain(scripts.iter().map(|(_, script)| *script));
-    // The model does not record a folder that only the image's permissions may allow.
-    if texts.any(|script| script.contains("mkdir")) || !start.container["lifecycle"]["postStart"].is_null() {
+    // The model does not record a `mkdir` whose success depends on the image's permissions, so any `mkdir` counts.
+    if texts.any(|script| script.contains("mkdir")) || !startup.container["lifecycle"]["postStart"].is_null() {
         return true;
     }
-    let world = start.world();
+    let world = startup.world();
     let mut paths: Vec<&str> = path.match_indices('/').skip(1).filter_map(|(end, _)| path.get(..end)).collect();
     paths.push(path);
-    ways.iter().any(|way| {
-        way.files.unknown_changes().is_some() || paths.iter().any(|path| !way.files.is_untouched(path, &world))
+    start_commands.iter().any(|command| {
+        command.files.unknown_changes().is_some() || paths.iter().any(|path| !command.files.is_untouched(path, &world))
     })
 }
 
-/// Returns true if a volume, or a source of a projected one, is made of objects that give no such file or folder.
-fn lacks_file(start: &Startup, volume: &Value, inner: &str) -> bool {
+/// Returns true if the ConfigMaps and Secrets of a volume, or of one projected source, provably lack a file or folder.
+fn lacks_file(startup: &Startup, volume: &Value, path_in_volume: &str) -> bool {
     let sources = list(volume, "/projected/sources");
     if !sources.is_empty() {
-        return sources.iter().all(|source| lacks_file(start, source, inner));
+        return sources.iter().all(|source| lacks_file(startup, source, path_in_volume));
     }
     for (field, kind) in [("configMap", "ConfigMap"), ("secret", "Secret")] {
         let source = &volume[field];
         let Some(name) = source["name"].as_str().or(source["secretName"].as_str()) else { continue };
         let items = list(source, "/items");
         if items.is_empty() {
-            return Keys::find(start.pod.inventory, kind, start.pod.namespace, name)
-                .is_some_and(|keys| keys.lack(inner));
+            return Keys::find(startup.pod.inventory, kind, startup.pod.namespace, name)
+                .is_some_and(|keys| keys.lack(path_in_volume));
         }
         let mut paths = items.iter().map(|item| text(item, "/path").trim_start_matches("./"));
-        let folder = format!("{inner}/");
-        return !paths.any(|path| path == inner || path.starts_with(&folder) || has_placeholder(path.as_bytes()));
+        let folder = format!("{path_in_volume}/");
+        return !paths
+            .any(|path| path == path_in_volume || path.starts_with(&folder) || has_placeholder(path.as_bytes()));
     }
     false
 }
