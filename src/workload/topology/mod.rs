@@ -1,4 +1,4 @@
-//! How the servers of a release belong together, how its Pods are replaced, and its Sentinels.
+//! The topology of a workload's servers, its update strategy, and its Sentinels.
 
 use super::fact::{Fact, Setting};
 
@@ -8,10 +8,10 @@ mod watch;
 
 pub use self::watch::{Peer, Ties, find_ties};
 
-/// How the servers of a release belong together.
+/// The replication topology of the servers of a release.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Topology {
-    /// One server, or several that know nothing of each other.
+    /// One server, or several independent servers.
     Standalone,
     /// A master and replicas without Sentinels.
     Replication,
@@ -19,20 +19,20 @@ pub enum Topology {
     Sentinel,
     /// Redis Cluster.
     Cluster,
-    /// Could not be determined.
+    /// The topology could not be determined.
     Unknown,
 }
 
 impl Topology {
-    /// The one of several that says most of how servers belong together.
+    /// Returns the topology with the highest precedence: Cluster, then Sentinel, replication and standalone.
     pub(crate) fn strongest(topologies: impl Iterator<Item = Self>) -> Option<Self> {
         const FROM_STRONGEST: [Topology; 4] =
             [Topology::Cluster, Topology::Sentinel, Topology::Replication, Topology::Standalone];
-        let found: Vec<Self> = topologies.collect();
-        FROM_STRONGEST.into_iter().find(|topology| found.contains(topology))
+        let candidates: Vec<Self> = topologies.collect();
+        FROM_STRONGEST.into_iter().find(|topology| candidates.contains(topology))
     }
 
-    /// The name in the model's JSON.
+    /// Returns the topology's name in the model's JSON.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -45,14 +45,14 @@ impl Topology {
     }
 }
 
-/// How a Deployment replaces its Pods.
+/// The strategy by which a Deployment replaces its Pods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Strategy {
     /// The old Pods are gone before new ones start.
     Recreate,
-    /// Old and new Pods overlap; also where nothing is written.
+    /// Old and new Pods overlap. This is the default.
     Rolling {
-        /// Whether a new Pod starts before an old one is asked to stop: `maxSurge` above 0, 25% where unset.
+        /// True if a new Pod starts before an old Pod is stopped, that is, if `maxSurge` (25% by default) is above 0.
         surges: bool,
     },
 }
@@ -60,39 +60,41 @@ pub enum Strategy {
 /// The Sentinels of one workload.
 #[derive(Debug, Clone)]
 pub struct Sentinels {
-    /// Replicas times Sentinel containers; nothing where the workload does not say how many Pods there are (a Pod, a
-    /// DaemonSet, a number that is none).
+    /// The number of Sentinels: replicas times Sentinel containers. `None` if the number of Pods is unknown, as for a
+    /// bare Pod, a DaemonSet or an invalid `spec.replicas`.
     pub count: Option<u64>,
-    /// The effective quorum for the first master that they watch, with its place.
+    /// The effective quorum for the first monitored master, with its place.
     pub quorum: Fact<Setting<u64>>,
-    /// The masters that they watch, as far as they are written out.
+    /// The monitored masters that the Sentinels' configuration names explicitly.
     pub masters: Vec<WatchedMaster>,
 }
 
 /// A master that Sentinels watch.
 #[derive(Debug, Clone)]
 pub struct WatchedMaster {
-    /// Its name among Sentinels.
+    /// The master's name in `sentinel monitor`.
     pub name: String,
-    /// Its host.
+    /// The master's host.
     pub host: String,
-    /// How many Sentinels have to agree that it is down.
+    /// The number of Sentinels that have to agree that the master is down.
     pub quorum: Setting<u64>,
-    /// How many Sentinels beside those of this workload the configuration names.
+    /// The number of Sentinels outside this workload that the configuration lists for this master.
     pub(crate) named: u64,
-    /// How many those of other workloads are that watch it too; nothing where one of these does not say how many Pods it has.
+    /// The number of Sentinels in other workloads that monitor this master; `None` if such a workload's Pod count is
+    /// unknown.
     pub(crate) fellows: Option<u64>,
 }
 
 impl Sentinels {
-    /// How many Sentinels are known to watch one of their masters: there may be more, elsewhere or yet to come.
+    /// Returns the number of Sentinels known to monitor `master`. More may exist elsewhere, or be created later.
     #[must_use]
     pub fn known_for(&self, master: &WatchedMaster) -> Option<u64> {
-        // What is named may be another workload's.
+        // The Sentinels listed in the configuration may be those of the other workloads, so the two counts are not
+        // added.
         Some(self.count?.saturating_add(master.named.max(master.fellows?)))
     }
 
-    /// The fewest that are known to watch any of their masters.
+    /// Returns the smallest number of Sentinels known to monitor any one master.
     #[must_use]
     pub fn known(&self) -> Option<u64> {
         if self.masters.is_empty() {

@@ -1,4 +1,4 @@
-//! The topology of a container and of its workload, from the configuration, the image and the environment.
+//! Reads the topology of a container and of its workload from the configuration, the image and the environment.
 
 use super::{Sentinels, Topology, WatchedMaster};
 use crate::needs::Needs;
@@ -9,18 +9,18 @@ use crate::workload::fact::{Fact, Setting};
 use crate::workload::flavours;
 use crate::workload::start::Startup;
 
-/// What one server container says of the topology; `read` is what it reads.
-pub(crate) fn read_server_topology(start: &Startup, read: &Read) -> Topology {
-    let said = flavours::topology(start);
-    if read.ways.iter().any(enables_cluster) || said == Some(Topology::Cluster) {
+/// Returns the topology that one server container implies. `reading` is the configuration that the server loads.
+pub(crate) fn read_server_topology(startup: &Startup, reading: &Read) -> Topology {
+    let from_flavour = flavours::topology(startup);
+    if reading.ways.iter().any(enables_cluster) || from_flavour == Some(Topology::Cluster) {
         return Topology::Cluster;
     }
-    let follows = read.ways.iter().any(|way| way.loaded.last("replicaof").is_some_and(names_master))
-        || start.process.ways.iter().any(|way| follows_by_option(&way.argv));
-    match said {
-        _ if follows => Topology::Replication,
+    let is_replica = reading.ways.iter().any(|config| config.loaded.last("replicaof").is_some_and(names_master))
+        || startup.process.ways.iter().any(|command| follows_by_option(&command.argv));
+    match from_flavour {
+        _ if is_replica => Topology::Replication,
         Some(topology) => topology,
-        None if read.config.unseen.is_some() => Topology::Unknown,
+        None if reading.config.unseen.is_some() => Topology::Unknown,
         None => Topology::Standalone,
     }
 }
@@ -42,40 +42,40 @@ fn is_no_one<'w>(mut words: impl Iterator<Item = &'w str>) -> bool {
     ["no", "one"].iter().all(|expected| words.next().is_some_and(|word| word.eq_ignore_ascii_case(expected)))
 }
 
-fn enables_cluster(way: &LoadedWay) -> bool {
-    way.loaded.last("cluster-enabled").is_some_and(is_yes)
+fn enables_cluster(config: &LoadedWay) -> bool {
+    config.loaded.last("cluster-enabled").is_some_and(is_yes)
 }
 
 fn is_yes(applied: &Applied) -> bool {
     applied.words.first().and_then(|word| word.text()).is_some_and(|word| word.eq_ignore_ascii_case("yes"))
 }
 
-/// Masters of one configuration that are kept: nobody runs as many.
+/// The maximum number of masters that are read from one Sentinel configuration. No real setup has this many.
 const MAX_MASTERS: usize = 256;
 
-/// The Sentinels of a workload of this name; `read` is what the first of them reads.
-pub(crate) fn read_sentinels(name: &str, count: Option<u64>, read: &Read) -> Sentinels {
-    let masters = read.ways.first().map(|way| read_masters(name, way)).unwrap_or_default();
-    let is_alike = read.are_alike(|loaded| {
+/// Builds the model of a workload's Sentinels from the configuration of its first Sentinel container.
+pub(crate) fn read_sentinels(workload_name: &str, sentinel_count: Option<u64>, reading: &Read) -> Sentinels {
+    let masters = reading.ways.first().map(|first| read_masters(workload_name, first)).unwrap_or_default();
+    let is_alike = reading.are_alike(|loaded| {
         let monitors = loaded.sentinel_monitors().into_iter();
         monitors.map(|monitor| (monitor.name, monitor.quorum)).collect::<Vec<_>>()
     });
-    let quorum = match (&read.config.unseen, masters.first()) {
-        (_, Some(_)) if !is_alike => Fact::Unknown(distinguish_ways(&read.ways)),
+    let quorum = match (&reading.config.unseen, masters.first()) {
+        (_, Some(_)) if !is_alike => Fact::Unknown(distinguish_ways(&reading.ways)),
         (None, Some(master)) => Fact::Set(master.quorum.clone()),
         (Some(needs), _) => Fact::Unknown(needs.clone()),
         (None, None) => Fact::Unknown(Needs::thing("the `sentinel monitor` line, which is written at startup")),
     };
-    Sentinels { count, quorum, masters }
+    Sentinels { count: sentinel_count, quorum, masters }
 }
 
-fn read_masters(workload: &str, way: &LoadedWay) -> Vec<WatchedMaster> {
-    let known = way.loaded.known_sentinels();
+fn read_masters(workload_name: &str, config: &LoadedWay) -> Vec<WatchedMaster> {
+    let known = config.loaded.known_sentinels();
     let mut masters = Vec::new();
-    for monitor in way.loaded.sentinel_monitors().into_iter().take(MAX_MASTERS) {
-        let origin = way.places.of_origin(&monitor.origin);
+    for monitor in config.loaded.sentinel_monitors().into_iter().take(MAX_MASTERS) {
+        let origin = config.places.of_origin(&monitor.origin);
         let hosts = known.get(&monitor.name).into_iter().flatten();
-        let others = hosts.filter(|host| !has_placeholder(host.as_bytes()) && !is_pod_of(workload, host)).count();
+        let others = hosts.filter(|host| !has_placeholder(host.as_bytes()) && !is_pod_of(workload_name, host)).count();
         masters.push(WatchedMaster {
             name: monitor.name,
             host: monitor.host,
@@ -87,9 +87,9 @@ fn read_masters(workload: &str, way: &LoadedWay) -> Vec<WatchedMaster> {
     masters
 }
 
-/// Whether a host is a Pod of the workload by its name: `cart-0`, `cart-0.cart.shop.svc`.
-fn is_pod_of(workload: &str, host: &str) -> bool {
-    host.strip_prefix(workload).is_some_and(|rest| rest.starts_with('-'))
+/// Returns true if a host is named like a Pod of the workload: `cart-0` or `cart-0.cart.shop.svc` for `cart`.
+fn is_pod_of(workload_name: &str, host: &str) -> bool {
+    host.strip_prefix(workload_name).is_some_and(|rest| rest.starts_with('-'))
 }
 
 #[cfg(test)]
@@ -103,7 +103,7 @@ mod tests {
     use crate::workload::model::Workload;
 
     #[test]
-    fn a_server_that_follows_no_one_stands_alone() {
+    fn treats_replicaof_no_one_as_standalone() {
         let by_host = "if [ $(hostname) = a-0 ]; then M='no one'; else M='a-0.a 6379'; fi; redis-server --replicaof $M";
         for (conf, script, topology) in [
             ("replicaof no one", "redis-server /conf/redis.conf", Standalone),

@@ -1,4 +1,4 @@
-//! The master that a server follows from its start.
+//! Finds the master that a server replicates from at startup.
 
 use crate::redis::has_placeholder;
 use crate::workload::config::Config;
@@ -8,25 +8,29 @@ use crate::workload::model::{Container, Workload};
 use super::Topology;
 
 impl Config {
-    /// Lists the master's host for each way to start; `None` for a way that starts a master.
+    /// Lists the master's host for each possible start command; `None` for a command that starts the server as a
+    /// master.
     pub(crate) fn master_hosts(&self) -> impl Iterator<Item = Option<&str>> {
-        self.directives.ways.iter().map(|way| master_host(way).or(self.master_from_environment.as_deref()))
+        self.directives
+            .ways
+            .iter()
+            .map(|loaded_config| master_host(loaded_config).or(self.master_from_environment.as_deref()))
     }
 }
 
-fn master_host(way: &LoadedWay) -> Option<&str> {
-    let host = way.loaded.last("replicaof")?.words.first()?.text()?;
+fn master_host(loaded_config: &LoadedWay) -> Option<&str> {
+    let host = loaded_config.loaded.last("replicaof")?.words.first()?.text()?;
     (!host.eq_ignore_ascii_case("no")).then_some(host)
 }
 
 impl Workload {
-    /// Whether a server is a replica from its start, or may become one in a failover.
+    /// Returns true if a server starts as a replica, or may become a replica in a failover.
     pub(crate) fn may_be_replica(&self, server: &Container) -> bool {
         let follows = server.config.as_ref().is_some_and(|config| config.master_hosts().any(|host| host.is_some()));
         follows || self.sentinels.is_some() || self.topology == Topology::Cluster
     }
 
-    /// Whether a server always starts as a replica of another workload, and no known Sentinel may promote it.
+    /// Returns true if a server always starts as a replica of another workload, and no known Sentinel may promote it.
     pub(crate) fn is_plain_replica(&self, server: &Container) -> bool {
         let Some(config) = server.config.as_ref().filter(|_| self.topology == Topology::Replication) else {
             return false;
@@ -34,7 +38,8 @@ impl Workload {
         config.master_hosts().all(|host| host.is_some_and(|host| !self.is_own_pod(host)))
     }
 
-    /// Whether its servers follow a master, and neither follow nor announce a Pod's name under this Service.
+    /// Returns true if the servers replicate from a master, and neither the master's host nor an announced address may
+    /// be a Pod's DNS name under `service`.
     pub(crate) fn follows_without_pod_names(&self, service: &str) -> bool {
         let mut follows = false;
         for config in self.servers().filter_map(|server| server.config.as_ref()) {
@@ -58,13 +63,13 @@ impl Workload {
     }
 }
 
-/// Returns the StatefulSet in a Pod's name: `cart` of `cart-0`.
-pub(super) fn set_of_pod(name: &str) -> Option<&str> {
-    let (set, ordinal) = name.rsplit_once('-')?;
+/// Returns the StatefulSet's name within a Pod's name: `cart` for `cart-0`.
+pub(super) fn set_of_pod(pod_name: &str) -> Option<&str> {
+    let (set, ordinal) = pod_name.rsplit_once('-')?;
     ordinal.parse::<u32>().is_ok().then_some(set)
 }
 
-/// Whether a host may be `<pod>.<service>`, once its placeholders are filled in.
+/// Returns true if a host may be `<pod>.<service>` once its placeholders are filled in.
 fn may_be_pod_name(host: &str, service: &str) -> bool {
     let mut labels = host.split('.');
     let first = labels.next().unwrap_or_default();
@@ -72,7 +77,7 @@ fn may_be_pod_name(host: &str, service: &str) -> bool {
     is_open(first) || (set_of_pod(first).is_some() && is_under_service)
 }
 
-fn is_open(label: &str) -> bool {
-    // A dot inside a placeholder cuts it in two.
-    has_placeholder(label.as_bytes()) || label.contains(['{', '<', '$'])
+fn is_open(dns_label: &str) -> bool {
+    // The host was split at dots, so a label may contain only part of a placeholder.
+    has_placeholder(dns_label.as_bytes()) || dns_label.contains(['{', '<', '$'])
 }
