@@ -1,55 +1,57 @@
-//! What the running servers of a workload say of themselves, as data: whoever asks them puts it into [`Workload::live`].
-//! Nothing is known where nobody asked.
+//! The replies of a workload's running servers, as data. The caller that queries the servers stores the replies in
+//! [`Workload::live`], which otherwise stays empty.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-/// The slots of a Redis Cluster.
+/// The number of hash slots in a Redis Cluster.
 pub const SLOTS: u16 = 16_384;
 
 /// One running server or Sentinel.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct LiveServer {
-    /// Its Pod, or the address at which it was asked.
+    /// The name of the server's Pod, or the address at which the server was queried.
     pub name: String,
-    /// Its container; empty where that is not known.
+    /// The name of the server's container; empty if unknown.
     pub container: String,
-    /// The memory limit in bytes that holds now, which a resize in place may have changed since the Pod was made.
+    /// The current memory limit in bytes, which an in-place resize may have changed since the Pod was created.
     pub limit_bytes: Option<u64>,
-    /// What it said.
+    /// The server's replies.
     pub answers: Answers,
 }
 
-/// What a server said. What it was not asked, or would not say, is not there.
+/// The replies of one server. A command that was not sent, or that the server refused, leaves its field empty.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Answers {
-    /// `CONFIG GET`, of the directives that its configuration sets.
+    /// The reply to `CONFIG GET` for the directives that the server's configuration sets.
     pub config: Fields,
-    /// `INFO`.
+    /// The reply to `INFO`.
     pub info: Fields,
-    /// `LATENCY LATEST`: by the event, the longest time that it took, in milliseconds.
+    /// The reply to `LATENCY LATEST`: the longest latency of each event, in milliseconds.
     pub pauses: Fields,
-    /// `CLUSTER INFO`.
+    /// The reply to `CLUSTER INFO`.
     pub cluster: Fields,
-    /// The slots that a master serves which is online, by `CLUSTER SHARDS`.
+    /// The hash slots that an online master serves, according to `CLUSTER SHARDS`.
     pub served_slots: Option<Vec<RangeInclusive<u16>>>,
-    /// `SENTINEL MASTERS`, each with what `SENTINEL CKQUORUM` says as the field `ckquorum`.
+    /// The reply to `SENTINEL MASTERS`. Each master has the reply to `SENTINEL CKQUORUM` in the field `ckquorum`.
     pub masters: Vec<Fields>,
 }
 
-/// A server that started less than so many seconds ago may not have found its peers yet.
+/// A server that started less than this many seconds ago may not have found its peers yet.
 const FRESH_SECONDS: u64 = 10;
-/// A healthy replica acknowledges each second.
+/// The seconds without an acknowledgement after which a replica counts as silent. A healthy replica acknowledges each
+/// second.
 const SILENT_SECONDS: u64 = 10;
-/// Stands in for `INFO` where the server refused the connection for `maxclients`. No server writes a name with a colon.
+/// A synthetic `INFO` field, set if the server refused the connection because of `maxclients`. No real field has a
+/// colon in its name.
 const OUT_OF_CONNECTIONS: &str = "plimsoll:out_of_connections";
 
-/// A replica that is behind, as its master sees it.
+/// A replica that lags behind, according to its master's `INFO`.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct LaggingReplica {
-    /// Seconds since its last acknowledgement.
+    /// The seconds since the replica's last acknowledgement.
     pub(crate) seconds: u64,
-    /// Bytes that it has not acknowledged.
+    /// The bytes that the replica has not acknowledged.
     pub(crate) bytes: u64,
 }
 
@@ -60,7 +62,7 @@ impl LaggingReplica {
 }
 
 impl Answers {
-    /// Records that the server refused the connection with `max number of clients reached`.
+    /// Returns the replies of a server that refused the connection with `max number of clients reached`.
     pub(crate) fn out_of_connections() -> Self {
         Self { info: Fields::from_iter([(OUT_OF_CONNECTIONS.to_owned(), String::new())]), ..Self::default() }
     }
@@ -88,7 +90,8 @@ impl Answers {
             && self.info.number("loading").unwrap_or(0) == 0
     }
 
-    /// Returns true for a replica whose link is down and has never been up: the time is -1 then.
+    /// Returns true for a replica whose link has never been up. Redis then reports `master_link_down_since_seconds` as
+    /// -1.
     pub(crate) fn has_never_synced(&self) -> bool {
         self.is_link_down() && self.info.number("master_link_down_since_seconds").is_none()
     }
@@ -104,7 +107,7 @@ impl Answers {
         replicas.filter(|replica| find_part(replica, "state") == Some(state)).collect()
     }
 
-    /// Lists the online replicas that are silent, or lack more than the backlog holds.
+    /// Lists the online replicas that have stopped acknowledging, or that lag by more than the replication backlog.
     pub(crate) fn lagging_replicas(&self) -> Vec<LaggingReplica> {
         let sizes = self.info.number("master_repl_offset").zip(self.info.number("repl_backlog_size"));
         let Some((sent, backlog)) = sizes else { return Vec::new() };
@@ -122,28 +125,28 @@ impl Answers {
     }
 }
 
-fn find_part<'a>(text: &'a str, name: &str) -> Option<&'a str> {
-    text.split(',').find_map(|part| part.strip_prefix(name)?.strip_prefix('='))
+fn find_part<'a>(replica_info: &'a str, attribute: &str) -> Option<&'a str> {
+    replica_info.split(',').find_map(|pair| pair.strip_prefix(attribute)?.strip_prefix('='))
 }
 
-/// Fields by their names, as a server writes them.
+/// The fields of a server's reply, by name.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Fields(BTreeMap<String, String>);
 
 impl Fields {
-    /// The text of a field.
+    /// Returns the value of a field as text.
     #[must_use]
     pub fn text(&self, name: &str) -> Option<&str> {
         self.0.get(name).map(String::as_str)
     }
 
-    /// A field that is a whole number from 0.
+    /// Returns the value of a field if it is a non-negative integer.
     #[must_use]
     pub fn number(&self, name: &str) -> Option<u64> {
         self.text(name)?.parse().ok()
     }
 
-    /// All fields, by name.
+    /// Iterates over the names and values of all fields, sorted by name.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
         self.0.iter().map(|(name, value)| (name.as_str(), value.as_str()))
     }

@@ -1,4 +1,4 @@
-//! A workload of which running servers were asked.
+//! The methods of `Workload` that deal with its running servers.
 
 use super::fact::Fact;
 use super::flavours::Flavour;
@@ -10,11 +10,11 @@ use super::unknown_fact::{FactName, UnknownFact};
 use crate::kubernetes::{ObjectRef, Pointer};
 use crate::needs::Needs;
 
-/// The kind of a server that nobody knows more of than its address.
+/// The pseudo-kind of a workload that stands for a server known only by its address.
 pub(crate) const LONE_SERVER: &str = "Server";
 
 impl Workload {
-    /// A server of which no object is known, only what it says.
+    /// Returns an empty model for a server that is known only by its address, without a Kubernetes object.
     #[must_use]
     pub fn of_address(address: &str) -> Self {
         Self {
@@ -39,13 +39,13 @@ impl Workload {
         }
     }
 
-    /// The container that a running server belongs to, where one is known.
+    /// Returns the container that a running server belongs to, if known.
     #[must_use]
     pub fn container_of(&self, server: &LiveServer) -> Option<&Container> {
         self.containers.iter().find(|container| container.name == server.container)
     }
 
-    /// Says that running servers could not be asked, and what that would take.
+    /// Records that running servers could not be queried. `needs` names the missing input.
     pub fn add_unasked(&mut self, needs: Needs) {
         match self.unknown.iter_mut().find(|unknown| unknown.fact == FactName::Live) {
             Some(unknown) => unknown.needs = Needs::Reported(format!("{}; {needs}", unknown.needs).into()),

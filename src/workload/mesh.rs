@@ -1,4 +1,4 @@
-//! Probes that a service mesh has pointed at its sidecar, which then probes the server with a time limit of its own.
+//! Probes that a service mesh has redirected to its sidecar, which then probes the server with its own timeout.
 //!
 //! Sources: Istio, "Health Checking of Istio Services"; Kuma's application probe proxy; Open Service Mesh's injector;
 //! consul-k8s, `transparent-proxy-overwrite-probes`.
@@ -13,15 +13,15 @@ use crate::kubernetes::{Pointer, json, list, text};
 const ISTIO: &str = "Istio";
 const KUMA: &str = "Kuma";
 
-/// The variable of Istio's sidecar that holds the original probes as JSON, by their new paths.
+/// The environment variable of Istio's sidecar that contains the original probes as JSON, keyed by their new paths.
 const ISTIO_PROBES: &str = "ISTIO_KUBE_APP_PROBERS";
-/// Bytes of it that are parsed. No budget counts this.
+/// The largest value of `ISTIO_PROBES` that is parsed, in bytes. The work budget does not cover this parsing.
 const MAX_BYTES: usize = 16 << 10;
 /// The header in which Kuma keeps the original timeout.
 const KUMA_TIMEOUT: &str = "x-kuma-probes-timeout";
 
 impl Probe {
-    /// Names the mesh that has rewritten this probe, if one has.
+    /// Returns the name of the service mesh that has rewritten this probe, if any.
     pub(crate) fn mesh(&self) -> Option<&'static str> {
         let get = json::at(&self.declared, "/httpGet")?;
         let first = text(get, "/path").split('/').nth(1).unwrap_or_default();
@@ -36,7 +36,7 @@ impl Probe {
     }
 }
 
-/// Gives each rewritten probe the time limit that its mesh keeps, where that can be read.
+/// Sets the inner timeout of each rewritten probe to the timeout that its mesh uses, if that can be read.
 pub(super) fn add_mesh_timeouts(containers: &mut [Container], object: &Value) {
     if !containers.iter().flat_map(|container| container.probes.declared()).any(|(_, probe)| probe.mesh().is_some()) {
         return;
@@ -44,18 +44,22 @@ pub(super) fn add_mesh_timeouts(containers: &mut [Container], object: &Value) {
     let istio = read_istio_probes(containers, object);
     for Container { probes, .. } in containers {
         for probe in [&mut probes.liveness, &mut probes.readiness, &mut probes.startup].into_iter().flatten() {
-            let kept = match probe.mesh() {
+            let mesh_timeout = match probe.mesh() {
                 Some(ISTIO) => istio.as_ref().and_then(|(originals, at)| istio_timeout(probe, originals, at)),
                 Some(KUMA) => kuma_timeout(probe),
                 _ => continue,
             };
-            probe.inner =
-                kept.map(|(seconds, at)| InnerTimeout { seconds, at, before: String::new(), after: String::new() });
+            probe.inner = mesh_timeout.map(|(seconds, at)| InnerTimeout {
+                seconds,
+                at,
+                before: String::new(),
+                after: String::new(),
+            });
         }
     }
 }
 
-/// Returns the original probes and the place of their variable.
+/// Returns the original probes that Istio saved, and the path of the environment variable that contains them.
 fn read_istio_probes(containers: &[Container], object: &Value) -> Option<(Value, Pointer)> {
     for container in containers {
         let variables = list(container.at.find(object)?, "/env");
@@ -66,9 +70,9 @@ fn read_istio_probes(containers: &[Container], object: &Value) -> Option<(Value,
     None
 }
 
-fn istio_timeout(probe: &Probe, originals: &Value, at: &Pointer) -> Option<(i64, Pointer)> {
-    let seconds = originals.get(text(&probe.declared, "/httpGet/path"))?.get("timeoutSeconds")?.as_i64()?;
-    (seconds > 0).then(|| (seconds, at.clone()))
+fn istio_timeout(probe: &Probe, original_probes: &Value, variable_at: &Pointer) -> Option<(i64, Pointer)> {
+    let seconds = original_probes.get(text(&probe.declared, "/httpGet/path"))?.get("timeoutSeconds")?.as_i64()?;
+    (seconds > 0).then(|| (seconds, variable_at.clone()))
 }
 
 fn kuma_timeout(probe: &Probe) -> Option<(i64, Pointer)> {
@@ -76,7 +80,8 @@ fn kuma_timeout(probe: &Probe) -> Option<(i64, Pointer)> {
     let header = headers.find(|header| text(header, "/name").eq_ignore_ascii_case(KUMA_TIMEOUT));
     let seconds = match header {
         Some(header) => text(header, "/value").parse::<u16>().ok()?,
-        // Its probe proxy then waits one second. An HTTP probe may be one of its older listener, which has no such limit.
+        // Without the header, Kuma's probe proxy waits one second. An HTTP probe may instead go through Kuma's older
+        // listener, which has no such timeout.
         None if text(&probe.declared, "/httpGet/path").starts_with("/tcp/") => 1,
         None => return None,
     };

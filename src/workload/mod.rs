@@ -1,8 +1,8 @@
 //! Builds the model of a Redis workload: its containers and their roles, its topology, its memory, and its effective
 //! configuration with the origin of each value.
 //!
-//! [`Workload::read`] is the entry. It reads JSON trees, trusts no shape and never fails: what is absurd counts as unset,
-//! what can't be seen is unknown and says what it needs. No rule lives here.
+//! [`Workload::read`] is the entry point. It accepts JSON of any shape and never fails: an invalid value counts as
+//! unset, and a value that can't be read is unknown and names its missing input. This module contains no rules.
 
 mod assumed_facts;
 mod assumption;

@@ -1,5 +1,5 @@
-//! The normalised model of one Redis workload: what the rules read. Every value says where it comes from, and what
-//! could not be seen is unknown, never left out.
+//! The normalised model of one Redis workload, which the rules read. Every value records its origin. A value that could
+//! not be read is marked as unknown, never omitted.
 
 use serde_json::Value;
 
@@ -20,46 +20,48 @@ use crate::needs::Needs;
 /// One workload that runs Redis servers or Sentinels.
 #[derive(Debug, Clone)]
 pub struct Workload {
-    /// Its name.
+    /// The kind, namespace and name of the workload's object.
     pub object: ObjectRef,
-    /// Who made its manifest.
+    /// The chart, operator or image family that produced the manifest, as recognised by its shape.
     pub flavour: Flavour,
-    /// How its servers belong together.
+    /// The topology of the servers, such as standalone or Redis Cluster.
     pub topology: Topology,
-    /// `spec.replicas`, 1 where that is unset; unset for a DaemonSet or a bare Pod, unknown where it is not a number.
+    /// `spec.replicas`, which defaults to 1. Unset for a DaemonSet or a bare Pod, and unknown if it is not a number.
     pub replicas: Fact<u64>,
-    /// Where the Pod template is: `/spec/template` (the root for a bare Pod).
+    /// The path of the Pod template, such as `/spec/template`; the root for a bare Pod.
     pub template: Pointer,
     /// The memory of the whole Pod, which its containers share.
     pub pod_memory: PodMemory,
     /// All containers and native sidecars, in order. Ordinary init containers are left out.
     pub containers: Vec<Container>,
-    /// How a Deployment replaces its Pods; nothing for other kinds.
+    /// The update strategy of a Deployment; `None` for other kinds.
     pub strategy: Option<Strategy>,
-    /// `spec.serviceName`, for StatefulSets.
+    /// The Service that a StatefulSet names in `spec.serviceName`; `None` for other kinds.
     pub governing: Option<GoverningService>,
-    /// The Sentinels of this workload; nothing where it runs none.
+    /// The Sentinels of this workload; `None` if it runs none.
     pub sentinels: Option<Sentinels>,
-    /// The workload whose Sentinels watch its servers, where that is another one.
+    /// The other workload whose Sentinels monitor this workload's servers, if any.
     pub watched_by: Option<ObjectRef>,
-    /// The PodDisruptionBudgets that cover the Pods; unset where none does, and for a single Pod.
+    /// The PodDisruptionBudgets that cover the Pods; unset if there are none, and for a single Pod.
     pub disruption_budgets: Fact<Vec<ObjectRef>>,
-    /// Whether the manifest is tracked by a GitOps tool, by its labels or annotations.
+    /// The name of the GitOps tool that tracks the manifest, according to its labels or annotations.
     pub gitops: Option<&'static str>,
-    /// The kind of the operator's resource that owns it: then that is what a user can edit, and this is never patched.
+    /// The kind of the Redis operator's custom resource that owns this workload, if any. Users edit that resource, so
+    /// Plimsoll never patches the workload.
     pub operator: Option<String>,
-    /// What could not be seen.
+    /// The facts that could not be determined.
     pub unknown: Vec<UnknownFact>,
-    /// Everything that was looked at, or should be: what a door has to fetch.
+    /// The look-ups that the model depends on, answered or not. A door has to fetch them.
     pub references: Vec<Lookup>,
-    /// What its running servers say, where somebody asked them.
+    /// The replies of the running servers; empty unless they were queried.
     pub live: Vec<LiveServer>,
-    /// Whether its review ended, or had no budget left, while it was read: see [`Reading::is_cut_short`](super::Reading::is_cut_short).
+    /// True if the review ended or ran out of budget while this model was built: see
+    /// [`Reading::is_cut_short`](super::Reading::is_cut_short).
     pub is_cut_short: bool,
 }
 
 impl Workload {
-    /// Frees the parts that only rules read. A report holds the models of thousands of workloads.
+    /// Frees the data that only rules read, because a report keeps the models of thousands of workloads in memory.
     pub(crate) fn shrink_for_report(&mut self) {
         for container in &mut self.containers {
             container.probes = Probes::default();
@@ -79,12 +81,13 @@ impl Workload {
         self.containers.iter().filter(|container| container.role.is_redis())
     }
 
-    /// Returns true if it runs Dragonfly and no Redis. Only Dragonfly's rules judge it, and nothing patches it.
+    /// Returns true if the workload runs Dragonfly and no Redis. Only the Dragonfly rules judge such a workload, and it
+    /// is never patched.
     pub(crate) fn is_dragonfly(&self) -> bool {
         self.flavour.name() == dragonfly::NAME
     }
 
-    /// About how much memory it takes with its findings, in bytes.
+    /// Estimates the memory that this model and its findings use, in bytes.
     #[must_use]
     pub fn size(&self) -> usize {
         const SERVER: usize = 8 << 10;
@@ -93,21 +96,21 @@ impl Workload {
         servers + 2 * size_of_val(&*self.containers) + self.references.iter().map(Lookup::size).sum::<usize>()
     }
 
-    /// A place in the workload's own object.
+    /// Returns the place at path `at` in the workload's own object.
     #[must_use]
     pub fn place(&self, at: Pointer) -> Place {
         Place::new(self.object.clone(), at)
     }
 }
 
-/// One container.
+/// The model of one container or native sidecar.
 #[derive(Debug, Clone)]
 pub struct Container {
-    /// Its name.
+    /// The container's name.
     pub name: String,
-    /// What it does.
+    /// The container's role, such as server, Sentinel or exporter.
     pub role: Role,
-    /// Where it is: `/spec/template/spec/containers/0`.
+    /// The container's path in the object, such as `/spec/template/spec/containers/0`.
     pub at: Pointer,
     /// The image as written.
     pub image: String,
@@ -115,44 +118,47 @@ pub struct Container {
     pub memory: Memory,
     /// The probes as declared.
     pub probes: Probes,
-    /// What the process reads at start; nothing for containers that are neither server nor Sentinel.
+    /// The configuration that the process starts with; `None` unless the container is a server or a Sentinel.
     pub config: Option<Config>,
-    /// Where the server writes its data set; nothing for containers that run no server.
+    /// The directory and volume that the server writes its data set to; `None` if the container runs no server.
     pub storage: Option<Storage>,
-    /// Whether words at the end of `args` reach the program: no shell or script is in between.
+    /// True if arguments appended to `args` reach the program, with no shell or script in between.
     pub hands_on_args: bool,
-    /// How a directive reaches this server; of one directive [`Container::delivery_of`] knows more.
+    /// The default delivery for directives to this server. [`Container::delivery_of`] gives it for a specific
+    /// directive.
     pub delivery: Delivery,
 }
 
-/// How a directive reaches a server: the one place where it takes effect and wins.
+/// The place to write a directive so that it takes effect and overrides the server's other settings.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Delivery {
-    /// Two words at the end of `args`.
+    /// The directive's name and value are appended to `args`.
     Args,
-    /// Two words in an environment variable that the image's entrypoint appends, such as `REDIS_EXTRA_FLAGS`.
+    /// The directive goes into this environment variable, such as `REDIS_EXTRA_FLAGS`, which the image's entrypoint
+    /// appends to the command line.
     Env(String),
-    /// The mounted folder of configuration files is swapped for one in which the winning file ends in our line.
+    /// The mounted configuration folder is replaced with an overlay, in which the file that is read last ends with
+    /// Plimsoll's directive.
     Overlay(Overlay),
-    /// Plimsoll has no place to write: a human must choose; the text says why, and where the line belongs.
+    /// Plimsoll has no place to write the directive. The text tells the user why, and where to add it by hand.
     Display(String),
-    /// The start could not be followed, and what it would take.
+    /// The container's startup could not be analysed without this missing input.
     Unknown(Needs),
 }
 
-/// What the overlay needs to know; `patch` builds it.
+/// The inputs from which the `patch` module builds an overlay.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Overlay {
-    /// The volume that is mounted, by the user's name.
+    /// The name of the user's volume that the overlay replaces.
     pub volume: String,
     /// The volume as the user wrote it.
     pub source: Value,
-    /// The mount in the server container.
+    /// The path of the `volumeMounts` entry in the server container.
     pub mount: Pointer,
-    /// Its `mountPath`.
+    /// The `mountPath` of the volume mount.
     pub mount_path: String,
-    /// The ConfigMap.
+    /// The name of the ConfigMap that the user's volume mounts.
     pub config_map: String,
-    /// The key whose file is read last.
+    /// The ConfigMap key of the configuration file that the server reads last.
     pub key: String,
 }

@@ -1,7 +1,7 @@
-//! Models that were read before, by the names of their objects.
+//! A cache of workload models, keyed by the name of the object.
 //!
-//! A review reads the same workload again and again: before and after its look-ups, with its fixes, at the other hook, and
-//! the next time that somebody applies it.
+//! The same workload is read many times: before and after its look-ups, with its fixes applied, in both webhooks, and
+//! again on the next apply.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -13,12 +13,13 @@ use super::reading::Reading;
 use super::start::script_cache::ScriptCache;
 use crate::kubernetes::{Inventory, ObjectRef};
 
-/// Bytes of what is kept, all together.
+/// The maximum total size of the cached models, in bytes.
 const MAX_BYTES: usize = 5 << 20;
-/// Models that are kept of one object: as it was and as it is sent, before and after its look-ups, with and without fixes.
+/// The maximum number of models cached for one object: stored and received, before and after its look-ups, with and
+/// without fixes.
 const MAX_OF_OBJECT: usize = 8;
 
-/// The models that were read last, bounded in memory.
+/// A least-recently-used cache of workload models, bounded in memory.
 #[derive(Debug, Default)]
 pub struct ModelCache {
     entries: Mutex<Entries>,
@@ -33,7 +34,7 @@ struct Entries {
     clock: u64,
 }
 
-/// The models of one object, the last one first.
+/// The cached models of one object, newest first.
 #[derive(Debug, Default)]
 struct OfObject {
     models: Vec<Arc<CachedModel>>,
@@ -41,7 +42,7 @@ struct OfObject {
 }
 
 impl ModelCache {
-    /// What reading an object comes to, where a cached model holds for it.
+    /// Returns the result of reading `object` if a cached model is still valid for it.
     pub(super) fn recall(&self, object: &Value, inventory: &dyn Inventory) -> Option<Reading> {
         let models = self.lock().models_of(&ObjectRef::of(object));
         models.iter().find_map(|model| model.recall(object, inventory))
@@ -64,23 +65,23 @@ impl ModelCache {
 impl Entries {
     fn models_of(&mut self, name: &ObjectRef) -> Vec<Arc<CachedModel>> {
         self.clock += 1;
-        let Some(found) = self.objects.get_mut(name) else { return Vec::new() };
-        found.used = self.clock;
-        found.models.clone()
+        let Some(entry) = self.objects.get_mut(name) else { return Vec::new() };
+        entry.used = self.clock;
+        entry.models.clone()
     }
 
     /// Adds a model, evicting the least recently used objects.
     fn insert(&mut self, name: ObjectRef, model: CachedModel) {
         self.bytes += model.bytes;
         self.clock += 1;
-        let found = self.objects.entry(name).or_default();
-        found.used = self.clock;
-        found.models.insert(0, Arc::new(model));
-        if found.models.len() > MAX_OF_OBJECT {
-            self.bytes -= found.models.pop().map_or(0, |oldest| oldest.bytes);
+        let entry = self.objects.entry(name).or_default();
+        entry.used = self.clock;
+        entry.models.insert(0, Arc::new(model));
+        if entry.models.len() > MAX_OF_OBJECT {
+            self.bytes -= entry.models.pop().map_or(0, |oldest| oldest.bytes);
         }
         while self.bytes > MAX_BYTES {
-            let oldest = self.objects.iter().min_by_key(|(_, found)| found.used).map(|(name, _)| name.clone());
+            let oldest = self.objects.iter().min_by_key(|(_, entry)| entry.used).map(|(name, _)| name.clone());
             let Some(removed) = oldest.and_then(|name| self.objects.remove(&name)) else { return };
             self.bytes -= removed.models.iter().map(|model| model.bytes).sum::<usize>();
         }
@@ -96,7 +97,7 @@ mod tests {
     use crate::kubernetes::Snapshot;
     use crate::workload::Surroundings;
 
-    fn set(name: &str, limit: &str) -> Arc<Value> {
+    fn stateful_set(name: &str, limit: &str) -> Arc<Value> {
         Arc::new(json!({
             "apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": name, "namespace": "a"},
             "spec": {"replicas": 1, "template": {"spec": {
@@ -110,7 +111,7 @@ mod tests {
         }))
     }
 
-    fn with_config(text: &str) -> Snapshot {
+    fn snapshot_with_config(text: &str) -> Snapshot {
         let mut snapshot = Snapshot::new();
         snapshot.insert_object(Arc::new(json!({
             "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "config", "namespace": "a"},
@@ -120,20 +121,20 @@ mod tests {
     }
 
     #[test]
-    fn a_model_is_cached_as_long_as_all_that_it_was_read_from_is_the_same() {
+    fn reuses_a_model_while_its_inputs_are_unchanged() {
         let cache = ModelCache::default();
-        let (object, config) = (set("a", "1Gi"), with_config("maxmemory 1mb"));
+        let (object, config) = (stateful_set("a", "1Gi"), snapshot_with_config("maxmemory 1mb"));
         assert!(cache.recall(&object, &config).is_none());
         let read = Surroundings::new(&config, &cache).read(&object);
         assert!(matches!(read, Reading::Workload(_)));
-        assert!(cache.recall(&object, &with_config("maxmemory 1mb")).is_some());
-        assert!(cache.recall(&set("a", "2Gi"), &config).is_some());
+        assert!(cache.recall(&object, &snapshot_with_config("maxmemory 1mb")).is_some());
+        assert!(cache.recall(&stateful_set("a", "2Gi"), &config).is_some());
         let mut scaled = object.clone();
         Arc::make_mut(&mut scaled)["spec"]["replicas"] = json!(2);
         for (object, inventory) in [
             (&scaled, &config),
-            (&set("b", "1Gi"), &config),
-            (&object, &with_config("maxmemory 2mb")),
+            (&stateful_set("b", "1Gi"), &config),
+            (&object, &snapshot_with_config("maxmemory 2mb")),
             (&object, &Snapshot::new()),
         ] {
             assert!(cache.recall(object, inventory).is_none(), "{object}");
@@ -141,9 +142,9 @@ mod tests {
     }
 
     #[test]
-    fn what_a_review_had_no_time_for_is_not_kept() {
+    fn does_not_cache_a_model_that_was_cut_short() {
         let cache = ModelCache::default();
-        let (object, config) = (set("a", "1Gi"), with_config("maxmemory 1mb"));
+        let (object, config) = (stateful_set("a", "1Gi"), snapshot_with_config("maxmemory 1mb"));
         let mut late = config.clone();
         let budget = Budget::default();
         budget.end();
@@ -155,33 +156,34 @@ mod tests {
     }
 
     #[test]
-    fn what_was_not_asked_for_the_longest_makes_room() {
+    fn evicts_the_least_recently_used_object() {
         let cache = ModelCache::default();
-        let config = with_config(&format!("# {}", "x".repeat(100_000)));
+        let config = snapshot_with_config(&format!("# {}", "x".repeat(100_000)));
         let surroundings = Surroundings::new(&config, &cache);
-        let first = set("0", "1Gi");
+        let first = stateful_set("0", "1Gi");
         for index in 0..200 {
-            let _ = surroundings.read(&set(&index.to_string(), "1Gi"));
+            let _ = surroundings.read(&stateful_set(&index.to_string(), "1Gi"));
             assert!(cache.recall(&first, &config).is_some(), "{index}");
         }
-        assert!(cache.recall(&set("1", "1Gi"), &config).is_none());
-        assert!(cache.recall(&set("199", "1Gi"), &config).is_some());
+        assert!(cache.recall(&stateful_set("1", "1Gi"), &config).is_none());
+        assert!(cache.recall(&stateful_set("199", "1Gi"), &config).is_some());
         let Entries { objects, bytes, .. } = &*cache.lock();
         assert!((MAX_BYTES / 2..=MAX_BYTES).contains(bytes), "{bytes}");
-        let kept = objects.values().flat_map(|found| &found.models);
+        let kept = objects.values().flat_map(|entry| &entry.models);
         assert_eq!(kept.map(|model| model.bytes).sum::<usize>(), *bytes);
     }
 
     #[test]
-    fn what_a_configuration_makes_of_little_text_counts() {
+    fn counts_the_size_of_the_parsed_configuration() {
         let cache = ModelCache::default();
-        let _ = Surroundings::new(&with_config(&"hz 1\n".repeat(2000)), &cache).read(&set("a", "1Gi"));
+        let _ =
+            Surroundings::new(&snapshot_with_config(&"hz 1\n".repeat(2000)), &cache).read(&stateful_set("a", "1Gi"));
         assert!(cache.lock().bytes > 200_000, "{}", cache.lock().bytes);
     }
 
     #[test]
-    fn containers_count_however_little_is_written_of_them() {
-        let (cache, mut object) = (ModelCache::default(), set("a", "1Gi"));
+    fn counts_the_size_of_empty_containers() {
+        let (cache, mut object) = (ModelCache::default(), stateful_set("a", "1Gi"));
         Arc::make_mut(&mut object)["spec"]["template"]["spec"]["containers"]
             .as_array_mut()
             .unwrap()
@@ -194,10 +196,10 @@ mod tests {
     fn cached_scripts_never_use_up_the_budget_of_a_reading() {
         let cache = ModelCache::default();
         let script = format!("{}test -f /etc/redis/a; exec redis-server --maxmemory 1mb", "true; ".repeat(30));
-        let mut object = set("a", "1Gi");
+        let mut object = stateful_set("a", "1Gi");
         Arc::make_mut(&mut object)["spec"]["template"]["spec"]["containers"][0]["command"] =
             json!(["sh", "-c", script]);
-        // Each earlier run is checked against the last file, and each check decodes it.
+        // Each cached run is validated against the last and largest file, and each validation decodes that file.
         for length in [1, 2, 3, 4, 130_000] {
             let mut snapshot = Snapshot::new();
             snapshot.insert_object(Arc::new(json!({

@@ -1,27 +1,28 @@
-//! In what two versions of an object differ, as far as its model goes.
+//! Classifies the difference between two versions of an object by its effect on the model.
 
 use serde_json::{Map, Value};
 
 use crate::kubernetes::{json, list, text};
 
-/// The fields of a container that say nothing of what it runs, but for the command of a probe without its numbers.
+/// The container fields that don't affect how the server starts. The exception is a probe's command, in which only
+/// numbers may change.
 pub(super) const RESOURCE_FIELDS: [&str; 4] = ["resources", "livenessProbe", "readinessProbe", "startupProbe"];
 
-/// The fields of an object's metadata that an API server sets between the two hooks, or changes with every update.
+/// The metadata fields that the API server sets between the two webhooks, or changes with every update.
 const BOOKKEEPING: [&str; 5] = ["creationTimestamp", "generation", "managedFields", "resourceVersion", "uid"];
 
-/// In what two versions of an object differ.
+/// The extent to which two versions of an object differ, from least to most.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Likeness {
-    /// In nothing that is read.
+    /// No field that the model reads differs.
     Same,
-    /// Only in the resources of containers, and in when and how often their probes ask.
+    /// Only the resources of containers and the settings of their probes, such as timing, differ.
     Amounts,
-    /// In more.
+    /// Other fields differ too, so the model has to be built again.
     Other,
 }
 
-/// In what two versions of an object differ.
+/// Returns the extent to which two versions of an object differ in the fields that the model reads.
 pub(super) fn compare(before: &Value, after: &Value) -> Likeness {
     if std::ptr::eq(before, after) {
         return Likeness::Same;
@@ -29,19 +30,19 @@ pub(super) fn compare(before: &Value, after: &Value) -> Likeness {
     compare_at(if text(after, "/kind") == "Pod" { Level::Pod } else { Level::Object }, before, after)
 }
 
-/// Whether an environment variable holds an amount of the container.
+/// Returns true if an environment variable of the container is set from a `resourceFieldRef`.
 pub(super) fn has_resource_field(container: &Value) -> bool {
     list(container, "/env").iter().any(|entry| json::at(entry, "/valueFrom/resourceFieldRef").is_some())
 }
 
-/// The position of two values in an object.
+/// The section of an object in which two compared values lie.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Level {
     Object,
     Metadata,
-    /// Those of a workload. Plimsoll's own are ignored: the mark comes with every patch.
+    /// The annotations of a workload. Plimsoll's own are ignored, because every patch changes the mark.
     Annotations,
-    /// A Pod is its own template, so that its scripts may read any annotation.
+    /// The root of a bare Pod. A Pod is its own template, so its scripts may read any annotation.
     Pod,
     PodMetadata,
     Container,
@@ -51,7 +52,7 @@ enum Level {
 }
 
 impl Level {
-    /// Whether a field has no effect on the model.
+    /// Returns true if the field `key` of this section has no effect on the model.
     fn leaves_out(self, key: &str) -> bool {
         match self {
             Self::Object | Self::Pod => key == "status",
@@ -61,14 +62,14 @@ impl Level {
         }
     }
 
-    /// The level of what a field holds.
+    /// Returns the section that the value of the field `key` belongs to.
     fn of_field(self, key: &str, value: &Value) -> Self {
         match (self, key) {
             (Self::Object, "metadata") => Self::Metadata,
             (Self::Pod, "metadata") => Self::PodMetadata,
             (Self::Metadata, "annotations") => Self::Annotations,
             (Self::Container, _) if RESOURCE_FIELDS.contains(&key) => Self::Amount,
-            // It may change the server's configuration.
+            // A probe's command may change the server's configuration.
             (Self::Amount, "exec") | (Self::ProbeCommand, _) => Self::ProbeCommand,
             (Self::Container, _) => Self::Below,
             (Self::Amount, _) => Self::Amount,
@@ -77,7 +78,7 @@ impl Level {
         }
     }
 
-    /// What it means that only one version has this value.
+    /// Classifies a value of this section that only one of the two versions has.
     fn difference(self, value: &Value) -> Likeness {
         if let (Self::Annotations, Value::Object(annotations)) = (self, value) {
             return compare_maps(self, annotations, &Map::new());
@@ -87,23 +88,23 @@ impl Level {
     }
 }
 
-fn compare_at(level: Level, before: &Value, after: &Value) -> Likeness {
+fn compare_at(section: Level, before: &Value, after: &Value) -> Likeness {
     match (before, after) {
-        (Value::Object(before), Value::Object(after)) => compare_maps(level, before, after),
+        (Value::Object(before), Value::Object(after)) => compare_maps(section, before, after),
         (Value::Array(before), Value::Array(after)) if before.len() == after.len() => {
-            pick_strongest(before.iter().zip(after).map(|(before, after)| compare_at(level, before, after)))
+            pick_strongest(before.iter().zip(after).map(|(before, after)| compare_at(section, before, after)))
         }
         _ if before == after => Likeness::Same,
         (Value::String(before), Value::String(after))
-            if level == Level::ProbeCommand && say_the_same(before, after) =>
+            if section == Level::ProbeCommand && say_the_same(before, after) =>
         {
             Likeness::Amounts
         }
-        _ => level.difference(before).max(level.difference(after)),
+        _ => section.difference(before).max(section.difference(after)),
     }
 }
 
-/// Whether two commands of a probe differ in numbers alone: how long it waits, or how often it asks.
+/// Returns true if two probe commands differ only in numbers, such as a timeout or a retry count.
 fn say_the_same(before: &str, after: &str) -> bool {
     let is_number = |word: &str| !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_digit());
     let mut pairs = before.split(' ').zip(after.split(' '));
@@ -111,36 +112,36 @@ fn say_the_same(before: &str, after: &str) -> bool {
         && pairs.all(|(before, after)| before == after || is_number(before) && is_number(after))
 }
 
-fn compare_maps(level: Level, before: &Map<String, Value>, after: &Map<String, Value>) -> Likeness {
-    let found =
-        pick_strongest(json::pairs(before, after).map(|(key, value, other)| compare_field(level, key, value, other)));
-    // Where every field of one is in the other, and both have as many, none was added.
-    let is_whole = level == Level::Below && before.len() == after.len();
-    if found == Likeness::Other || is_whole {
-        return found;
+fn compare_maps(section: Level, before: &Map<String, Value>, after: &Map<String, Value>) -> Likeness {
+    let difference =
+        pick_strongest(json::pairs(before, after).map(|(key, value, other)| compare_field(section, key, value, other)));
+    // If every field of `before` is in `after` and both have as many fields, no field was added.
+    let has_same_fields = section == Level::Below && before.len() == after.len();
+    if difference == Likeness::Other || has_same_fields {
+        return difference;
     }
     let added = json::pairs(after, before).filter(|(_, _, other)| other.is_none());
-    found.max(pick_strongest(added.map(|(key, value, _)| compare_field(level, key, value, None))))
+    difference.max(pick_strongest(added.map(|(key, value, _)| compare_field(section, key, value, None))))
 }
 
-/// What a field comes to, beside the one of the same name; nothing where there is none.
-fn compare_field(level: Level, key: &str, value: &Value, other: Option<&Value>) -> Likeness {
-    if level.leaves_out(key) || (!value.is_object() && !value.is_array() && other == Some(value)) {
+/// Compares the field `key` of one version with `other`, its value in the other version, which is `None` if absent.
+fn compare_field(section: Level, key: &str, value: &Value, other: Option<&Value>) -> Likeness {
+    if section.leaves_out(key) || (!value.is_object() && !value.is_array() && other == Some(value)) {
         return Likeness::Same;
     }
-    let within = level.of_field(key, value);
-    other.map_or_else(|| within.difference(value), |other| compare_at(within, value, other))
+    let child_section = section.of_field(key, value);
+    other.map_or_else(|| child_section.difference(value), |other| compare_at(child_section, value, other))
 }
 
-fn pick_strongest(found: impl Iterator<Item = Likeness>) -> Likeness {
-    let mut strongest = Likeness::Same;
-    for likeness in found {
-        strongest = strongest.max(likeness);
-        if strongest == Likeness::Other {
+fn pick_strongest(differences: impl Iterator<Item = Likeness>) -> Likeness {
+    let mut largest = Likeness::Same;
+    for difference in differences {
+        largest = largest.max(difference);
+        if largest == Likeness::Other {
             break;
         }
     }
-    strongest
+    largest
 }
 
 #[cfg(test)]
@@ -149,7 +150,7 @@ mod tests {
 
     use super::*;
 
-    fn set(container: &Value) -> Value {
+    fn stateful_set(container: &Value) -> Value {
         json!({
             "apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "a", "generation": 1},
             "spec": {"template": {
@@ -159,8 +160,9 @@ mod tests {
     }
 
     #[test]
-    fn distinguishes_amounts_from_what_a_container_runs() {
-        let before = set(&json!({"name": "a", "readinessProbe": {"exec": {"command": ["ping"]}, "timeoutSeconds": 1}}));
+    fn distinguishes_resource_and_probe_changes_from_other_changes() {
+        let before =
+            stateful_set(&json!({"name": "a", "readinessProbe": {"exec": {"command": ["ping"]}, "timeoutSeconds": 1}}));
         for (container, likeness) in [
             (
                 json!({"name": "a", "readinessProbe": {"exec": {"command": ["ping"]}, "timeoutSeconds": 1}}),
@@ -182,14 +184,14 @@ mod tests {
                 Likeness::Other,
             ),
         ] {
-            let after = set(&container);
+            let after = stateful_set(&container);
             assert_eq!((compare(&before, &after), compare(&after, &before)), (likeness, likeness), "{container}");
         }
     }
 
     #[test]
-    fn the_numbers_of_a_probes_command_are_amounts() {
-        let probe = |words: &str| set(&json!({"livenessProbe": {"exec": {"command": ["sh", "-c", words]}}}));
+    fn treats_numbers_in_a_probe_command_as_probe_settings() {
+        let probe = |words: &str| stateful_set(&json!({"livenessProbe": {"exec": {"command": ["sh", "-c", words]}}}));
         for (before, after, likeness) in [
             ("/health/ping.sh 1", "/health/ping.sh 5", Likeness::Amounts),
             ("timeout 1 redis-cli ping", "timeout 15 redis-cli ping", Likeness::Amounts),
@@ -202,14 +204,14 @@ mod tests {
     }
 
     #[test]
-    fn what_an_api_server_counts_is_never_read() {
-        let before = set(&json!({"name": "a"}));
+    fn ignores_status_and_server_set_metadata() {
+        let before = stateful_set(&json!({"name": "a"}));
         let mut after = before.clone();
         after["metadata"]["generation"] = json!(2);
         after["metadata"]["managedFields"] = json!([{"manager": "kubectl"}]);
         after["status"] = json!({"readyReplicas": 1});
         assert_eq!(compare(&before, &after), Likeness::Same);
-        // As many fields as before, if others.
+        // This version has as many metadata fields as `before`, but different ones.
         let mut other = before.clone();
         other["metadata"].as_object_mut().unwrap().remove("generation");
         other["metadata"]["labels"] = json!({"helm.toolkit.fluxcd.io/name": "a"});
@@ -220,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn our_own_annotations_are_read_only_of_a_pod() {
+    fn ignores_plimsoll_annotations_except_on_a_pod() {
         for (kind, key, likeness) in [
             ("StatefulSet", "plimsoll.dev/applied", Likeness::Same),
             ("StatefulSet", "argocd.argoproj.io/tracking-id", Likeness::Other),

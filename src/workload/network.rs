@@ -9,38 +9,38 @@ use super::long_names::shorten_name;
 use crate::kubernetes::{Inventory, ObjectRef, Seen, json, list, member, text};
 use crate::needs::Needs;
 
-/// How many of the ports that prevent a headless Service are kept. One is enough to prevent it.
+/// The maximum number of remapped or unresolved ports that are recorded. One is enough to rule out a headless Service.
 const MAX_PORTS: usize = 16;
 
 /// The governing Service of a StatefulSet.
 #[derive(Debug, Clone)]
 pub struct GoverningService {
-    /// `spec.serviceName`; empty where unset.
+    /// `spec.serviceName`; empty if unset.
     pub name: String,
-    /// The Service; unset where none is named, and where there is none of that name.
+    /// The named Service; unset if `spec.serviceName` is empty or no such Service exists.
     pub service: Fact<Service>,
-    /// Another headless Service of the namespace whose selector equals the template's needs, by name.
+    /// The name of another headless Service in the namespace that selects the same Pods.
     pub other_headless: Option<String>,
 }
 
-/// A Service, as far as rules need it.
+/// The fields of a Service that rules read.
 #[derive(Debug, Clone)]
 pub struct Service {
-    /// Its name.
+    /// The Service's namespace and name.
     pub object: ObjectRef,
-    /// Whether `clusterIP` is `None`.
+    /// True if the Service has `clusterIP: None`.
     pub headless: bool,
-    /// Whether it exists, or is given, with a cluster IP that can no longer be changed.
+    /// True if the Service has a cluster IP, which can no longer be changed.
     pub allocated: bool,
-    /// Why it can't be headless, worded to follow its name: only a Service of type `ClusterIP` can.
+    /// The reason why the Service can't be headless, as a phrase that follows its name, such as `is of type NodePort`.
     pub exposed: Option<String>,
-    /// Ports whose number differs from their target: a headless Service ignores the mapping. Texts like `6379 -> 6380`.
+    /// The ports that differ from their `targetPort`, as in `6379 -> 6380`. A headless Service ignores such a mapping.
     pub mapped_ports: Vec<String>,
     /// Named target ports that could not be resolved through the Pod template.
     pub unresolved_ports: Vec<String>,
 }
 
-/// What `spec.serviceName` names; nothing for other kinds.
+/// Reads the Service that a StatefulSet names in `spec.serviceName`; `None` for other kinds.
 pub(crate) fn read_governing_service(
     object: &Value,
     namespace: &str,
@@ -55,25 +55,25 @@ pub(crate) fn read_governing_service(
     }
     let service_ref = ObjectRef::new("v1", "Service", namespace, &name);
     let service = match inventory.service(namespace, &name) {
-        Seen::Found(found) => Fact::Set(read_service(service_ref, found, object)),
+        Seen::Found(manifest) => Fact::Set(read_service(service_ref, manifest, object)),
         Seen::Absent => Fact::Unset,
         Seen::Unknown(_) => Fact::Unknown(Needs::object(service_ref)),
     };
     Some(GoverningService { name, service, other_headless: None })
 }
 
-fn read_service(reference: ObjectRef, found: &Value, workload: &Value) -> Service {
-    let ip = text(found, "/spec/clusterIP");
+fn read_service(reference: ObjectRef, manifest: &Value, workload: &Value) -> Service {
+    let ip = text(manifest, "/spec/clusterIP");
     let mut service = Service {
         object: reference,
         headless: ip == "None",
         allocated: !ip.is_empty() && ip != "None",
-        exposed: describe_exposure(found).or_else(|| variable_in_use(found, workload)),
+        exposed: describe_exposure(manifest).or_else(|| variable_in_use(manifest, workload)),
         mapped_ports: Vec::new(),
         unresolved_ports: Vec::new(),
     };
     let named = read_named_ports(workload);
-    for port in list(found, "/spec/ports") {
+    for port in list(manifest, "/spec/ports") {
         if service.mapped_ports.len() + service.unresolved_ports.len() == MAX_PORTS {
             break;
         }
@@ -93,7 +93,7 @@ fn read_service(reference: ObjectRef, found: &Value, workload: &Value) -> Servic
     service
 }
 
-/// What a Service does for clients outside of the cluster, which a headless one can't.
+/// Describes how a Service is exposed outside the cluster, which a headless Service can't be; `None` if it is not.
 fn describe_exposure(service: &Value) -> Option<String> {
     match text(service, "/spec/type") {
         "" | "ClusterIP" if list(service, "/spec/externalIPs").is_empty() => None,
@@ -102,14 +102,15 @@ fn describe_exposure(service: &Value) -> Option<String> {
     }
 }
 
-/// The variable with the cluster IP, where the workload speaks of it: the kubelet sets none for a headless Service.
+/// Describes the workload's use of the Service's `…_SERVICE_HOST` variable, if any. The kubelet does not set that
+/// variable for a headless Service.
 fn variable_in_use(service: &Value, workload: &Value) -> Option<String> {
     let ip = text(service, "/spec/clusterIP");
     let variable = format!("{}_SERVICE_HOST", text(service, "/metadata/name").to_uppercase().replace('-', "_"));
     (ip != "None" && json::mentions(workload, &variable)).then(|| format!("gives its Pods ${variable}"))
 }
 
-/// The numbers of the ports of the Pod template, by name; the first of each name.
+/// Returns the container ports of the Pod template by name. If a name repeats, the first port wins.
 fn read_named_ports(workload: &Value) -> BTreeMap<&str, i64> {
     let containers = list(workload, "/spec/template/spec/containers").iter();
     let containers = containers.chain(list(workload, "/spec/template/spec/initContainers"));

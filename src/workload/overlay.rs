@@ -1,6 +1,6 @@
-//! The overlay: how a directive reaches a server whose start script decides, without touching its ConfigMap. The mounted
-//! folder of configuration files is swapped for a projected volume in which the file that is read last is an annotation
-//! of the Pod template. Here is whether that can be done; `patch` does it.
+//! Decides if an overlay is possible; the `patch` module builds it. An overlay delivers a directive to a server that a
+//! script starts, without changing the ConfigMap. It replaces the mounted configuration folder with a projected volume,
+//! in which the file that is read last comes from an annotation of the Pod template.
 
 use serde_json::Value;
 use sha2::{Digest, Sha256};
@@ -13,16 +13,16 @@ use super::start::filesystem::Mounts;
 use crate::kubernetes::{Seen, field, list, text};
 use crate::shell::{ANY_FILE, Dialect, Fragment, Pattern, Text};
 
-/// The annotation of the Pod template that holds the file that is read last.
+/// The Pod template annotation that contains the overlay's configuration file, which the server reads last.
 pub const OVERLAY_ANNOTATION: &str = "plimsoll.dev/maxmemory-conf";
 
-/// The folder of our volume that holds the user's own file, which ours includes.
+/// The folder in the overlay volume that contains the user's own file, which Plimsoll's file includes.
 pub const OVERLAY_FOLDER: &str = "plimsoll";
 
 const NAME_LIMIT: usize = 63;
 const SUFFIX: &str = "-plimsoll";
 
-/// Why there can't be an overlay, and what to do instead.
+/// The reason why an overlay is impossible. Each message also tells the user what to do instead.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum OverlayError {
     #[error("the start script starts the server with different files: write the line into each of them")]
@@ -43,7 +43,7 @@ pub(crate) enum OverlayError {
     MissingKey { name: String, key: String },
 }
 
-/// The name of our volume beside the user's: at most 63 characters, cut with a hash.
+/// Returns the name of the overlay volume for the user's volume. A name over 63 characters is shortened with a hash.
 #[must_use]
 pub fn overlay_volume_name(volume: &str) -> String {
     let plain = format!("{volume}{SUFFIX}");
@@ -55,7 +55,7 @@ pub fn overlay_volume_name(volume: &str) -> String {
     format!("{kept}-{digest}{SUFFIX}")
 }
 
-/// Whether a volume is ours: only one of ours projects our annotation.
+/// Returns true if a volume is an overlay, that is, if it projects [`OVERLAY_ANNOTATION`].
 #[must_use]
 pub fn is_overlay_volume(volume: &Value) -> bool {
     let path = format!("metadata.annotations['{OVERLAY_ANNOTATION}']");
@@ -67,21 +67,21 @@ pub fn is_overlay_volume(volume: &Value) -> bool {
     false
 }
 
-/// The overlay, where its conditions hold: a folder of one ConfigMap, mounted whole into the one server container, that
-/// holds the file which is read last. The folder may be an overlay of ours already.
-pub(crate) fn overlay(start: &Startup, read: &Read, servers: usize) -> Result<Overlay, OverlayError> {
-    let Startup { mounts, at, .. } = start;
-    if servers > 1 {
+/// Returns the overlay for a server, or the reason why none is possible. The Pod must have one server, and the file
+/// that is read last must be in a ConfigMap that is mounted as a whole folder. That folder may already be an overlay.
+pub(crate) fn overlay(startup: &Startup, reading: &Read, server_count: usize) -> Result<Overlay, OverlayError> {
+    let Startup { mounts, at, .. } = startup;
+    if server_count > 1 {
         return Err(OverlayError::SeveralServers);
     }
-    let path = last_file(start, read)?;
-    if start.process.searched.iter().any(|searched| finds_overlay(searched, &path)) {
+    let path = last_file(startup, reading)?;
+    if startup.process.searched.iter().any(|searched| finds_overlay(searched, &path)) {
         return Err(OverlayError::ReadByScript { path });
     }
-    // What the server is given may be a copy.
-    let given = read.ways.iter().filter_map(|way| way.loaded.files.last());
-    for path in given.chain([&path]) {
-        if let Some(who) = reads_beside(&start.world(), path) {
+    // The file that the server loads may be a copy of the mounted file, so both paths are checked.
+    let loaded_files = reading.ways.iter().filter_map(|path_config| path_config.loaded.files.last());
+    for path in loaded_files.chain([&path]) {
+        if let Some(who) = reads_beside(&startup.world(), path) {
             return Err(OverlayError::ReadByOther { who, path: path.clone() });
         }
     }
@@ -111,7 +111,8 @@ pub(crate) fn overlay(start: &Startup, read: &Read, servers: usize) -> Result<Ov
     })
 }
 
-/// Whether a file includes others by a pattern of folders, which our own folder may match.
+/// Returns true if a file of the ConfigMap has an `include` with a glob in its folder, which may match the overlay's
+/// folder.
 pub(super) fn includes_folders(config_map: &Value) -> bool {
     let files = config_map.get("data").and_then(Value::as_object).into_iter().flatten();
     let mut lines = files.filter_map(|(_, file)| file.as_str()).flat_map(str::lines);
@@ -122,29 +123,29 @@ pub(super) fn includes_folders(config_map: &Value) -> bool {
     })
 }
 
-/// Whether a command that looks at a path, or at what a pattern names, finds something else once there is an overlay in the
-/// place of this file: its text, and our folder beside it.
-fn finds_overlay(searched: &str, path: &str) -> bool {
-    let folder = path.rsplit_once('/').map_or("/", |(folder, _)| folder);
-    // The kubelet's own way to the file.
-    let direct = searched.replace("/..data", "");
+/// Returns true if a script that reads the path or glob `read_by_script` would get a different result once an overlay
+/// replaces `config_file`. The overlay changes the file's text and adds a folder beside it.
+fn finds_overlay(read_by_script: &str, config_file: &str) -> bool {
+    let folder = config_file.rsplit_once('/').map_or("/", |(folder, _)| folder);
+    // The kubelet also exposes each mounted file under `..data`.
+    let direct = read_by_script.replace("/..data", "");
     let is_around = direct == ANY_FILE || folder.strip_prefix(&direct).is_some_and(|rest| rest.starts_with('/'));
-    direct == path || direct == folder || is_around || matches_overlay_folder(&direct, folder)
+    direct == config_file || direct == folder || is_around || matches_overlay_folder(&direct, folder)
 }
 
-/// Whether a pattern may name the overlay's folder inside this one.
-fn matches_overlay_folder(searched: &str, folder: &str) -> bool {
-    let Some((within, name)) = searched.rsplit_once('/') else { return false };
+/// Returns true if `glob` may match the folder that an overlay adds inside `config_folder`.
+fn matches_overlay_folder(glob: &str, config_folder: &str) -> bool {
+    let Some((within, name)) = glob.rsplit_once('/') else { return false };
     let pattern = Pattern::new(&[Fragment::bare(name)], Dialect::Posix);
-    within == folder && pattern.matches(&Text::from(OVERLAY_FOLDER)) != Some(false)
+    within == config_folder && pattern.matches(&Text::from(OVERLAY_FOLDER)) != Some(false)
 }
 
-/// The mounted file that is read last, which must be the same in all ways to start.
-fn last_file(start: &Startup, read: &Read) -> Result<String, OverlayError> {
+/// Returns the path of the mounted file that the server loads last. It must be the same for all start commands.
+fn last_file(startup: &Startup, reading: &Read) -> Result<String, OverlayError> {
     let mut last: Option<String> = None;
-    for (way, loaded) in start.process.ways.iter().zip(&read.ways) {
+    for (start_command, loaded) in startup.process.ways.iter().zip(&reading.ways) {
         let path = loaded.loaded.files.last().ok_or(OverlayError::NoFile)?;
-        let origin = start.origin_of(way, path).ok_or(OverlayError::Elsewhere)?;
+        let origin = startup.origin_of(start_command, path).ok_or(OverlayError::Elsewhere)?;
         if last.as_ref().is_some_and(|last| *last != origin) {
             return Err(OverlayError::SeveralFiles);
         }
@@ -153,21 +154,22 @@ fn last_file(start: &Startup, read: &Read) -> Result<String, OverlayError> {
     last.ok_or(OverlayError::Elsewhere)
 }
 
-/// The user's volume behind a mounted one, and the key of the file that is read last, given its path in the folder.
-fn winning_file<'r>(mounts: &'r Mounts, mounted: &str, path: &'r str) -> Option<(&'r Value, &'r str)> {
-    let volume = mounts.volume(mounted)?;
+/// Returns the user's volume and the ConfigMap key of a mounted file. If the mounted volume is an overlay, returns the
+/// volume that the overlay replaced.
+fn winning_file<'r>(mounts: &'r Mounts, volume_name: &str, path_in_volume: &'r str) -> Option<(&'r Value, &'r str)> {
+    let volume = mounts.volume(volume_name)?;
     if is_overlay_volume(volume) {
-        let (_, theirs) = mounts.pod.volumes.iter().find(|(name, _)| overlay_volume_name(name) == mounted)?;
-        let key = path.strip_prefix(OVERLAY_FOLDER)?.strip_prefix('/')?;
-        return Some((*theirs, key));
+        let (_, user_volume) = mounts.pod.volumes.iter().find(|(name, _)| overlay_volume_name(name) == volume_name)?;
+        let key = path_in_volume.strip_prefix(OVERLAY_FOLDER)?.strip_prefix('/')?;
+        return Some((*user_volume, key));
     }
-    if path.is_empty() || path.contains('/') {
+    if path_in_volume.is_empty() || path_in_volume.contains('/') {
         return None;
     }
     let items = list(volume, "/configMap/items");
-    match items.iter().find(|item| text(item, "/path") == path) {
+    match items.iter().find(|item| text(item, "/path") == path_in_volume) {
         Some(item) => Some((volume, text(item, "/key"))),
-        None if items.is_empty() => Some((volume, path)),
+        None if items.is_empty() => Some((volume, path_in_volume)),
         None => None,
     }
 }

@@ -1,5 +1,5 @@
-//! The memory of a whole Pod, `spec.resources`, which Kubernetes has by default since 1.34: its containers share it, and the
-//! scheduler plans with it instead of with what they ask for together.
+//! Pod-level memory (`spec.resources`), which Kubernetes enables by default since 1.34. The containers share it, and
+//! the scheduler uses it instead of the sum of their requests.
 //!
 //! Source: Kubernetes, "Assign Pod-level CPU and memory resources"; `PodRequests` and the defaults of Pods in 1.36.
 
@@ -9,7 +9,7 @@ use super::model::{Container, Workload};
 use super::resources::{PodLimit, PodMemory, read_memory, read_pod_memory};
 use crate::kubernetes::{Pointer, text};
 
-/// Tells each container what of the Pod's limit the others take.
+/// Records in each container the Pod-level memory limit and the sum of the other containers' limits.
 pub(crate) fn share_pod_limit(containers: &mut [Container], pod: &PodMemory) {
     let Some(limit) = &pod.limit else { return };
     let declared: Vec<Option<u64>> = containers.iter().map(|container| container.memory.own_limit()).collect();
@@ -20,8 +20,8 @@ pub(crate) fn share_pod_limit(containers: &mut [Container], pod: &PodMemory) {
     }
 }
 
-/// The memory limit in bytes that holds for a container of an object, as `Memory::limit_bytes` tells it of the model, with
-/// nothing looked up.
+/// Returns the effective memory limit of a container in bytes, like `Memory::limit_bytes`, but from the object alone,
+/// without look-ups.
 #[must_use]
 pub fn declared_limit(object: &Value, template: &Pointer, container: &str) -> Option<u64> {
     let spec = template.join("spec");
@@ -34,11 +34,11 @@ pub fn declared_limit(object: &Value, template: &Pointer, container: &str) -> Op
             if field == "initContainers" && text(value, "/restartPolicy") != "Always" {
                 continue;
             }
-            let read = read_memory(value, &list.key(index));
+            let container_memory = read_memory(value, &list.key(index));
             if text(value, "/name") == container {
-                memory = Some(read);
+                memory = Some(container_memory);
             } else {
-                others = others.zip(read.own_limit()).map(|(sum, limit)| sum.saturating_add(limit));
+                others = others.zip(container_memory.own_limit()).map(|(sum, limit)| sum.saturating_add(limit));
             }
         }
     }
@@ -49,25 +49,26 @@ pub fn declared_limit(object: &Value, template: &Pointer, container: &str) -> Op
 }
 
 impl Workload {
-    /// What the scheduler plans for a Pod that has memory of its own, in bytes: its request; without one what its
-    /// containers ask for together, and where none of them asks its limit. Nothing for any other Pod.
+    /// Returns the bytes that the scheduler reserves for a Pod with Pod-level memory: the Pod's request, else the sum
+    /// of the containers' requests, else the Pod's limit. `None` for a Pod without Pod-level memory.
     #[must_use]
     pub fn pod_request_bytes(&self) -> Option<u64> {
         let PodMemory { request, limit, .. } = &self.pod_memory;
         if let Some(request) = request {
             return Some(request.bytes);
         }
-        let asked = self.containers.iter().map(|container| {
+        let requested = self.containers.iter().map(|container| {
             let request = container.memory.request.as_ref().map(|request| request.bytes);
             request.or_else(|| container.memory.own_limit()).unwrap_or(0)
         });
         let limit = limit.as_ref()?.bytes;
-        let asked = asked.fold(0, u64::saturating_add);
-        Some(if asked > 0 { asked } else { limit })
+        let requested = requested.fold(0, u64::saturating_add);
+        Some(if requested > 0 { requested } else { limit })
     }
 
-    /// The most that a Pod which has memory of its own can use, in bytes: its limit; without one the limits of its
-    /// containers together. Nothing for any other Pod, and where a container has no limit.
+    /// Returns the most bytes that a Pod with Pod-level memory can use: the Pod's limit, else the sum of the
+    /// containers' limits. `None` for a Pod without Pod-level memory, or if the sum is needed and a container has no
+    /// limit.
     #[must_use]
     pub fn pod_limit_bytes(&self) -> Option<u64> {
         if let Some(limit) = &self.pod_memory.limit {
@@ -88,7 +89,7 @@ mod tests {
 
     const MIB: u64 = 1 << 20;
 
-    /// A Pod with memory of its own and two containers, the server first.
+    /// Returns a Pod with Pod-level resources, a server container and an exporter container.
     fn object(resources: &str, server: &str, exporter: &str) -> Value {
         let [resources, server, exporter] = [resources, server, exporter].map(|text| {
             let resources: Value = serde_saphyr::from_str(text).unwrap();
@@ -108,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_other_containers_may_take_comes_off_the_pods_limit() {
+    fn subtracts_the_other_containers_limits_from_the_pod_limit() {
         for (server, exporter, limit, most) in [
             ("{}", "{limits: {memory: 128Mi}}", Some(1920), 1920),
             ("{}", "{requests: {memory: 128Mi}}", None, 2048),
@@ -124,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn the_scheduler_plans_with_what_the_pod_asks_for() {
+    fn derives_the_pod_level_request_and_limit() {
         for (resources, server, exporter, request, limit) in [
             ("{}", "{requests: {memory: 1Gi}}", "{}", None, None),
             ("{requests: {memory: 1Gi}}", "{limits: {memory: 2Gi}}", "{}", Some(1024), None),
@@ -133,9 +134,9 @@ mod tests {
             ("{limits: {memory: 2Gi}}", "{requests: {memory: 1Gi}}", "{limits: {memory: 1Mi}}", Some(1025), Some(2048)),
         ] {
             let workload = read(&object(resources, server, exporter));
-            let found = (workload.pod_request_bytes(), workload.pod_limit_bytes());
+            let actual = (workload.pod_request_bytes(), workload.pod_limit_bytes());
             let mib = |amount: Option<u64>| amount.map(|amount| amount * MIB);
-            assert_eq!(found, (mib(request), mib(limit)), "{resources} {server} {exporter}");
+            assert_eq!(actual, (mib(request), mib(limit)), "{resources} {server} {exporter}");
         }
     }
 }

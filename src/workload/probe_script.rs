@@ -1,4 +1,4 @@
-//! The time limit inside a mounted script that a probe runs: `timeout $1 redis-cli ping` in a file of any name.
+//! Finds the timeout inside a mounted script that a probe runs, such as `timeout $1 redis-cli ping`.
 
 use serde_json::Value;
 
@@ -8,20 +8,20 @@ use super::start::filesystem::{Found, Mounts};
 use crate::kubernetes::{Pointer, json, member, words};
 use crate::shell::base_name;
 
-/// Scripts that are read for one probe, with those that they call.
+/// The maximum number of scripts that are read for one probe, including scripts called by other scripts.
 const MAX_SCRIPTS: usize = 8;
-/// Work of splitting a script into words, for each of its bytes.
+/// The work charged to the budget for each byte of a script that is split into words.
 const WORK_OF_BYTE: usize = 16;
 
 /// The duration that a script gives to `timeout`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Limit {
-    /// Its own argument of this number, from 1.
+    /// The script's positional parameter with this number, such as 1 for `$1`.
     Argument(usize),
     Seconds(i64),
 }
 
-/// Adds the limits of mounted scripts to probes whose commands have none, or a longer one.
+/// Sets each probe's inner timeout from the mounted scripts that it runs, unless its command has a shorter timeout.
 pub(super) fn add_script_limits(probes: &mut Probes, mounts: &Mounts) {
     for probe in [&mut probes.liveness, &mut probes.readiness, &mut probes.startup].into_iter().flatten() {
         let command = words(&probe.declared, "/exec/command");
@@ -29,14 +29,14 @@ pub(super) fn add_script_limits(probes: &mut Probes, mounts: &Mounts) {
         let mut reader = ScriptReader { mounts, scripts_left: MAX_SCRIPTS };
         for (index, path) in find_scripts(&tokens) {
             for limit in reader.read_limits(path) {
-                let found = match limit {
+                let timeout = match limit {
                     Limit::Argument(number) => find_argument(&tokens, index, number)
                         .and_then(|token| token.read_timeout(&command, &probe.at.join("exec/command"))),
                     Limit::Seconds(seconds) => Some(InnerTimeout::in_script(path, seconds)),
                 };
                 let shortest = probe.inner.as_ref().map_or(i64::MAX, |inner| inner.seconds);
-                if found.as_ref().is_some_and(|found| (1..shortest).contains(&found.seconds)) {
-                    probe.inner = found;
+                if timeout.as_ref().is_some_and(|timeout| (1..shortest).contains(&timeout.seconds)) {
+                    probe.inner = timeout;
                     probe.script_unknown = false;
                 }
             }
@@ -44,11 +44,13 @@ pub(super) fn add_script_limits(probes: &mut Probes, mounts: &Mounts) {
     }
 }
 
-/// Whether a probe of `container` differs from what was read and runs a script, so that the script has to be read again.
-pub(super) fn has_changed_script_probe(read: &Probes, container: &Value) -> bool {
-    read.declared().any(|(field, probe)| {
-        let Some(now) = member(container, field).filter(|now| !json::equal(now, &probe.declared)) else { return false };
-        find_scripts(&read_bounded(&words(now, "/exec/command"))).next().is_some()
+/// Returns true if a probe of `container` differs from `previous` and runs a script, which then has to be read again.
+pub(super) fn has_changed_script_probe(previous: &Probes, container: &Value) -> bool {
+    previous.declared().any(|(field, probe)| {
+        let Some(current) = member(container, field).filter(|current| !json::equal(current, &probe.declared)) else {
+            return false;
+        };
+        find_scripts(&read_bounded(&words(current, "/exec/command"))).next().is_some()
     })
 }
 
@@ -57,13 +59,14 @@ fn read_bounded(command: &[String]) -> Vec<Token<'_>> {
     if bytes > MAX_BYTES { Vec::new() } else { read_tokens(command) }
 }
 
-/// The scripts that a command runs by an absolute path. Bitnami's are known by name, without a look-up.
+/// Returns the token index and path of each script that a command runs by an absolute path. Bitnami's ping scripts are
+/// skipped, since they are recognised by name without a look-up.
 fn find_scripts<'t, 'a>(tokens: &'t [Token<'a>]) -> impl Iterator<Item = (usize, &'a str)> + 't {
     let programs = (0..tokens.len()).filter_map(|index| Some((index, find_program(tokens, index)?)));
     programs.filter(|(_, path)| path.starts_with('/') && !is_shell(path) && !is_ping_script(base_name(path)))
 }
 
-/// The word at an index, if it is run: as a command, or as the file of a shell.
+/// Returns the token at `index` if it is executed, either as a command or as a shell's script file.
 fn find_program<'a>(tokens: &[Token<'a>], index: usize) -> Option<&'a str> {
     let token = tokens.get(index)?;
     let before = index.checked_sub(1).and_then(|before| tokens.get(before));
@@ -74,9 +77,9 @@ fn is_shell(path: &str) -> bool {
     matches!(base_name(path), "sh" | "bash" | "dash" | "ash")
 }
 
-/// The argument of this number of the program at `index`.
-fn find_argument<'t, 'a>(tokens: &'t [Token<'a>], index: usize, number: usize) -> Option<&'t Token<'a>> {
-    tokens.iter().skip(index + 1).take_while(|token| !token.is_command).nth(number.checked_sub(1)?)
+/// Returns the argument at `position`, counted from 1, of the program at `program_index`.
+fn find_argument<'t, 'a>(tokens: &'t [Token<'a>], program_index: usize, position: usize) -> Option<&'t Token<'a>> {
+    tokens.iter().skip(program_index + 1).take_while(|token| !token.is_command).nth(position.checked_sub(1)?)
 }
 
 struct ScriptReader<'m, 'a> {
@@ -85,7 +88,7 @@ struct ScriptReader<'m, 'a> {
 }
 
 impl ScriptReader<'_, '_> {
-    /// The limits of a script, and of the scripts in its folder that it calls.
+    /// Returns the timeouts in a script, and in the scripts of the same folder that it calls.
     fn read_limits(&mut self, path: &str) -> Vec<Limit> {
         let Some(text) = self.read_script(path) else { return Vec::new() };
         let command = [text];
@@ -94,18 +97,21 @@ impl ScriptReader<'_, '_> {
         if has_loop(&tokens) {
             return Vec::new();
         }
-        // In a function, and after `shift`, `$1` is another word.
-        let keeps_arguments = !text.contains("()") && !tokens.iter().any(|it| matches!(it.text, "shift" | "function"));
+        // Inside a function, and after `shift`, `$1` is no longer the script's first argument.
+        let keeps_arguments =
+            !text.contains("()") && !tokens.iter().any(|token| matches!(token.text, "shift" | "function"));
         let folder = path.rsplit_once('/').map_or("", |(folder, _)| folder);
         let mut limits = Vec::new();
         for (index, token) in tokens.iter().enumerate() {
             let Some(program) = find_program(&tokens, index) else { continue };
-            let behind = tokens.get(index + 1..).unwrap_or_default();
+            let following = tokens.get(index + 1..).unwrap_or_default();
             if base_name(token.text) == "timeout" {
-                let limit = find_duration(behind).and_then(|duration| read_limit(duration, &command));
-                // A fixed limit may be that of a look-up or a clean-up, and not of the check.
-                let asks_server = behind.iter().take_while(|it| !it.is_command).any(|it| it.text.ends_with("-cli"));
-                limits.extend(limit.filter(|limit| asks_server || matches!(limit, Limit::Argument(_))));
+                let limit = find_duration(following).and_then(|duration| read_limit(duration, &command));
+                // A fixed timeout counts only if it wraps a Redis client. Otherwise it may limit a DNS query or a
+                // clean-up.
+                let runs_client =
+                    following.iter().take_while(|next| !next.is_command).any(|next| next.text.ends_with("-cli"));
+                limits.extend(limit.filter(|limit| runs_client || matches!(limit, Limit::Argument(_))));
             } else if program.contains('/') && program.ends_with(".sh") {
                 for limit in self.read_limits(&format!("{folder}/{}", base_name(program))) {
                     limits.extend(match limit {
@@ -121,7 +127,7 @@ impl ScriptReader<'_, '_> {
         limits
     }
 
-    /// The text of a mounted script, with continued lines joined.
+    /// Returns the text of a mounted script, with continued lines joined.
     fn read_script(&mut self, path: &str) -> Option<String> {
         self.scripts_left = self.scripts_left.checked_sub(1)?;
         let Found::File(source) = self.mounts.find(path) else { return None };
@@ -130,7 +136,8 @@ impl ScriptReader<'_, '_> {
     }
 }
 
-/// The limit that a word of a script is: a duration, an argument, or a variable that is set to one once.
+/// Parses the duration given to `timeout`: a literal, a positional parameter, or a variable that the script assigns
+/// once.
 fn read_limit(token: &Token, script: &[String; 1]) -> Option<Limit> {
     if let Some(timeout) = token.read_timeout(script, &Pointer::root()) {
         return Some(Limit::Seconds(timeout.seconds));
@@ -150,7 +157,7 @@ fn read_limit(token: &Token, script: &[String; 1]) -> Option<Limit> {
     }
 }
 
-/// The name of the parameter at the start of a text: `1` of `$1`, `${1}` and `${1:-5}`.
+/// Returns the name of the shell parameter at the start of `text`: `1` for `$1`, `${1}` and `${1:-5}`.
 fn read_parameter(text: &str) -> Option<&str> {
     let rest = text.strip_prefix('$')?;
     let rest = rest.strip_prefix('{').unwrap_or(rest);
@@ -166,8 +173,9 @@ mod tests {
     use crate::kubernetes::Snapshot;
     use crate::workload::Workload;
 
-    /// The limit of a probe that runs `command` beside `/health/ready.sh`, and the command with that limit at 5 s.
-    fn limit(command: &[&str], script: &str) -> Option<(i64, String)> {
+    /// Returns the timeout of a probe that runs `command`, with `script` mounted as `/health/ready.sh`, and the
+    /// argument with that timeout raised to 5 s.
+    fn read_probe_timeout(command: &[&str], script: &str) -> Option<(i64, String)> {
         let data = json!({"ready.sh": script, "local.sh": "timeout $2 redis-cli -p $1 ping"});
         let map = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "h"}, "data": data});
         let container = json!({
@@ -182,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn an_argument_is_the_limit_where_the_script_gives_it_to_timeout() {
+    fn finds_the_argument_that_the_script_passes_to_timeout() {
         let command = ["sh", "-c", "/health/ready.sh 1 2"];
         let [first, second] = [(1, "/health/ready.sh 5 2"), (2, "/health/ready.sh 1 5")].map(Some);
         for (script, expected) in [
@@ -200,16 +208,16 @@ mod tests {
             ("/health/ready.sh $1\n", None),
         ] {
             let expected = expected.map(|(seconds, raised)| (seconds, raised.to_owned()));
-            assert_eq!(limit(&command, script), expected, "{script}");
+            assert_eq!(read_probe_timeout(&command, script), expected, "{script}");
         }
     }
 
     #[test]
-    fn the_script_may_be_the_program_or_the_file_of_a_shell() {
+    fn finds_a_script_run_directly_or_by_a_shell() {
         let script = "timeout $1 redis-cli ping";
         for command in [&["/health/ready.sh", "2"][..], &["/bin/bash", "/health/ready.sh", "2"]] {
-            assert_eq!(limit(command, script), Some((2, "5".to_owned())), "{command:?}");
+            assert_eq!(read_probe_timeout(command, script), Some((2, "5".to_owned())), "{command:?}");
         }
-        assert_eq!(limit(&["/other/ready.sh", "2"], script), None);
+        assert_eq!(read_probe_timeout(&["/other/ready.sh", "2"], script), None);
     }
 }

@@ -16,7 +16,7 @@ pub struct Probes {
     pub liveness: Option<Probe>,
     /// Takes the Pod out of its Services when it fails.
     pub readiness: Option<Probe>,
-    /// Holds the others back until it succeeds.
+    /// Delays the liveness and readiness probes until it succeeds.
     pub startup: Option<Probe>,
 }
 
@@ -32,49 +32,49 @@ impl Probes {
 /// One probe, with the API server's defaults filled in.
 #[derive(Debug, Clone)]
 pub struct Probe {
-    /// Where it is.
+    /// The probe's path in the object.
     pub at: Pointer,
-    /// Seconds before the first try; 0 where unset.
+    /// The seconds before the first attempt; 0 by default.
     pub initial_delay_seconds: i64,
-    /// Seconds that one try may take; 1 where unset.
+    /// The seconds that one attempt may take; 1 by default.
     pub timeout_seconds: i64,
-    /// Seconds between tries; 10 where unset.
+    /// The seconds between attempts; 10 by default.
     pub period_seconds: i64,
-    /// Tries until it counts as failed; 3 where unset.
+    /// The number of failed attempts after which the probe counts as failed; 3 by default.
     pub failure_threshold: i64,
-    /// The time limit that the probe's own command carries, where the script is known, or that a service mesh keeps for it.
+    /// The timeout inside the probe's command or script, or the timeout that a service mesh applies to the probe.
     pub inner: Option<InnerTimeout>,
-    /// Whether it runs a command whose own time limit we can't see.
+    /// True if the probe runs a command whose own timeout can't be determined.
     pub script_unknown: bool,
-    /// Whether one of its numeric fields holds text: somebody fills it in, or the API server refuses it.
+    /// True if a numeric field contains a string: either a placeholder, or a value that the API server rejects.
     pub is_open: bool,
     /// The probe as declared.
     pub declared: Value,
 }
 
-/// The probes of a container at a place. Those that are declared as they were `before`, at the same place, stay.
-pub(crate) fn read_probes(container: &Value, at: &Pointer, before: Probes) -> Probes {
-    let read = |field: &str, before| read_field(container, field, at, before);
+/// Reads the probes of a container. A probe in `previous` is reused if its declaration is unchanged.
+pub(crate) fn read_probes(container: &Value, container_at: &Pointer, previous: Probes) -> Probes {
+    let read = |field: &str, previous| read_field(container, field, container_at, previous);
     Probes {
-        liveness: read("livenessProbe", before.liveness),
-        readiness: read("readinessProbe", before.readiness),
-        startup: read("startupProbe", before.startup),
+        liveness: read("livenessProbe", previous.liveness),
+        readiness: read("readinessProbe", previous.readiness),
+        startup: read("startupProbe", previous.startup),
     }
 }
 
-fn read_field(container: &Value, field: &str, at: &Pointer, before: Option<Probe>) -> Option<Probe> {
+fn read_field(container: &Value, field: &str, container_at: &Pointer, previous: Option<Probe>) -> Option<Probe> {
     let declared = member(container, field).filter(|probe| probe.is_object())?;
-    match before {
-        Some(before) if json::equal(&before.declared, declared) => Some(before),
-        _ => Some(read_probe(declared, &at.key(field))),
+    match previous {
+        Some(previous) if json::equal(&previous.declared, declared) => Some(previous),
+        _ => Some(read_probe(declared, &container_at.key(field))),
     }
 }
 
-fn read_probe(declared: &Value, at: &Pointer) -> Probe {
+fn read_probe(declared: &Value, probe_at: &Pointer) -> Probe {
     let command = words(declared, "/exec/command");
-    let inner = find_inner_timeout(&command, &at.join("exec/command"));
+    let inner = find_inner_timeout(&command, &probe_at.join("exec/command"));
     Probe {
-        at: at.clone(),
+        at: probe_at.clone(),
         initial_delay_seconds: read_number(declared, "initialDelaySeconds", 0),
         timeout_seconds: read_number(declared, "timeoutSeconds", 1),
         period_seconds: read_number(declared, "periodSeconds", 10),
@@ -90,12 +90,13 @@ fn read_probe(declared: &Value, at: &Pointer) -> Probe {
     }
 }
 
-/// 0 means unset to the API server, except for the delay, whose default it is.
+/// Reads a numeric field of a probe. Like the API server, this treats 0 as unset and returns the default.
 fn read_number(declared: &Value, field: &str, default: i64) -> i64 {
     member(declared, field).and_then(Value::as_i64).filter(|value| *value != 0).unwrap_or(default)
 }
 
-/// A shell or a script whose own time limit we can't see. Redis' client has none.
+/// Returns true if a probe's command may have a hidden timeout. A command that calls `redis-cli` or `valkey-cli` has
+/// none.
 fn runs_unknown_script(command: &[String]) -> bool {
     let mut words = command.iter().flat_map(|word| word.split_whitespace());
     !command.is_empty() && !words.any(|word| matches!(base_name(word), "redis-cli" | "valkey-cli"))
@@ -121,13 +122,13 @@ mod tests {
     }
 
     #[test]
-    fn a_text_for_a_number_leaves_it_open() {
+    fn flags_a_string_in_a_numeric_field() {
         assert!(read(&json!({"timeoutSeconds": "${TIMEOUT}"})).is_open);
         assert!(!read(&json!({"timeoutSeconds": 5, "periodSeconds": null})).is_open);
     }
 
     #[test]
-    fn a_plain_ping_has_none_and_other_scripts_are_unknown() {
+    fn finds_no_timeout_in_a_plain_ping_and_flags_other_scripts() {
         let probe = read(&json!({"exec": {"command": ["sh", "-c", "redis-cli -h 127.0.0.1 ping"]}}));
         assert!(probe.inner.is_none() && !probe.script_unknown);
         assert!(read(&json!({"exec": {"command": ["/check.sh"]}})).script_unknown);

@@ -1,4 +1,5 @@
-//! From an object to the model: how each container starts, its role and configuration, then what they make together.
+//! Builds the model of an object: first each container's startup, role and configuration, then the facts of the whole
+//! workload.
 
 use std::sync::Arc;
 
@@ -39,17 +40,18 @@ use crate::kubernetes::capacity::count_surge;
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Recorder, Seen, json, referencing_rollout, text};
 use crate::needs::Needs;
 
-/// Containers that are read of an object: no Pod of that size ever ran.
+/// The maximum number of containers that are read from one object. No real Pod has this many.
 const MAX_CONTAINERS: usize = 256;
-/// Servers and Sentinels that are judged of one Pod. Rules, fixes and messages work for each, and no budget counts that.
+/// The maximum number of servers and Sentinels that are judged in one Pod. Each costs rules, fixes and messages, which
+/// the work budget does not cover.
 const MAX_REDIS_CONTAINERS: usize = 16;
 
 impl Workload {
-    /// Reads a StatefulSet, Deployment, DaemonSet or Pod, or a `ReplicaSet` or `ReplicationController` that nobody controls.
-    /// `None` where it runs no Redis that we know of.
+    /// Reads a StatefulSet, Deployment, DaemonSet or Pod, or a `ReplicaSet` or `ReplicationController` without a
+    /// controller. Returns `None` if the object runs no recognised Redis.
     ///
-    /// What the model needs beyond the object is listed in [`Workload::references`]; where `inventory` does not hold
-    /// it yet the fact is unknown, and a second reading with a fuller inventory tells more.
+    /// [`Workload::references`] lists the other objects that the model needs. A fact is unknown while `inventory` lacks
+    /// its object; read again once the inventory has it.
     #[must_use]
     pub fn read(object: &Value, inventory: &dyn Inventory) -> Option<Self> {
         Reading::of_object(object, inventory).workload().map(Arc::unwrap_or_clone)
@@ -66,15 +68,15 @@ impl Reading {
     }
 }
 
-/// One container on the way to the model.
+/// A container with its simulated startup, role and configuration, before it is converted into the model.
 struct StartedContainer<'a> {
     start: Startup<'a>,
     role: Role,
-    /// What a server or Sentinel reads at start.
+    /// The configuration that a server or Sentinel loads at startup; `None` for other roles.
     read: Option<Read>,
 }
 
-/// Follows the start of each container.
+/// Simulates the startup of each container and native sidecar.
 pub(super) fn follow_startups<'a>(pod: &'a Pod<'a>) -> Vec<Startup<'a>> {
     if has_long_name(pod.template) {
         pod.meter.give_up();
@@ -84,10 +86,10 @@ pub(super) fn follow_startups<'a>(pod: &'a Pod<'a>) -> Vec<Startup<'a>> {
     containers.map(|container| Startup::follow(pod, container, &prepared)).collect()
 }
 
-/// The reading of a workload whose containers start so.
-/// Facts that can't be proved are filled in by assumptions, then by a search.
-pub(super) fn read_workload(pod: &Pod, starts: Vec<Startup>) -> Reading {
-    let mut reading = read_model(pod, starts);
+/// Builds the model of a workload from its containers' startups. Facts that can't be proved are filled in by
+/// assumptions, then by a text search.
+pub(super) fn read_workload(pod: &Pod, startups: Vec<Startup>) -> Reading {
+    let mut reading = read_model(pod, startups);
     if let Reading::Workload(workload) = &mut reading
         && !workload.is_dragonfly()
         && has_unknown_start(workload)
@@ -118,27 +120,28 @@ pub(super) fn read_workload(pod: &Pod, starts: Vec<Startup>) -> Reading {
     reading
 }
 
-/// Returns true if the start of a container leaves a fact unknown, or no place for a directive.
+/// Returns true if a container's startup leaves a fact unknown, or leaves no delivery for a directive.
 fn has_unknown_start(workload: &Workload) -> bool {
     use FactName::{MaxmemoryBytes, MaxmemoryPolicy, Persistence, Quorum, Role, Topology};
-    let of_start = [Role, MaxmemoryBytes, MaxmemoryPolicy, Persistence, Topology, Quorum];
-    workload.unknown.iter().any(|unknown| of_start.contains(&unknown.fact))
+    let startup_facts = [Role, MaxmemoryBytes, MaxmemoryPolicy, Persistence, Topology, Quorum];
+    workload.unknown.iter().any(|unknown| startup_facts.contains(&unknown.fact))
         || workload.containers.iter().any(Container::lacks_delivery)
 }
 
-/// Returns true if a ConfigMap is still to be looked up. No assumption can stand in for it.
+/// Returns true if a ConfigMap has not been looked up yet. No assumption can replace its content.
 fn waits_for_config_map(pod: &Pod, workload: &Workload) -> bool {
     let mut config_maps =
         workload.references.iter().filter(|lookup| lookup.kind().is_some_and(|kind| kind.name == "ConfigMap"));
     config_maps.any(|lookup| matches!(pod.inventory.look(lookup), Seen::Unknown(_)))
 }
 
-/// Reads the Pod again with assumptions, and takes that model if it knows more. Returns the reading's record.
-fn fill_in_by_assumptions(pod: &Pod, workload: &mut Workload, allow: fn() -> Assumptions) -> Assumptions {
-    let mut assuming = pod.with_assumptions(allow());
+/// Reads the Pod again with assumptions, and replaces `workload` if that resolves unknown facts. Returns the
+/// assumptions that were used.
+fn fill_in_by_assumptions(pod: &Pod, workload: &mut Workload, new_assumptions: fn() -> Assumptions) -> Assumptions {
+    let mut assuming = pod.with_assumptions(new_assumptions());
     let mut reading = read_model(&assuming, follow_startups(&assuming));
     if assuming.meter.ran_out_with_cache() {
-        assuming = pod.with_assumptions(allow()).without_cache();
+        assuming = pod.with_assumptions(new_assumptions()).without_cache();
         reading = read_model(&assuming, follow_startups(&assuming));
     }
     workload.is_cut_short |= assuming.meter.is_cut_short();
@@ -149,7 +152,8 @@ fn fill_in_by_assumptions(pod: &Pod, workload: &mut Workload, allow: fn() -> Ass
     assuming.assumptions.clone()
 }
 
-/// Follows symbolic links if nothing else has shown maxmemory. Coming last, it changes no patch of an older ruleset.
+/// Reads the Pod again, following symbolic links, if maxmemory is still unknown. This runs last, so that it changes no
+/// patch that an older ruleset produces.
 fn fill_in_by_links(pod: &Pod, workload: &mut Workload) {
     let lacks = |model: &Workload, fact: FactName| model.unknown.iter().any(|unknown| unknown.fact == fact);
     let mut linked = workload.without_assumptions().unwrap_or_else(|| workload.clone());
@@ -163,12 +167,12 @@ fn fill_in_by_links(pod: &Pod, workload: &mut Workload) {
     }
 }
 
-/// Builds the model from the starts of the containers.
-fn read_model(pod: &Pod, starts: Vec<Startup>) -> Reading {
-    let is_too_large = pod.list_containers().len() > starts.len();
-    let mut found = 0;
-    let mut containers: Vec<_> = starts.into_iter().map(|start| StartedContainer::read(start, &mut found)).collect();
-    // What comes behind these may be Redis.
+fn read_model(pod: &Pod, startups: Vec<Startup>) -> Reading {
+    let is_too_large = pod.list_containers().len() > startups.len();
+    let mut redis_count = 0;
+    let mut containers: Vec<_> =
+        startups.into_iter().map(|start| StartedContainer::from_startup(start, &mut redis_count)).collect();
+    // The containers beyond `MAX_CONTAINERS` were not read and may run Redis.
     if let Some(last) = containers.last_mut().filter(|last| is_too_large && !last.role.is_redis()) {
         last.role = Role::Unknown;
     }
@@ -181,7 +185,7 @@ fn read_model(pod: &Pod, starts: Vec<Startup>) -> Reading {
     let name = ObjectRef::of(pod.object);
     let scaled = referencing_rollout(pod.object, pod.inventory).unwrap_or(pod.object);
     let replicas = read_replicas(&name.kind, scaled);
-    let number = replicas.value().copied();
+    let pod_count = replicas.value().copied();
     let redis = containers.iter().find(|container| container.role.is_redis());
     let topologies = containers.iter().filter_map(StartedContainer::read_topology);
     let servers = containers.iter().filter(|container| container.role == Role::Server).count();
@@ -193,9 +197,9 @@ fn read_model(pod: &Pod, starts: Vec<Startup>) -> Reading {
         template: pod.template_at.clone(),
         strategy: read_strategy(scaled),
         governing: read_governing_service(pod.object, pod.namespace, pod.inventory),
-        sentinels: find_sentinels(&name.name, &containers, number.filter(|_| found <= MAX_REDIS_CONTAINERS)),
+        sentinels: find_sentinels(&name.name, &containers, pod_count.filter(|_| redis_count <= MAX_REDIS_CONTAINERS)),
         watched_by: None,
-        disruption_budgets: read_disruption_budgets(pod, number),
+        disruption_budgets: read_disruption_budgets(pod, pod_count),
         gitops: gitops_tool(pod.object),
         operator: CustomOwner::of(pod.object)
             .filter(|owner| owner.is_redis_operator)
@@ -221,13 +225,13 @@ fn read_model(pod: &Pod, starts: Vec<Startup>) -> Reading {
     Reading::Workload(Arc::new(workload))
 }
 
-/// Reads the flags of each Dragonfly, so that the look-ups which its rules need are among the references.
+/// Reads the flags of each Dragonfly container, which also adds the look-ups that its rules need to the references.
 fn add_dragonfly_facts(workload: &mut Workload, pod: &Pod) {
     let places: Vec<_> = workload.dragonflies().map(|server| server.at.clone()).collect();
     for at in places {
         let Some(container) = at.find(pod.object) else { continue };
         let flags = DragonflyFlags::of_container(pod, container, &at);
-        // A default CPU limit decides its threads.
+        // A LimitRange may set a default CPU limit, which determines Dragonfly's thread count.
         let _ = pod.inventory.look(&Lookup::All(&Kind::LIMIT_RANGE, workload.object.namespace.clone()));
         let is_replicated = workload.operator.is_some() && workload.replicas.value().is_some_and(|count| *count > 1);
         workload.topology = if is_replicated { Topology::Replication } else { flags.topology() };
@@ -238,28 +242,29 @@ fn add_dragonfly_facts(workload: &mut Workload, pod: &Pod) {
 }
 
 impl<'a> StartedContainer<'a> {
-    /// `found` counts the servers and Sentinels of its Pod.
-    fn read(mut start: Startup<'a>, found: &mut usize) -> Self {
-        let mut role = detect_role(start.container, &start.process);
-        *found += usize::from(role.is_redis());
-        if role.is_redis() && *found > MAX_REDIS_CONTAINERS {
+    /// Detects a container's role and reads its configuration. `redis_count` counts the Pod's servers and Sentinels so
+    /// far.
+    fn from_startup(mut startup: Startup<'a>, redis_count: &mut usize) -> Self {
+        let mut role = detect_role(startup.container, &startup.process);
+        *redis_count += usize::from(role.is_redis());
+        if role.is_redis() && *redis_count > MAX_REDIS_CONTAINERS {
             role = Role::Unknown;
             let needs = Needs::thing("a Pod with at most {} servers and Sentinels")
                 .because("the Pod has more than {} servers and Sentinels");
-            start.process.unseen = Some(needs.with_own(&MAX_REDIS_CONTAINERS));
+            startup.process.unseen = Some(needs.with_own(&MAX_REDIS_CONTAINERS));
         }
-        let mut read = role.is_redis().then(|| read_config(&start, role == Role::Sentinel));
+        let mut read = role.is_redis().then(|| read_config(&startup, role == Role::Sentinel));
         if let Some(read) = read.as_mut().filter(|_| role == Role::Server) {
-            read.config.last_word = find_last_word(&start, read);
+            read.config.last_word = find_last_word(&startup, read);
         }
-        Self { start, role, read }
+        Self { start: startup, role, read }
     }
 
     fn is_dragonfly(&self) -> bool {
         self.role == Role::Other && runs_dragonfly(self.start.container, &self.start.process)
     }
 
-    /// What it says of the topology.
+    /// Returns the topology that this container implies; `None` unless it is a server or a Sentinel.
     fn read_topology(&self) -> Option<Topology> {
         match self.role {
             Role::Sentinel => Some(Topology::Sentinel),
@@ -267,15 +272,15 @@ impl<'a> StartedContainer<'a> {
         }
     }
 
-    /// The container as the model has it, in a Pod of so many servers.
-    fn into_model(self, servers: usize) -> Container {
+    /// Converts this container into its model. `server_count` is the number of servers in the Pod.
+    fn into_model(self, server_count: usize) -> Container {
         let server = self.read.as_ref().filter(|_| self.role == Role::Server);
         let delivery = match server {
-            Some(read) => delivery(&self.start, read, servers),
+            Some(read) => delivery(&self.start, read, server_count),
             None if self.role == Role::Unknown => {
                 Delivery::Unknown(needs_of_role(self.start.container, &self.start.process))
             }
-            None if servers == 0 && self.is_dragonfly() => Delivery::for_dragonfly(),
+            None if server_count == 0 && self.is_dragonfly() => Delivery::for_dragonfly(),
             None => Delivery::for_no_server(),
         };
         let storage = server.map(|read| read_storage(&self.start, read));
@@ -299,15 +304,15 @@ impl<'a> StartedContainer<'a> {
     }
 }
 
-fn find_sentinels(name: &str, containers: &[StartedContainer], replicas: Option<u64>) -> Option<Sentinels> {
+fn find_sentinels(workload_name: &str, containers: &[StartedContainer], replicas: Option<u64>) -> Option<Sentinels> {
     let mut sentinels = containers.iter().filter(|container| container.role == Role::Sentinel);
     let first = sentinels.next()?;
     let per_pod = u64::try_from(1 + sentinels.count()).unwrap_or(1);
     let count = replicas.map(|replicas| replicas.saturating_mul(per_pod));
-    Some(read_sentinels(name, count, first.read.as_ref()?))
+    Some(read_sentinels(workload_name, count, first.read.as_ref()?))
 }
 
-/// Servers and Sentinels without a limit get that of a LimitRange, where one of the namespace gives it.
+/// Applies the defaults of the namespace's LimitRanges to servers and Sentinels that have no memory limit.
 fn add_default_limits(workload: &mut Workload, inventory: &dyn Inventory) {
     for container in &mut workload.containers {
         if !container.shown_role().is_redis() || container.memory.has_limit_field() {
@@ -322,7 +327,7 @@ fn add_default_limits(workload: &mut Workload, inventory: &dyn Inventory) {
     }
 }
 
-/// How many Pods an object of this kind wants.
+/// Reads the desired number of Pods; unset for a DaemonSet or a bare Pod.
 fn read_replicas(kind: &str, object: &Value) -> Fact<u64> {
     if matches!(kind, "DaemonSet" | "Pod") {
         return Fact::Unset;
@@ -339,7 +344,8 @@ fn read_replicas(kind: &str, object: &Value) -> Fact<u64> {
     replicas.as_u64().map_or(Fact::Unknown(needs), Fact::Set)
 }
 
-/// How a Deployment, Rollout or `DeploymentConfig` replaces its Pods; `None` for other kinds, and for a custom strategy.
+/// Reads the update strategy of a Deployment, Rollout or `DeploymentConfig`; `None` for other kinds, and for a custom
+/// strategy.
 fn read_strategy(object: &Value) -> Option<Strategy> {
     if !matches!(text(object, "/kind"), "Deployment" | "Rollout" | "DeploymentConfig") {
         return None;
@@ -351,7 +357,7 @@ fn read_strategy(object: &Value) -> Option<Strategy> {
     }
 }
 
-/// The GitOps tool that tracks a manifest, by the labels and annotations that only it writes.
+/// Returns the name of the GitOps tool that tracks a manifest, recognised by that tool's labels and annotations.
 fn gitops_tool(object: &Value) -> Option<&'static str> {
     const TOOLS: [(&str, &str); 3] = [
         ("argocd.argoproj.io/", "Argo CD"),
@@ -362,7 +368,6 @@ fn gitops_tool(object: &Value) -> Option<&'static str> {
     Some(tool.1)
 }
 
-/// Whether an object has a label or annotation with this prefix.
 fn has_key_under(object: &Value, prefix: &str) -> bool {
     let maps = [json::at(object, "/metadata/annotations"), json::at(object, "/metadata/labels")];
     let mut keys = maps.into_iter().flatten().filter_map(Value::as_object).flat_map(|map| map.keys());

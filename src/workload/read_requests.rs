@@ -1,4 +1,4 @@
-//! Who in a Pod is given the memory request of a container: what is started may follow it.
+//! Finds the memory requests that a Pod exposes through the downward API, since a startup may depend on their values.
 
 use std::collections::BTreeSet;
 
@@ -6,8 +6,8 @@ use serde_json::Value;
 
 use crate::kubernetes::{json, list, text};
 
-/// The containers of a Pod whose memory request something in it is given: a variable, also of another container, or a file of a
-/// volume.
+/// Returns the names of the containers whose memory request a `resourceFieldRef` exposes, in an environment variable of
+/// any container or in a volume.
 pub(crate) fn find_read_requests(template: &Value) -> BTreeSet<&str> {
     let mut readers: Vec<(&Value, &str)> = Vec::new();
     for container in ["/spec/containers", "/spec/initContainers"].into_iter().flat_map(|at| list(template, at)) {
@@ -20,12 +20,14 @@ pub(crate) fn find_read_requests(template: &Value) -> BTreeSet<&str> {
         let items = list(volume, "/downwardAPI/items").iter().chain(projected);
         readers.extend(items.filter_map(|item| json::at(item, "/resourceFieldRef")).map(|fields| (fields, "")));
     }
-    let mut found = BTreeSet::new();
-    for (fields, own) in readers.into_iter().filter(|(fields, _)| text(fields, "/resource") == "requests.memory") {
+    let mut container_names = BTreeSet::new();
+    for (fields, declaring_container) in
+        readers.into_iter().filter(|(fields, _)| text(fields, "/resource") == "requests.memory")
+    {
         let named = text(fields, "/containerName");
-        found.insert(if named.is_empty() { own } else { named });
+        container_names.insert(if named.is_empty() { declaring_container } else { named });
     }
-    found
+    container_names
 }
 
 #[cfg(test)]
@@ -35,7 +37,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_request_is_read_by_variables_and_files() {
+    fn finds_requests_exposed_by_variables_and_volumes() {
         let field = |resource: &str, container: &str| {
             let mut field = json!({"resource": resource});
             if !container.is_empty() {

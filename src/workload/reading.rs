@@ -1,23 +1,23 @@
-//! What reading an object comes to.
+//! The result of reading an object: a model, no Redis, or undecided.
 
 use std::sync::Arc;
 
 use super::model::Workload;
 use crate::kubernetes::Lookup;
 
-/// What reading an object comes to.
+/// The result of reading an object: a model, no Redis, or undecided.
 #[derive(Debug, Clone)]
 pub enum Reading {
-    /// It runs Redis, or looks like it.
+    /// The object runs Redis, or appears to.
     Workload(Arc<Workload>),
-    /// It runs no Redis, or is of a kind that is never read.
+    /// The object runs no Redis, or is of a kind that is never read.
     NotRedis,
-    /// Whether a start script of it runs Redis takes a look at these.
+    /// A start script may run Redis, and these look-ups are needed to decide.
     Undecided(Vec<Lookup>),
 }
 
 impl Reading {
-    /// The model, where there is one.
+    /// Returns the model, if there is one.
     #[must_use]
     pub fn workload(self) -> Option<Arc<Workload>> {
         match self {
@@ -26,14 +26,15 @@ impl Reading {
         }
     }
 
-    /// Whether the review that it was for ended, or had no budget left, while the object was read: some of it may be unknown
-    /// that another review sees. Nobody may keep such a reading. (Whatever could not be followed makes a workload.)
+    /// Returns true if the review ended or ran out of budget while the object was read. Another review may determine
+    /// more facts, so this result must not be cached. An object whose analysis was interrupted always gives a
+    /// [`Reading::Workload`].
     #[must_use]
     pub fn is_cut_short(&self) -> bool {
         matches!(self, Self::Workload(workload) if workload.is_cut_short)
     }
 
-    /// What was looked at, or should be.
+    /// Returns the look-ups that this result depends on, answered or not.
     #[must_use]
     pub fn references(&self) -> &[Lookup] {
         match self {

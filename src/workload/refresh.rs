@@ -1,4 +1,4 @@
-//! The model of an object that differs only in memory, probes or its Service from one that was read: nothing else is read again.
+//! Updates an existing model if only memory, probes or the governing Service changed, without reading the rest again.
 
 use serde_json::Value;
 
@@ -13,8 +13,8 @@ use super::{probes, resources};
 use crate::kubernetes::{Inventory, Pointer};
 
 impl Workload {
-    /// The model of `after`, where that differs from `before`, which this was read from, only in the resources and probes
-    /// of containers, or in what is never read; else nothing.
+    /// Returns the model of `after`, given that `self` is the model of `before`. Returns `None` if the objects differ
+    /// in more than container resources, probes and fields that the model ignores.
     #[must_use]
     pub fn refreshed(&self, before: &Value, after: &Value) -> Option<Self> {
         if compare(before, after) == Likeness::Other {
@@ -30,7 +30,7 @@ impl Workload {
         self.unknown = unknown_facts(self);
     }
 
-    /// Whether a place is in the resources or probes of one of its containers.
+    /// Returns true if the path `at` is within the resources or probes of one of the workload's containers.
     #[must_use]
     pub fn is_resource_field(&self, at: &Pointer) -> bool {
         self.containers.iter().any(|container| {
@@ -38,21 +38,22 @@ impl Workload {
         })
     }
 
-    /// Makes this the model of `after`, which differs from what it was read from only at places that
-    /// [are amounts](Workload::is_resource_field). Where that can't be done `after` has to be read: then this is of no use any more.
+    /// Updates this model to match `after`, which may differ from the original object only in [resources and
+    /// probes](Workload::is_resource_field). Returns false if that is impossible; the caller must then discard this
+    /// model and read `after`.
     #[must_use]
     pub fn refresh_resources(&mut self, after: &Value) -> bool {
         for container in &mut self.containers {
             let Some(value) = container.at.find(after) else { return false };
             if has_resource_field(value) {
-                return false; // What it starts with hangs on the limit.
+                return false; // The container's startup may depend on its limit.
             }
             if container.role.is_redis() && has_changed_script_probe(&container.probes, value) {
                 return false;
             }
             let mut memory = resources::read_memory(value, &container.at);
             if !memory.has_limit_field() && container.memory.has_limit_field() {
-                return false; // Now a LimitRange may give one.
+                return false; // The limit was removed, so a LimitRange may now supply one.
             }
             memory.keep_defaults(std::mem::take(&mut container.memory));
             container.memory = memory;
@@ -76,7 +77,7 @@ mod tests {
     use crate::workload::model::Workload;
 
     #[test]
-    fn a_refreshed_model_is_the_model_read_again() {
+    fn a_refreshed_model_equals_a_freshly_read_model() {
         let before = json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "a"}, "spec": {"template": {"spec": {
             "containers": [{"name": "redis", "image": "redis:7", "args": ["--maxmemory", "1gb"]}],
         }}}});

@@ -1,20 +1,20 @@
-//! The facts about a workload that only the rendering of its chart or overlay shows.
+//! The facts about a workload that are known only from rendering its Helm chart or Kustomize overlay.
 
 use super::charts::ReleaseValues;
 use crate::kubernetes::ObjectRef;
 
-/// The first key of a place that is in the values of a workload's release, and not in the workload.
+/// The first segment of a path that points into the Helm values of a workload's release instead of into the workload.
 pub(crate) const HELM_VALUES: &str = "helmValues";
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct RenderingFacts {
     pub(crate) values: Option<ReleaseValues>,
-    /// The release's name, if it is only the chart's own for lack of another.
+    /// The release name, if none was given and the chart's name was used instead.
     pub(crate) guessed_name: Option<String>,
-    /// The keys whose values Argo CD replaces whenever it renders the chart.
+    /// The Secret keys that get new random values whenever Argo CD renders the chart.
     pub(crate) random_keys: Vec<SecretKey>,
     pub(crate) undefined_variables: Vec<UndefinedVariable>,
-    /// True if Flux may fill in a `${NAME}` from a Secret, or from a source that is not at hand.
+    /// True if Flux may substitute a `${NAME}` from a Secret, or from a source that is not available.
     pub(crate) has_hidden_variables: bool,
 }
 
@@ -28,12 +28,13 @@ pub(crate) struct SecretKey {
 #[derive(Debug, Clone)]
 pub(crate) struct UndefinedVariable {
     pub(crate) name: String,
-    /// The object that holds it; `None` if that is the release of this rendering.
+    /// The object that uses the variable; `None` if the rendered release itself uses it.
     pub(crate) object: Option<ObjectRef>,
 }
 
 impl UndefinedVariable {
-    /// Returns true if an object holds it. The namespace may have been filled in since.
+    /// Returns true if `object` uses this variable. An empty namespace matches any, since it may have been filled in
+    /// later.
     pub(crate) fn is_in(&self, object: &ObjectRef) -> bool {
         self.object.as_ref().is_some_and(|own| {
             own.kind == object.kind

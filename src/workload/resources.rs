@@ -11,48 +11,48 @@ use crate::needs::Needs;
 /// Memory request and limit of a container as declared, and the limit of its Pod.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Memory {
-    /// `resources.requests.memory`. Unset while a limit is set means that the API server copies the limit.
+    /// `resources.requests.memory`. If it is unset and a limit is set, the API server copies the limit into it.
     pub request: Option<Amount>,
     /// `resources.limits.memory`.
     pub limit: Option<Amount>,
-    /// The limit in bytes that a LimitRange gives each container where `limit` is unset.
+    /// The default limit in bytes from a LimitRange, if `limit` is unset.
     pub default_limit: Option<u64>,
-    /// The request in bytes that one gives where `request` is unset too.
+    /// The default request in bytes from a LimitRange, if `limit` and `request` are both unset.
     pub default_request: Option<u64>,
-    /// The source of the first of these: the LimitRange entry.
+    /// The first LimitRange entry that supplied a default.
     pub defaults_from: Option<Place>,
-    /// What it takes to see whether a LimitRange gives a limit, where `limit` is unset and that could not be seen.
+    /// The missing input, if `limit` is unset and the namespace's LimitRanges could not be read.
     pub default_unseen: Option<Needs>,
-    /// The limit of the whole Pod, `spec.resources.limits.memory`, where the Pod has one.
+    /// The Pod-level limit, `spec.resources.limits.memory`, if the Pod has one.
     pub pod_limit: Option<PodLimit>,
     /// Requests and limits that are not valid memory quantities.
     pub malformed: Vec<Malformed>,
-    /// Whether something in the Pod is given the request (`resourceFieldRef`): what is started may follow it.
+    /// True if a `resourceFieldRef` in the Pod exposes the request, so that a startup may depend on its value.
     pub is_request_read: bool,
 }
 
-/// The memory limit of a whole Pod, as it binds one of its containers.
+/// A Pod-level memory limit, as it applies to one of the Pod's containers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PodLimit {
     /// The Pod's limit.
     pub amount: Amount,
-    /// The most that the other containers take of it, in bytes: their limits together; nothing where one has none.
+    /// The sum of the other containers' limits, in bytes; `None` if one of those containers has no limit.
     pub others: Option<u64>,
 }
 
 /// The memory of a whole Pod as declared, `spec.resources` of the Pod template.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct PodMemory {
-    /// Its memory request.
+    /// The Pod-level memory request.
     pub request: Option<Amount>,
-    /// Its memory limit.
+    /// The Pod-level memory limit.
     pub limit: Option<Amount>,
-    /// Those of these that are not valid memory quantities.
+    /// The Pod-level requests and limits that are not valid memory quantities.
     pub malformed: Vec<Malformed>,
 }
 
 impl PodMemory {
-    /// Whether the Pod has no memory of its own: then each container has what it says itself.
+    /// Returns true if the Pod declares no Pod-level memory, so that only the containers' own values apply.
     #[must_use]
     pub fn is_unset(&self) -> bool {
         self.request.is_none() && self.limit.is_none() && self.malformed.is_empty()
@@ -60,8 +60,9 @@ impl PodMemory {
 }
 
 impl Memory {
-    /// The limit that will hold, in bytes: the declared one, else that of a LimitRange, and never more than the Pod's. Of a
-    /// Pod's limit alone it is what the limits of the other containers leave; nothing where one of them has none.
+    /// Returns the effective limit in bytes: the declared limit, else a LimitRange's default, capped by the Pod's
+    /// limit. With only a Pod limit, returns that limit minus the other containers' limits, or `None` if one of them
+    /// has no limit.
     #[must_use]
     pub fn limit_bytes(&self) -> Option<u64> {
         match (self.own_limit(), &self.pod_limit) {
@@ -71,14 +72,14 @@ impl Memory {
         }
     }
 
-    /// The most that the container can use, in bytes: [`Memory::limit_bytes`], or the Pod's limit where nobody knows how it
-    /// is shared; nothing where there is no limit at all.
+    /// Returns the most bytes that the container can use: [`Memory::limit_bytes`], or the whole Pod limit if the
+    /// container's share is unknown. `None` if there is no limit at all.
     #[must_use]
     pub fn most_bytes(&self) -> Option<u64> {
         self.limit_bytes().or_else(|| self.pod_limit.as_ref().map(|pod| pod.amount.bytes))
     }
 
-    /// That limit as people write it: as declared, else as a whole number of `Mi` where it is one.
+    /// Formats [`Memory::most_bytes`] as a quantity, with the declared text if the manifest has that value.
     #[must_use]
     pub fn limit_text(&self) -> Option<String> {
         let bytes = self.most_bytes()?;
@@ -88,7 +89,8 @@ impl Memory {
         })
     }
 
-    /// The amount that the limit comes from, where it is written in the Pod's own object.
+    /// Returns the declared amount, of the container or the Pod, that determines the limit; `None` if there is none, or
+    /// if a LimitRange determines the limit.
     #[must_use]
     pub fn limit_written(&self) -> Option<&Amount> {
         let pod = self.pod_limit.as_ref().map(|pod| &pod.amount);
@@ -106,7 +108,7 @@ impl Memory {
         self.malformed.iter().find(|malformed| malformed.is_limit)
     }
 
-    /// Whether the limit field holds anything: then no LimitRange gives one.
+    /// Returns true if the limit is set, even to a malformed value. No LimitRange default applies then.
     pub(crate) fn has_limit_field(&self) -> bool {
         self.limit.is_some() || self.malformed_limit().is_some()
     }
@@ -117,7 +119,7 @@ impl Memory {
         self.malformed.iter().find(|malformed| !malformed.is_limit)
     }
 
-    /// The limit that the container has of its own, in bytes: the declared one, else that of a LimitRange.
+    /// Returns the container's own limit in bytes, ignoring the Pod's: the declared limit, else a LimitRange's default.
     pub(crate) fn own_limit(&self) -> Option<u64> {
         self.limit.as_ref().map(|limit| limit.bytes).or(self.default_limit)
     }
@@ -126,16 +128,16 @@ impl Memory {
 /// A declared amount of memory or storage.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Amount {
-    /// In bytes, rounded up as the API server does.
+    /// The amount in bytes, rounded up as the API server does.
     pub bytes: u64,
-    /// As written, such as `1Gi`.
+    /// The amount as written, such as `1Gi`.
     pub text: String,
-    /// Where it is written.
+    /// The amount's path in the object.
     pub at: Pointer,
 }
 
 impl Amount {
-    /// Reads an amount that is written at `at`; nothing where it is none, or negative.
+    /// Parses the quantity `value`, whose path is `at`; `None` if it is invalid or negative.
     pub(crate) fn read(value: &Value, at: Pointer) -> Option<Self> {
         let text = plain(value);
         let bytes = Quantity::parse(&text).ok()?.bytes()?;
@@ -143,40 +145,42 @@ impl Amount {
     }
 }
 
-/// A text where an amount of memory belongs, such as `1GB`.
+/// A memory request or limit that is not a usable quantity, such as `1GB`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Malformed {
-    /// Whether a limit belongs there; else a request.
+    /// True for a limit, false for a request.
     pub is_limit: bool,
-    /// As written.
+    /// The value as written.
     pub text: String,
-    /// Where it is written.
+    /// The value's path in the object.
     pub at: Pointer,
-    /// What is wrong with it.
+    /// The reason why the value is unusable.
     pub wrong: Wrong,
 }
 
-/// What is wrong with a text that is not an amount of memory.
+/// The reason why a memory request or limit is unusable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Wrong {
-    /// It is not a quantity: the API server refuses it.
+    /// The value is not a quantity, so the API server rejects it.
     NoQuantity,
-    /// It is below zero, which the API server refuses too.
+    /// The value is negative, so the API server rejects it.
     Negative,
-    /// It is in thousandths of a byte, as `512m` and `4096m` are: the API server takes it, and nothing can run with it.
+    /// The value is in thousandths of a byte, like `512m` or `4096m`. The API server accepts it, but no container can
+    /// run with it.
     Fraction,
-    /// It has no unit, and is a few bytes, as `4` is: the API server takes it, and no container can start with it.
+    /// The value has no unit and is only a few bytes, like `4`. The API server accepts it, but no container can start
+    /// with it.
     Bytes,
-    /// Nothing: somebody fills it in before the object is applied, as `${MEMORY}`.
+    /// The value is a placeholder, like `${MEMORY}`, that a tool replaces before the object is applied.
     Open,
 }
 
 impl Malformed {
-    /// How it is written that was most likely meant: `1Gi` for `1GB`, `512Mi` for `512m`.
+    /// Returns the quantity that the author most likely meant: `1Gi` for `1GB`, `512Mi` for `512m`.
     #[must_use]
     pub fn meant(&self) -> Option<String> {
         if self.wrong == Wrong::Bytes {
-            // Nobody asks for a hundred gigabytes without a unit, nor for three megabytes.
+            // A small number without a unit most likely means gigabytes, and a large number megabytes.
             let number: f64 = self.text.parse().ok()?;
             return Some(format!("{}{}", self.text, if number <= 64.0 { "Gi" } else { "Mi" }));
         }
@@ -194,16 +198,16 @@ impl Malformed {
     }
 }
 
-/// Bytes below which no container can start.
+/// The memory in bytes below which no container can start.
 const FEWEST: u64 = 1 << 20;
 
-/// The memory of a container or a Pod, without what the one has of the other.
+/// Reads the memory in the `resources` of a container or Pod spec, without LimitRange defaults or the Pod's limit.
 pub(crate) fn read_memory(container: &Value, at: &Pointer) -> Memory {
     let mut memory = Memory::default();
     for (path, is_limit) in [("/resources/requests/memory", false), ("/resources/limits/memory", true)] {
         let Some(value) = json::at(container, path).filter(|value| !value.is_null()) else { continue };
         match read_amount(value, at.join(path)) {
-            // The kubelet sets no limit then.
+            // The kubelet treats a limit of 0 as no limit.
             Ok(amount) if is_limit && amount.bytes == 0 => {}
             Ok(amount) if is_limit => memory.limit = Some(amount),
             Ok(amount) => memory.request = Some(amount),
@@ -213,21 +217,22 @@ pub(crate) fn read_memory(container: &Value, at: &Pointer) -> Memory {
     memory
 }
 
-/// Returns a container's CPU limit in thousandths of a core. A limit of 0 is none.
+/// Returns a container's CPU limit in millicores. A limit of 0 counts as no limit.
 pub(crate) fn read_cpu_limit(container: &Value) -> Option<u64> {
     let limit = Quantity::parse(&plain(json::at(container, "/resources/limits/cpu")?)).ok()?;
     limit.times(1000).bytes().filter(|millicores| *millicores > 0)
 }
 
-/// The memory of a whole Pod, given the template of Pods in an object.
-pub(crate) fn read_pod_memory(object: &Value, template: &Pointer) -> PodMemory {
-    let at = template.join("spec");
+/// Reads the Pod-level memory from the Pod template at the path `template_at` in `object`.
+pub(crate) fn read_pod_memory(object: &Value, template_at: &Pointer) -> PodMemory {
+    let at = template_at.join("spec");
     let Some(spec) = at.find(object) else { return PodMemory::default() };
     let Memory { request, limit, malformed, .. } = read_memory(spec, &at);
     PodMemory { request, limit, malformed }
 }
 
-/// An amount of whole bytes. The API server refuses what is not a quantity, and warns of a part of a byte.
+/// Parses a memory quantity into whole bytes. The API server rejects an invalid quantity, but only warns of a fraction
+/// of a byte.
 fn read_amount(value: &Value, at: Pointer) -> Result<Amount, Malformed> {
     let text = plain(value);
     let wrong = match Quantity::parse(&text) {
@@ -245,10 +250,11 @@ fn read_amount(value: &Value, at: Pointer) -> Result<Amount, Malformed> {
 }
 
 impl Memory {
-    /// Adds what the LimitRanges of the namespace give a container without a limit: of each amount the first that one gives.
+    /// Applies the defaults of the namespace's LimitRanges to a container without a limit. The first default for the
+    /// limit wins, and so does the first for the request.
     ///
-    /// An entry that says no `default` gives its `max`; one without `defaultRequest` gives that limit, else its `min`
-    /// (tried in tests/it/cluster/lookups.rs).
+    /// An entry without `default` supplies its `max` as the limit. An entry without `defaultRequest` supplies that
+    /// limit as the request, else its `min` (verified in tests/it/cluster/lookups.rs).
     pub(crate) fn add_defaults(&mut self, limit_ranges: &[Arc<Value>]) {
         for range in limit_ranges {
             for (index, entry) in list(range, "/spec/limits").iter().enumerate() {
@@ -269,20 +275,20 @@ impl Memory {
         }
     }
 
-    /// Returns the memory of a container that writes none.
+    /// Returns the memory that LimitRanges give a container that declares none.
     pub(crate) fn of_defaults(limit_ranges: &[Arc<Value>]) -> Self {
         let mut memory = Self::default();
         memory.add_defaults(limit_ranges);
         memory
     }
 
-    /// Takes over what the LimitRanges gave before, where the container still has no limit.
-    pub(crate) fn keep_defaults(&mut self, before: Self) {
+    /// Copies the LimitRange defaults from `previous`, if the container still has no limit.
+    pub(crate) fn keep_defaults(&mut self, previous: Self) {
         if self.limit.is_none() {
-            self.default_limit = before.default_limit;
-            self.default_request = before.default_request.filter(|_| self.request.is_none());
-            self.defaults_from = before.defaults_from;
-            self.default_unseen = before.default_unseen;
+            self.default_limit = previous.default_limit;
+            self.default_request = previous.default_request.filter(|_| self.request.is_none());
+            self.defaults_from = previous.defaults_from;
+            self.default_unseen = previous.default_unseen;
         }
     }
 }
@@ -317,7 +323,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_amount_is_neither_a_limit_nor_unset() {
+    fn records_an_invalid_limit_as_malformed() {
         let at = Pointer::new("/c");
         let read = |memory: Value| read_memory(&json!({"resources": {"limits": {"memory": memory}}}), &at);
         assert_eq!(read(json!("1Gi")).limit.map(|limit| limit.bytes), Some(1 << 30));
@@ -334,7 +340,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_meant_is_reported_where_it_is_likely() {
+    fn suggests_the_likely_intended_quantity() {
         let meant = |text: &str| {
             let at = Pointer::root();
             Malformed { is_limit: true, text: text.to_owned(), at, wrong: Wrong::NoQuantity }.meant()
@@ -349,9 +355,10 @@ mod tests {
         }
     }
 
-    /// Every text that Go refuses is not an amount; every other one that is not negative is one, from a whole byte on.
+    /// Checks against recorded results of Kubernetes' Go parser: a text is reported as no quantity exactly if Go
+    /// rejects it.
     #[test]
-    fn what_go_refuses_is_no_amount() {
+    fn rejects_the_same_quantities_as_go() {
         for line in include_str!("../../tests/data/quantity-go.txt").lines() {
             let mut fields = line.split('\t');
             let text: Value = serde_json::from_str(fields.next().unwrap()).unwrap();
@@ -366,7 +373,7 @@ mod tests {
     }
 
     #[test]
-    fn the_smaller_of_the_containers_limit_and_the_pods_holds() {
+    fn uses_the_smaller_of_the_container_and_pod_limits() {
         const GIB: u64 = 1 << 30;
         let amount = |gib: u64, at: &str| Amount { bytes: gib * GIB, text: format!("{gib}Gi"), at: Pointer::new(at) };
         let memory = |own: Option<u64>, pod: Option<u64>, others: Option<u64>| Memory {
@@ -374,7 +381,7 @@ mod tests {
             pod_limit: pod.map(|pod| PodLimit { amount: amount(pod, "/pod"), others }),
             ..Memory::default()
         };
-        for (own, pod, others, holds, most, text) in [
+        for (own, pod, others, effective, most, text) in [
             (None, None, None, None, None, None),
             (Some(2), None, None, Some(2), Some(2), Some("2Gi")),
             (Some(2), Some(4), None, Some(2), Some(2), Some("2Gi")),
@@ -384,9 +391,9 @@ mod tests {
             (None, Some(4), None, None, Some(4), Some("4Gi")),
         ] {
             let memory = memory(own, pod, others);
-            let found = (memory.limit_bytes(), memory.most_bytes(), memory.limit_text());
+            let actual = (memory.limit_bytes(), memory.most_bytes(), memory.limit_text());
             let gib = |amount: Option<u64>| amount.map(|amount| amount * GIB);
-            assert_eq!(found, (gib(holds), gib(most), text.map(str::to_owned)), "{memory:?}");
+            assert_eq!(actual, (gib(effective), gib(most), text.map(str::to_owned)), "{memory:?}");
         }
     }
 }

@@ -1,6 +1,6 @@
-//! What a container does.
+//! The role of a container in a Redis workload.
 
-/// What a container does.
+/// The role of a container in a Redis workload.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Role {
     /// Runs redis-server, valkey-server or keydb-server.
@@ -9,18 +9,18 @@ pub enum Role {
     Sentinel,
     /// Runs `redis_exporter`.
     Exporter,
-    /// A Redis image or command that serves nothing.
+    /// Has a Redis image or command but runs no server.
     Client,
     /// A proxy in front of Redis.
     Proxy,
-    /// Nothing to do with Redis.
+    /// Is unrelated to Redis.
     Other,
-    /// Looks like Redis, without proof: reported, never patched.
+    /// Appears to run Redis, without proof. Such a container is reported but never patched.
     Unknown,
 }
 
 impl Role {
-    /// The name in the model's JSON.
+    /// Returns the role's name in the model's JSON.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -34,7 +34,7 @@ impl Role {
         }
     }
 
-    /// Whether it runs a server or a Sentinel.
+    /// Returns true for a server or a Sentinel.
     #[must_use]
     pub fn is_redis(self) -> bool {
         matches!(self, Self::Server | Self::Sentinel)

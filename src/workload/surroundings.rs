@@ -1,4 +1,4 @@
-//! The objects around a workload, with what was read of workloads before.
+//! The inventory of objects around a workload, together with the cache of models.
 
 use std::sync::Arc;
 
@@ -11,28 +11,29 @@ use super::reading::Reading;
 use crate::budget::Budget;
 use crate::kubernetes::{Inventory, Lookup, Seen};
 
-/// The objects around a workload, with what was read of workloads before.
+/// The inventory of objects around a workload, together with the cache of models.
 #[derive(Clone, Copy)]
 pub struct Surroundings<'a> {
-    /// The objects.
+    /// The other objects that are known, such as ConfigMaps and Services.
     pub inventory: &'a dyn Inventory,
     cache: Option<&'a ModelCache>,
     aliases: Option<&'a dyn ImageAliases>,
 }
 
 impl<'a> Surroundings<'a> {
-    /// These objects. Models in `cache` are not read again.
+    /// Combines an inventory with a cache. Models in `cache` are not built again.
     #[must_use]
     pub fn new(inventory: &'a dyn Inventory, cache: &'a ModelCache) -> Self {
         Self { inventory, cache: Some(cache), aliases: None }
     }
 
-    /// The same, with private images read as the public ones that they behave as.
+    /// Returns these surroundings with aliases, by which a private image is read as the public image that it behaves
+    /// like.
     pub(crate) fn with_aliases(self, aliases: Option<&'a dyn ImageAliases>) -> Self {
         Self { aliases, ..self }
     }
 
-    /// Other objects in the place of these.
+    /// Returns surroundings with another inventory, and the same cache and image aliases.
     #[must_use]
     pub fn with<'b>(&self, inventory: &'b dyn Inventory) -> Surroundings<'b>
     where
@@ -41,13 +42,13 @@ impl<'a> Surroundings<'a> {
         Surroundings { inventory, cache: self.cache, aliases: self.aliases }
     }
 
-    /// The model of a workload among these objects; see [`Workload::read`].
+    /// Returns the model of a workload, using this inventory and cache; see [`Workload::read`].
     #[must_use]
     pub fn read_workload(&self, object: &Arc<Value>) -> Option<Arc<Workload>> {
         self.read(object).workload()
     }
 
-    /// The same for an object that is still being changed. It is copied only where its model is not cached.
+    /// Returns the model of an object that is still being edited. The object is cloned only if its model is not cached.
     #[must_use]
     pub fn read_draft(&self, object: &Value) -> Option<Arc<Workload>> {
         match self.cache.filter(|_| self.aliases.is_none()).and_then(|cache| cache.recall(object, self.inventory)) {
@@ -56,7 +57,7 @@ impl<'a> Surroundings<'a> {
         }
     }
 
-    /// What reading an object among these comes to.
+    /// Reads an object, using this inventory, cache and image aliases.
     #[must_use]
     pub fn read(&self, object: &Arc<Value>) -> Reading {
         match self.aliases {
@@ -74,7 +75,7 @@ impl<'a> Surroundings<'a> {
 }
 
 impl<'a> From<&'a dyn Inventory> for Surroundings<'a> {
-    /// These objects, without a model cache.
+    /// Wraps an inventory without a model cache.
     fn from(inventory: &'a dyn Inventory) -> Self {
         Self { inventory, cache: None, aliases: None }
     }

@@ -1,10 +1,10 @@
-//! `KubeBlocks`, which makes databases of many kinds: each `Cluster` says what it runs.
+//! Recognises the Redis resources of `KubeBlocks`, an operator for many databases. Each `Cluster` names its database.
 
 use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, list, text};
 
-/// Whether an object is a cluster of Redis.
+/// Returns true if an object is a `KubeBlocks` resource that defines Redis or Valkey.
 pub(super) fn makes_redis(name: &ObjectRef, object: &Value) -> bool {
     const DEFINITIONS: [&str; 3] = ["/componentDef", "/componentDefRef", "/name"];
     let is_redis = |text: &str| text.contains("redis") || text.contains("valkey");

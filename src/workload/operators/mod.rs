@@ -1,4 +1,5 @@
-//! Recognises the custom resources of which operators make Redis, judged or not, and the objects that they own.
+//! Recognises the custom resources of Redis operators, including those that no rule judges, and the objects that they
+//! own.
 
 mod kubeblocks;
 
@@ -9,19 +10,20 @@ use crate::kubernetes::{Kind, ObjectRef, is_custom, list, text};
 /// The group of Hyperspike's valkey-operator, whose resources are not judged.
 const HYPERSPIKE: &str = "hyperspike.io";
 
-/// Custom resources that are called after Redis and belong to a client of it.
+/// The suffixes of custom kinds that are named after Redis but describe a client, such as `RedisStreamSource`.
 const OF_CLIENTS: [&str; 5] = ["Source", "Sink", "Trigger", "Binding", "User"];
 
 /// The group of Redis Enterprise, another server whose operator manages its memory itself.
 const ENTERPRISE: &str = "app.redislabs.com";
 
-/// Lists the API groups of operators. All their kinds count: a new one may own workloads too.
+/// Lists the API groups of the known Redis operators. Every kind in these groups counts, since a new kind may own
+/// workloads too.
 fn known_groups() -> impl Iterator<Item = &'static str> {
     Kind::all().iter().filter(|kind| kind.is_operator_resource()).map(Kind::group).chain([HYPERSPIKE])
 }
 
-/// Whether a custom resource of this group and kind is one of which an operator makes Redis: its group is known, or its kind
-/// says so, whoever's it is.
+/// Returns true if a custom resource belongs to a Redis operator: its API group is known, or its kind is named after
+/// Redis.
 fn makes_redis(group: &str, kind: &str) -> bool {
     let lower = kind.to_ascii_lowercase();
     let is_called_redis = ["redis", "valkey", "keydb"].iter().any(|name| lower.contains(name));
@@ -34,12 +36,13 @@ fn makes_redis(group: &str, kind: &str) -> bool {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct CustomOwner<'a> {
     pub(crate) kind: &'a str,
-    /// True if its operator configures Redis, also at run time. Any other controller only copies a template.
+    /// True if the owner belongs to a Redis operator, which also configures servers at run time. Any other controller
+    /// only copies a template.
     pub(crate) is_redis_operator: bool,
 }
 
 impl<'a> CustomOwner<'a> {
-    /// Finds the owner; of several, that of a Redis operator.
+    /// Finds the custom resource that owns `object`. Among several owners, a Redis operator's resource wins.
     pub(crate) fn of(object: &'a Value) -> Option<Self> {
         let mut first = None;
         for owner in list(object, "/metadata/ownerReferences") {
@@ -56,7 +59,7 @@ impl<'a> CustomOwner<'a> {
     }
 }
 
-/// Whether an object is the resource of an operator, which makes Redis workloads of it.
+/// Returns true if an object is a custom resource from which an operator creates Redis workloads.
 #[must_use]
 pub fn is_operators(name: &ObjectRef, object: &Value) -> bool {
     makes_redis(name.group(), &name.kind) || kubeblocks::makes_redis(name, object)
@@ -77,7 +80,7 @@ mod tests {
     use crate::workload::operators::{CustomOwner, known_groups};
 
     #[test]
-    fn an_owner_in_an_operators_group_is_found() {
+    fn finds_an_owner_in_an_operators_group() {
         for group in known_groups() {
             let owner = json!({"apiVersion": format!("{group}/v1"), "kind": "Cache"});
             let object = json!({"metadata": {"ownerReferences": [{"apiVersion": "v1", "kind": "Node"}, owner]}});
@@ -88,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn resources_called_after_redis_are_an_operators_whatever_their_group() {
+    fn recognises_kinds_named_after_redis_in_any_group() {
         let is_operators = |version: &str, kind: &str, spec: Value| {
             let object = json!({"apiVersion": version, "kind": kind, "metadata": {"name": "a"}, "spec": spec});
             super::is_operators(&ObjectRef::of(&object), &object)
