@@ -1,7 +1,7 @@
 //! The files and programs that Docker Hub's own images are known to lack.
 //!
-//! Source: the Dockerfiles of redis/docker-library-redis and valkey-io/valkey-container. They install into `/usr/local` of a slim
-//! Debian or of Alpine, and make no folder that a distribution's package would.
+//! Source: the Dockerfiles of redis/docker-library-redis and valkey-io/valkey-container. They install into `/usr/local`
+//! of a slim Debian or of Alpine, and create none of the folders that a distribution's package would.
 
 use crate::redis::is_official_image;
 use crate::shell::base_name;
