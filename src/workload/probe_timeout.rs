@@ -136,8 +136,10 @@ impl Token<'_> {
             Some('h') => 3600.0,
             Some(_) => return None,
         };
-        let is_number = number.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
-        let seconds = number.parse::<f64>().ok().filter(|_| is_number)? * factor;
+        if !number.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.') {
+            return None;
+        }
+        let seconds = number.parse::<f64>().ok()? * factor;
         let (before, from_token) = command.get(self.word)?.split_at_checked(self.start)?;
         let rest = from_token.get(self.text.len()..)?;
         let unit = if unit == Some('s') { "s" } else { "" };

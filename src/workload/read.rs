@@ -83,7 +83,7 @@ pub(super) fn follow_startups<'a>(pod: &'a Pod<'a>) -> Vec<Startup<'a>> {
     }
     let prepared = Prepared::of_pod(pod, &Flavours);
     let containers = pod.list_containers().into_iter().take(MAX_CONTAINERS);
-    containers.map(|container| Startup::follow(pod, container, &prepared)).collect()
+    containers.map(|(at, container)| Startup::follow(pod, at, container, &prepared)).collect()
 }
 
 /// Builds the model of a workload from its containers' startups. Facts that can't be proved are filled in by
@@ -254,7 +254,9 @@ impl<'a> StartedContainer<'a> {
             startup.process.unseen = Some(needs.with_own(&MAX_REDIS_CONTAINERS));
         }
         let mut read = role.is_redis().then(|| read_config(&startup, role == Role::Sentinel));
-        if let Some(read) = read.as_mut().filter(|_| role == Role::Server) {
+        if role == Role::Server
+            && let Some(read) = read.as_mut()
+        {
             read.config.last_word = find_last_word(&startup, read);
         }
         Self { start: startup, role, read }
@@ -274,7 +276,7 @@ impl<'a> StartedContainer<'a> {
 
     /// Converts this container into its model. `server_count` is the number of servers in the Pod.
     fn into_model(self, server_count: usize) -> Container {
-        let server = self.read.as_ref().filter(|_| self.role == Role::Server);
+        let server = if self.role == Role::Server { self.read.as_ref() } else { None };
         let delivery = match server {
             Some(read) => delivery(&self.start, read, server_count),
             None if self.role == Role::Unknown => {

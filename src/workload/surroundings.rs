@@ -51,7 +51,8 @@ impl<'a> Surroundings<'a> {
     /// Returns the model of an object that is still being edited. The object is cloned only if its model is not cached.
     #[must_use]
     pub fn read_draft(&self, object: &Value) -> Option<Arc<Workload>> {
-        match self.cache.filter(|_| self.aliases.is_none()).and_then(|cache| cache.recall(object, self.inventory)) {
+        let cache = if self.aliases.is_none() { self.cache } else { None };
+        match cache.and_then(|cache| cache.recall(object, self.inventory)) {
             Some(reading) => reading.workload(),
             None => self.read_workload(&Arc::new(object.clone())),
         }

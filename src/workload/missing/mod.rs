@@ -59,7 +59,7 @@ pub(crate) fn find_missing_files(workload: &Workload, object: &Value, inventory:
     let mut missing = Vec::new();
     for field in ["/spec/initContainers", "/spec/containers"] {
         for (index, container) in list(pod.template, field).iter().enumerate() {
-            let startup = Startup::follow(&pod, (pod.template_at.join(field).key(index), container), &prepared);
+            let startup = Startup::follow(&pod, pod.template_at.join(field).key(index), container, &prepared);
             let model = workload.containers.iter().find(|model| model.at == startup.at);
             let file = find_in_container(&startup, model);
             if pod.meter.is_spent() {

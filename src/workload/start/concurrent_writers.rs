@@ -13,6 +13,7 @@ use super::images::directory_of;
 use super::pod::{Pod, WORK_OF_FIELD, WORK_OF_LOOKUP};
 use super::pod_scripts::{SEARCHED, mentions_name, said_by, says_config_set, scripts_behind, scripts_of, take_words};
 use super::reinitializer::is_reinitializer;
+use super::way::ConcurrentWrite;
 use crate::budget::estimate_bytes;
 use crate::kubernetes::{list, plain, said, text};
 use crate::needs::Needs;
@@ -31,7 +32,9 @@ pub(super) fn follow_beside(world: &ContainerWorld, process: &mut Process) {
         if touched.any {
             command.files.forget_all(&Needs::answer("what the postStart hook writes"));
         }
-        command.spoiled.extend(touched.written.iter().map(|path| (path.clone(), HOOK.to_owned())));
+        command
+            .spoiled
+            .extend(touched.written.iter().map(|path| ConcurrentWrite { path: path.clone(), writer: HOOK.to_owned() }));
     }
     let is_sentinel = process.starts_sentinel();
     process.changes = process.changes.take().or(outcome.changes).or_else(|| changed_beside(world, is_sentinel));
@@ -220,7 +223,7 @@ fn spoil_by(sidecar: &Value, world: &ContainerWorld, process: &mut Process) {
     let writer = format!("container {}", text(sidecar, "/name"));
     for path in written {
         for command in &mut process.ways {
-            command.spoiled.push((path.clone(), writer.clone()));
+            command.spoiled.push(ConcurrentWrite { path: path.clone(), writer: writer.clone() });
         }
     }
 }

@@ -157,7 +157,9 @@ pub(crate) fn follow_entrypoint(world: &ContainerWorld, volumes: &Volumes, conta
         let mut command = StartCommand::of_image(&command_line.words, files, directory);
         let argv = command.argv.clone();
         let replaced = world.images.replaced_start(text(world.mounts.container, "/image"));
-        if let Some(needs) = replaced.filter(|_| !command_line.words.is_empty()) {
+        if let Some(needs) = replaced
+            && !command_line.words.is_empty()
+        {
             command.argv.clear();
             command.hidden = Some(Needs::thing(needs));
         }

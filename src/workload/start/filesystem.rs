@@ -49,15 +49,24 @@ pub(crate) struct Mounts<'a> {
     pub(crate) container: &'a Value,
     /// The user that runs the container's commands.
     pub(super) user: User,
-    /// The container's mounts, each as its `mountPath` without a trailing slash, its `volumeMounts` entry, and its
-    /// `subPath`, which is `None` if unknown.
-    by_path: Vec<(&'a str, &'a Value, Option<String>)>,
+    /// The container's mounts, in the order of `volumeMounts`.
+    entries: Vec<MountEntry<'a>>,
+}
+
+/// One entry of a container's `volumeMounts`.
+struct MountEntry<'a> {
+    /// The `mountPath`, without a trailing slash.
+    mount_path: &'a str,
+    /// The entry as the manifest declares it.
+    mount: &'a Value,
+    /// The `subPath` or the expanded `subPathExpr`; `None` if the expansion is unknown.
+    sub_path: Option<String>,
 }
 
 impl<'a> Mounts<'a> {
     /// Reads a container's mounts as the manifest declares them, before any start script runs.
     pub(crate) fn of_manifest(pod: &'a Pod<'a>, container: &'a Value, environment: &Environment) -> Self {
-        let mut by_path = Vec::new();
+        let mut entries = Vec::new();
         for mount in list(container, "/volumeMounts") {
             pod.meter.keep(WORK_OF_FIELD);
             let expression = text(mount, "/subPathExpr");
@@ -69,15 +78,15 @@ impl<'a> Mounts<'a> {
                 environment.expand(expression).known().filter(|path| pod.meter.keep(path.len())).map(str::to_owned)
             };
             let sub_path = sub_path.map(|path| path.trim_matches('/').to_owned());
-            by_path.push((text(mount, "/mountPath").trim_end_matches('/'), mount, sub_path));
+            entries.push(MountEntry { mount_path: text(mount, "/mountPath").trim_end_matches('/'), mount, sub_path });
         }
-        Self { pod, container, user: User::of_container(pod.template, container), by_path }
+        Self { pod, container, user: User::of_container(pod.template, container), entries }
     }
 
     /// Returns true if a volume is mounted at or below `folder`.
     pub(crate) fn are_below(&self, folder: &str) -> bool {
-        self.by_path.iter().any(|(path, _, _)| {
-            let rest = path.strip_prefix(folder.trim_end_matches('/'));
+        self.entries.iter().any(|entry| {
+            let rest = entry.mount_path.strip_prefix(folder.trim_end_matches('/'));
             rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
         })
     }
@@ -86,7 +95,7 @@ impl<'a> Mounts<'a> {
     /// no volume, or if the mount's `subPathExpr` is unknown.
     pub(crate) fn place_in_volume(&self, path: &str) -> Option<(&'a Value, String)> {
         let (index, mount, rest) = self.mount(path)?;
-        let (_, _, sub_path) = self.by_path.get(index)?;
+        let sub_path = &self.entries.get(index)?.sub_path;
         let inner = match (sub_path.as_deref()?, rest) {
             ("", rest) => rest.to_owned(),
             (sub_path, "") => sub_path.to_owned(),
@@ -99,16 +108,16 @@ impl<'a> Mounts<'a> {
     /// similar volume is mounted without a `subPath`.
     pub(crate) fn is_link(&self, path: &str) -> bool {
         let Some((index, mount, rest)) = self.mount(path) else { return false };
-        let is_whole = self.by_path.get(index).is_some_and(|(_, _, sub_path)| sub_path.as_deref() == Some(""));
+        let is_whole = self.entries.get(index).is_some_and(|entry| entry.sub_path.as_deref() == Some(""));
         is_whole && !rest.is_empty() && !rest.contains('/') && self.is_of_object(mount)
     }
 
     /// Returns the mount that contains `path`: its index, its `volumeMounts` entry, and the rest of the path below it.
     pub(crate) fn mount<'p>(&self, path: &'p str) -> Option<(usize, &'a Value, &'p str)> {
-        self.pod.meter.work(WORK_OF_FIELD / 4 * self.by_path.len() + path.len());
+        self.pod.meter.work(WORK_OF_FIELD / 4 * self.entries.len() + path.len());
         let mut longest = 0;
         let mut best_match = None;
-        for (index, (mount_path, mount, _)) in self.by_path.iter().enumerate() {
+        for (index, MountEntry { mount_path, mount, .. }) in self.entries.iter().enumerate() {
             let Some(rest) = path.strip_prefix(mount_path) else { continue };
             let is_under = !mount_path.is_empty() && (rest.is_empty() || rest.starts_with('/'));
             // If two mounts have the same path, the later mount hides the earlier.
@@ -207,11 +216,11 @@ impl<'a> Mounts<'a> {
 
     /// Returns the path in the container at which a file of a volume appears; `None` if the file is not mounted.
     pub(crate) fn path_of(&self, volume_name: &str, path_in_volume: &str) -> Option<String> {
-        for (path, mount, sub_path) in &self.by_path {
+        for MountEntry { mount_path, mount, sub_path } in &self.entries {
             let Some(sub_path) = sub_path.as_deref().filter(|_| text(mount, "/name") == volume_name) else { continue };
             let Some(rest) = path_in_volume.strip_prefix(sub_path) else { continue };
             if sub_path.is_empty() || rest.is_empty() || rest.starts_with('/') {
-                return Some(normalise(&format!("{path}/{rest}")).into_owned());
+                return Some(normalise(&format!("{mount_path}/{rest}")).into_owned());
             }
         }
         None

@@ -60,7 +60,7 @@ impl<'a> Startup<'a> {
 
     /// Simulates the startup of the container at the path `at`. `prepared` contains the files that init containers
     /// wrote.
-    pub(crate) fn follow(pod: &'a Pod<'a>, (at, container): (Pointer, &'a Value), prepared: &Prepared) -> Self {
+    pub(crate) fn follow(pod: &'a Pod<'a>, at: Pointer, container: &'a Value, prepared: &Prepared) -> Self {
         let images = prepared.images;
         let environment = Environment::read(pod, container);
         let mounts = Mounts::of_manifest(pod, container, &environment);

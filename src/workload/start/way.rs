@@ -21,9 +21,8 @@ pub(crate) struct StartCommand {
     pub(crate) hidden: Option<Needs>,
     /// The container's files, as the start scripts left them.
     pub(crate) files: Shared<Files>,
-    /// The files that another process writes concurrently, each as its path and the writer, such as `the postStart
-    /// hook`.
-    pub(crate) spoiled: Vec<(String, String)>,
+    /// The files that another process writes while the server starts.
+    pub(crate) spoiled: Vec<ConcurrentWrite>,
     /// The working directory, if known.
     pub(crate) directory: Option<String>,
     /// The server's standard input, if known.
@@ -34,6 +33,14 @@ pub(crate) struct StartCommand {
     pub(crate) unknown_file: Option<Needs>,
     /// True if a start script in the image builds the final command line.
     pub(crate) is_of_image: bool,
+}
+
+/// A file that another process writes while the server starts, so that its content is unknown.
+#[derive(Debug, Clone)]
+pub(crate) struct ConcurrentWrite {
+    pub(crate) path: String,
+    /// The writing process as messages name it, such as `the postStart hook`.
+    pub(crate) writer: String,
 }
 
 impl StartCommand {
@@ -163,7 +170,7 @@ impl WayFiles<'_, '_, '_> {
             let needs = self.way.unknown_file.clone().filter(|needs| is_first && matches!(needs, Needs::Branch(_)));
             return AtPath::Unknown(needs.unwrap_or_else(|| Needs::thing("the file {}").with(path)));
         }
-        if let Some((_, writer)) = self.way.spoiled.iter().find(|(written, _)| written == path) {
+        if let Some(ConcurrentWrite { writer, .. }) = self.way.spoiled.iter().find(|write| write.path == path) {
             return AtPath::Unknown(Needs::thing("the text of {}, which {} writes").with(path).with(writer));
         }
         self.way.files.look(path, self.world)

@@ -47,7 +47,7 @@ pub(super) fn find_obstacle(startup: &Startup, directory: &Fact<String>, volume:
 fn user_of_entrypoint(startup: &Startup, directory: &str) -> Option<i64> {
     let (_, mount, rest) = startup.mounts.mount(directory)?;
     let is_root_of_volume = [rest, text(mount, "/subPath"), text(mount, "/subPathExpr")] == [""; 3];
-    flavours::user_without_volume(startup).filter(|_| is_root_of_volume)
+    if is_root_of_volume { flavours::user_without_volume(startup) } else { None }
 }
 
 /// Returns true if the Pod sets `fsGroup`, or if another container mounts the volume and so may change its owner.

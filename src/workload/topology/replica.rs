@@ -32,9 +32,10 @@ impl Workload {
 
     /// Returns true if a server always starts as a replica of another workload, and no known Sentinel may promote it.
     pub(crate) fn is_plain_replica(&self, server: &Container) -> bool {
-        let Some(config) = server.config.as_ref().filter(|_| self.topology == Topology::Replication) else {
+        if self.topology != Topology::Replication {
             return false;
-        };
+        }
+        let Some(config) = &server.config else { return false };
         config.master_hosts().all(|host| host.is_some_and(|host| !self.is_own_pod(host)))
     }
 
