@@ -1,4 +1,4 @@
-//! What the model could not see.
+//! Collects the facts that are unknown in the model of a workload.
 
 use super::model::{Container, Delivery, Workload};
 use super::placeholder::is_to_be_filled_in;
@@ -11,11 +11,12 @@ use super::unknown_fact::{FactName, UnknownFact};
 use crate::kubernetes::Pointer;
 use crate::needs::{Name, Needs};
 
-/// The facts that could not be seen, each once.
+/// Lists the unknown facts of a workload, each once.
 pub(crate) fn unknown_facts(workload: &Workload) -> Vec<UnknownFact> {
     let mut facts = Facts(Vec::new());
     if workload.is_dragonfly() {
-        // Its maxmemory is in flags, which the model does not keep. No rule asks for its other facts.
+        // Dragonfly's maxmemory is in flags that the model does not store, so the earlier result is kept. No rule reads
+        // Dragonfly's other facts.
         facts.0.extend(workload.unknown.iter().filter(|unknown| unknown.fact == FactName::MaxmemoryBytes).cloned());
         add_memory(&mut facts, workload);
         return facts.0;
@@ -44,7 +45,7 @@ pub(crate) fn unknown_facts(workload: &Workload) -> Vec<UnknownFact> {
     facts.0
 }
 
-/// Lists the facts of one container that could not be seen.
+/// Lists the unknown facts of one container.
 pub(super) fn unknown_facts_of(container: &Container) -> Vec<UnknownFact> {
     let mut facts = Facts(Vec::new());
     add_container(&mut facts, container);
@@ -67,7 +68,8 @@ fn add_container(facts: &mut Facts, container: &Container) {
     facts.add(FactName::Storage, container.storage.as_ref().and_then(Storage::needs), &container.at);
 }
 
-/// Invalid quantities, and a Pod-level limit whose split between containers is unknown.
+/// Marks the memory as unknown if a quantity is invalid, a default limit is unseen, or a Pod-level limit is shared
+/// between containers in unknown parts.
 fn add_memory(facts: &mut Facts, workload: &Workload) {
     let servers = workload.containers.iter().filter(|container| container.shown_role().is_redis());
     let containers = servers.clone().flat_map(|redis| &redis.memory.malformed);
@@ -89,7 +91,7 @@ fn add_memory(facts: &mut Facts, workload: &Workload) {
     }
 }
 
-/// Names the first number of a probe that is written as a string.
+/// Returns the `Needs` that describes the first numeric field of a probe that is written as a string.
 fn explain_string_number(probe: &Probe) -> Option<Needs> {
     let (field, text) = NUMBERS.into_iter().find_map(|field| Some((field, probe.declared.get(field)?.as_str()?)))?;
     let needs = Needs::thing("an integer in {}").with(Name::Directive(field.to_owned()));
@@ -103,10 +105,10 @@ fn explain_string_number(probe: &Probe) -> Option<Needs> {
 struct Facts(Vec<UnknownFact>);
 
 impl Facts {
-    /// Adds a fact that needs something, if it is not there yet.
+    /// Adds `fact` as unknown, unless `needs` is `None` or the fact is already listed.
     fn add(&mut self, fact: FactName, needs: Option<&Needs>, at: &Pointer) {
         let Some(needs) = needs else { return };
-        if !self.0.iter().any(|known| known.fact == fact) {
+        if !self.0.iter().any(|listed| listed.fact == fact) {
             self.0.push(UnknownFact { fact, needs: needs.clone(), at: at.clone() });
         }
     }

@@ -1,56 +1,56 @@
-//! A fact that could not be seen.
+//! The types that describe a fact of the model whose value is unknown.
 
 use serde::{Serialize, Serializer};
 
 use crate::kubernetes::Pointer;
 use crate::needs::Needs;
 
-/// A fact that could not be seen.
+/// A fact of the model whose value could not be determined.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UnknownFact {
-    /// Which.
+    /// The name of the unknown fact.
     pub fact: FactName,
-    /// What it would take to see it.
+    /// The missing input that would make the fact known.
     pub needs: Needs,
-    /// Where in the workload the question arises.
+    /// The place in the workload that the unknown fact belongs to.
     pub at: Pointer,
 }
 
-/// A fact that may be hidden from us.
+/// The name of a fact that may be unknown in the model.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FactName {
-    /// What a container runs.
+    /// The role of a container, such as server or Sentinel.
     Role,
     /// The effective maxmemory.
     MaxmemoryBytes,
     /// The effective maxmemory-policy.
     MaxmemoryPolicy,
-    /// Whether the data set is written to disk.
+    /// The persistence settings, which decide if the data set is written to disk.
     Persistence,
-    /// Where it is written.
+    /// The volume that the data set is written to.
     Storage,
     /// Memory requests and limits.
     Memory,
-    /// The numbers of a probe.
+    /// The numeric fields of a probe, such as its timeout.
     Probes,
-    /// How many Pods there are.
+    /// The number of Pods.
     Replicas,
-    /// How the servers belong together.
+    /// The topology of the servers: standalone, replication, Sentinel or Cluster.
     Topology,
-    /// How many Sentinels there are.
+    /// The number of Sentinels.
     Sentinels,
-    /// How many Sentinels have to agree.
+    /// The number of Sentinels that have to agree that a master is down.
     Quorum,
-    /// Whether the governing Service is headless.
+    /// True if the StatefulSet's governing Service is headless.
     GoverningServiceHeadless,
-    /// Which PodDisruptionBudgets cover the Pods.
+    /// The PodDisruptionBudgets that cover the Pods.
     DisruptionBudgets,
-    /// What running servers say.
+    /// The state that the running servers report.
     Live,
 }
 
 impl FactName {
-    /// The field of the model's JSON.
+    /// Returns the name of this fact's field in the model's JSON.
     #[must_use]
     pub fn field(self) -> &'static str {
         match self {
@@ -71,7 +71,7 @@ impl FactName {
         }
     }
 
-    /// As messages call it.
+    /// Returns the name of this fact as it appears in messages.
     #[must_use]
     pub fn words(self) -> &'static str {
         match self {

@@ -1,4 +1,4 @@
-//! From the model to the fields that `inspect -o json` prints.
+//! Converts the model of a workload to the fields that `inspect -o json` prints.
 
 use serde_json::Value;
 
@@ -18,7 +18,7 @@ use crate::kubernetes::{ObjectRef, Place};
 use crate::redis::Redacted;
 
 impl Workload {
-    /// One element of `workloads` in the JSON of `inspect`.
+    /// Returns this workload as an element of the `workloads` array that `inspect -o json` prints.
     #[must_use]
     pub fn view(&self) -> WorkloadView<'_> {
         let first_of = |role| self.containers.iter().find(move |container| container.shown_role() == role);
@@ -58,7 +58,7 @@ impl Workload {
         }
     }
 
-    /// The same as JSON.
+    /// Returns the result of [`Workload::view`] as a JSON value.
     #[must_use]
     pub fn to_json(&self) -> Value {
         serde_json::to_value(self.view()).unwrap_or_default()

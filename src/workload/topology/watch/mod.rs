@@ -1,4 +1,4 @@
-//! Sentinels and what they watch in other workloads: one topology, wherever its parts are.
+//! Links Sentinels to the servers and the other Sentinels of their topology, which may run in other workloads.
 
 use std::collections::{BTreeSet, HashMap};
 use std::net::IpAddr;
@@ -13,31 +13,31 @@ use crate::workload::model::Workload;
 use crate::workload::role::Role;
 use crate::workload::unknown::unknown_facts;
 
-/// Workloads whose Sentinels watch one master that are looked at: from three on nothing is short.
+/// The most Sentinel workloads that are counted for one master. From three Sentinels on, none is missing.
 const MAX_FELLOWS: usize = 16;
-/// Workloads with Sentinels of one namespace that are compared with a set that has too few.
+/// The most Sentinel workloads of a namespace that are compared with a workload that has too few Sentinels.
 const MAX_NEIGHBOURS: usize = 256;
-/// The fewest Sentinels of which one may be lost.
+/// The fewest Sentinels that can still fail over after one of them is lost.
 const ENOUGH: u64 = 3;
-/// The name in [`Ties::fellows`] of a master that can't be seen.
+/// The master name that [`Ties::fellows`] uses if the configuration that names the master can't be read.
 const UNSEEN_MASTER: &str = "";
 
-/// What the Sentinels of other workloads are to one.
+/// The links between a workload and the Sentinels that run in other workloads.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Ties {
-    /// The workload whose Sentinels watch its servers.
+    /// The other workload whose Sentinels monitor this workload's servers.
     pub watched_by: Option<ObjectRef>,
-    /// How many Sentinels of other workloads watch a master that its own watch, by the name of that, where there are any;
-    /// nothing where one of these workloads does not say how many Pods it has, or where more may watch it unseen.
+    /// For each master name, the number of Sentinels in other workloads that monitor that master too, if there are any.
+    /// The number is `None` if such a workload has an unknown Pod count, or if undetected Sentinels may exist.
     pub fellows: Vec<(String, Option<u64>)>,
 }
 
 impl Workload {
-    /// Takes note of what the Sentinels of other workloads are to it.
+    /// Updates the model's topology and Sentinel counts with the Sentinels that run in other workloads.
     pub fn tie(&mut self, ties: &Ties) {
-        if let Some(sentinels) = ties.watched_by.as_ref().filter(|_| self.topology != Topology::Cluster) {
+        if let Some(watcher) = ties.watched_by.as_ref().filter(|_| self.topology != Topology::Cluster) {
             self.topology = Topology::Sentinel;
-            self.watched_by = Some(sentinels.clone());
+            self.watched_by = Some(watcher.clone());
         }
         let masters = self.sentinels.iter_mut().flat_map(|sentinels| &mut sentinels.masters);
         for master in masters {
@@ -52,12 +52,12 @@ impl Workload {
         }
     }
 
-    /// Whether its Sentinels are too few by themselves, so that those of other workloads matter.
+    /// Returns true if the workload has too few Sentinels by itself, so that Sentinels of other workloads matter.
     pub(crate) fn needs_more_sentinels(&self) -> bool {
         self.sentinels.is_some() && self.peer().is_short(0)
     }
 
-    /// Takes over its ties from an earlier model of the same workload.
+    /// Copies the links to other workloads' Sentinels from an earlier model of the same workload.
     #[must_use]
     pub fn tied_as(mut self, earlier: &Self) -> Self {
         let masters = earlier.sentinels.iter().flat_map(|sentinels| &sentinels.masters);
@@ -69,16 +69,16 @@ impl Workload {
         self
     }
 
-    /// It as the Sentinels of others find it, and its own others.
+    /// Returns the summary of this workload that [`find_ties`] uses to link Sentinels and servers across workloads.
     #[must_use]
     pub fn peer(&self) -> Peer {
-        let in_pod = self.containers.iter().filter(|container| container.role == Role::Sentinel).count();
+        let sentinels_in_pod = self.containers.iter().filter(|container| container.role == Role::Sentinel).count();
         let sentinels = self.sentinels.as_ref();
         let quorums = sentinels.iter().flat_map(|sentinels| &sentinels.masters).map(|master| master.quorum.value);
-        let mut unknown = self.containers.iter().filter(|container| container.role == Role::Unknown);
+        let mut unknown_containers = self.containers.iter().filter(|container| container.role == Role::Unknown);
         Peer {
             may_have_sentinels: sentinels.map_or_else(
-                || unknown.any(|container| container.name.contains("sentinel")),
+                || unknown_containers.any(|container| container.name.contains("sentinel")),
                 |sentinels| sentinels.count != Some(0),
             ),
             wanted: sentinels.and_then(|sentinels| sentinels.count).map_or(0, |_| quorums.fold(ENOUGH, enough_for)),
@@ -87,7 +87,7 @@ impl Workload {
             governing: self.governing.as_ref().map(|governing| governing.name.clone()),
             has_servers: self.servers().next().is_some(),
             sentinels: match self.object.kind.as_str() {
-                "Pod" => u64::try_from(in_pod).ok(),
+                "Pod" => u64::try_from(sentinels_in_pod).ok(),
                 _ => sentinels.and_then(|sentinels| sentinels.count),
             },
             masters: sentinels.map_or_else(Vec::new, |sentinels| {
@@ -97,44 +97,46 @@ impl Workload {
     }
 }
 
-/// Raises a number of Sentinels so that a quorum is reached after the loss of one.
+/// Raises a Sentinel count so that the quorum is still reached after one Sentinel is lost.
 fn enough_for(count: u64, quorum: u64) -> u64 {
     count.max(quorum.saturating_add(1))
 }
 
-/// What it takes to know of a workload what Sentinels of another one are to it, or its own to another one.
+/// The summary of a workload that [`find_ties`] uses to link Sentinels and servers across workloads.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Peer {
-    /// The workload.
+    /// The name of the workload.
     pub object: ObjectRef,
     template: Pointer,
     governing: Option<String>,
     has_servers: bool,
-    /// How many Sentinels it has, where it says so.
+    /// The number of Sentinels in the workload; `None` if unknown.
     sentinels: Option<u64>,
     may_have_sentinels: bool,
-    /// How many Sentinels its masters need; 0 where its own are not counted.
+    /// The number of Sentinels that the workload's masters need; 0 if the workload's own Sentinel count is unknown.
     wanted: u64,
-    /// The masters that its Sentinels watch: the name and the host of each.
+    /// The name and the host of each master that the workload's Sentinels monitor.
     masters: Vec<(String, String)>,
 }
 
-/// What two workloads call one master.
+/// The identity of a master, which is equal for all workloads whose Sentinels monitor that master.
 #[derive(Debug, PartialEq, Eq, Hash)]
 struct MasterKey<'a> {
     name: &'a str,
     host: &'a str,
-    /// The namespace in which the host is looked for; empty for an address.
+    /// The namespace in which the host name is resolved; empty for an IP address.
     namespace: &'a str,
 }
 
-/// What the Sentinels of other workloads are to each of these. `answers_to` says whether a server answers to a host of
-/// Sentinels (server, Sentinels, host); of several the first is meant. `sees` says whether two belong to one application, as far
-/// as their names tell.
+/// Returns, for each of `peers`, its links to Sentinels in the other workloads. The callbacks take indices of `peers`.
+///
+/// `answers_to(server, sentinels, host)` returns true if `host`, which the workload `sentinels` monitors, resolves to
+/// the workload `server`; the first such server is used. `is_same_application` returns true if two workloads belong to
+/// one application, judging by their names.
 pub fn find_ties(
     peers: &[Peer],
     answers_to: impl Fn(usize, usize, &str) -> bool,
-    sees: impl Fn(usize, usize) -> bool,
+    is_same_application: impl Fn(usize, usize) -> bool,
 ) -> Vec<Ties> {
     let mut ties = vec![Ties::default(); peers.len()];
     for (server, sentinels) in find_watched(peers, answers_to) {
@@ -150,35 +152,38 @@ pub fn find_ties(
     }
     for (index, (peer, ties)) in peers.iter().zip(&mut ties).enumerate() {
         for key in peer.keys() {
-            let all = watching.get(&key).into_iter().flatten().take(MAX_FELLOWS);
-            let others = all.filter(|(other, fellow)| fellow.object != peer.object && sees(index, *other));
+            let watchers = watching.get(&key).into_iter().flatten().take(MAX_FELLOWS);
+            let others =
+                watchers.filter(|(other, fellow)| fellow.object != peer.object && is_same_application(index, *other));
             let counts: Vec<Option<u64>> = others.map(|(_, fellow)| fellow.sentinels).collect();
             if !counts.is_empty() {
                 ties.fellows.push((key.name.to_owned(), counts.into_iter().sum()));
             }
         }
     }
-    forget_doubtful_counts(peers, &mut ties, sees);
+    forget_doubtful_counts(peers, &mut ties, is_same_application);
     ties
 }
 
-/// Makes the number of Sentinels unknown where it is too small, and others may watch the same master unseen.
-fn forget_doubtful_counts(peers: &[Peer], ties: &mut [Ties], sees: impl Fn(usize, usize) -> bool) {
+/// Marks a Sentinel count as unknown if it is too small and undetected Sentinels may monitor the same master.
+fn forget_doubtful_counts(peers: &[Peer], ties: &mut [Ties], is_same_application: impl Fn(usize, usize) -> bool) {
     let mut by_namespace: HashMap<&str, Vec<(usize, &Peer)>> = HashMap::new();
     for (index, peer) in peers.iter().enumerate().filter(|(_, peer)| peer.may_have_sentinels) {
         by_namespace.entry(&peer.object.namespace).or_default().push((index, peer));
     }
     for (index, (peer, ties)) in peers.iter().zip(ties).enumerate().filter(|(_, (peer, _))| peer.is_short(0)) {
-        let near = by_namespace.get(peer.object.namespace.as_str()).into_iter().flatten().take(MAX_NEIGHBOURS);
-        let mut others = near.filter(|(_, other)| other.object != peer.object);
-        if peer.watches_other_namespace() || others.any(|(at, other)| peer.may_share_master(other) && sees(index, *at))
+        let in_namespace = by_namespace.get(peer.object.namespace.as_str()).into_iter().flatten().take(MAX_NEIGHBOURS);
+        let mut others = in_namespace.filter(|(_, other)| other.object != peer.object);
+        if peer.watches_other_namespace()
+            || others
+                .any(|(other_index, other)| peer.may_share_master(other) && is_same_application(index, *other_index))
         {
             peer.doubt_short_counts(ties);
         }
     }
 }
 
-/// The workloads whose servers Sentinels of another one watch, each with these, as indices of `peers`.
+/// Returns the pairs `(server, sentinels)` of indices into `peers` in which the second workload monitors the first.
 fn find_watched(peers: &[Peer], answers_to: impl Fn(usize, usize, &str) -> bool) -> Vec<(usize, usize)> {
     let mut servers: HashMap<&str, Vec<(usize, &Peer)>> = HashMap::new();
     for (index, peer) in peers.iter().enumerate().filter(|(_, peer)| peer.has_servers) {
@@ -187,27 +192,29 @@ fn find_watched(peers: &[Peer], answers_to: impl Fn(usize, usize, &str) -> bool)
     let mut watched = Vec::new();
     for (sentinels, peer) in peers.iter().enumerate() {
         for (_, host) in &peer.masters {
-            let near = namespaces_of(host, &peer.object.namespace).into_iter().filter_map(|name| servers.get(name));
-            let others = near.flatten().filter(|(_, server)| server.object != peer.object);
-            let meant = others.map(|(index, _)| *index).filter(|server| answers_to(*server, sentinels, host)).min();
-            watched.extend(meant.map(|server| (server, sentinels)));
+            let candidates =
+                namespaces_of(host, &peer.object.namespace).into_iter().filter_map(|name| servers.get(name));
+            let others = candidates.flatten().filter(|(_, server)| server.object != peer.object);
+            let first_match =
+                others.map(|(index, _)| *index).filter(|server| answers_to(*server, sentinels, host)).min();
+            watched.extend(first_match.map(|server| (server, sentinels)));
         }
     }
     watched
 }
 
-/// The namespaces that a host may be in, seen from this one: `cart`, `cart.shop`, `cart-0.cart.shop`.
-fn namespaces_of<'a>(host: &'a str, own: &'a str) -> BTreeSet<&'a str> {
-    host.split('.').skip(1).take(2).chain([own]).collect()
+/// Returns the namespaces that a host such as `cart`, `cart.shop` or `cart-0.cart.shop` may be in.
+fn namespaces_of<'a>(host: &'a str, client_namespace: &'a str) -> BTreeSet<&'a str> {
+    host.split('.').skip(1).take(2).chain([client_namespace]).collect()
 }
 
 impl Peer {
-    /// Whether it has Sentinels, and too few even with so many of others.
-    fn is_short(&self, fellows: u64) -> bool {
-        self.sentinels.is_some_and(|own| own > 0 && own.saturating_add(fellows) < self.wanted)
+    /// Returns true if the workload has Sentinels, but too few even with `other_sentinels` from other workloads.
+    fn is_short(&self, other_sentinels: u64) -> bool {
+        self.sentinels.is_some_and(|own| own > 0 && own.saturating_add(other_sentinels) < self.wanted)
     }
 
-    /// Makes the number of Sentinels unknown for each master that has too few known ones.
+    /// Sets the Sentinel count in `ties` to unknown for each master that has too few known Sentinels.
     pub(crate) fn doubt_short_counts(&self, ties: &mut Ties) {
         if self.masters.is_empty() && self.is_short(0) {
             ties.fellows.push((UNSEEN_MASTER.to_owned(), None));
@@ -221,19 +228,22 @@ impl Peer {
         }
     }
 
-    /// Whether it has only Sentinels, for a master in another namespace: more of them may run there.
+    /// Returns true if the workload has no servers and monitors a master in another namespace, where more Sentinels may
+    /// run.
     fn watches_other_namespace(&self) -> bool {
         let own = self.object.namespace.as_str();
         let mut named = self.masters.iter().filter_map(|(_, host)| host.split_once(".svc")?.0.rsplit('.').next());
         !self.has_servers && !own.is_empty() && named.any(|namespace| namespace != own)
     }
 
-    /// Whether another workload's Sentinels may watch one of its masters, though the two are not seen to name the same host.
+    /// Returns true if the Sentinels of both workloads may monitor the same master, although their hosts aren't known
+    /// to be equal.
     fn may_share_master(&self, other: &Self) -> bool {
         if self.masters.is_empty() || other.masters.is_empty() {
             return true;
         }
-        // Charts work the host out at the start: two releases, each with servers and a Service of its own, stay apart.
+        // Charts compute the master's host at startup. Two releases that each have their own servers and Service are
+        // taken to monitor different masters.
         let is_one_release = !self.has_servers || !other.has_servers || self.governing == other.governing;
         for (name, host) in self.masters.iter().take(MAX_FELLOWS) {
             for (other_name, other_host) in other.masters.iter().take(MAX_FELLOWS) {
@@ -250,8 +260,8 @@ impl Peer {
         false
     }
 
-    /// The masters that its Sentinels watch, as others call them too: Sentinels find one another through a master's address, where
-    /// they call it by the same name.
+    /// Returns a key for each monitored master. Sentinels discover each other through the master's address, provided
+    /// that they use the same master name.
     fn keys(&self) -> impl Iterator<Item = MasterKey<'_>> {
         self.masters.iter().filter(|(_, host)| !is_everywhere(host)).map(|(name, host)| {
             let is_address = host.parse::<IpAddr>().is_ok();
@@ -260,12 +270,12 @@ impl Peer {
         })
     }
 
-    /// Lists the hosts of the masters that its Sentinels watch.
+    /// Lists the hosts of the masters that the workload's Sentinels monitor, without loopback hosts and placeholders.
     pub(crate) fn watched_hosts(&self) -> impl Iterator<Item = &str> {
         self.masters.iter().map(|(_, host)| host.as_str()).filter(|host| !is_everywhere(host))
     }
 
-    /// A host without what every name in the cluster, or in its namespace, may end with.
+    /// Strips the cluster's DNS suffix from a host, and the namespace before `.svc` if that is the workload's own.
     fn short<'a>(&self, host: &'a str) -> &'a str {
         let host = host.trim_end_matches('.');
         let host = host.strip_suffix(".cluster.local").unwrap_or(host);
@@ -273,8 +283,8 @@ impl Peer {
         host.strip_suffix(self.object.namespace.as_str()).and_then(|host| host.strip_suffix('.')).unwrap_or(host)
     }
 
-    /// Whether a Pod of it has this name in DNS, seen from a namespace, or a Service of this name selects its Pods.
-    /// `object` is what it was read from.
+    /// Returns true if `host`, resolved in `namespace`, is a Pod of this workload or a Service that selects its Pods.
+    /// `object` is the workload's manifest.
     #[must_use]
     pub fn answers_to(&self, object: &Value, host: &str, namespace: &str, inventory: &dyn Inventory) -> bool {
         let parts: Vec<&str> = host.trim_end_matches('.').split('.').collect();
@@ -285,10 +295,11 @@ impl Peer {
         }
     }
 
-    /// Whether what follows the name of a Service means the workload's namespace: nothing, `shop`, `shop.svc.cluster.local`.
-    fn is_in(&self, rest: &[&str], namespace: &str) -> bool {
-        match rest {
-            [] => self.object.namespace == namespace,
+    /// Returns true if the DNS labels after a Service's name (none, `shop` or `shop.svc.cluster.local`) refer to the
+    /// workload's namespace.
+    fn is_in(&self, dns_suffix: &[&str], client_namespace: &str) -> bool {
+        match dns_suffix {
+            [] => self.object.namespace == client_namespace,
             [named] | [named, "svc", ..] => self.object.namespace == *named,
             _ => false,
         }
@@ -303,11 +314,11 @@ impl Peer {
         ordinal.is_some_and(|ordinal| !ordinal.is_empty() && ordinal.bytes().all(|byte| byte.is_ascii_digit()))
     }
 
-    fn is_behind(&self, object: &Value, service: &str, inventory: &dyn Inventory) -> bool {
-        let Seen::Found(found) = inventory.service(&self.object.namespace, service) else {
-            return self.governs(service);
+    fn is_behind(&self, object: &Value, service_name: &str, inventory: &dyn Inventory) -> bool {
+        let Seen::Found(service) = inventory.service(&self.object.namespace, service_name) else {
+            return self.governs(service_name);
         };
-        let selector = json::at(found, "/spec/selector").and_then(Value::as_object);
+        let selector = json::at(service, "/spec/selector").and_then(Value::as_object);
         let labels = json::at(object, &format!("{}/metadata/labels", self.template));
         selector.is_some_and(|selector| {
             !selector.is_empty()
@@ -316,13 +327,13 @@ impl Peer {
     }
 }
 
-fn may_be_equal(one: &str, other: &str) -> bool {
-    one == other || has_placeholder(one.as_bytes()) || has_placeholder(other.as_bytes())
+fn may_be_equal(first: &str, second: &str) -> bool {
+    first == second || has_placeholder(first.as_bytes()) || has_placeholder(second.as_bytes())
 }
 
-/// Whether two hosts are one Service, or Pods under it: `cart`, `cart-1.cart.shop`.
-fn is_same_service(one: &str, other: &str) -> bool {
-    one.parse::<IpAddr>().is_err() && service_of(one) == service_of(other)
+/// Returns true if two hosts belong to the same Service, as `cart` and `cart-1.cart.shop` do.
+fn is_same_service(first: &str, second: &str) -> bool {
+    first.parse::<IpAddr>().is_err() && service_of(first) == service_of(second)
 }
 
 fn service_of(host: &str) -> &str {
@@ -331,7 +342,7 @@ fn service_of(host: &str) -> &str {
     labels.next().filter(|_| set_of_pod(first).is_some()).unwrap_or(first)
 }
 
-/// Whether a host means each Pod itself, or is to be filled in: that is not a common master.
+/// Returns true if a host is empty, loopback or a placeholder, and so can't identify a master that workloads share.
 fn is_everywhere(host: &str) -> bool {
     host.is_empty()
         || host == "localhost"

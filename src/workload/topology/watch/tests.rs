@@ -6,7 +6,7 @@ use super::*;
 use crate::kubernetes::Snapshot;
 
 #[test]
-fn a_workload_answers_to_the_names_of_its_pods_and_services() {
+fn matches_the_dns_names_of_its_pods_and_services() {
     let set = json!({
         "apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "cart", "namespace": "shop"},
         "spec": {"serviceName": "pods", "template": {
@@ -24,8 +24,8 @@ fn a_workload_answers_to_the_names_of_its_pods_and_services() {
         service("all", json!({})),
     ];
     let surroundings = Snapshot::complete(&surroundings);
-    let workload = Workload::read(&set, &surroundings).unwrap().peer();
-    let answers = |host: &str, namespace: &str| workload.answers_to(&set, host, namespace, &surroundings);
+    let peer = Workload::read(&set, &surroundings).unwrap().peer();
+    let answers = |host: &str, namespace: &str| peer.answers_to(&set, host, namespace, &surroundings);
     for host in ["cart", "cart.shop", "cart.shop.svc.cluster.local.", "cart-0.pods", "cart-12.pods.shop.svc", "pods"] {
         assert!(answers(host, "shop"), "{host}");
     }
