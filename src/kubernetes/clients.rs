@@ -1,4 +1,4 @@
-//! Who connects to which Service, read from the variables, arguments and ConfigMaps of workloads and CronJobs.
+//! Finds the Services that workloads and CronJobs connect to, from their variables, arguments and ConfigMaps.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,95 +16,96 @@ use super::object::{ObjectRef, Place, Pointer};
 use super::proxy::Proxy;
 use crate::purpose::{ClientSigns, Purpose, SettingUse};
 
-/// The field of a [summary](Client::summary) that stands in for the object's `spec`.
+/// The field of a [client summary](ClientFacts::to_summary_object) that replaces the object's `spec`.
 const SUMMARY: &str = "plimsoll.dev/client";
-/// Words of a command or an image that copies data away.
+/// Substrings of a command, image or container name that indicate a backup.
 const BACKUP_WORDS: [&str; 7] = ["--rdb", ".rdb", "backup", "snapshot", "restic", "rclone", "redis-dump"];
-/// Words of a command that moves a file: without one, `BGSAVE` leaves the snapshot on the same claim.
+/// Substrings of a command that copies a file. Without a copy, `BGSAVE` leaves the snapshot on the same volume.
 const COPY_WORDS: [&str; 6] = ["rdb", "cp ", "tar ", "sync ", "rclone", "restic"];
-/// Words in the name of a setting whose host gets no writes, in lower case.
+/// Lower-case substrings of a setting's name which indicate that the client doesn't write to the host in it.
 const NO_WRITE_WORDS: [&str; 5] = ["no_proxy", "replica", "slave", "readonly", "read_only"];
-/// Whole words in the name of a setting whose host is for reads, in lower case.
+/// Whole lower-case words in a setting's name which indicate that the host in it is used for reads.
 const READ_WORDS: [&str; 4] = ["read", "reads", "reader", "ro"];
-/// Words in the settings of a client that asks Sentinel, in lower case. A Service may be called `redis-sentinel`.
+/// Lower-case substrings which indicate that a client uses Sentinel. A bare `sentinel` is not enough, because a Service
+/// may be called `redis-sentinel`.
 const SENTINEL_WORDS: [&str; 7] =
     ["26379", "sentinel_", "sentinels", "sentinel:", "sentinel=", "sentinel.master", "--sentinel"];
-/// Words in the name of a setting that holds the name under which Sentinels know a master, in lower case.
+/// Lower-case substrings of the name of a setting that contains a Sentinel master name.
 const MASTER_NAME_WORDS: [&str; 5] = ["master_name", "master-name", "mastername", "master_set", "master_group"];
-/// Words of an image that serves or inspects Redis, and is no application.
+/// Substrings of the images of Redis proxies and admin tools, which don't count as applications.
 const TOOL_WORDS: [&str; 7] = ["proxy", "predixy", "insight", "commander", "sentinel", "operator", "redis-stack"];
 
-/// The reason why a container connects.
+/// The reason why a container connects to Redis.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum ClientRole {
     Application,
     Exporter,
     Backup,
-    /// A proxy that keeps data of its own in the server, such as oauth2-proxy.
+    /// A proxy that keeps its own data in Redis, such as oauth2-proxy.
     Gateway,
-    /// A Redis, a proxy or an admin tool.
+    /// A Redis server, a Redis proxy or an admin tool.
     Tool,
 }
 
-/// One mention of a host.
+/// One occurrence of a host name in a client's configuration.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Mention {
     pub(crate) host: Host,
     pub(crate) role: ClientRole,
     #[serde(default, skip_serializing_if = "SettingUse::is_general")]
     pub(crate) usage: SettingUse,
-    /// Whether the name of its setting says so, as `REDIS_READ_HOST` does.
+    /// True if the setting's name marks the host as used for reads, as `REDIS_READ_HOST` does.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_for_reads: bool,
-    /// The ConfigMap that holds it; `None` for the client's own object.
+    /// The ConfigMap that contains the host name; `None` if it is in the client's own manifest.
     config_map: Option<String>,
     at: String,
     line: Option<u32>,
 }
 
-/// The connections of a workload or CronJob. It holds names only, never a password.
+/// The facts about a workload or CronJob as a Redis client. They include host names, but never a password.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(crate) struct Client {
     pub(crate) mentions: Vec<Mention>,
-    /// Whether anything in its configuration speaks of Sentinel.
+    /// True if the client's configuration mentions Sentinel.
     pub(crate) knows_sentinel: bool,
-    /// Whether a setting holds the name of a master, which only a client of Sentinel needs.
+    /// True if a setting contains a master name, which only a client of Sentinel needs.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) names_master: bool,
-    /// The ports that stand in settings of their own, such as `REDIS_PORT`.
+    /// The ports that are given in separate settings, such as `REDIS_PORT`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) ports: Vec<u16>,
-    /// Whether it is scaled to zero.
+    /// True if the client workload is scaled to zero.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_idle: bool,
-    /// Whether its manifest and ConfigMaps were read whole, and give it no password for Redis.
+    /// True if the client's manifest and all its ConfigMaps were read, and none gives it a Redis password.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) lacks_password: bool,
-    /// Whether a container copies data away.
+    /// True if a container of the client makes backups.
     pub(crate) is_backup: bool,
-    /// Whether a script loops, or asks the whole Cluster.
+    /// True if the client's script has a loop or uses `--cluster`, and so may reach every Redis node.
     pub(crate) visits_all_nodes: bool,
-    /// The claims that it mounts.
+    /// The names of the PersistentVolumeClaims that the client mounts.
     pub(crate) claims: Vec<String>,
-    /// The ConfigMaps that it reads.
+    /// The names of the ConfigMaps that the client reads.
     pub(crate) config_maps: Vec<String>,
-    /// The signs of what it uses its servers for.
+    /// The evidence of the purpose (cache, queue or store) for which the client uses Redis.
     #[serde(default, skip_serializing_if = "ClientSigns::is_empty")]
     pub(crate) signs: ClientSigns,
-    /// Its facts as a proxy, if it is one.
+    /// The Pod labels, Services and upstream hosts of the client, if it is a proxy.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) proxy: Option<Box<Proxy>>,
 }
 
-/// A client with its name, as the list [`Kind::CLIENTS`] holds it.
+/// A client workload's name and facts: an element of the list [`Kind::CLIENTS`].
 #[derive(Debug)]
 pub(crate) struct NamedClient {
     pub(crate) name: ObjectRef,
     pub(crate) client: Client,
 }
 
-/// The summaries of clients by the Services that they name, each as [`service_key`] writes it.
+/// A map from a Service's [`format_service_key`] to the summaries of the clients that name that Service.
 pub(crate) type ClientIndex = BTreeMap<String, Vec<Arc<Value>>>;
 
 /// Returns the key of a Service in a [`ClientIndex`].
@@ -112,7 +113,7 @@ pub(crate) fn service_key(namespace: &str, service: &str) -> String {
     format!("{namespace}/{service}")
 }
 
-/// Indexes these clients, with those of their ConfigMaps that `inventory` has.
+/// Indexes clients by the Services that they name, also in those of their ConfigMaps that `inventory` has.
 pub(crate) fn index_clients(clients: impl Iterator<Item = NamedClient>, inventory: &dyn Inventory) -> ClientIndex {
     let mut index = ClientIndex::new();
     for NamedClient { name, mut client } in clients {
@@ -132,7 +133,7 @@ pub(crate) fn index_clients(clients: impl Iterator<Item = NamedClient>, inventor
 }
 
 impl NamedClient {
-    /// Reads a workload, a CronJob, or the summary of one.
+    /// Reads the client facts from a workload, a CronJob, or a summary object that replaces either.
     pub(crate) fn read(object: &Value) -> Self {
         let name = ObjectRef::of(object);
         let client = match object.get(SUMMARY) {
@@ -142,7 +143,7 @@ impl NamedClient {
         Self { name, client }
     }
 
-    /// Returns the place where a host is written.
+    /// Returns the place where a host name is written: in the client's manifest or in a ConfigMap.
     pub(crate) fn place_of(&self, mention: &Mention) -> Place {
         let object = match &mention.config_map {
             Some(name) => ObjectRef::new("v1", "ConfigMap", &self.name.namespace, name),
@@ -159,12 +160,13 @@ impl Client {
         json!({"apiVersion": name.api_version, "kind": name.kind, "metadata": metadata, SUMMARY: self})
     }
 
-    /// Returns true for an object that [`Client::summary`] made.
+    /// Returns true for an object that [`ClientFacts::to_summary_object`] made.
     pub(crate) fn is_summary(object: &Value) -> bool {
         object.get(SUMMARY).is_some()
     }
 
-    /// Reads a release as a client of the queues and stores that its values name. Its chart may not be at hand.
+    /// Reads a GitOps Helm release as a client of the queues and stores that its values name, because its chart may not
+    /// be available.
     pub(crate) fn of_release(release: &Value) -> Self {
         let spec = json::at(release, "/spec/template/spec").unwrap_or(&release["spec"]);
         let namespaces = [
@@ -181,12 +183,12 @@ impl Client {
         client
     }
 
-    /// Adds the values below a dotted path.
+    /// Scans the Helm values below the dotted `path` for hosts and other client facts.
     fn add_values(&mut self, path: &str, value: &Value, origin: &Origin) {
         match value {
             Value::Object(fields) => {
                 for (key, field) in fields {
-                    // A variable is an item with a name and a value.
+                    // An environment variable is written as `{name, value}`, so its name serves as the key.
                     let key = if key == "value" { text(value, "/name") } else { key };
                     self.add_values(&format!("{path}.{key}"), field, origin);
                 }
@@ -201,12 +203,12 @@ impl Client {
                     self.add_line(line, origin, &Pointer::root(), None);
                 }
             }
-            Value::String(word) => match path.rsplit('.').next() {
-                Some("chart") => self.signs.read_chart(word),
+            Value::String(scalar) => match path.rsplit('.').next() {
+                Some("chart") => self.signs.read_chart(scalar),
                 Some("image" | "repository") => {
-                    self.signs.read_container(word, "");
+                    self.signs.read_container(scalar, "");
                 }
-                _ => self.add_line(&format!("{path}={word}"), origin, &Pointer::root(), None),
+                _ => self.add_line(&format!("{path}={scalar}"), origin, &Pointer::root(), None),
             },
             _ => {}
         }
@@ -230,14 +232,14 @@ impl Client {
         }
         for field in ["initContainers", "containers"] {
             for (index, container) in pod[field].as_array().into_iter().flatten().enumerate() {
-                let is_known = field == "containers"
+                let is_known_application = field == "containers"
                     && client.signs.read_container(text(container, "/image"), &command_line(container));
                 let role = match find_client_role(container) {
                     ClientRole::Backup => ClientRole::Backup,
                     _ if runs_redis && name.kind != Kind::CRON_JOB.name => continue,
                     // An init container that waits for Redis writes nothing.
                     _ if field == "initContainers" => ClientRole::Tool,
-                    ClientRole::Tool if is_known => ClientRole::Gateway,
+                    ClientRole::Tool if is_known_application => ClientRole::Gateway,
                     role => role,
                 };
                 client.add_container(container, &at.key(field).key(index), role, &name.namespace);
@@ -250,7 +252,7 @@ impl Client {
             }
         }
         if !client.signs.is_empty() {
-            client.proxy = None; // A known application, such as oauth2-proxy, uses the server itself.
+            client.proxy = None; // A known application, such as oauth2-proxy, uses Redis itself.
         }
         client.is_backup |= name.name.contains("backup") && !list(pod, "/containers").iter().all(only_saves);
         if client.is_backup && name.kind == Kind::CRON_JOB.name {
@@ -284,8 +286,10 @@ impl Client {
     fn add_config_maps(&mut self, namespace: &str, inventory: &dyn Inventory) {
         let role = if self.is_backup { ClientRole::Backup } else { ClientRole::Application };
         for name in std::mem::take(&mut self.config_maps) {
-            let data =
-                inventory.config_map(namespace, &name).found().and_then(|found| json::at(found, "/data")?.as_object());
+            let data = inventory
+                .config_map(namespace, &name)
+                .found()
+                .and_then(|config_map| json::at(config_map, "/data")?.as_object());
             self.lacks_password &= data.is_some();
             let origin = Origin { role, namespace, config_map: Some(&name) };
             for (key, value) in data.into_iter().flatten() {
@@ -301,7 +305,7 @@ impl Client {
         }
     }
 
-    fn add_line(&mut self, text: &str, origin: &Origin, at: &Pointer, line: Option<u32>) {
+    fn add_line(&mut self, text: &str, origin: &Origin, at: &Pointer, line_number: Option<u32>) {
         let lower = text.to_ascii_lowercase();
         self.knows_sentinel |= !lower.ends_with("false") && SENTINEL_WORDS.iter().any(|word| lower.contains(word));
         self.lacks_password = self.lacks_password && !may_give_login(&lower);
@@ -331,25 +335,26 @@ impl Client {
                 is_for_reads,
                 config_map,
                 at,
-                line,
+                line: line_number,
             });
         }
     }
 }
 
-/// The source of some lines.
+/// The context in which lines of a client's configuration are read: the container's role and the source object.
 struct Origin<'a> {
     role: ClientRole,
     namespace: &'a str,
     config_map: Option<&'a str>,
 }
 
-/// Guesses from a container's image and command why it connects.
+/// Guesses from a container's image and command why it connects to Redis.
 pub(crate) fn find_client_role(container: &Value) -> ClientRole {
     let image = text(container, "/image");
     let command = command_line(container);
     let name = text(container, "/name");
-    // An application may be called `invoice-exporter`, so the image or redis_exporter's option must name the server too.
+    // An application may be called `invoice-exporter`, so the image must also name Redis, or an option of
+    // redis_exporter must be set.
     let names_server = ["redis", "valkey", "keydb", "sentinel"].iter().any(|word| image.contains(word));
     let has_variable = list(container, "/env").iter().any(|variable| variable["name"] == "REDIS_ADDR");
     if image.contains("exporter") && (names_server || has_variable || command.contains("redis.addr")) {
@@ -389,7 +394,7 @@ fn is_redis_image(image: &str) -> bool {
 }
 
 fn push_name(names: &mut Vec<String>, name: &str) {
-    if !name.is_empty() && !names.iter().any(|known| known == name) {
+    if !name.is_empty() && !names.iter().any(|listed| listed == name) {
         names.reserve_exact(1);
         names.push(name.to_owned());
     }

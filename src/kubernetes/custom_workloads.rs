@@ -1,4 +1,4 @@
-//! The fields in which Argo's and Kruise's workloads differ from those of Kubernetes.
+//! Reads the fields in which the workloads of Argo Rollouts and OpenKruise differ from those of Kubernetes.
 //!
 //! Sources: Argo Rollouts, "Rollout Specification" and "Migrating"; openkruise.io, "InPlace Update".
 
@@ -11,7 +11,7 @@ use super::kinds::Kind;
 use super::lookup::Lookup;
 use super::object::ObjectRef;
 
-/// The Deployment from which a Rollout takes its Pod template; `None` for any other object.
+/// Returns the Deployment from which an Argo Rollout takes its Pod template; `None` for any other object.
 pub(crate) fn referenced_deployment(object: &Value) -> Option<ObjectRef> {
     let reference = json::at(object, "/spec/workloadRef").filter(|_| text(object, "/kind") == Kind::ROLLOUT.name)?;
     let namespace = text(object, "/metadata/namespace");
@@ -19,19 +19,19 @@ pub(crate) fn referenced_deployment(object: &Value) -> Option<ObjectRef> {
     (text(reference, "/kind") == deployment.kind).then_some(deployment)
 }
 
-/// The Rollout that runs the Pods of a Deployment without replicas of its own.
-pub(crate) fn referencing_rollout<'a>(object: &Value, inventory: &'a dyn Inventory) -> Option<&'a Value> {
-    if text(object, "/kind") != "Deployment" || json::at(object, "/spec/replicas")?.as_u64() != Some(0) {
+/// Returns the Argo Rollout whose `workloadRef` names this Deployment, if the Deployment is scaled to zero.
+pub(crate) fn referencing_rollout<'a>(workload: &Value, inventory: &'a dyn Inventory) -> Option<&'a Value> {
+    if text(workload, "/kind") != "Deployment" || json::at(workload, "/spec/replicas")?.as_u64() != Some(0) {
         return None;
     }
-    let name = ObjectRef::of(object);
+    let name = ObjectRef::of(workload);
     let rollouts = inventory.look(&Lookup::All(&Kind::ROLLOUT, name.namespace.clone())).found()?;
     let mut rollouts = rollouts.iter().map(|rollout| &**rollout);
     rollouts.find(|rollout| referenced_deployment(rollout).is_some_and(|deployment| deployment.name == name.name))
 }
 
-/// Returns true if Kruise carries out an update in the running Pods: only images or the template's metadata change. With a fix
-/// added, Kruise would refuse the update, or replace Pods that would have kept their `emptyDir`.
+/// Returns true if OpenKruise applies an update to the running Pods, because only images or the template's metadata
+/// change. If Plimsoll added a fix, OpenKruise would reject the update, or replace the Pods and lose their `emptyDir`.
 pub(crate) fn is_updated_in_place(stored: &Value, new: &Value) -> bool {
     let policies = ["/spec/updateStrategy/type", "/spec/updateStrategy/rollingUpdate/podUpdatePolicy"];
     policies.iter().any(|at| text(new, at).starts_with("InPlace"))

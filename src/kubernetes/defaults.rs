@@ -1,14 +1,14 @@
-//! One spelling for the manifests that the API server stores alike.
+//! Normalizes manifests, so that two manifests are equal if the API server would store the same object for both.
 
 use serde_json::{Map, Value};
 
 use super::fields::{plain, text};
 use super::quantity::Quantity;
 
-/// The `rollingUpdate` of a StatefulSet or DaemonSet has other defaults than a Deployment's.
+/// The `rollingUpdate` of a StatefulSet or DaemonSet has different defaults from a Deployment's.
 const ROLLING_UPDATE_OF_SET: &str = "updateStrategy.rollingUpdate";
 
-/// The defaults of workloads, claims and Services. Each has the name of the field above it, or `*` for any.
+/// The API server's defaults for workloads, claims and Services, as (parent field or `*` for any, field, value).
 const DEFAULTS: &[(&str, &str, &str)] = &[
     ("*", "defaultMode", "420"),
     ("*", "failureThreshold", "3"),
@@ -62,27 +62,27 @@ const POD_DEFAULTS: [(&str, &str); 4] = [
     ("serviceAccountName", "default"),
 ];
 
-/// The maps whose keys the user chooses.
+/// The map fields whose keys the user chooses, so that their entries are never normalized.
 const FREE_MAPS: [&str; 6] = ["annotations", "binaryData", "data", "labels", "matchLabels", "nodeSelector"];
-/// The fields for which an empty value differs from none.
+/// The fields for which an empty value means something different from an absent field.
 const MEANT_IF_EMPTY: [&str; 5] = ["affinity", "lifecycle", "namespaceSelector", "podSelector", "storageClassName"];
-/// The metadata that says where and when an object is stored.
+/// The metadata fields that record where and when an object is stored. Comparisons ignore them.
 const BOOKKEEPING: [&str; 6] =
     ["creationTimestamp", "generation", "managedFields", "namespace", "resourceVersion", "uid"];
 
-/// Returns an object without its defaults, empty fields, status and namespace, and with one spelling for each quantity.
-/// Lists keep their positions, so a pointer into the result also holds for the object.
+/// Returns an object without its defaults, empty fields, status and namespace, and with each quantity normalized. Lists
+/// keep their positions, so a pointer into the result is also valid for the original object.
 pub(crate) fn without_defaults(object: &Value) -> Value {
-    let mut normal = normalize("", object);
+    let mut normalized = normalize("", object);
     if object["kind"] == "Pod"
-        && let Some(spec) = normal.get_mut("spec").and_then(Value::as_object_mut)
+        && let Some(spec) = normalized.get_mut("spec").and_then(Value::as_object_mut)
     {
         drop_defaults_of_pod(spec);
     }
-    normal
+    normalized
 }
 
-/// Drops the defaults that a Pod gets, and a Pod template does not.
+/// Removes the defaults that the API server adds to a Pod but not to a Pod template.
 fn drop_defaults_of_pod(spec: &mut Map<String, Value>) {
     spec.retain(|key, value| !POD_DEFAULTS.contains(&(key.as_str(), plain(value).as_str())));
     for field in ["containers", "initContainers"] {
@@ -95,19 +95,20 @@ fn drop_defaults_of_pod(spec: &mut Map<String, Value>) {
     }
 }
 
-/// Normalizes the value of the field `name`. The items of a list count as values of the list's field.
-fn normalize(name: &str, value: &Value) -> Value {
+/// Removes defaults and empty fields from the value of `field_name`. A list's items are normalized under the list's
+/// name.
+fn normalize(field_name: &str, value: &Value) -> Value {
     match value {
-        Value::Array(items) => items.iter().map(|item| normalize(name, item)).collect(),
-        Value::Object(fields) if !FREE_MAPS.contains(&name) => {
+        Value::Array(items) => items.iter().map(|item| normalize(field_name, item)).collect(),
+        Value::Object(fields) if !FREE_MAPS.contains(&field_name) => {
             let mut kept = Map::new();
             for (key, field) in fields {
-                let field = match name {
+                let field = match field_name {
                     "limits" | "requests" => normalize_quantity(field),
                     "updateStrategy" => normalize(ROLLING_UPDATE_OF_SET, field),
                     _ => normalize(key, field),
                 };
-                if !is_unset(key, &field) && !is_default(name, key, value) {
+                if !is_unset(key, &field) && !is_default(field_name, key, value) {
                     let key = if key == "serviceAccount" { "serviceAccountName" } else { key };
                     kept.insert(key.to_owned(), field);
                 }
@@ -136,17 +137,17 @@ fn is_unset(key: &str, value: &Value) -> bool {
     }
 }
 
-/// Returns true if the API server would fill in the field `key` of `parent` as it is written.
-fn is_default(name: &str, key: &str, parent: &Value) -> bool {
+/// Returns true if the field `key` of `parent` has the value that the API server would fill in anyway.
+fn is_default(parent_name: &str, key: &str, parent: &Value) -> bool {
     let value = &parent[key];
-    match (name, key) {
+    match (parent_name, key) {
         ("" | "volumeClaimTemplates", "apiVersion" | "kind" | "status") => true,
         ("metadata", _) => BOOKKEEPING.contains(&key),
         ("ports", "targetPort") => *value == parent["port"],
         (_, "imagePullPolicy") => value == default_pull_policy(text(parent, "/image")),
-        _ => DEFAULTS
-            .iter()
-            .any(|(above, field, default)| *field == key && [name, "*"].contains(above) && plain(value) == *default),
+        _ => DEFAULTS.iter().any(|(parent_field, field, default)| {
+            *field == key && [parent_name, "*"].contains(parent_field) && plain(value) == *default
+        }),
     }
 }
 

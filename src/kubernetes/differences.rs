@@ -1,4 +1,4 @@
-//! The places at which two states of an object differ.
+//! Finds the fields in which two versions of an object differ.
 
 use std::collections::BTreeSet;
 
@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::object::Pointer;
 
-/// Lists the innermost places at which two trees differ. A list whose length differs is one place.
+/// Lists the pointers to the innermost values in which two JSON trees differ. A list whose length differs is one entry.
 pub(crate) fn list_differences(old: &Value, new: &Value) -> Vec<Pointer> {
     let mut places = Vec::new();
     add_differences(&mut places, Pointer::root(), old, new);

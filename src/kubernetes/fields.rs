@@ -1,4 +1,4 @@
-//! Reading JSON trees whose shape nobody promised: absurd values are as good as unset.
+//! Reads fields from unvalidated JSON objects. A value of the wrong type is treated as unset.
 
 use std::borrow::Cow;
 
@@ -6,32 +6,32 @@ use serde_json::Value;
 
 use super::json::{at, get};
 
-/// A member of an object.
+/// Returns the value under `key` in a JSON object.
 pub(crate) fn member<'a>(value: &'a Value, key: &str) -> Option<&'a Value> {
     get(value.as_object()?, key)
 }
 
-/// The text at a pointer; empty where there is none.
+/// Returns the string at a JSON pointer; empty if there is none.
 pub(crate) fn text<'a>(value: &'a Value, pointer: &str) -> &'a str {
     at(value, pointer).and_then(Value::as_str).unwrap_or_default()
 }
 
-/// The list at a pointer; empty where there is none.
+/// Returns the array at a JSON pointer; empty if there is none.
 pub(crate) fn list<'a>(value: &'a Value, pointer: &str) -> &'a [Value] {
     at(value, pointer).and_then(Value::as_array).map_or(&[], Vec::as_slice)
 }
 
-/// The words of a list of texts; numbers and booleans count as their text, as YAML writers expect.
+/// Returns the array at a JSON pointer as strings. Numbers and booleans are converted, as authors of YAML expect.
 pub(crate) fn words(value: &Value, pointer: &str) -> Vec<String> {
     list(value, pointer).iter().map(plain).collect()
 }
 
-/// The same, to be looked at.
+/// Iterates over the array at a JSON pointer as strings, without copying them. Numbers and booleans are converted.
 pub(crate) fn said<'a>(value: &'a Value, pointer: &str) -> impl Iterator<Item = Cow<'a, str>> {
     list(value, pointer).iter().map(said_by)
 }
 
-/// A scalar as text.
+/// Returns a JSON string, number or boolean as text; empty for any other value.
 pub(crate) fn plain(value: &Value) -> String {
     said_by(value).into_owned()
 }
@@ -44,7 +44,7 @@ fn said_by(value: &Value) -> Cow<'_, str> {
     }
 }
 
-/// Whether an object is on its way out. Denying a change of it would hang the deletion.
+/// Returns true if an object has a `deletionTimestamp`. Denying an update of such an object would block its deletion.
 pub(crate) fn is_being_deleted(object: &Value) -> bool {
     at(object, "/metadata/deletionTimestamp").is_some_and(|value| !value.is_null())
 }
@@ -54,7 +54,7 @@ pub(crate) fn is_external(service: &Value) -> bool {
     matches!(text(service, "/spec/type"), "LoadBalancer" | "NodePort") || !list(service, "/spec/externalIPs").is_empty()
 }
 
-/// A field whose name is not a pointer, such as an annotation.
-pub(crate) fn field<'a>(value: &'a Value, pointer: &str, key: &str) -> Option<&'a str> {
-    member(at(value, pointer)?, key)?.as_str()
+/// Returns the string under `key` in the map at `map_pointer`. The key may contain `/`, as an annotation's name does.
+pub(crate) fn field<'a>(value: &'a Value, map_pointer: &str, key: &str) -> Option<&'a str> {
+    member(at(value, map_pointer)?, key)?.as_str()
 }

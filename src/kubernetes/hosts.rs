@@ -2,13 +2,13 @@
 
 use serde::{Deserialize, Serialize};
 
-/// Words that make a line's bare names hosts, in lower case.
+/// Lower-case substrings which indicate that the bare names in a line of configuration are host names.
 const HOST_WORDS: [&str; 9] = ["host", "addr", "url", "uri", "server", "node", "endpoint", "seed", "-h "];
-/// Words after which the rest of a line may be a password.
+/// Substrings of a setting's name after which the rest of the line may be a password.
 const SECRET_WORDS: [&str; 3] = ["pass", "secret", "token"];
 const REDIS_SCHEMES: [&str; 5] = ["redis", "rediss", "valkey", "valkeys", "tcp"];
 
-/// A name that may be a Service, or a Pod behind one.
+/// A DNS name, parsed as a Service or as a Pod behind a Service.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct Host {
     pub(crate) namespace: String,
@@ -17,7 +17,7 @@ pub(crate) struct Host {
     pub(crate) port: Option<u16>,
 }
 
-/// Returns the hosts that a line names, as a Pod in `namespace` resolves them.
+/// Returns the hosts that a line of configuration names, as a Pod in `namespace` resolves them.
 pub(crate) fn find_hosts(line: &str, namespace: &str) -> Vec<Host> {
     let line = line.to_ascii_lowercase();
     let names_hosts = HOST_WORDS.iter().any(|word| line.contains(word));
@@ -46,7 +46,8 @@ pub(crate) fn find_hosts(line: &str, namespace: &str) -> Vec<Host> {
     hosts
 }
 
-/// Returns the hosts that a line of a proxy names. Proxies embed `HOST:PORT` in words such as `TCP:cache:6379` and `cache:6379:1`.
+/// Returns the hosts in a line of a proxy's configuration. Proxies embed `HOST:PORT` in tokens such as `TCP:cache:6379`
+/// and `cache:6379:1`.
 pub(super) fn find_upstreams(line: &str, namespace: &str) -> Vec<Host> {
     let mut hosts = Vec::new();
     for word in line.split_whitespace() {
@@ -62,13 +63,14 @@ pub(super) fn find_upstreams(line: &str, namespace: &str) -> Vec<Host> {
             }
         }
     }
-    // Beside an address, a bare word is only the proxy's name for it.
+    // If the line has a `HOST:PORT`, a bare name beside it is only the proxy's alias, so bare names are just a
+    // fallback.
     if hosts.is_empty() { find_hosts(&line.replace(['{', '}'], " "), namespace) } else { hosts }
 }
 
-/// Adds each way to read a DNS name: `a.b` is a Service in namespace `b`, or a Pod behind Service `b`.
+/// Adds each interpretation of a DNS name: `a.b` is a Service in namespace `b`, or a Pod behind Service `b`.
 fn add_readings(hosts: &mut Vec<Host>, name: &str, port: Option<u16>, own_namespace: &str) {
-    let (name, is_whole) = match name.split_once(".svc") {
+    let (name, has_svc_suffix) = match name.split_once(".svc") {
         Some((name, rest)) if rest.is_empty() || rest.starts_with('.') => (name, true),
         _ => (name, false),
     };
@@ -76,16 +78,16 @@ fn add_readings(hosts: &mut Vec<Host>, name: &str, port: Option<u16>, own_namesp
     if !labels.iter().all(|label| super::names::is_label(label)) {
         return;
     }
-    let readings = match labels.as_slice() {
+    let interpretations = match labels.as_slice() {
         [service] => vec![(None, *service, own_namespace)],
-        [one, other] if !is_whole && one.ends_with(|last: char| last.is_ascii_digit()) => {
-            vec![(None, *one, *other), (Some(*one), *other, own_namespace)]
+        [first, second] if !has_svc_suffix && first.ends_with(|last: char| last.is_ascii_digit()) => {
+            vec![(None, *first, *second), (Some(*first), *second, own_namespace)]
         }
         [service, namespace] => vec![(None, *service, *namespace)],
         [pod, service, namespace] => vec![(Some(*pod), *service, *namespace)],
         _ => Vec::new(),
     };
-    for (pod, service, namespace) in readings {
+    for (pod, service, namespace) in interpretations {
         hosts.push(Host {
             namespace: namespace.to_owned(),
             service: service.to_owned(),
@@ -99,23 +101,23 @@ fn add_readings(hosts: &mut Vec<Host>, name: &str, port: Option<u16>, own_namesp
 mod tests {
     use super::*;
 
-    fn found(line: &str) -> Vec<String> {
+    fn list_hosts(line: &str) -> Vec<String> {
         let hosts = find_hosts(line, "shop").into_iter();
         hosts.map(|host| format!("{}/{}/{}", host.namespace, host.service, host.pod.unwrap_or_default())).collect()
     }
 
     #[test]
-    fn hosts_are_read_as_cluster_dns_resolves_them() {
-        assert_eq!(found("REDIS_HOST=cache"), ["shop/cache/"]);
-        assert_eq!(found("X=cache.data.svc.cluster.local:6379"), ["data/cache/"]);
-        assert_eq!(found("X=redis://cache-0.nodes.data:6379/2"), ["data/nodes/cache-0"]);
-        assert_eq!(found("X=cache-0.nodes:6379"), ["nodes/cache-0/", "shop/nodes/cache-0"]);
-        assert!(found("APP_NAME=cache").is_empty());
-        assert!(found("API_URL=http://cache").is_empty());
+    fn reads_hosts_as_cluster_dns_resolves_them() {
+        assert_eq!(list_hosts("REDIS_HOST=cache"), ["shop/cache/"]);
+        assert_eq!(list_hosts("X=cache.data.svc.cluster.local:6379"), ["data/cache/"]);
+        assert_eq!(list_hosts("X=redis://cache-0.nodes.data:6379/2"), ["data/nodes/cache-0"]);
+        assert_eq!(list_hosts("X=cache-0.nodes:6379"), ["nodes/cache-0/", "shop/nodes/cache-0"]);
+        assert!(list_hosts("APP_NAME=cache").is_empty());
+        assert!(list_hosts("API_URL=http://cache").is_empty());
     }
 
     #[test]
-    fn an_upstream_is_found_in_the_syntax_of_any_proxy() {
+    fn finds_upstreams_in_the_syntax_of_each_proxy() {
         for line in [
             "server first cache:6379 check",
             "- cache:6379:1 first",
@@ -130,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn no_password_is_taken_for_a_host() {
+    fn never_reads_a_password_as_a_host() {
         for line in [
             "URL=redis://me:hunter2@cache",
             "REDIS_HOST_PASSWORD=hunter2",

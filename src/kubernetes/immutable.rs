@@ -1,4 +1,5 @@
-//! The updates that the API server refuses. `tests/it/changes/api_server.rs` compares them with a real one.
+//! Predicts which updates the API server rejects. `tests/it/changes/api_server.rs` compares the predictions with a real
+//! API server.
 
 use serde_json::{Value, json};
 
@@ -18,10 +19,10 @@ const CLASS: &str = "/spec/storageClassName";
 const CLASS_ANNOTATION: &str = "/metadata/annotations/volume.beta.kubernetes.io~1storage-class";
 const HEALTH_PORT: &str = "/spec/healthCheckNodePort";
 
-/// A change for which the API server refuses an update.
+/// A change for which the API server rejects an update.
 pub(crate) struct RefusedChange {
     pub(crate) field: &'static str,
-    /// The first place in it that differs.
+    /// The first place inside the rejected field at which the old and the new object differ.
     pub(crate) at: Pointer,
     pub(crate) cause: RefusalCause,
 }
@@ -33,7 +34,7 @@ pub(crate) enum RefusalCause {
     ChosenByCluster,
     /// The stored object has a default `rollingUpdate` that no apply removes, and the new strategy allows none.
     StoredDefault,
-    /// The same, but only under server-side apply.
+    /// The stored object has a default `rollingUpdate` that the new strategy forbids, and server-side apply keeps it.
     StoredDefaultOnServerSide,
     Invalid(Contradiction),
 }
@@ -44,7 +45,7 @@ impl RefusedChange {
     }
 }
 
-/// Lists the changes between two manifests of an object that the API server refuses.
+/// Lists the changes between two manifests of an object that the API server rejects.
 pub(crate) fn list_refused_changes(old: &Value, new: &Value) -> Vec<RefusedChange> {
     if old == new {
         return Vec::new();
@@ -81,7 +82,8 @@ fn list_immutable_changes(old: &Value, new: &Value) -> Vec<RefusedChange> {
     refused
 }
 
-/// Returns an object as the API server compares it. In a claim template, a namespace and an empty selector count.
+/// Normalizes an object as the API server does before comparing. In a `volumeClaimTemplates` entry, the namespace and
+/// an empty selector are significant.
 fn as_compared(object: &Value) -> Value {
     let mut normal = without_defaults(object);
     fill_in_selector(&mut normal);
@@ -113,8 +115,8 @@ fn find_refusal_of_secret(old: &Value, new: &Value) -> Option<RefusedChange> {
     Some(RefusedChange::new(field, RefusalCause::Immutable))
 }
 
-/// Finds a strategy that clashes with the `rollingUpdate` which the API server has filled in. An apply removes only the
-/// fields that an earlier one wrote.
+/// Finds a new strategy type that conflicts with the `rollingUpdate` which the API server filled in as a default. An
+/// apply removes only the fields that an earlier apply wrote, so that default stays.
 fn find_stored_default(old: &Value, new: &Value) -> Option<RefusedChange> {
     let field = find_strategy(new)?;
     let old_strategy = old.pointer(field).unwrap_or(&Value::Null);
@@ -159,13 +161,15 @@ fn list_immutable_fields(object: &Value) -> &'static [&'static str] {
     }
 }
 
-/// Returns true for the changes that an immutable field allows. `inner` is the place in that field.
-fn is_allowed(field: &str, inner: &Pointer, old: &Value, new: &Value) -> bool {
+/// Returns true if a change is an exception that an otherwise immutable field allows. `changed_at` is relative to
+/// `field`.
+fn is_allowed(field: &str, changed_at: &Pointer, old: &Value, new: &Value) -> bool {
     let types = [old, new].map(|service| text(service, "/spec/type"));
     match field {
         CLAIM_SIZE => claim_size(new) >= claim_size(old),
         "/spec/clusterIP" if types.contains(&"ExternalName") => true,
-        // The API server keeps an address that is left out, and a Service that stays headless can't be exposed.
+        // The API server keeps the stored `clusterIP` if an update omits it, and a Service that stays headless can't be
+        // exposed.
         "/spec/clusterIP" if text(new, field).is_empty() => {
             text(old, field) != "None" || matches!(text(new, "/spec/type"), "" | "ClusterIP")
         }
@@ -174,26 +178,26 @@ fn is_allowed(field: &str, inner: &Pointer, old: &Value, new: &Value) -> bool {
             let is_local = [old, new].iter().all(|service| service["spec"]["externalTrafficPolicy"] == "Local");
             types != ["LoadBalancer"; 2] || !is_local || json::at(new, field).is_none_or(Value::is_null)
         }
-        // The API server fills in each of the two from the other.
+        // The API server fills in `dataSource` and `dataSourceRef` from each other.
         "/spec/dataSource" | "/spec/dataSourceRef" => {
             let source = json::at(new, field).unwrap_or(&Value::Null);
             source.is_null() || *source == old["spec"]["dataSource"] || *source == old["spec"]["dataSourceRef"]
         }
-        // The class may move from the annotation into the field.
+        // The storage class may move from the beta annotation into `storageClassName`.
         CLASS | CLASS_ANNOTATION => {
             let annotated = old.pointer(CLASS_ANNOTATION);
             annotated.is_some() && old.pointer(CLASS).is_none() && new.pointer(CLASS) == annotated
         }
-        "/spec" => is_allowed_in_pod(inner, &old["spec"], &new["spec"]),
+        "/spec" => is_allowed_in_pod(changed_at, &old["spec"], &new["spec"]),
         _ => false,
     }
 }
 
-fn is_allowed_in_pod(place: &Pointer, old: &Value, new: &Value) -> bool {
-    match place.segments().next().as_deref() {
+fn is_allowed_in_pod(changed_at: &Pointer, old: &Value, new: &Value) -> bool {
+    match changed_at.segments().next().as_deref() {
         Some("tolerations") => {
-            let is_same = |one: &Value, other: &Value| {
-                ["/key", "/operator", "/value", "/effect"].iter().all(|key| text(one, key) == text(other, key))
+            let is_same = |first: &Value, second: &Value| {
+                ["/key", "/operator", "/value", "/effect"].iter().all(|key| text(first, key) == text(second, key))
             };
             list(old, "/tolerations").iter().all(|old| list(new, "/tolerations").iter().any(|new| is_same(old, new)))
         }
@@ -203,7 +207,7 @@ fn is_allowed_in_pod(place: &Pointer, old: &Value, new: &Value) -> bool {
         Some(key @ "activeDeadlineSeconds") => {
             new[key].as_u64().unwrap_or(u64::MAX) <= old[key].as_u64().unwrap_or(u64::MAX)
         }
-        _ => place.as_str().ends_with("/image"),
+        _ => changed_at.as_str().ends_with("/image"),
     }
 }
 
@@ -211,7 +215,7 @@ fn claim_size(claim: &Value) -> Option<Quantity> {
     Quantity::parse(&plain(json::at(claim, CLAIM_SIZE)?)).ok()
 }
 
-/// The versions before `apps/v1` took a missing selector from the Pod's labels.
+/// Fills in a missing selector from the Pod template's labels, as the API versions before `apps/v1` did.
 fn fill_in_selector(workload: &mut Value) {
     let Some(labels) = json::at(workload, "/spec/template/metadata/labels").cloned() else { return };
     if let Some(spec) = workload.get_mut("spec").and_then(Value::as_object_mut) {

@@ -1,4 +1,4 @@
-//! The objects around a workload, read-only, and what a look-up of one sees.
+//! Defines the read-only store of the other objects that a workload refers to, and the result of a look-up in it.
 
 use std::sync::Arc;
 
@@ -8,38 +8,38 @@ use super::lookup::Lookup;
 use super::object::ObjectRef;
 use crate::budget::Budget;
 
-/// What a look-up saw. A forbidden or failed look-up is [`Seen::Unknown`], never [`Seen::Absent`].
+/// The result of a look-up. A forbidden or failed look-up is [`Seen::Unknown`], never [`Seen::Absent`].
 #[derive(Debug, Clone, PartialEq)]
 pub enum Seen<T> {
-    /// It is there.
+    /// The look-up found the object or list.
     Found(T),
-    /// The look-up was answered, and it is not there.
+    /// The look-up succeeded, and the object does not exist.
     Absent,
-    /// It could not be seen; the text says what it would take.
+    /// The look-up failed or was not made. The text describes the missing input.
     Unknown(String),
 }
 
 impl<T> Seen<T> {
-    /// What was found, if anything.
+    /// Returns the value that the look-up found; `None` if it is absent or unknown.
     pub fn found(self) -> Option<T> {
         match self {
-            Self::Found(found) => Some(found),
+            Self::Found(value) => Some(value),
             Self::Absent | Self::Unknown(_) => None,
         }
     }
 }
 
-/// The objects around a workload, read-only.
+/// A read-only store of the other objects that a workload refers to, such as ConfigMaps and Services.
 pub trait Inventory {
-    /// What is known of `lookup`: an empty list is `Absent`.
+    /// Returns the known result of `lookup`. An empty list is `Absent`.
     fn look(&self, lookup: &Lookup) -> Seen<&[Arc<Value>]>;
 
-    /// What readings of objects may take together; nothing where each is bounded by itself alone.
+    /// Returns the resource budget that all parsing of models shares; `None` if each parse has only its own limit.
     fn budget(&self) -> Option<&Budget> {
         None
     }
 
-    /// The same, to be kept.
+    /// Returns the result of [`Inventory::look`] as an owned value, which the caller can keep.
     fn answer(&self, lookup: &Lookup) -> Seen<Vec<Arc<Value>>> {
         match self.look(lookup) {
             Seen::Found(objects) => Seen::Found(objects.to_vec()),
@@ -48,12 +48,12 @@ pub trait Inventory {
         }
     }
 
-    /// One object.
+    /// Looks up one object by its name.
     fn object(&self, object: &ObjectRef) -> Seen<&Value> {
         self.first(&Lookup::Object(object.clone()))
     }
 
-    /// The first of the objects that a look-up means.
+    /// Returns the first object that matches a look-up.
     fn first(&self, lookup: &Lookup) -> Seen<&Value> {
         match self.look(lookup) {
             Seen::Found(objects) => objects.first().map_or(Seen::Absent, |object| Seen::Found(object)),
@@ -62,12 +62,12 @@ pub trait Inventory {
         }
     }
 
-    /// A ConfigMap.
+    /// Looks up a ConfigMap by its namespace and name.
     fn config_map(&self, namespace: &str, name: &str) -> Seen<&Value> {
         self.object(&ObjectRef::new("v1", "ConfigMap", namespace, name))
     }
 
-    /// A Service.
+    /// Looks up a Service by its namespace and name.
     fn service(&self, namespace: &str, name: &str) -> Seen<&Value> {
         self.object(&ObjectRef::new("v1", "Service", namespace, name))
     }

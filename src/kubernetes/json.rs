@@ -1,27 +1,27 @@
-//! Looking into JSON trees, and comparing them. A review does both thousands of times: `Value::pointer` allocates for each
-//! key on the way, and every look-up in a `Map`, those of `==` too, hashes its key.
+//! Fast access to JSON trees and fast comparison, which a review does thousands of times. `Value::pointer` allocates
+//! for each key of the path, and every access to a `Map`, also by `==`, hashes the key.
 
 use std::borrow::Cow;
 
 use serde_json::{Map, Value};
 
-/// In maps up to this size it is quicker to look at each key than to hash the one that is sought.
+/// In maps up to this size, a linear search is faster than hashing the key.
 const SMALL: usize = 16;
 
-/// What a JSON value takes besides its text, in bytes.
+/// The estimated bytes of memory that one JSON value takes, not counting its string content.
 pub const NODE_BYTES: usize = 64;
 
-/// The value at a JSON pointer (RFC 6901): as `Value::pointer`.
+/// Returns the value at a JSON pointer (RFC 6901), like `Value::pointer` but faster.
 #[must_use]
 pub fn at<'a>(tree: &'a Value, pointer: &str) -> Option<&'a Value> {
-    let mut here = tree;
+    let mut current = tree;
     let mut rest = pointer;
     while !rest.is_empty() {
-        // `strip_prefix` calls `memcmp` in the build of `cargo install`.
-        let ("/", behind) = rest.split_at_checked(1)? else { return None };
-        let (end, escaped) = measure_key(behind);
-        let (key, next) = behind.split_at_checked(end)?;
-        here = match here {
+        // `strip_prefix` is avoided here, because it calls `memcmp` in the build that `cargo install` makes.
+        let ("/", tail) = rest.split_at_checked(1)? else { return None };
+        let (end, escaped) = measure_key(tail);
+        let (key, next) = tail.split_at_checked(end)?;
+        current = match current {
             Value::Object(map) if escaped => get(map, &unescaped(key))?,
             Value::Object(map) => get(map, key)?,
             Value::Array(list) => list.get(parse_index(key)?)?,
@@ -29,23 +29,23 @@ pub fn at<'a>(tree: &'a Value, pointer: &str) -> Option<&'a Value> {
         };
         rest = next;
     }
-    Some(here)
+    Some(current)
 }
 
-/// Where the first key of a pointer ends, and whether letters of it are escaped.
+/// Returns the length of a JSON pointer's first key, and true if that key contains a `~` escape.
 fn measure_key(pointer: &str) -> (usize, bool) {
     let mut escaped = false;
     let mut rest = pointer.as_bytes();
-    while let [byte, behind @ ..] = rest
+    while let [byte, tail @ ..] = rest
         && *byte != b'/'
     {
         escaped |= *byte == b'~';
-        rest = behind;
+        rest = tail;
     }
     (pointer.len() - rest.len(), escaped)
 }
 
-/// What a map holds under a key.
+/// Returns the value under `key`, without hashing the key if the map is small.
 #[must_use]
 pub fn get<'a>(map: &'a Map<String, Value>, key: &str) -> Option<&'a Value> {
     if map.len() > SMALL {
@@ -59,71 +59,70 @@ pub fn get<'a>(map: &'a Map<String, Value>, key: &str) -> Option<&'a Value> {
     None
 }
 
-/// Whether two trees are the same: as `==`, quick where the keys of both come in the same order.
+/// Returns true if two JSON trees are equal, like `==` but faster if both have their keys in the same order.
 #[must_use]
-pub fn equal(one: &Value, other: &Value) -> bool {
-    match (one, other) {
-        _ if std::ptr::eq(one, other) => true,
-        (Value::Object(one), Value::Object(other)) => {
-            one.len() == other.len()
-                && pairs(one, other).all(|(_, value, other)| other.is_some_and(|other| equal(value, other)))
+pub fn equal(first: &Value, second: &Value) -> bool {
+    match (first, second) {
+        _ if std::ptr::eq(first, second) => true,
+        (Value::Object(first), Value::Object(second)) => {
+            first.len() == second.len()
+                && pairs(first, second).all(|(_, value, other)| other.is_some_and(|other| equal(value, other)))
         }
-        (Value::Array(one), Value::Array(other)) => {
-            one.len() == other.len() && one.iter().zip(other).all(|(one, other)| equal(one, other))
+        (Value::Array(first), Value::Array(second)) => {
+            first.len() == second.len() && first.iter().zip(second).all(|(first, second)| equal(first, second))
         }
-        _ => one == other,
+        _ => first == second,
     }
 }
 
-/// Whether any text in a tree is this one; keys don't count.
+/// Returns true if any string value in a JSON tree equals `exact_text`. Keys are not compared.
 #[must_use]
-pub fn holds(tree: &Value, text: &str) -> bool {
+pub fn holds(tree: &Value, exact_text: &str) -> bool {
     match tree {
-        Value::String(found) => found == text,
-        Value::Array(list) => list.iter().any(|value| holds(value, text)),
-        Value::Object(map) => map.values().any(|value| holds(value, text)),
+        Value::String(string) => string == exact_text,
+        Value::Array(list) => list.iter().any(|value| holds(value, exact_text)),
+        Value::Object(map) => map.values().any(|value| holds(value, exact_text)),
         Value::Null | Value::Bool(_) | Value::Number(_) => false,
     }
 }
 
-/// Whether any text in a tree holds this one; keys don't count.
+/// Returns true if any string value in a JSON tree contains `substring`. Keys are not searched.
 #[must_use]
-pub fn mentions(tree: &Value, text: &str) -> bool {
-    mentions_any(tree, &[text])
+pub fn mentions(tree: &Value, substring: &str) -> bool {
+    mentions_any(tree, &[substring])
 }
 
-/// The same for several texts, in one pass.
-pub(crate) fn mentions_any(tree: &Value, texts: &[&str]) -> bool {
+/// Returns true if any string value in a JSON tree contains one of `substrings`. Keys are not searched.
+pub(crate) fn mentions_any(tree: &Value, substrings: &[&str]) -> bool {
     match tree {
-        Value::String(found) => texts.iter().any(|text| found.len() >= text.len() && found.contains(text)),
-        Value::Array(list) => list.iter().any(|value| mentions_any(value, texts)),
-        Value::Object(map) => map.values().any(|value| mentions_any(value, texts)),
+        Value::String(string) => substrings.iter().any(|text| string.len() >= text.len() && string.contains(text)),
+        Value::Array(list) => list.iter().any(|value| mentions_any(value, substrings)),
+        Value::Object(map) => map.values().any(|value| mentions_any(value, substrings)),
         Value::Null | Value::Bool(_) | Value::Number(_) => false,
     }
 }
 
-/// The memory that a tree takes, in bytes.
+/// Returns the estimated memory that a JSON tree takes, in bytes.
 #[must_use]
 pub fn size(tree: &Value) -> usize {
     usize::MAX - left_after(tree, usize::MAX).unwrap_or(0)
 }
 
-/// What is left of so many bytes after a tree; nothing where it takes more.
+/// Subtracts the estimated size of a JSON tree from `budget_bytes`; `None` if the tree is larger than that.
 #[must_use]
-pub fn left_after(tree: &Value, left: usize) -> Option<usize> {
-    let left = left.checked_sub(NODE_BYTES)?;
+pub fn left_after(tree: &Value, budget_bytes: usize) -> Option<usize> {
+    let remaining = budget_bytes.checked_sub(NODE_BYTES)?;
     match tree {
-        Value::String(text) => left.checked_sub(text.len()),
-        Value::Array(list) => list.iter().try_fold(left, |left, value| left_after(value, left)),
-        Value::Object(map) => {
-            map.iter().try_fold(left, |left, (key, value)| left_after(value, left.checked_sub(NODE_BYTES + key.len())?))
-        }
-        Value::Null | Value::Bool(_) | Value::Number(_) => Some(left),
+        Value::String(text) => remaining.checked_sub(text.len()),
+        Value::Array(list) => list.iter().try_fold(remaining, |remaining, value| left_after(value, remaining)),
+        Value::Object(map) => map.iter().try_fold(remaining, |remaining, (key, value)| {
+            left_after(value, remaining.checked_sub(NODE_BYTES + key.len())?)
+        }),
+        Value::Null | Value::Bool(_) | Value::Number(_) => Some(remaining),
     }
 }
 
-/// The same tree in as little memory as it takes. One that was parsed has room for more in each of its maps and lists, which is
-/// half of it.
+/// Reallocates each map and list of a JSON tree at its exact size. Spare capacity is half the memory of a parsed tree.
 #[must_use]
 pub fn compact(tree: Value) -> Value {
     match tree {
@@ -141,32 +140,32 @@ pub fn compact(tree: Value) -> Value {
     }
 }
 
-/// Each member of one map with what the other holds under its key; no key is hashed where those of both come in the same
-/// order, whatever one of them has in between.
+/// Yields each key and value of `map`, with the value that `other_map` has under that key. No key is hashed while both
+/// maps have their keys in the same order.
 pub fn pairs<'a>(
-    one: &'a Map<String, Value>,
-    other: &'a Map<String, Value>,
+    map: &'a Map<String, Value>,
+    other_map: &'a Map<String, Value>,
 ) -> impl Iterator<Item = (&'a String, &'a Value, Option<&'a Value>)> {
-    let mut rest = other.iter();
+    let mut rest = other_map.iter();
     let mut next = rest.next();
-    one.iter().map(move |(key, value)| match next {
-        Some((name, beside)) if name == key => {
+    map.iter().map(move |(key, value)| match next {
+        Some((name, other_value)) if name == key => {
             next = rest.next();
-            (key, value, Some(beside))
+            (key, value, Some(other_value))
         }
-        _ => (key, value, get(other, key)),
+        _ => (key, value, get(other_map, key)),
     })
 }
 
-/// A key as it is in a pointer, without its escapes.
+/// Decodes the escapes `~0` and `~1` in one key of a JSON pointer.
 pub(crate) fn unescaped(key: &str) -> Cow<'_, str> {
     if key.contains('~') { Cow::Owned(key.replace("~1", "/").replace("~0", "~")) } else { Cow::Borrowed(key) }
 }
 
-/// An index as RFC 6901 has it: digits without a sign or a leading zero.
+/// Parses an array index as RFC 6901 defines it: digits without a sign or a leading zero.
 fn parse_index(key: &str) -> Option<usize> {
-    let plain = key == "0" || !key.starts_with(['0', '+']);
-    plain.then(|| key.parse().ok()).flatten()
+    let is_canonical = key == "0" || !key.starts_with(['0', '+']);
+    is_canonical.then(|| key.parse().ok()).flatten()
 }
 
 #[cfg(test)]
@@ -187,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn large_maps_are_looked_into_too() {
+    fn finds_keys_in_large_maps() {
         let map: Map<String, Value> = (0..100).map(|number| (number.to_string(), json!(number))).collect();
         assert_eq!(get(&map, "99"), Some(&json!(99)));
         assert_eq!(get(&map, "100"), None);
@@ -200,10 +199,10 @@ mod tests {
         }
 
         #[test]
-        fn tells_apart_what_differs(one in trees(), other in trees()) {
-            prop_assert_eq!(equal(&one, &other), one == other);
-            prop_assert!(equal(&one, &one));
-            prop_assert_eq!(compact(one.clone()), one);
+        fn equal_agrees_with_the_equality_operator(first in trees(), second in trees()) {
+            prop_assert_eq!(equal(&first, &second), first == second);
+            prop_assert!(equal(&first, &first));
+            prop_assert_eq!(compact(first.clone()), first);
         }
     }
 }

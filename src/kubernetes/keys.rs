@@ -1,4 +1,4 @@
-//! The keys of a ConfigMap, or of a Secret among the files. Rules learn nothing else of a Secret.
+//! Reads the keys of a ConfigMap, or of a Secret among the manifests. Rules have no other access to a Secret.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -8,7 +8,7 @@ use super::fields::{field, text};
 use super::inventory::Inventory;
 use super::object::ObjectRef;
 
-/// The domains of annotations that make no controller add keys.
+/// The domains of annotations that are known not to make a controller add keys to a ConfigMap or Secret.
 const PASSIVE_DOMAINS: [&str; 6] = [
     "helm.sh/",
     "argocd.argoproj.io/",
@@ -18,11 +18,11 @@ const PASSIVE_DOMAINS: [&str; 6] = [
     "plimsoll.dev/",
 ];
 
-/// All keys of one object.
+/// The data keys of one ConfigMap or Secret.
 pub(crate) struct Keys<'a>(&'a Value);
 
 impl<'a> Keys<'a> {
-    /// Looks up a `ConfigMap` or `Secret`; `None` if it is not at hand, or if a controller may fill it.
+    /// Looks up a `ConfigMap` or `Secret`; `None` if it is not in the inventory, or if a controller may add keys to it.
     pub(crate) fn find(inventory: &'a dyn Inventory, kind: &str, namespace: &str, name: &str) -> Option<Self> {
         let object = inventory.object(&ObjectRef::new("v1", kind, namespace, name)).found()?;
         let mut annotations = object["metadata"]["annotations"].as_object().into_iter().flatten();
@@ -36,7 +36,8 @@ impl<'a> Keys<'a> {
         Some(keys)
     }
 
-    /// Returns true if the key is not there. A placeholder may become any key.
+    /// Returns true if the object certainly lacks `key`. A `key` with a placeholder may become any key, so it is never
+    /// missing.
     pub(crate) fn lack(&self, key: &str) -> bool {
         !key.is_empty() && !key.contains(['$', '{', '<']) && self.names().all(|name| name != key)
     }

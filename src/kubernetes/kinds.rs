@@ -1,54 +1,55 @@
-//! The kinds of objects that we know: one table for the model, the look-ups, the manifests that are kept, and the names
-//! that people type.
+//! The table of the Kubernetes kinds that Plimsoll knows. The model, look-ups, the filter for manifests and the parser
+//! of kind names all use it.
 
 use super::object::ObjectRef;
 
-/// A kind of object.
+/// A Kubernetes kind, with its API version, resource name and role.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Kind {
-    /// Its name, as in `kind: StatefulSet`.
+    /// The kind's name, as in `kind: StatefulSet`.
     pub name: &'static str,
-    /// The group and version that we read.
+    /// The API group and version that Plimsoll reads.
     pub api_version: &'static str,
-    /// The resource, as in the path of an API server.
+    /// The plural resource name, as in the API server's URL paths.
     pub plural: &'static str,
-    /// What kubectl calls it for short; empty where it has no such name.
+    /// The short name that kubectl accepts, such as `sts`; empty if there is none.
     pub short: &'static str,
-    /// What it is to a workload.
+    /// The relation of this kind's objects to a workload.
     pub role: KindRole,
-    /// Whether its objects live in a namespace.
+    /// True if the kind is namespaced, and false if it is cluster-scoped.
     pub namespaced: bool,
-    /// Where its Pod template is: the root for a Pod itself, nothing for kinds without one.
+    /// The JSON pointer to the Pod template: empty for a Pod itself, and `None` for a kind without a template.
     pub template: Option<&'static str>,
-    /// Whether it has a scale.
+    /// True if the kind has the `scale` subresource.
     pub scales: bool,
-    /// Whether a model or a review asks for all objects of this kind in a namespace.
+    /// True if a model or a review lists all objects of this kind in a namespace.
     pub listed: bool,
 }
 
-/// What a kind of object is to a workload.
+/// The relation of a kind's objects to a workload.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum KindRole {
-    /// It is a workload, and what admission is asked about.
+    /// A workload or an operator's resource, which the admission webhook reviews.
     Workload,
-    /// It is between a workload and its Pods. Without a controller of its own it is a workload.
+    /// An object between a workload and its Pods, such as a ReplicaSet. It counts as a workload if it has no
+    /// controller.
     Controller,
-    /// It tells what Pods of a workload were made from.
+    /// A record of the template from which a workload's Pods were created: a `ControllerRevision`.
     Revision,
-    /// It holds what the containers of a workload start with: their configuration, their default limits.
+    /// An object that supplies the configuration or default limits of containers: a ConfigMap or LimitRange.
     Configuration,
-    /// It belongs to a workload, which names it or whose Pods it selects.
+    /// An object that a workload names or that selects the workload's Pods, such as a claim or a Service.
     Neighbour,
-    /// It says something of a whole namespace or cluster.
+    /// An object that applies to a whole namespace or cluster, such as a `ResourceQuota`.
     Surroundings,
-    /// It is a Plimsoll policy, or an exception from one.
+    /// A `RedisPolicy` or a `RedisPolicyException`.
     Policy,
 }
 
 const POD_TEMPLATE: Option<&str> = Some("/spec/template");
 const OPSTREE: &str = "redis.redis.opstreelabs.in/v1beta2";
 
-/// All kinds that we know.
+/// The table of the kinds that Plimsoll knows.
 static KINDS: &[Kind] = &[
     Kind {
         short: "sts",
@@ -120,7 +121,7 @@ static KINDS: &[Kind] = &[
     Kind::new("plimsoll.dev/v1alpha1", "RedisPolicyException", "redispolicyexceptions", KindRole::Policy),
 ];
 
-/// Every look-up hashes a kind, and the name tells most apart.
+/// Hashes only the name, for speed: every look-up hashes a kind, and few kinds share a name.
 impl std::hash::Hash for Kind {
     fn hash<H: std::hash::Hasher>(&self, state: &mut H) {
         self.name.hash(state);
@@ -139,7 +140,7 @@ impl Kind {
     pub const LIMIT_RANGE: Self =
         Self { short: "limits", listed: true, ..Self::new("v1", "LimitRange", "limitranges", KindRole::Configuration) };
 
-    /// `PodDisruptionBudget`, which says how many Pods a drain may evict at once.
+    /// `PodDisruptionBudget`, which limits how many Pods a drain may evict at once.
     pub const POD_DISRUPTION_BUDGET: Self = Self {
         short: "pdb",
         listed: true,
@@ -167,10 +168,12 @@ impl Kind {
     pub(crate) const PROMETHEUS_RULE: Self =
         Self::neighbour("monitoring.coreos.com/v1", "PrometheusRule", "prometheusrules");
 
-    /// Not a kind of the API server: its list for a [`service_key`](super::service_key) holds the clients of that Service.
+    /// A pseudo-kind. Listing it with a [Service's key](super::format_service_key) as the namespace returns the clients
+    /// of that Service.
     pub(crate) const CLIENTS: Self = Self::new("", "", "clients", KindRole::Surroundings);
 
-    /// Not a kind of the API server: its list holds the workloads of any kind that may run Redis. Files and audits answer it.
+    /// A pseudo-kind whose list contains the workloads of any kind that may run Redis. Only the file and audit doors
+    /// provide it.
     pub(crate) const REDIS_CANDIDATES: Self = Self::new("", "", "Redis workloads", KindRole::Surroundings);
 
     pub(crate) const HORIZONTAL_POD_AUTOSCALER: Self = Self {
@@ -185,47 +188,48 @@ impl Kind {
         ..Self::new("autoscaling.k8s.io/v1", "VerticalPodAutoscaler", "verticalpodautoscalers", KindRole::Neighbour)
     };
 
-    /// `ResourceQuota`, which bounds what the Pods of a namespace ask for together.
+    /// `ResourceQuota`, which limits the total resources of a namespace's Pods.
     pub const RESOURCE_QUOTA: Self = Self {
         short: "quota",
         listed: true,
         ..Self::new("v1", "ResourceQuota", "resourcequotas", KindRole::Surroundings)
     };
 
-    /// `PriorityClass`, by which a quota may choose the Pods that it counts.
+    /// `PriorityClass`, by which a quota may select the Pods that it counts.
     pub const PRIORITY_CLASS: Self = Self {
         short: "pc",
         namespaced: false,
         ..Self::new("scheduling.k8s.io/v1", "PriorityClass", "priorityclasses", KindRole::Surroundings)
     };
 
-    /// `RuntimeClass`, whose overhead counts against a quota. It is looked up by name; no audit lists it, so it is not in the
-    /// table.
+    /// `RuntimeClass`, whose overhead counts against a quota. It is only looked up by name, so `KINDS` omits it.
     pub(crate) const RUNTIME_CLASS: Self = Self {
         namespaced: false,
         ..Self::new("node.k8s.io/v1", "RuntimeClass", "runtimeclasses", KindRole::Surroundings)
     };
 
-    /// `Report` of openreports.io, in which findings are kept. No rule asks for it, so it is not in the table.
+    /// `Report` of openreports.io, in which findings are stored. No rule reads it, so [`Kind::all`] omits it.
     pub const REPORT: Self = Self::new("openreports.io/v1alpha1", "Report", "reports", KindRole::Surroundings);
 
-    /// `PolicyReport` of wgpolicyk8s.io, which came before it.
+    /// `PolicyReport` of wgpolicyk8s.io, the predecessor of the `Report` of openreports.io.
     pub const POLICY_REPORT: Self =
         Self::new("wgpolicyk8s.io/v1alpha2", "PolicyReport", "policyreports", KindRole::Surroundings);
 
-    /// `Node`, whose memory is compared with what Pods ask for. No rule asks for it, so it is not in the table.
+    /// `Node`, whose memory is compared with the requests of Pods. No rule reads it, so [`Kind::all`] omits it.
     pub const NODE: Self = Self { namespaced: false, ..Self::new("v1", "Node", "nodes", KindRole::Surroundings) };
 
-    /// Not a kind of the table: an audit reads only the Events of workloads that lack ready Pods.
+    /// `Event`. `KINDS` omits it, because an audit reads only the Events of workloads that lack ready Pods.
     pub(crate) const EVENT: Self = Self::new("v1", "Event", "events", KindRole::Surroundings);
 
-    /// Not a kind of the table: its list holds the Pods of a namespace, with only what their nodes' memory depends on.
+    /// A pseudo-kind whose list contains a namespace's Pods, reduced to the fields needed to compute node memory usage.
     pub(crate) const PODS_OF_NAMESPACE: Self = Self::new("v1", "Pod", "pods", KindRole::Surroundings);
 
-    /// The same for the Pods of one node, whose name takes the place of the namespace.
+    /// A pseudo-kind whose list contains the reduced Pods of one node. A look-up passes the node's name as the
+    /// namespace.
     pub(crate) const PODS_OF_NODE: Self = Self { namespaced: false, ..Self::PODS_OF_NAMESPACE };
 
-    /// `MutatingWebhookConfiguration`, which tells an audit the namespaces that the webhook gets. It is not in the table either.
+    /// `MutatingWebhookConfiguration`, from which an audit learns which namespaces the webhook covers. `KINDS` omits
+    /// it.
     pub(crate) const MUTATING_WEBHOOKS: Self = Self {
         namespaced: false,
         ..Self::new(
@@ -236,7 +240,7 @@ impl Kind {
         )
     };
 
-    /// Returns a kind that rules list beside a workload.
+    /// Creates a kind with the role `Neighbour`, whose objects the rules list in a workload's namespace.
     const fn neighbour(api_version: &'static str, name: &'static str, plural: &'static str) -> Self {
         Self { listed: true, ..Self::new(api_version, name, plural, KindRole::Neighbour) }
     }
@@ -255,7 +259,7 @@ impl Kind {
         }
     }
 
-    /// A workload with a Pod template that only some clusters have.
+    /// Creates a workload kind that has a Pod template and exists only in some clusters, such as Argo's `Rollout`.
     const fn custom_workload(
         api_version: &'static str,
         name: &'static str,
@@ -266,18 +270,18 @@ impl Kind {
         Self { short, template: POD_TEMPLATE, scales: true, listed: true, ..kind }
     }
 
-    /// All kinds that we know.
+    /// Returns the table of the kinds that Plimsoll knows.
     #[must_use]
     pub fn all() -> &'static [Self] {
         KINDS
     }
 
-    /// The kinds of workloads that are judged.
+    /// Returns the kinds that have a Pod template, and Pod itself.
     pub fn workloads() -> impl Iterator<Item = &'static Self> {
         KINDS.iter().filter(|kind| kind.template.is_some())
     }
 
-    /// The kinds that findings name: workloads, and the resources of operators.
+    /// Returns the kinds that can have findings: workloads and the resources of operators.
     pub(crate) fn judged() -> impl Iterator<Item = &'static Self> {
         KINDS.iter().filter(|kind| kind.is_judged())
     }
@@ -286,61 +290,63 @@ impl Kind {
         matches!(self.role, KindRole::Workload | KindRole::Controller)
     }
 
-    /// The kinds of workloads that have a Pod template, which a ConfigMap, Service or claim under review may belong to.
+    /// Returns the workload kinds that are listed to find the users of a ConfigMap, Service or claim under review. Each
+    /// has a Pod template.
     pub fn with_template() -> impl Iterator<Item = &'static Self> {
         Self::workloads().filter(|kind| kind.listed && kind.template == POD_TEMPLATE)
     }
 
-    /// The version that took the place of one which no API server serves any more (since Kubernetes 1.16: kubernetes.io,
-    /// "Deprecated API Migration Guide").
+    /// Returns the API version that replaces one which Kubernetes 1.16 removed; `None` for any other version. Source:
+    /// kubernetes.io, "Deprecated API Migration Guide".
     #[must_use]
     pub fn successor(api_version: &str, kind: &str) -> Option<&'static str> {
         let is_former = matches!(api_version, "apps/v1beta1" | "apps/v1beta2" | "extensions/v1beta1");
         Self::find("apps", kind).filter(|_| is_former).map(|kind| kind.api_version)
     }
 
-    /// The kind of this group (empty for the core group) and name.
+    /// Finds a kind by its API group (empty for the core group) and its name.
     #[must_use]
     pub fn find(group: &str, name: &str) -> Option<&'static Self> {
         KINDS.iter().chain([&Self::RUNTIME_CLASS]).find(|kind| kind.name == name && kind.group() == group)
     }
 
-    /// The kind of an object, in any version.
+    /// Returns the kind of an object, ignoring the version; `None` if Plimsoll doesn't know the kind.
     #[must_use]
     pub fn of(object: &ObjectRef) -> Option<&'static Self> {
         Self::find(object.group(), &object.kind)
     }
 
-    /// The kind of workload that somebody means by `sts`, `statefulsets.apps` or `STATEFULSET`. Without a group, a name that
-    /// two kinds share means that of Kubernetes.
+    /// Finds the workload kind for a name that a user typed, such as `sts`, `statefulsets.apps` or `STATEFULSET`. If
+    /// two kinds share the name and no group is given, Kubernetes' built-in kind wins.
     #[must_use]
     pub fn named(text: &str) -> Option<&'static Self> {
         let text = text.to_ascii_lowercase();
-        let (word, group) = text.split_once('.').map_or((text.as_str(), None), |(word, group)| (word, Some(group)));
-        Self::judged().find(|kind| kind.is_called(word) && group.is_none_or(|group| group == kind.group()))
+        let (name, group) = text.split_once('.').map_or((text.as_str(), None), |(name, group)| (name, Some(group)));
+        Self::judged().find(|kind| kind.is_called(name) && group.is_none_or(|group| group == kind.group()))
     }
 
-    /// Like [`Kind::named`], but prefers the kind of this API version's group.
-    pub(crate) fn named_in(text: &str, api_version: &str) -> Option<&'static Self> {
+    /// Finds the workload kind for a name that a user typed, and prefers a kind in the group of `api_version`.
+    pub(crate) fn named_in(kind_name: &str, api_version: &str) -> Option<&'static Self> {
         let group = api_version.split_once('/').map_or("", |(group, _)| group);
-        Self::named(&format!("{text}.{group}")).or_else(|| Self::named(text))
+        Self::named(&format!("{kind_name}.{group}")).or_else(|| Self::named(kind_name))
     }
 
-    /// Returns true if an earlier kind of the table has the same name, as Kubernetes' StatefulSet has that of Kruise's.
+    /// Returns true if an earlier entry of `KINDS` has the same name, as is the case for OpenKruise's StatefulSet.
     pub(crate) fn is_namesake(&self) -> bool {
         KINDS.iter().find(|kind| kind.name == self.name).is_some_and(|first| first != self)
     }
 
-    fn is_called(&self, word: &str) -> bool {
-        !word.is_empty() && (word == self.short || word == self.plural || word.eq_ignore_ascii_case(self.name))
+    fn is_called(&self, name: &str) -> bool {
+        !name.is_empty() && (name == self.short || name == self.plural || name.eq_ignore_ascii_case(self.name))
     }
 
-    /// True for the resource of a Redis operator: a workload without a Pod template, which `operators` expands.
+    /// Returns true for the custom resource of a Redis operator: a workload without a Pod template, which `operators`
+    /// expands.
     pub(crate) fn is_operator_resource(&self) -> bool {
         self.role == KindRole::Workload && self.template.is_none()
     }
 
-    /// Its group: empty for the core group.
+    /// Returns the kind's API group, which is empty for the core group.
     #[must_use]
     pub fn group(&self) -> &'static str {
         self.api_version.split_once('/').map_or("", |(group, _)| group)
@@ -351,14 +357,15 @@ impl Kind {
         self.template.is_some() || *self == Self::CRON_JOB
     }
 
-    /// Returns true if a CustomResourceDefinition brings the kind. Where that is not installed, its lists are empty.
+    /// Returns true if a CustomResourceDefinition defines the kind. If that is not installed, lists of the kind are
+    /// empty.
     pub(crate) fn is_optional(&self) -> bool {
         let group = self.group();
         group.contains('.')
             && !["networking.k8s.io", "node.k8s.io", "scheduling.k8s.io", "storage.k8s.io"].contains(&group)
     }
 
-    /// Whether it is of this group, in any version.
+    /// Returns true if `api_version` is in this kind's API group, whatever the version.
     #[must_use]
     pub fn is_of(&self, api_version: &str) -> bool {
         match api_version.split_once('/') {
@@ -377,7 +384,7 @@ mod tests {
     use crate::workload::Workload;
 
     #[test]
-    fn kinds_are_known_by_every_name_that_kubectl_takes() {
+    fn finds_kinds_by_every_name_that_kubectl_accepts() {
         for text in ["sts", "STS", "statefulset", "StatefulSets", "statefulsets.apps", "sts.apps"] {
             assert_eq!(Kind::named(text).map(|kind| kind.name), Some("StatefulSet"), "{text}");
         }
@@ -391,7 +398,7 @@ mod tests {
     }
 
     #[test]
-    fn workloads_are_the_kinds_that_are_read() {
+    fn reads_a_model_for_exactly_the_kinds_with_a_template() {
         for kind in Kind::all().iter().filter(|kind| !kind.is_operator_resource()) {
             let spec = json!({"containers": [{"name": "redis", "image": "redis:7.4"}]});
             let spec = if kind.name == "Pod" { spec } else { json!({"template": {"spec": spec}}) };
@@ -407,7 +414,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_longer_served_has_a_successor() {
+    fn maps_removed_api_versions_to_their_successor() {
         for version in ["apps/v1beta1", "apps/v1beta2", "extensions/v1beta1"] {
             assert_eq!(Kind::successor(version, "Deployment"), Some("apps/v1"));
             assert_eq!(Kind::successor(version, "Ingress"), None);
@@ -416,35 +423,38 @@ mod tests {
     }
 
     #[test]
-    fn a_group_without_its_version_is_none() {
+    fn is_of_requires_the_group_and_a_version() {
         let [set, pod] = ["sts", "po"].map(|name| Kind::named(name).unwrap());
         assert!(set.is_of("apps/v1") && set.is_of("apps/v1beta2") && pod.is_of("v1"));
         assert!(!set.is_of("apps") && !set.is_of("v1") && !pod.is_of("apps/v1") && !pod.is_of("v2"));
     }
 
-    /// The documents of a manifest that `deploy/` ships.
-    fn documents(manifest: &str) -> Vec<serde_json::Value> {
+    /// Parses the YAML documents of a manifest from `deploy/`.
+    fn parse_documents(manifest: &str) -> Vec<serde_json::Value> {
         serde_saphyr::from_multiple(manifest).unwrap()
     }
 
-    /// The texts of a list.
-    fn words(list: &serde_json::Value) -> Vec<&str> {
+    /// Returns the strings of a JSON array.
+    fn list_strings(list: &serde_json::Value) -> Vec<&str> {
         list.as_array().unwrap().iter().map(|word| word.as_str().unwrap()).collect()
     }
 
     #[test]
     fn every_registered_resource_is_in_the_table() {
-        for document in documents(include_str!("../../deploy/manifests/webhooks.yaml")) {
+        for document in parse_documents(include_str!("../../deploy/manifests/webhooks.yaml")) {
             let hooks = document["webhooks"].as_array().unwrap();
             for rule in hooks.iter().flat_map(|hook| hook["rules"].as_array().unwrap()) {
-                for resource in words(&rule["resources"]) {
+                for resource in list_strings(&rule["resources"]) {
                     let (plural, subresource) = resource.split_once('/').unwrap_or((resource, ""));
                     let group = rule["apiGroups"][0].as_str().unwrap();
                     let kind = KINDS.iter().find(|kind| kind.group() == group && kind.plural == plural);
                     let kind = kind.unwrap_or_else(|| panic!("{resource} is not in the table"));
                     assert!(subresource != "scale" || kind.scales, "{resource}");
                     let version = kind.api_version.rsplit('/').next().unwrap();
-                    assert!(words(&rule["apiVersions"]).iter().any(|it| [version, "*"].contains(it)), "{resource}");
+                    assert!(
+                        list_strings(&rule["apiVersions"]).iter().any(|listed| [version, "*"].contains(listed)),
+                        "{resource}"
+                    );
                 }
             }
         }

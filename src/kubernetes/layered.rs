@@ -1,4 +1,4 @@
-//! An inventory in which one object is another, or is not there: what a review would change is laid over what there is.
+//! An inventory that replaces or hides one object of another inventory, to show the state after a request.
 
 use std::sync::Arc;
 
@@ -9,30 +9,30 @@ use super::lookup::Lookup;
 use super::object::ObjectRef;
 use crate::budget::Budget;
 
-/// An inventory with one object laid over it.
+/// A view of another inventory in which one object is replaced or hidden.
 #[derive(Clone)]
 pub struct Layered<'a> {
     below: &'a dyn Inventory,
     name: Lookup,
-    /// The list that holds nothing but the object.
+    /// A list look-up that is answered with only the replacement object.
     list: Option<Lookup>,
     object: Option<Arc<Value>>,
 }
 
 impl<'a> Layered<'a> {
-    /// With this object in place of the one of its name.
+    /// Returns a view of `base` in which `object` replaces the object of the same name.
     #[must_use]
-    pub fn with(below: &'a dyn Inventory, object: Arc<Value>) -> Self {
-        Self { below, name: Lookup::Object(ObjectRef::of(&object)), list: None, object: Some(object) }
+    pub fn with(base: &'a dyn Inventory, object: Arc<Value>) -> Self {
+        Self { below: base, name: Lookup::Object(ObjectRef::of(&object)), list: None, object: Some(object) }
     }
 
-    /// Without the object of this name.
+    /// Returns a view of `base` in which the object called `name` is absent.
     #[must_use]
-    pub fn without(below: &'a dyn Inventory, name: ObjectRef) -> Self {
-        Self { below, name: Lookup::Object(name), list: None, object: None }
+    pub fn without(base: &'a dyn Inventory, name: ObjectRef) -> Self {
+        Self { below: base, name: Lookup::Object(name), list: None, object: None }
     }
 
-    /// Answers a list with the object alone.
+    /// Makes the look-up `list` return only the replacement object.
     pub(crate) fn alone_in(self, list: Lookup) -> Self {
         Self { list: Some(list), ..self }
     }
@@ -62,7 +62,7 @@ mod tests {
     use crate::kubernetes::snapshot::Snapshot;
 
     #[test]
-    fn one_object_is_another_or_is_not_there() {
+    fn replaces_or_hides_one_object() {
         let config_map = |text: &str| {
             let metadata = json!({"namespace": "shop", "name": "conf"});
             Arc::new(json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {"a": text}}))

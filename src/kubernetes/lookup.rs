@@ -1,4 +1,4 @@
-//! What can be looked up: an object by its name, all objects of a kind, or Pods by their labels.
+//! Defines the look-ups: an object by its name, all objects of a kind, or Pods by their labels.
 
 use serde_json::Value;
 
@@ -6,22 +6,22 @@ use super::json;
 use super::kinds::{Kind, KindRole};
 use super::object::ObjectRef;
 
-/// Something that has to be seen.
+/// A request to read one object or a list of objects.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Lookup {
     /// One object by name.
     Object(ObjectRef),
     /// All objects of a kind in a namespace.
     All(&'static Kind, String),
-    /// The Pods of a namespace that carry these labels (sorted by key), or some of them where there are many.
+    /// The Pods of a namespace that have these labels (sorted by key). The result may be truncated if there are many.
     Pods(String, Vec<(String, String)>),
 }
 
 impl Lookup {
-    /// The namespace of a list over all namespaces. Files and audits answer it.
+    /// The namespace value that requests a list across all namespaces. Only the file and audit doors support it.
     pub(crate) const ALL_NAMESPACES: &str = "*";
 
-    /// Returns the lists that an object of this name belongs to.
+    /// Returns the list look-ups whose results include the object called `name`.
     pub(crate) fn lists_with(name: &ObjectRef) -> Vec<Self> {
         let Some(kind) = Kind::of(name) else { return Vec::new() };
         let mut lists = vec![Self::All(kind, name.namespace.clone())];
@@ -33,13 +33,13 @@ impl Lookup {
         lists
     }
 
-    /// About how much memory it takes with what is said of its answer, in bytes.
+    /// Estimates the bytes of memory that this look-up and the message of its result take.
     pub(crate) fn size(&self) -> usize {
         let name = if let Self::Object(object) = self { object.name.len() } else { 0 };
         2 * (size_of::<Self>() + self.namespace().len() + name)
     }
 
-    /// The namespace that it looks into.
+    /// Returns the namespace that this look-up reads from.
     #[must_use]
     pub fn namespace(&self) -> &str {
         match self {
@@ -48,7 +48,7 @@ impl Lookup {
         }
     }
 
-    /// The kind that it is about; nothing for one that is not in the table.
+    /// Returns the kind that this look-up reads; `None` if Plimsoll doesn't know the kind.
     #[must_use]
     pub fn kind(&self) -> Option<&'static Kind> {
         match self {
@@ -58,7 +58,7 @@ impl Lookup {
         }
     }
 
-    /// Whether it means this object, whose name is `name`.
+    /// Returns true if `object`, whose name is `name`, matches this look-up.
     #[must_use]
     pub fn means(&self, name: &ObjectRef, object: &Value) -> bool {
         match self {
@@ -73,7 +73,7 @@ impl Lookup {
         }
     }
 
-    /// What it would take to see it, as messages say it.
+    /// Describes this look-up as a missing input for a message, such as "a list of pods in shop".
     #[must_use]
     pub fn needs(&self) -> String {
         match self {
@@ -89,6 +89,6 @@ fn is_of_kind(name: &ObjectRef, kind: &Kind) -> bool {
 }
 
 fn has_labels(object: &Value, labels: &[(String, String)]) -> bool {
-    let found = json::at(object, "/metadata/labels");
-    labels.iter().all(|(key, value)| found.and_then(|found| found.get(key)?.as_str()) == Some(value))
+    let actual = json::at(object, "/metadata/labels");
+    labels.iter().all(|(key, value)| actual.and_then(|actual| actual.get(key)?.as_str()) == Some(value))
 }

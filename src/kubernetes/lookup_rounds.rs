@@ -1,12 +1,12 @@
-//! How often an answer may ask for more objects: once they are seen, an object may name others.
+//! Limits the rounds of look-ups for one evaluation. Several are needed, because a fetched object may refer to others.
 
 use super::lookup::Lookup;
 use super::snapshot::Snapshot;
 
-/// A workload, what it names, and what that names.
+/// Three rounds fetch a workload, the objects that it refers to, and the objects that those refer to.
 const MAX_ROUNDS: usize = 3;
 
-/// The rounds of look-ups that are left to an answer. Every door looks up in these: all of a round at once.
+/// The number of look-up rounds that an evaluation may still make. Every door fetches the look-ups of a round together.
 #[derive(Debug)]
 pub(crate) struct LookupRounds {
     left: usize,
@@ -19,10 +19,10 @@ impl Default for LookupRounds {
 }
 
 impl LookupRounds {
-    /// The look-ups of the next round: what is wanted and was not seen. None where all was, or no round is left: then it is
-    /// answered by what was seen.
-    pub(crate) fn begin(&mut self, mut wanted: Vec<Lookup>, seen: &Snapshot) -> Vec<Lookup> {
-        wanted.retain(|lookup| !seen.holds(lookup));
+    /// Starts a round, and returns the `wanted` look-ups that `snapshot` has no result for. If the result is empty,
+    /// nothing is missing or no round remains, and the evaluation uses what it has.
+    pub(crate) fn begin(&mut self, mut wanted: Vec<Lookup>, snapshot: &Snapshot) -> Vec<Lookup> {
+        wanted.retain(|lookup| !snapshot.holds(lookup));
         if wanted.is_empty() || self.left == 0 {
             return Vec::new();
         }

@@ -1,7 +1,7 @@
-//! Where a review's look-ups go: the trait, and one that answers from objects in memory (for `try` and for tests).
+//! Defines the trait that performs a review's look-ups, and an in-memory implementation for `plimsoll try` and tests.
 //!
-//! A look-up never fails: what could not be seen is [`Seen::Unknown`], with what it would take. Bounding it in time is
-//! the caller's business.
+//! A look-up never fails: an object that could not be read is [`Seen::Unknown`], with the missing input. The caller
+//! must apply its own timeout.
 
 use std::collections::BTreeMap;
 use std::pin::Pin;
@@ -13,35 +13,35 @@ use super::inventory::Seen;
 use super::lookup::Lookup;
 use super::object::ObjectRef;
 
-/// A look-up under way.
+/// The future of a running look-up.
 pub type LookupFuture<'a> = Pin<Box<dyn Future<Output = Seen<Vec<Arc<Value>>>> + Send + 'a>>;
 
-/// Something that can look objects up. Dropping the future ends the look-up.
+/// A source of objects, such as the API server. Dropping a returned future cancels the look-up.
 pub trait Lookups: Send + Sync {
-    /// Looks it up, now: an answer is never older than the call.
+    /// Performs a look-up. The result is never older than the call.
     fn look(&self, lookup: Lookup) -> LookupFuture<'_>;
 
-    /// The same for who needs of a list only what names an object: the rest may be left out.
+    /// Performs a look-up like [`Lookups::look`], but may omit the list items that don't mention `_name`.
     fn look_naming(&self, lookup: Lookup, _name: &str) -> LookupFuture<'_> {
         self.look(lookup)
     }
 }
 
-/// Objects in memory that stand for a cluster: what is not among them is absent.
+/// An in-memory stand-in for a cluster. Any object that it doesn't contain is absent.
 #[derive(Debug, Default)]
 pub struct MemoryLookups {
     objects: RwLock<BTreeMap<ObjectRef, Arc<Value>>>,
 }
 
 impl MemoryLookups {
-    /// These objects and no others, so far.
+    /// Creates a store that contains only these objects.
     #[must_use]
     pub fn new(objects: Vec<Arc<Value>>) -> Self {
         let named = objects.into_iter().map(|object| (ObjectRef::of(&object), object));
         Self { objects: RwLock::new(named.collect()) }
     }
 
-    /// Stores an object; one of the same name is replaced.
+    /// Stores an object, replacing any object of the same name.
     pub fn put(&self, object: Arc<Value>) {
         let mut objects = self.objects.write().unwrap_or_else(PoisonError::into_inner);
         objects.insert(ObjectRef::of(&object), object);
@@ -52,8 +52,8 @@ impl MemoryLookups {
         let found: Vec<Arc<Value>> = if let Lookup::Object(name) = lookup {
             objects.get(name).map(Arc::clone).into_iter().collect()
         } else {
-            let meant = objects.iter().filter(|(name, object)| lookup.means(name, object));
-            meant.map(|(_, object)| Arc::clone(object)).collect()
+            let matching = objects.iter().filter(|(name, object)| lookup.means(name, object));
+            matching.map(|(_, object)| Arc::clone(object)).collect()
         };
         if found.is_empty() { Seen::Absent } else { Seen::Found(found) }
     }

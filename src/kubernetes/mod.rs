@@ -1,8 +1,8 @@
-//! Defines Kubernetes' terms: names of objects, places in them, quantities and kinds. A read-only snapshot holds the objects
-//! around a workload, and answers found, absent or unknown.
+//! Defines the basic Kubernetes types: object names, places in objects, quantities and kinds. A read-only snapshot
+//! stores the objects that a workload refers to, and reports each as found, absent or unknown.
 //!
-//! Nothing here performs a look-up: `workload` names the references that it needs, a door fetches them into a
-//! [`Snapshot`] and asks again. What was never fetched is unknown, never absent.
+//! This module does no I/O: `workload` lists the look-ups that it needs, and a door fetches them into a [`Snapshot`]
+//! and evaluates again. An object that was never fetched is unknown, not absent.
 
 pub(crate) mod capacity;
 mod clients;

@@ -1,33 +1,34 @@
-//! What Kubernetes takes as a name (RFC 1123), and what we take as the name of a custom rule.
+//! Validates Kubernetes names (RFC 1123) and the names of custom rules.
 
-/// The longest label, and the longest name of a custom rule, in bytes.
+/// The maximum length of a DNS label and of a custom rule's name, in bytes.
 pub(crate) const LABEL: usize = 63;
-/// The longest subdomain, in bytes.
+/// The maximum length of a DNS subdomain, in bytes.
 const SUBDOMAIN: usize = 253;
 
-/// Whether a namespace can be called so.
+/// Returns true if `name` is a DNS label, as the name of a namespace must be.
 pub(crate) fn is_label(name: &str) -> bool {
     name.len() <= LABEL && is_part(name)
 }
 
-/// Whether a workload or policy can be called so: labels with dots between them.
+/// Returns true if `name` is a DNS subdomain (labels joined by dots), as the name of a workload or policy must be.
 pub(crate) fn is_subdomain(name: &str) -> bool {
     name.len() <= SUBDOMAIN && name.split('.').all(is_part)
 }
 
-/// Whether a custom rule can be called so.
+/// Returns true if `name` is valid for a custom rule.
 pub(crate) fn is_rule_name(name: &str) -> bool {
     is_label(name)
 }
 
 fn is_part(part: &str) -> bool {
-    let inner = part.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-'));
-    !part.is_empty() && inner && !part.starts_with('-') && !part.ends_with('-')
+    let has_valid_characters = part.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-'));
+    !part.is_empty() && has_valid_characters && !part.starts_with('-') && !part.ends_with('-')
 }
 
-/// Returns true unless two manifests name different namespaces. One that names none gets that of its deployment.
-pub(crate) fn is_same_namespace(one: &str, other: &str) -> bool {
-    one == other || one.is_empty() || other.is_empty()
+/// Returns true unless two manifests name different namespaces. An empty namespace matches any, because it is chosen
+/// when the manifest is applied.
+pub(crate) fn is_same_namespace(first: &str, second: &str) -> bool {
+    first == second || first.is_empty() || second.is_empty()
 }
 
 /// Returns the name of a generated object without the suffix that Kustomize derives from its content.
@@ -42,7 +43,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_those_that_an_api_server_takes() {
+    fn accepts_the_names_that_the_api_server_accepts() {
         for good in ["a", "redis-node", "3", "payments.eu", &"x".repeat(63)] {
             assert!(is_subdomain(good), "{good}");
         }

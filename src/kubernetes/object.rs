@@ -1,5 +1,5 @@
-//! How an object, and a place in an object, are named. Objects themselves are JSON trees: decoding them into typed
-//! structs would drop the fields that a newer API server knows, so no patch is ever made from one.
+//! Defines the names of objects and of places in objects. Objects themselves stay JSON trees: typed structs would drop
+//! the fields that a newer API server knows, so no patch is ever made from a struct.
 
 use std::fmt::{self, Write};
 
@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::json;
 
-/// The name of one object. `namespace` is empty for cluster-scoped objects, and where a manifest names none.
+/// The name of one object. `namespace` is empty for cluster-scoped objects, and if a manifest names none.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ObjectRef {
@@ -16,14 +16,14 @@ pub struct ObjectRef {
     pub api_version: String,
     /// The kind, such as `StatefulSet`.
     pub kind: String,
-    /// The namespace, or nothing.
+    /// The namespace; empty if the object has none.
     pub namespace: String,
-    /// The name; while an object is created from `generateName`, that prefix.
+    /// The object's name, or its `generateName` prefix if it has no name yet.
     pub name: String,
 }
 
 impl ObjectRef {
-    /// Names an object from its parts.
+    /// Creates an object's name from its API version, kind, namespace and name.
     #[must_use]
     pub fn new(api_version: &str, kind: &str, namespace: &str, name: &str) -> Self {
         Self {
@@ -34,7 +34,7 @@ impl ObjectRef {
         }
     }
 
-    /// Reads the name off an object. Missing or absurd fields become empty strings.
+    /// Reads the API version, kind, namespace and name of an object. Missing or mistyped fields become empty strings.
     #[must_use]
     pub fn of(object: &Value) -> Self {
         let text = |at: &str| json::at(object, at).and_then(Value::as_str).unwrap_or_default().to_owned();
@@ -45,7 +45,7 @@ impl ObjectRef {
         Self { api_version: text("/apiVersion"), kind: text("/kind"), namespace: text("/metadata/namespace"), name }
     }
 
-    /// The API group: `apps` of `apps/v1`, empty for the core group.
+    /// Returns the API group, such as `apps` for `apps/v1`; empty for the core group.
     #[must_use]
     pub fn group(&self) -> &str {
         self.api_version.split_once('/').map_or("", |(group, _)| group)
@@ -53,7 +53,7 @@ impl ObjectRef {
 }
 
 impl fmt::Display for ObjectRef {
-    /// `StatefulSet shop/redis-node`, or `StatefulSet redis-node` without a namespace.
+    /// Writes `StatefulSet shop/redis-node`, or `StatefulSet redis-node` if there is no namespace.
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.namespace.is_empty() {
             write!(formatter, "{} {}", self.kind, self.name)
@@ -68,32 +68,32 @@ impl fmt::Display for ObjectRef {
 pub struct Pointer(String);
 
 impl Pointer {
-    /// The whole document.
+    /// Returns the empty pointer, which refers to the whole document.
     #[must_use]
     pub fn root() -> Self {
         Self::default()
     }
 
-    /// A pointer written out, already escaped. A text without its leading slash gets one.
+    /// Creates a pointer from text that is already escaped. A missing leading slash is added.
     #[must_use]
     pub fn new(text: &str) -> Self {
         if text.is_empty() || text.starts_with('/') { Self(text.to_owned()) } else { Self(format!("/{text}")) }
     }
 
-    /// The pointer to a member of what this one points at: a key (escaped here) or an index.
+    /// Returns this pointer extended by one map key, which is escaped here, or by an array index.
     #[must_use]
     pub fn key(&self, key: impl fmt::Display) -> Self {
-        let mut below = String::with_capacity(self.0.len() + 24);
-        below.push_str(&self.0);
-        let mut below = Self(below);
-        below.push(key);
-        below
+        let mut child = String::with_capacity(self.0.len() + 24);
+        child.push_str(&self.0);
+        let mut child = Self(child);
+        child.push(key);
+        child
     }
 
-    /// Makes this the pointer to a member of what it points at, as [`Pointer::key`] does.
+    /// Appends one map key or array index to this pointer, like [`Pointer::key`] but in place.
     pub fn push(&mut self, key: impl fmt::Display) {
         let start = self.0.len() + 1;
-        let _ = write!(self.0, "/{key}"); // To a string this never fails.
+        let _ = write!(self.0, "/{key}"); // Writing to a `String` never fails.
         let written = self.0.get(start..).unwrap_or_default();
         if written.bytes().any(|byte| matches!(byte, b'~' | b'/')) {
             let escaped = written.replace('~', "~0").replace('/', "~1");
@@ -102,41 +102,41 @@ impl Pointer {
         }
     }
 
-    /// The pointer to a place below, given as a path that is already escaped, such as `resources/limits`.
+    /// Returns this pointer extended by a path that is already escaped, such as `resources/limits`.
     #[must_use]
     pub fn join(&self, path: &str) -> Self {
         Self([&self.0, "/", path.trim_start_matches('/')].concat())
     }
 
-    /// What holds this place; nothing for the root.
+    /// Returns the pointer to the enclosing map or array; `None` for the root.
     #[must_use]
     pub fn parent(&self) -> Option<Self> {
         self.0.rsplit_once('/').map(|(parent, _)| Self(parent.to_owned()))
     }
 
-    /// This place and all that hold it, up to the root.
+    /// Yields this pointer and each of its parents, up to the root.
     pub fn ancestors(&self) -> impl Iterator<Item = Self> {
         std::iter::successors(Some(self.clone()), Self::parent)
     }
 
-    /// The keys and indices on the way, unescaped.
+    /// Yields the pointer's keys and indices, unescaped.
     pub fn segments(&self) -> impl Iterator<Item = String> {
         self.0.split('/').skip(1).map(|segment| json::unescaped(segment).into_owned())
     }
 
-    /// Whether it is the other, or a place below that.
+    /// Returns true if this pointer equals `other` or points inside it.
     #[must_use]
     pub fn is_within(&self, other: &Self) -> bool {
         self.0.strip_prefix(&other.0).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
     }
 
-    /// The value there in an object.
+    /// Returns the value that this pointer refers to in `object`.
     #[must_use]
     pub fn find<'a>(&self, object: &'a Value) -> Option<&'a Value> {
         json::at(object, &self.0)
     }
 
-    /// The pointer as text.
+    /// Returns the pointer as text.
     #[must_use]
     pub fn as_str(&self) -> &str {
         &self.0
@@ -149,22 +149,22 @@ impl fmt::Display for Pointer {
     }
 }
 
-/// A place in an object: where a finding points, or where a value comes from.
+/// A place in an object, such as the field that a finding points at or that a value comes from.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize)]
 pub struct Place {
-    /// The object.
+    /// The name of the object that contains the place.
     pub object: ObjectRef,
-    /// The place in it.
+    /// The JSON pointer to the field in the object.
     pub at: Pointer,
-    /// The line inside a text value (a key of a ConfigMap), from 1.
+    /// The 1-based line inside a multi-line string, such as a file in a ConfigMap.
     pub line: Option<u32>,
-    /// The column on that line, from 1.
+    /// The 1-based column inside a line of a multi-line string.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub column: Option<u32>,
 }
 
 impl Place {
-    /// A place without a line.
+    /// Creates a place without a line or column.
     #[must_use]
     pub fn new(object: ObjectRef, at: Pointer) -> Self {
         Self { object, at, line: None, column: None }

@@ -1,4 +1,4 @@
-//! Who made an object, and would make it again.
+//! Finds the controller that created an object and would create it again.
 
 use serde_json::Value;
 
@@ -6,19 +6,20 @@ use super::fields::{list, text};
 use super::kinds::Kind;
 use super::object::ObjectRef;
 
-/// Whether a ReplicaSet or `ReplicationController` is made from another object, which says all: a Deployment or a custom
-/// resource. Any other owner excuses nothing: who writes one may name a ConfigMap of his own as its controller.
+/// Returns true if the controller of a ReplicaSet or `ReplicationController` is a Deployment or a custom resource. No
+/// other owner exempts the object from review, because its author could name any ConfigMap as the controller.
 pub(crate) fn is_made_from_another(object: &Value) -> bool {
     controller(object).is_some_and(|owner| owner.kind == "Deployment" || is_custom(&owner.api_version))
 }
 
-/// Whether a version is of a custom resource: its group holds a dot, and `k8s.io` is kept for Kubernetes.
+/// Returns true if `api_version` belongs to a custom resource: its group has a dot and doesn't end in `.k8s.io`, which
+/// is reserved for Kubernetes.
 pub(crate) fn is_custom(api_version: &str) -> bool {
     let group = api_version.split_once('/').map_or("", |(group, _)| group);
     group.contains('.') && !group.ends_with(".k8s.io")
 }
 
-/// The controller that an object belongs to, in the object's own namespace.
+/// Returns the owner that an object's `ownerReferences` mark as its controller, in the object's own namespace.
 pub(crate) fn controller(object: &Value) -> Option<ObjectRef> {
     let owners = list(object, "/metadata/ownerReferences");
     let owner = owners.iter().find(|owner| owner.get("controller") == Some(&Value::Bool(true)))?;
@@ -26,8 +27,9 @@ pub(crate) fn controller(object: &Value) -> Option<ObjectRef> {
     Some(ObjectRef::new(text(owner, "/apiVersion"), text(owner, "/kind"), namespace, text(owner, "/name")))
 }
 
-/// Lists the workloads that an owner may stand for: itself and, by their names, those that make such a ReplicaSet or
-/// `ReplicationController`. Each is named in the version of the table too, which may not be that of the reference.
+/// Lists the workloads that an owner reference may stand for: the owner itself and, for a ReplicaSet or
+/// `ReplicationController`, the workloads whose names fit. The owner is also listed under the API version that Plimsoll
+/// reads, which may differ from the reference's.
 pub(crate) fn owning_workloads(owner: &ObjectRef) -> Vec<ObjectRef> {
     let named = |kind: &Kind, name: &str| ObjectRef::new(kind.api_version, kind.name, &owner.namespace, name);
     let mut workloads = vec![owner.clone()];
@@ -44,8 +46,8 @@ pub(crate) fn owning_workloads(owner: &ObjectRef) -> Vec<ObjectRef> {
     workloads
 }
 
-/// Whether an object has a name that a workload's controller gives to its Pods or ReplicaSets: `cart-0`, `cart-59f8d7c9b`,
-/// `cart-59f8d7c9b-x7k2p`. Unlike an owner reference, the name survives a restore.
+/// Returns true if `child` has a name that the workload's controller gives to its Pods or ReplicaSets, such as
+/// `cart-0`, `cart-59f8d7c9b` or `cart-59f8d7c9b-x7k2p`. Unlike an owner reference, the name survives a restore.
 pub(crate) fn is_named_after(child: &ObjectRef, workload: &ObjectRef) -> bool {
     if child.namespace != workload.namespace || Kind::of(workload).is_none() {
         return false;
@@ -68,15 +70,16 @@ pub(crate) fn is_named_after(child: &ObjectRef, workload: &ObjectRef) -> bool {
     }
 }
 
-/// The random letters at the end of a generated name.
+/// The number of random characters at the end of a name that Kubernetes generates.
 const SUFFIX: usize = 5;
-/// The length of a generated name whose beginning was cut.
+/// The length of a generated name whose prefix Kubernetes had to truncate.
 const MAX_GENERATED: usize = 63;
 
-/// Whether a part of a name looks like a hash: Kubernetes writes those with digits and without vowels.
-fn is_generated(part: &str) -> bool {
-    let is_word = part.contains(['a', 'e', 'i', 'o', 'u']) && !part.contains(|letter: char| letter.is_ascii_digit());
-    part.len() >= SUFFIX && part.bytes().all(|byte| byte.is_ascii_alphanumeric()) && !is_word
+/// Returns true if a part of a name looks like a hash, which Kubernetes writes with digits and without vowels.
+fn is_generated(name_part: &str) -> bool {
+    let is_word =
+        name_part.contains(['a', 'e', 'i', 'o', 'u']) && !name_part.contains(|letter: char| letter.is_ascii_digit());
+    name_part.len() >= SUFFIX && name_part.bytes().all(|byte| byte.is_ascii_alphanumeric()) && !is_word
 }
 
 #[cfg(test)]
@@ -84,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn children_are_known_by_their_names() {
+    fn recognises_pods_and_replica_sets_by_their_names() {
         for (kind, child_kind, name, expected) in [
             ("StatefulSet", "Pod", "cart-12", true),
             ("StatefulSet", "Pod", "cart-replica-0", false),

@@ -1,19 +1,19 @@
-//! JSON texts into trees that take little time and memory: each map and list is allocated once, at its final size.
+//! Parses JSON with little time and memory: each map and list is allocated once, at its final size.
 
 use std::fmt;
 
 use serde::de::{DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::Value;
 
-/// `serde_json` parses the string under this key as JSON: that may fail, and no estimate of a tree's size foresees it.
-/// It is left out, since no field that is read here has such a name.
+/// `serde_json` parses the string under this key as JSON, which may fail and would defeat the estimate of a tree's
+/// size. The parser drops the key, since no field that Plimsoll reads has this name.
 const RAW_VALUE_KEY: &str = "$serde_json::private::RawValue";
 
-/// The tree of a Kubernetes object, without `metadata.managedFields`: they are half of an object, and nothing here reads or
-/// patches them.
+/// Parses a Kubernetes object and drops `metadata.managedFields`, which is half of an object's size and is neither read
+/// nor patched.
 ///
 /// # Errors
-/// When the text is not JSON, or is nested deeper than 128.
+/// Fails if the text is not JSON, or is nested deeper than 128 levels.
 pub(crate) fn parse_object(text: &str) -> serde_json::Result<Value> {
     let mut deserializer = serde_json::Deserializer::from_str(text);
     let tree = deserialize_object(&mut deserializer)?;
@@ -21,13 +21,14 @@ pub(crate) fn parse_object(text: &str) -> serde_json::Result<Value> {
     Ok(tree)
 }
 
-/// As [`parse_object`], for an object inside a larger text. Use it in place of `Value::deserialize` on what tenants write.
+/// Deserializes an object inside a larger document, like [`parse_object`]. Use it in place of `Value::deserialize` for
+/// input from tenants.
 pub(crate) fn deserialize_object<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Value, D::Error> {
     let mut pending = Pending { members: Vec::with_capacity(64), items: Vec::with_capacity(16) };
     TreeSeed { pending: &mut pending, depth: Depth::Root }.deserialize(deserializer)
 }
 
-/// The contents of the maps and lists that are still open, the innermost last.
+/// The entries of the maps and lists that the parser has not closed yet, with the innermost last.
 struct Pending {
     members: Vec<(String, Value)>,
     items: Vec<Value>,
@@ -40,7 +41,7 @@ enum Depth {
     Other,
 }
 
-/// Reads one value.
+/// The serde visitor that reads one JSON value.
 struct TreeSeed<'a> {
     pending: &'a mut Pending,
     depth: Depth,
@@ -115,7 +116,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn texts_are_read_and_refused_as_serde_json_does() {
+    fn accepts_and_rejects_the_same_texts_as_serde_json() {
         let deep = "[".repeat(200) + &"]".repeat(200);
         let mixed = r#"{"b":[1,-2,0.5,[null,{}],true],"a":{"x":"\u00e9\n","y":[],"x":2},"c":18446744073709551615}"#;
         for text in [mixed, "[]", "7", "", "{} {}", r#"{"a":}"#, r#""\ud800""#, "1e999", &deep] {
@@ -124,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_managed_fields_of_the_object_itself_are_left_out() {
+    fn drops_only_the_top_level_managed_fields() {
         let inner = json!({"managedFields": 1, "metadata": {"managedFields": 2}});
         let mut object = json!({"metadata": {"labels": inner}, "data": inner, "managedFields": [inner]});
         let expected = object.clone();
@@ -133,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn a_string_never_becomes_a_tree() {
+    fn does_not_parse_the_raw_value_key() {
         let text = json!({"data": {RAW_VALUE_KEY: "[0,0]"}}).to_string();
         assert_eq!(serde_json::from_str::<Value>(&text).unwrap(), json!({"data": [0, 0]}));
         assert_eq!(parse_object(&text).unwrap(), json!({"data": {}}));

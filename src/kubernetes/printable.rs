@@ -1,26 +1,26 @@
-//! Texts of objects where people read them: names in manifests may hold anything, escape sequences included.
+//! Makes text from objects safe to display. Names in manifests may contain anything, including escape sequences.
 
-/// Whether a character does something beside being shown: it controls a terminal, ends a line, or turns the direction of what
-/// follows, so that a text reads as another (`Bidi_Control` of Unicode).
-pub(crate) fn is_unprintable(letter: char) -> bool {
-    let turns =
-        matches!(letter, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
-    turns || letter.is_control() || matches!(letter, '\u{2028}' | '\u{2029}')
+/// Returns true if a character controls a terminal, ends a line, or changes the text direction (Unicode's
+/// `Bidi_Control`), which can disguise a text.
+pub(crate) fn is_unprintable(character: char) -> bool {
+    let is_bidi_control =
+        matches!(character, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+    is_bidi_control || character.is_control() || matches!(character, '\u{2028}' | '\u{2029}')
 }
 
-/// A text on one line, with blanks for such characters.
+/// Replaces control characters and line breaks with spaces, so that the text is safe to print on one line.
 pub(crate) fn printable(text: &str) -> String {
     replace(text, is_unprintable)
 }
 
-/// The same with the lines that it has.
+/// Replaces control characters with spaces, but keeps line feeds.
 pub(crate) fn printable_lines(text: &str) -> String {
     replace(text, |letter| letter != '\n' && is_unprintable(letter))
 }
 
 /// Quotes an argument of a command that a message suggests, so that a shell takes it as one word.
 pub(crate) fn shell_word(text: &str) -> String {
-    // Only NUL can't be quoted, and that is not printable.
+    // Quoting fails only for NUL, which has already been replaced as unprintable.
     shlex::try_quote(&printable(text)).unwrap_or_default().into_owned()
 }
 
@@ -33,7 +33,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nothing_is_done_to_who_reads_it() {
+    fn replaces_control_and_bidi_characters_with_spaces() {
         assert_eq!(printable("a\u{1b}[31m\nb\u{202e}c\u{9b}d\u{2066}"), "a [31m b c d ");
         assert_eq!(printable_lines("a\r\nb\u{85}ü"), "a \nb ü");
     }

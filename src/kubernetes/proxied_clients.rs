@@ -1,4 +1,4 @@
-//! Follows the proxies in front of a server back to their clients.
+//! Finds the clients that reach a Redis server through one or more proxies.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -10,19 +10,20 @@ use super::hosts::Host;
 use super::object::ObjectRef;
 use crate::purpose::{KnownPurpose, Purpose, Sign};
 
-/// A client that keeps a queue or a store behind a proxy. A cache proves nothing there, since a proxy may have several servers.
+/// A client that uses Redis as a queue or a store through a proxy. Use as a cache is no evidence here, since the proxy
+/// may have several servers.
 pub(crate) struct ProxiedClient {
     pub(crate) name: ObjectRef,
-    /// The proxy that the client names.
+    /// The proxy workload that the client connects to.
     pub(crate) proxy: ObjectRef,
     pub(crate) sign: Sign,
 }
 
-/// A Service that leads to the server.
+/// A Service that leads to the Redis server, directly or through a proxy.
 struct Entrance {
     namespace: String,
     service: String,
-    /// `None` for the server's own Service.
+    /// The proxy workload behind the Service; `None` for the Redis server's own Service.
     proxy: Option<ObjectRef>,
 }
 
@@ -32,36 +33,37 @@ impl ProxiedClient {
     }
 }
 
-/// Finds such clients of a server's Services. `list_clients` returns the summaries for a namespace and a Service.
+/// Finds the queue and store clients that reach a server's `services` through proxies. `list_clients` returns the
+/// client summaries for a namespace and a Service name.
 pub(crate) fn find_proxied_clients<'a>(
     namespace: &str,
     services: &[impl AsRef<str>],
     list_clients: impl Fn(&str, &str) -> Vec<&'a Arc<Value>>,
 ) -> Vec<ProxiedClient> {
-    let mut entrances = Vec::new();
+    let mut pending = Vec::new();
     for service in services {
-        entrances.push(Entrance { namespace: namespace.to_owned(), service: service.as_ref().to_owned(), proxy: None });
+        pending.push(Entrance { namespace: namespace.to_owned(), service: service.as_ref().to_owned(), proxy: None });
     }
     let mut followed = BTreeSet::new();
-    let mut found = Vec::new();
-    while let Some(entrance) = entrances.pop() {
-        for summary in list_clients(&entrance.namespace, &entrance.service) {
-            let from = NamedClient::read(summary);
-            found.extend(entrance.read_client(&from));
-            let Some(proxy) = from.client.proxy else { continue };
-            if !proxy.upstreams.iter().any(|host| entrance.is_named_by(host)) {
+    let mut proxied_clients = Vec::new();
+    while let Some(route) = pending.pop() {
+        for summary in list_clients(&route.namespace, &route.service) {
+            let named_client = NamedClient::read(summary);
+            proxied_clients.extend(route.read_client(&named_client));
+            let Some(proxy) = named_client.client.proxy else { continue };
+            if !proxy.upstreams.iter().any(|host| route.is_named_by(host)) {
                 continue;
             }
             for service in proxy.services {
-                let namespace = from.name.namespace.clone();
-                // Proxies may name each other.
+                let namespace = named_client.name.namespace.clone();
+                // Each Service is followed only once, because proxies may refer to each other in a cycle.
                 if followed.insert((namespace.clone(), service.clone())) {
-                    entrances.push(Entrance { namespace, service, proxy: Some(from.name.clone()) });
+                    pending.push(Entrance { namespace, service, proxy: Some(named_client.name.clone()) });
                 }
             }
         }
     }
-    found
+    proxied_clients
 }
 
 impl Entrance {
@@ -69,17 +71,17 @@ impl Entrance {
         host.namespace == self.namespace && host.service == self.service
     }
 
-    fn read_client(&self, from: &NamedClient) -> Option<ProxiedClient> {
+    fn read_client(&self, named_client: &NamedClient) -> Option<ProxiedClient> {
         let proxy = self.proxy.as_ref()?;
         let mut signs = Vec::new();
-        for mention in &from.client.mentions {
+        for mention in &named_client.client.mentions {
             if self.is_named_by(&mention.host) && matches!(mention.role, ClientRole::Application | ClientRole::Gateway)
             {
-                signs.extend(from.client.signs.sign_for(&mention.usage));
+                signs.extend(named_client.client.signs.sign_for(&mention.usage));
             }
         }
         signs.retain(|sign| sign.purpose != Purpose::Cache);
         let sign = signs.into_iter().max_by_key(|sign| sign.purpose)?;
-        Some(ProxiedClient { name: from.name.clone(), proxy: proxy.clone(), sign: sign.clone() })
+        Some(ProxiedClient { name: named_client.name.clone(), proxy: proxy.clone(), sign: sign.clone() })
     }
 }

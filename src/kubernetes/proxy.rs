@@ -1,4 +1,4 @@
-//! Recognises a workload that passes connections on, and reads where it sends them.
+//! Recognises a workload that is a proxy, and reads its upstream hosts.
 
 use std::collections::BTreeSet;
 
@@ -9,21 +9,22 @@ use super::fields::{list, said, text};
 use super::hosts::{Host, find_upstreams};
 use super::json;
 
-/// Words in the image, command or name of a proxy.
+/// Substrings of an image, command or workload name that indicate a proxy.
 const PROXY_WORDS: [&str; 6] = ["proxy", "envoy", "nutcracker", "predixy", "socat", "stunnel"];
 
-/// A workload that passes connections on.
+/// A workload that forwards connections, such as `HAProxy` or Envoy.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Proxy {
     pub(crate) pod_labels: Map<String, Value>,
-    /// The Services that select its Pods. The reader of its namespace fills them in.
+    /// The Services that select the proxy's Pods. The code that reads the whole namespace fills them in later.
     pub(crate) services: Vec<String>,
-    /// The hosts that its configuration names.
+    /// The hosts that the proxy's configuration names.
     pub(crate) upstreams: BTreeSet<Host>,
 }
 
 impl Proxy {
-    /// Recognises a proxy by the first container of a Pod template without Redis. A sidecar serves only its own Pod.
+    /// Recognises a proxy by the first container of a Pod template without Redis. Sidecars are ignored, because they
+    /// serve only their own Pod.
     pub(super) fn recognise(workload: &Value, template: &Value) -> Option<Self> {
         let container = list(template, "/spec/containers").first()?;
         let is_named = names_proxy(text(workload, "/metadata/name"))
@@ -33,7 +34,7 @@ impl Proxy {
         if !is_named && !has_redis_port {
             return None;
         }
-        // A skimmed manifest has only the labels of its selector.
+        // A manifest that was only partly parsed has no template labels, so the selector's labels are used.
         let labels = json::at(template, "/metadata/labels").or(json::at(workload, "/spec/selector/matchLabels"));
         let pod_labels = labels?.as_object()?.clone();
         Some(Self { pod_labels, ..Self::default() })
@@ -48,7 +49,7 @@ fn names_proxy(name: &str) -> bool {
     PROXY_WORDS.iter().any(|word| name.contains(word))
 }
 
-/// Cuts the registry off, which is often called a proxy itself.
+/// Strips the registry and path from an image, because a registry's name often contains `proxy`.
 fn image_name(image: &str) -> &str {
     image.rsplit('/').next().unwrap_or_default()
 }
@@ -60,7 +61,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_first_container_makes_a_proxy() {
+    fn recognises_a_proxy_only_by_its_first_container() {
         for (name, containers, is_proxy) in [
             ("front", json!([{"image": "haproxy:3.0"}, {"image": "exporter"}]), true),
             ("front", json!([{"image": "alpine", "command": ["/bin/socat"]}]), true),

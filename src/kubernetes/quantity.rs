@@ -1,32 +1,32 @@
-//! Kubernetes quantities (`1Gi`, `0.5`, `100m`, `1e3`), exactly as Go's `resource.Quantity` has them: every case of
-//! `tests/data/quantity-go.txt`. Not Redis' memory sizes: those are `redis::Bytes`.
+//! Parses Kubernetes quantities (`1Gi`, `0.5`, `100m`, `1e3`) exactly as Go's `resource.Quantity` does, for every case
+//! in `tests/data/quantity-go.txt`. Redis' memory sizes are a different type, `redis::Bytes`.
 
 use std::fmt;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
-/// An amount, to the nano unit; beyond 2^63-1 whole units it is not exact and compares as the largest.
+/// A Kubernetes quantity, exact to 10^-9. Beyond 2^63-1 whole units it is not exact and compares as the largest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Quantity {
-    /// In thousand-millionths.
+    /// The amount in units of 10^-9.
     nanos: i128,
 }
 
-/// Why a text is not a quantity.
+/// The error for a text that is not a valid Kubernetes quantity.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("not a quantity; write it as `512Mi`, `1.5Gi`, `100m` or `1e9`")]
 pub struct BadQuantity;
 
 const NANO: i128 = 1_000_000_000;
-/// Beyond this many digits a number is larger than any that fits.
+/// A number with more digits than this saturates to the largest quantity.
 const MAX_DIGITS: usize = 30;
 const MAX_BYTES: usize = 128;
 
 impl Quantity {
-    /// Reads a quantity. Fractions below a nano unit are rounded away from zero, as Go does.
+    /// Parses a quantity. Fractions below 10^-9 are rounded away from zero, as Go does.
     ///
     /// # Errors
-    /// On an unknown suffix, blanks, separators, two signs, or more than 128 bytes: an API server stores none so long.
+    /// Fails on an unknown suffix, spaces, separators, two signs, or a text over 128 bytes, which no API server stores.
     pub fn parse(text: &str) -> Result<Self, BadQuantity> {
         if text.len() > MAX_BYTES {
             return Err(BadQuantity);
@@ -45,31 +45,32 @@ impl Quantity {
         };
         let scale = parse_scale(suffix)?;
         let magnitude = scale.apply(whole.trim_start_matches('0'), fraction);
-        // Binary amounts are capped at 2^63-1 by Go.
+        // Go caps quantities with a binary suffix at 2^63-1.
         let cap = i128::from(i64::MAX) * NANO;
         let magnitude = if matches!(scale, Scale::Binary(_)) { magnitude.min(cap) } else { magnitude };
         Ok(Self { nanos: if negative { -magnitude } else { magnitude } })
     }
 
-    /// An amount of whole units, such as bytes.
+    /// Creates a quantity from a number of whole units, such as bytes.
     #[must_use]
     pub fn of_bytes(bytes: u64) -> Self {
         Self { nanos: i128::from(bytes).saturating_mul(NANO) }
     }
 
-    /// Whether it is more than nothing and less than one whole unit: `512m` is half a byte.
+    /// Returns true if the quantity is between 0 and 1, exclusive. For example, `512m` is half a byte.
     #[must_use]
     pub fn is_below_one(self) -> bool {
         self.nanos > 0 && self.nanos < NANO
     }
 
-    /// So many times this amount, such as a ratio of a number of bytes.
+    /// Multiplies the quantity by `factor`, saturating on overflow.
     #[must_use]
-    pub(crate) fn times(self, number: u64) -> Self {
-        Self { nanos: self.nanos.saturating_mul(i128::from(number)) }
+    pub(crate) fn times(self, factor: u64) -> Self {
+        Self { nanos: self.nanos.saturating_mul(i128::from(factor)) }
     }
 
-    /// The amount in whole units, such as bytes, rounded up as the API server does. `None` where it is negative or beyond 2^64-1.
+    /// Returns the quantity in whole units, such as bytes, rounded up as the API server does; `None` if it is negative
+    /// or above 2^64-1.
     #[must_use]
     pub fn bytes(self) -> Option<u64> {
         u64::try_from(self.nanos.div_euclid(NANO) + i128::from(self.nanos.rem_euclid(NANO) != 0)).ok()
@@ -106,7 +107,7 @@ fn parse_scale(suffix: &str) -> Result<Scale, BadQuantity> {
     })
 }
 
-/// `e3`, `E-9`: the exponent of a decimal number.
+/// Parses the exponent from a suffix such as `e3` or `E-9`.
 fn parse_exponent(suffix: &str) -> Result<i32, BadQuantity> {
     let number = suffix.strip_prefix(['e', 'E']).ok_or(BadQuantity)?;
     let digits = number.strip_prefix(['+', '-']).unwrap_or(number);
@@ -118,7 +119,7 @@ fn parse_exponent(suffix: &str) -> Result<i32, BadQuantity> {
 }
 
 impl Scale {
-    /// The digits at this scale, in nano units, saturating.
+    /// Converts the number `whole.fraction` with this suffix to units of 10^-9, saturating on overflow.
     fn apply(self, whole: &str, fraction: &str) -> i128 {
         match self {
             Self::Binary(power) => {
@@ -128,13 +129,13 @@ impl Scale {
                 }
                 let units = whole.parse::<i128>().unwrap_or(0).saturating_mul(factor).saturating_mul(NANO);
                 if fraction.is_empty() {
-                    return units; // Nearly all amounts: what follows is slow.
+                    return units; // Most quantities have no fraction, and the code below is slow.
                 }
-                // Beyond 27 digits a fraction of an exbibyte is below a nano byte.
+                // Digits after the 27th are dropped: even in exbibytes they amount to about 10^-9 bytes or less.
                 let kept: String = fraction.chars().take(27).collect();
-                let parts = kept.parse::<i128>().unwrap_or(0);
-                let below = 10i128.pow(u32::try_from(kept.len()).unwrap_or(0));
-                units.saturating_add(fraction_nanos(parts, factor, below))
+                let numerator = kept.parse::<i128>().unwrap_or(0);
+                let denominator = 10i128.pow(u32::try_from(kept.len()).unwrap_or(0));
+                units.saturating_add(fraction_nanos(numerator, factor, denominator))
             }
             Self::Decimal(power) => {
                 scale_digits(&format!("{whole}{fraction}"), i64::from(power) + 9 - fraction_length(fraction))
@@ -147,13 +148,14 @@ fn fraction_length(fraction: &str) -> i64 {
     i64::try_from(fraction.len()).unwrap_or(i64::MAX)
 }
 
-/// `parts / below x factor` in nano units, rounded up, without overflowing on the way.
-fn fraction_nanos(parts: i128, factor: i128, below: i128) -> i128 {
-    // factor is at most 2^60 and parts below 10^27: multiply in two steps with remainders.
-    let scaled_whole = parts / below;
-    let mut rest = parts % below;
+/// Returns `numerator / denominator * factor` in units of 10^-9, rounded up, without intermediate overflow.
+fn fraction_nanos(numerator: i128, factor: i128, denominator: i128) -> i128 {
+    // `factor` is at most 2^60 and `numerator` is below 10^27, so the quotient and the remainder are multiplied
+    // separately.
+    let scaled_whole = numerator / denominator;
+    let mut rest = numerator % denominator;
     let mut result = scaled_whole.saturating_mul(factor).saturating_mul(NANO);
-    // Long multiplication by factor x 10^9, decimal digit by decimal digit of the factor.
+    // This is a long multiplication by `factor * 10^9`, one bit of the multiplier at a time.
     let multiplier = factor.saturating_mul(NANO);
     let mut quotient = 0i128;
     let mut remainder = 0i128;
@@ -163,15 +165,15 @@ fn fraction_nanos(parts: i128, factor: i128, below: i128) -> i128 {
         if multiplier >> bit & 1 == 1 {
             remainder += rest;
         }
-        quotient = quotient.saturating_add(remainder / below);
-        remainder %= below;
+        quotient = quotient.saturating_add(remainder / denominator);
+        remainder %= denominator;
     }
     rest = remainder;
     result = result.saturating_add(quotient);
     result.saturating_add(i128::from(rest > 0))
 }
 
-/// `digits x 10^power`, rounded up, saturating.
+/// Returns `digits * 10^power`, rounded up and saturating on overflow.
 fn scale_digits(digits: &str, power: i64) -> i128 {
     let digits = digits.trim_start_matches('0');
     if digits.is_empty() {
@@ -192,7 +194,7 @@ fn scale_digits(digits: &str, power: i64) -> i128 {
 }
 
 impl fmt::Display for Quantity {
-    /// The canonical form for an amount of bytes: the largest binary suffix that is exact, else decimal.
+    /// Writes the quantity with the largest binary suffix that is exact, or with `m`, `u` or `n` if it has a fraction.
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         const SUFFIXES: [&str; 7] = ["", "Ki", "Mi", "Gi", "Ti", "Pi", "Ei"];
         if self.nanos % NANO != 0 {
@@ -239,9 +241,10 @@ mod tests {
 
     use super::*;
 
-    /// `"1.5Gi" OK dec=1610612736.000000000 canon=1536Mi Value=1610612736 Milli=… fmt=BinarySI`, as Go printed it.
+    /// Each line of the data file is Go's output, such as `"1.5Gi" OK dec=1610612736.000000000 canon=1536Mi
+    /// Value=1610612736 Milli=… fmt=BinarySI`.
     #[test]
-    fn every_case_is_as_go_has_it() {
+    fn parses_every_recorded_case_as_go_does() {
         for line in include_str!("../../tests/data/quantity-go.txt").lines() {
             let mut fields = line.split('\t');
             let text: String = serde_json::from_str(fields.next().unwrap()).unwrap_or_else(|_| panic!("{line}"));
@@ -259,7 +262,8 @@ mod tests {
             let expected = if exact.starts_with('-') { -expected } else { expected };
             assert_eq!(quantity.nanos, expected, "{line}");
             let value: i128 = fields.nth(1).unwrap().strip_prefix("Value=").unwrap().parse().unwrap();
-            // Go's Value() wraps beyond 2^63-1. Nobody means such an amount; we refuse it or keep it exact.
+            // Go's `Value()` wraps above 2^63-1, while Plimsoll rejects such an amount or keeps it exact, so it isn't
+            // compared.
             if expected.unsigned_abs() < u128::from(i64::MAX.unsigned_abs()) * NANO.unsigned_abs() && expected >= 0 {
                 assert_eq!(quantity.bytes().map(i128::from), Some(value), "{line}");
             }
@@ -283,7 +287,7 @@ mod tests {
         }
 
         #[test]
-        fn never_panics_on_what_looks_like_one(text in "[-+]?[0-9]{0,40}[.]?[0-9]{0,40}([KMGTPE]i?|[numkeE][-+]?[0-9]{0,12})?") {
+        fn never_panics_on_text_shaped_like_a_quantity(text in "[-+]?[0-9]{0,40}[.]?[0-9]{0,40}([KMGTPE]i?|[numkeE][-+]?[0-9]{0,12})?") {
             if let Ok(quantity) = Quantity::parse(&text) {
                 let _ = (quantity.bytes(), quantity.to_string());
             }

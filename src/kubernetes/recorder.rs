@@ -1,4 +1,4 @@
-//! An inventory that records what it was asked, and what it answered.
+//! An inventory that records each look-up and its result.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -12,20 +12,21 @@ use super::lookup::Lookup;
 use super::object::ObjectRef;
 use crate::budget::Budget;
 
-/// Answers as another inventory does, and records every look-up. It is made for one reading and dropped with it.
+/// A wrapper around an inventory that records every look-up. One is created for each model that is parsed.
 pub(crate) struct Recorder<'a> {
     inventory: &'a dyn Inventory,
     recording: RefCell<Recording>,
 }
 
-/// Look-ups with their answers: all that a reading depends on, beside its object.
+/// The look-ups made while parsing a model, with their results: all that the model depends on besides its own object.
 #[derive(Debug, Default)]
 pub(crate) struct Recording(BTreeMap<Lookup, Recorded>);
 
 #[derive(Debug)]
 struct Recorded {
     seen: Seen<Vec<Arc<Value>>>,
-    /// Whether it is worth a request to the API server; false where it was only [peeked](Recorder::peek) at.
+    /// True if the look-up is worth a request to the API server; false if it was only
+    /// [peeked](LookupRecorder::peek_object) at.
     is_needed: bool,
 }
 
@@ -34,14 +35,15 @@ impl<'a> Recorder<'a> {
         Self { inventory, recording: RefCell::default() }
     }
 
-    /// An object that counts where it is known for another reason. It does not become a reference, so nobody fetches it.
+    /// Returns an object only if the inventory already has it. The look-up is recorded as optional, so no door fetches
+    /// it.
     pub(crate) fn peek(&self, object: ObjectRef) -> Option<&'a Value> {
         let lookup = Lookup::Object(object);
         self.record(&lookup, false);
         self.inventory.first(&lookup).found()
     }
 
-    /// The look-ups that were needed so far, sorted, each once.
+    /// Lists the look-ups that were needed so far, sorted and without duplicates.
     pub(crate) fn references(&self) -> Vec<Lookup> {
         let recording = self.recording.borrow();
         recording.0.iter().filter(|(_, recorded)| recorded.is_needed).map(|(lookup, _)| lookup.clone()).collect()
@@ -73,32 +75,35 @@ impl Inventory for Recorder<'_> {
 }
 
 impl Recording {
-    /// The look-ups to which `inventory` gives another answer.
+    /// Yields the recorded look-ups whose result in `inventory` differs from the recorded result.
     pub(crate) fn find_changes(&self, inventory: &dyn Inventory) -> impl Iterator<Item = &Lookup> {
         let changed = self.0.iter().filter(|(lookup, recorded)| !recorded.equals(inventory.look(lookup)));
         changed.map(|(lookup, _)| lookup)
     }
 
-    /// What is left of so many bytes after this; nothing where it takes more.
-    pub(crate) fn left_after(&self, mut left: usize) -> Option<usize> {
+    /// Subtracts the estimated size of this recording from `budget_bytes`; `None` if the recording is larger than that.
+    pub(crate) fn left_after(&self, mut budget_bytes: usize) -> Option<usize> {
         for (lookup, recorded) in &self.0 {
-            left = left.checked_sub(lookup.size())?;
+            budget_bytes = budget_bytes.checked_sub(lookup.size())?;
             if let Seen::Found(objects) = &recorded.seen {
-                left = objects.iter().try_fold(left, |left, object| json::left_after(object, left))?;
+                budget_bytes = objects
+                    .iter()
+                    .try_fold(budget_bytes, |budget_bytes, object| json::left_after(object, budget_bytes))?;
             }
         }
-        Some(left)
+        Some(budget_bytes)
     }
 }
 
 impl Recorded {
-    fn equals(&self, now: Seen<&[Arc<Value>]>) -> bool {
-        match (now, &self.seen) {
-            (Seen::Found(now), Seen::Found(before)) => {
-                now.len() == before.len() && now.iter().zip(before).all(|(now, before)| json::equal(now, before))
+    fn equals(&self, current: Seen<&[Arc<Value>]>) -> bool {
+        match (current, &self.seen) {
+            (Seen::Found(current), Seen::Found(recorded)) => {
+                current.len() == recorded.len()
+                    && current.iter().zip(recorded).all(|(current, recorded)| json::equal(current, recorded))
             }
             (Seen::Absent, Seen::Absent) => true,
-            (Seen::Unknown(now), Seen::Unknown(before)) => now == *before,
+            (Seen::Unknown(current), Seen::Unknown(recorded)) => current == *recorded,
             _ => false,
         }
     }
@@ -114,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn a_peek_is_no_reference_and_still_notices_a_change() {
+    fn a_peek_is_not_fetched_but_detects_a_change() {
         let mut snapshot = Snapshot::new();
         let recorder = Recorder::new(&snapshot);
         for (asked, peeked) in [("b", "a"), ("a", "c"), ("b", "b")] {

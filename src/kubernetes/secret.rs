@@ -1,4 +1,4 @@
-//! The values of a Secret, for comparing them. They are never printed.
+//! Compares the values of two versions of a Secret. The values are never printed.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,8 @@ pub(crate) struct ChangedKey {
     pub(crate) at: Pointer,
 }
 
-/// Compares two manifests of a Secret. Moving a value between `data` and `stringData` is no change.
+/// Lists the keys that differ between two manifests of a Secret. Moving a value between `data` and `stringData` is no
+/// change.
 pub(crate) fn list_changed_keys(old: &Value, new: &Value) -> Vec<ChangedKey> {
     let old_values = encode_values(old);
     let new_values = encode_values(new);
@@ -48,7 +49,7 @@ mod tests {
     use super::list_changed_keys;
 
     #[test]
-    fn values_are_compared_as_they_are_stored() {
+    fn compares_values_in_their_base64_form() {
         let old = json!({"data": {"same": "YQ==\n", "other": "YQ==", "gone": "YQ=="}});
         let new = json!({"data": {"other": "YQ=="}, "stringData": {"same": "a", "other": "b"}});
         let places: Vec<String> = list_changed_keys(&old, &new).iter().map(|key| key.at.as_str().to_owned()).collect();

@@ -1,4 +1,4 @@
-//! Label selectors, as the API server reads them.
+//! Evaluates label selectors as the API server does.
 
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -21,19 +21,19 @@ pub(crate) enum Operator {
 }
 
 impl Operator {
-    /// Returns true if a label meets the requirement; `value` is `None` for a label that is not set.
-    pub(crate) fn holds(self, value: Option<&str>, values: &[impl PartialEq<str>]) -> bool {
-        let is_listed = value.is_some_and(|value| values.iter().any(|listed| listed == value));
+    /// Returns true if a label meets the requirement; `label_value` is `None` for a label that is not set.
+    pub(crate) fn holds(self, label_value: Option<&str>, values: &[impl PartialEq<str>]) -> bool {
+        let is_listed = label_value.is_some_and(|label_value| values.iter().any(|listed| listed == label_value));
         match self {
             Self::In => is_listed,
             Self::NotIn => !is_listed,
-            Self::Exists => value.is_some(),
-            Self::DoesNotExist => value.is_none(),
+            Self::Exists => label_value.is_some(),
+            Self::DoesNotExist => label_value.is_none(),
         }
     }
 }
 
-/// Whether a selector takes labels. An empty one takes all, none takes nothing.
+/// Returns true if a label selector matches `labels`. An empty selector matches everything, and a missing one nothing.
 pub(crate) fn selects(selector: Option<&Value>, labels: Option<&Map<String, Value>>) -> bool {
     let Some(selector) = selector.filter(|selector| selector.is_object()) else { return false };
     let value_of = |key: &str| labels.and_then(|labels| labels.get(key)).and_then(Value::as_str);
@@ -49,7 +49,7 @@ pub(crate) fn selects(selector: Option<&Value>, labels: Option<&Map<String, Valu
     })
 }
 
-/// Returns true if a Service selects Pods with these labels. One without a selector selects none.
+/// Returns true if a Service selects Pods with these labels. A Service without a selector selects no Pods.
 pub(crate) fn service_selects(service: &Value, labels: Option<&Map<String, Value>>) -> bool {
     let selector = json::at(service, "/spec/selector").and_then(Value::as_object);
     let (Some(selector), Some(labels)) = (selector, labels) else { return false };
@@ -63,7 +63,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn selectors_take_labels_as_the_api_server_does() {
+    fn matches_labels_as_the_api_server_does() {
         let labels = json!({"app": "cache", "tier": "x"});
         for (selector, expected) in [
             (json!({}), true),

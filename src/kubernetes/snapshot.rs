@@ -1,4 +1,4 @@
-//! What was looked up, and what each look-up saw.
+//! An in-memory inventory that stores the result of each look-up.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -12,7 +12,8 @@ use super::lookup::Lookup;
 use super::object::ObjectRef;
 use crate::budget::Budget;
 
-/// Look-ups and their answers. What was not looked up is unknown; in a [complete](Snapshot::complete) one it is absent.
+/// A set of look-ups with their results. Any other look-up is unknown, or absent in a [complete](Snapshot::complete)
+/// snapshot.
 #[derive(Debug, Clone, Default)]
 pub struct Snapshot {
     seen: HashMap<Lookup, Seen<Vec<Arc<Value>>>>,
@@ -21,14 +22,14 @@ pub struct Snapshot {
 }
 
 impl Snapshot {
-    /// A snapshot in which nothing was looked up.
+    /// Creates an empty snapshot, in which every look-up is unknown.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// All that there is: these objects, by their names and in the lists of their kinds. Of two with one name the first
-    /// counts.
+    /// Creates a snapshot of exactly these objects, in which any other object is absent. If two objects have the same
+    /// name, a look-up by name returns the first.
     #[must_use]
     pub fn complete<'a>(objects: impl IntoIterator<Item = &'a Arc<Value>>) -> Self {
         let mut seen: HashMap<Lookup, Seen<Vec<Arc<Value>>>> = HashMap::new();
@@ -41,24 +42,24 @@ impl Snapshot {
             }
             seen.entry(Lookup::Object(name)).or_insert_with(|| Seen::Found(vec![Arc::clone(object)]));
         }
-        // Rules search this list by name.
+        // The lists of `Kind::REDIS_CANDIDATES` are sorted, because rules search them by name.
         #[expect(clippy::iter_over_hash_type, reason = "each list is sorted by itself")]
         for (lookup, listed) in &mut seen {
             if let (Lookup::All(kind, _), Seen::Found(listed)) = (lookup, listed)
                 && **kind == Kind::REDIS_CANDIDATES
             {
-                listed.sort_by(|one, other| text(one, "/metadata/name").cmp(text(other, "/metadata/name")));
+                listed.sort_by(|first, second| text(first, "/metadata/name").cmp(text(second, "/metadata/name")));
             }
         }
         Self { seen, is_complete: true, budget: None }
     }
 
-    /// Records the answer to a look-up, replacing an earlier one.
+    /// Records the result of a look-up, replacing an earlier result.
     pub fn insert(&mut self, lookup: Lookup, seen: Seen<Vec<Arc<Value>>>) {
         self.seen.insert(lookup, seen);
     }
 
-    /// Has all readings from now on draw on this budget.
+    /// Sets the resource budget that all later parsing of models with this snapshot shares.
     pub fn draw_on(&mut self, budget: Budget) {
         self.budget = Some(budget);
     }
@@ -68,7 +69,7 @@ impl Snapshot {
         self.insert(Lookup::Object(ObjectRef::of(&object)), Seen::Found(vec![object]));
     }
 
-    /// Records the answers to the look-ups of all workloads of a namespace that have a Pod template, kind by kind.
+    /// Splits a namespace's list of workloads by kind, and records it as the result of listing each workload kind.
     pub fn insert_workloads(&mut self, namespace: &str, seen: &Seen<Vec<Arc<Value>>>) {
         for kind in Kind::with_template() {
             let lookup = Lookup::All(kind, namespace.to_owned());
@@ -83,35 +84,35 @@ impl Snapshot {
         }
     }
 
-    /// Whether this was looked up, whatever the answer.
+    /// Returns true if the snapshot has a result for `lookup`, even an absent or unknown one.
     #[must_use]
     pub fn holds(&self, lookup: &Lookup) -> bool {
         self.seen.contains_key(lookup)
     }
 
-    /// Drops the unknown answers, since a retry may learn more.
+    /// Removes the unknown results, so that those look-ups are tried again.
     pub fn forget_unknown(&mut self) {
         self.seen.retain(|_, seen| !matches!(seen, Seen::Unknown(_)));
     }
 
-    /// Drops the answer to one look-up.
+    /// Removes the result of one look-up.
     pub(crate) fn forget(&mut self, lookup: &Lookup) {
         self.seen.remove(lookup);
     }
 
-    /// How many look-ups it holds.
+    /// Returns the number of look-ups that have a result.
     #[must_use]
     pub fn len(&self) -> usize {
         self.seen.len()
     }
 
-    /// Whether it holds none.
+    /// Returns true if no look-up has a result.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.seen.is_empty()
     }
 
-    /// All objects that were found; one that several look-ups found comes several times.
+    /// Yields all objects that were found. An object appears once for each look-up that found it.
     pub fn objects(&self) -> impl Iterator<Item = &Arc<Value>> {
         self.seen.values().flat_map(|seen| match seen {
             Seen::Found(objects) => objects.as_slice(),
@@ -144,7 +145,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_not_looked_up_is_unknown() {
+    fn reports_an_unfetched_object_as_unknown() {
         let mut snapshot = Snapshot::new();
         assert!(matches!(snapshot.service("shop", "redis"), Seen::Unknown(_)));
         snapshot.insert(Lookup::Object(ObjectRef::new("v1", "Service", "shop", "redis")), Seen::Absent);
@@ -152,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn a_complete_one_lists_every_kind_of_the_table() {
+    fn a_complete_snapshot_lists_every_known_kind() {
         for kind in Kind::all() {
             let object = json!({
                 "apiVersion": kind.api_version, "kind": kind.name, "metadata": {"namespace": "shop", "name": "a"},

@@ -1,17 +1,18 @@
-//! Estimates the memory of a JSON tree before parsing: `[0,0,…]` takes a hundred times its own bytes, a long string
-//! hardly more than them.
+//! Estimates the memory of a JSON tree before parsing. `[0,0,…]` takes a hundred times the size of its text, while a
+//! long string takes hardly more than its text.
 
 use memchr::memchr2;
 use serde_json::Value;
 
-/// A vector begins with room for four, and doubles.
+/// A `Vec` starts with capacity for four elements, and then doubles.
 const FIRST_ROOM: usize = 4;
-/// An entry of a map: the value, its key, the key's hash and its place in the index, which is at most half full.
+/// The bytes of one map entry: the value, the key, the key's hash and a slot in the index, which is at most half full.
 const ENTRY_BYTES: usize = size_of::<Value>() + size_of::<String>() + 4 * size_of::<usize>();
-/// What an allocation takes at least, and what its size is rounded up by.
+/// The minimum size of a heap allocation, and the most that the allocator rounds a size up by.
 const ALLOCATION_BYTES: usize = 16;
 
-/// An upper estimate of the bytes that the tree of a JSON text takes. Meaningless for invalid JSON.
+/// Returns an upper estimate of the bytes that a JSON text takes once parsed. The result is meaningless for invalid
+/// JSON.
 pub(crate) fn tree_bytes(json: &str) -> usize {
     let mut bytes = size_of::<Value>();
     let mut rest = json.as_bytes();
@@ -31,15 +32,15 @@ pub(crate) fn tree_bytes(json: &str) -> usize {
     bytes
 }
 
-/// The bytes up to the closing quote of a string whose opening one was read.
+/// Returns the number of bytes before the closing quote of a JSON string, given the text after the opening quote.
 fn string_length(text: &[u8]) -> usize {
     let mut length = 0;
-    while let Some(found) = text.get(length..).and_then(|rest| memchr2(b'"', b'\\', rest)) {
-        length += found;
+    while let Some(offset) = text.get(length..).and_then(|rest| memchr2(b'"', b'\\', rest)) {
+        length += offset;
         if text[length] == b'"' {
             return length;
         }
-        length += 2; // A backslash, and whatever it escapes.
+        length += 2; // Skip the backslash and the character that it escapes.
     }
     text.len()
 }
@@ -50,7 +51,8 @@ mod tests {
 
     use super::*;
 
-    /// What a tree takes at least: vectors as they have grown, maps as tightly as they may be.
+    /// Returns a lower bound of a tree's memory: vectors at their actual capacity, and maps packed as tightly as
+    /// possible.
     fn least_bytes(value: &Value) -> usize {
         let within = match value {
             Value::String(text) => text.capacity(),
@@ -84,7 +86,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn is_never_below_what_the_tree_takes(value in any_json()) {
+        fn never_underestimates_the_parsed_tree(value in any_json()) {
             let text = value.to_string();
             let parsed: Value = serde_json::from_str(&text).unwrap();
             prop_assert!(tree_bytes(&text) >= least_bytes(&parsed), "{text}");

@@ -1,5 +1,5 @@
-//! How much memory the Pods of a namespace may ask for together, and each of them: what the admission plugins
-//! `ResourceQuota` and `LimitRanger` of an API server count and refuse.
+//! Computes how much memory Pods may request, each and per namespace, as the API server's admission plugins
+//! `ResourceQuota` and `LimitRanger` do.
 
 mod limit_range;
 mod nodes;

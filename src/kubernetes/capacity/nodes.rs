@@ -1,4 +1,4 @@
-//! The memory of the nodes that take Pods, and what is asked for of it.
+//! Sums the allocatable memory of the schedulable nodes, and the memory that Pods request from them.
 
 use std::collections::HashSet;
 
@@ -8,29 +8,29 @@ use serde_json::Value;
 use super::pods::{Counted, Pods};
 use crate::kubernetes::{Quantity, Snapshot, deserialize_object, json, list, parse_object, plain, text};
 
-/// The memory of a cluster, in bytes. A node that is cordoned, in trouble or kept for the control plane takes no Pods.
+/// The memory totals of a cluster, in bytes. Cordoned, unhealthy and control-plane nodes are not counted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct NodeMemory {
-    /// What the nodes that take Pods have for them.
+    /// The total allocatable memory of the schedulable nodes.
     #[serde(rename = "allocatable_bytes")]
     pub(crate) allocatable: u64,
-    /// What the Pods on these nodes ask for, and those that wait for a node.
+    /// The total memory requests of the Pods that run on schedulable nodes or are waiting for a node.
     #[serde(rename = "requested_bytes")]
     pub(crate) requested: u64,
-    /// What the largest of these nodes has.
+    /// The allocatable memory of the largest schedulable node.
     #[serde(rename = "largest_bytes")]
     pub(crate) largest: u64,
 }
 
-/// What a Pod asks for that has not ended.
+/// The memory request of a Pod that has not terminated.
 #[derive(Debug)]
 pub(crate) struct PodRequest {
-    /// Empty while it waits for one.
+    /// The name of the Pod's node; empty while the Pod is unscheduled.
     node: String,
     bytes: u64,
 }
 
-/// A node that takes Pods.
+/// A node that accepts new Pods.
 #[derive(Debug)]
 pub(crate) struct Node {
     name: String,
@@ -38,7 +38,7 @@ pub(crate) struct Node {
 }
 
 impl NodeMemory {
-    /// Nothing where no node takes Pods.
+    /// Sums the memory of the nodes and the requests of the Pods; `None` if there is no schedulable node.
     pub(crate) fn measure(nodes: &[Node], pods: &[PodRequest]) -> Option<Self> {
         let names: HashSet<&str> = nodes.iter().map(|node| &*node.name).chain([""]).collect();
         let counted = pods.iter().filter(|pod| names.contains(&*pod.node));
@@ -49,16 +49,16 @@ impl NodeMemory {
         })
     }
 
-    /// What is left once so much more is asked for; below 0: what is missing.
-    pub(crate) fn left_after(&self, added: i64) -> i64 {
-        let left = i128::from(self.allocatable) - i128::from(self.requested) - i128::from(added);
-        i64::try_from(left).unwrap_or(if left < 0 { i64::MIN } else { i64::MAX })
+    /// Returns the bytes that remain free if `added_bytes` more are requested. A negative result is the shortfall.
+    pub(crate) fn left_after(&self, added_bytes: i64) -> i64 {
+        let remaining = i128::from(self.allocatable) - i128::from(self.requested) - i128::from(added_bytes);
+        i64::try_from(remaining).unwrap_or(if remaining < 0 { i64::MIN } else { i64::MAX })
     }
 }
 
 impl PodRequest {
-    /// Reads a Pod, given as JSON.
-    pub(crate) fn read(pod: &str) -> Option<Self> {
+    /// Reads the memory request from a Pod's JSON text; `None` if the text is invalid or the Pod has terminated.
+    pub(crate) fn read(pod_json: &str) -> Option<Self> {
         #[derive(Deserialize)]
         struct Pod {
             #[serde(deserialize_with = "deserialize_object")]
@@ -66,26 +66,26 @@ impl PodRequest {
             #[serde(default, deserialize_with = "deserialize_object")]
             status: Value,
         }
-        let Pod { spec, status } = serde_json::from_str(pod).ok()?;
+        let Pod { spec, status } = serde_json::from_str(pod_json).ok()?;
         Self::of(&Value::from_iter([("kind", "Pod".into()), ("spec", spec), ("status", status)]))
     }
 
-    /// What a Pod asks for; nothing once it has ended.
+    /// Returns a Pod's memory request and node; `None` if the Pod has terminated.
     pub(crate) fn of(pod: &Value) -> Option<Self> {
         let node = text(pod, "/spec/nodeName").to_owned();
-        let none = Snapshot::new();
-        let pods = Pods::read(pod, &none);
+        let empty_inventory = Snapshot::new();
+        let pods = Pods::read(pod, &empty_inventory);
         (pods.number > 0).then(|| Self { node, bytes: pods.memory(Counted::Requests) })
     }
 }
 
 impl Node {
-    /// Reads a node, given as JSON.
-    pub(crate) fn read(node: &str) -> Option<Self> {
-        Self::of(&parse_object(node).ok()?)
+    /// Parses a Node's JSON text; `None` if the text is invalid or the node accepts no Pods.
+    pub(crate) fn read(node_json: &str) -> Option<Self> {
+        Self::of(&parse_object(node_json).ok()?)
     }
 
-    /// What a node has for Pods; nothing where it takes none.
+    /// Reads a Node's name and allocatable memory; `None` if the node accepts no Pods.
     pub(crate) fn of(node: &Value) -> Option<Self> {
         let mut taints = list(node, "/spec/taints").iter();
         if taints.any(keeps_away) || json::at(node, "/spec/unschedulable") == Some(&Value::Bool(true)) {
@@ -96,16 +96,16 @@ impl Node {
     }
 }
 
-/// Whether a taint says that a node takes no Pods for now, or none but those of the control plane. Any other may be there for
-/// Redis to tolerate it, and whatever asks for memory tolerates that a node is short of it.
+/// Returns true if a taint marks a node as temporarily unavailable or as reserved for the control plane. Other taints
+/// are ignored: Redis may tolerate a custom taint, and every Pod with a memory request tolerates memory pressure.
 fn keeps_away(taint: &Value) -> bool {
     let text = |field: &str| taint.get(field).and_then(Value::as_str).unwrap_or_default();
-    let is_of_kubernetes = match text("key").split_once('/') {
+    let is_blocking_key = match text("key").split_once('/') {
         Some(("node.kubernetes.io", condition)) => condition != "memory-pressure",
         Some(("node-role.kubernetes.io", role)) => role == "control-plane",
         _ => false,
     };
-    is_of_kubernetes && text("effect") != "PreferNoSchedule"
+    is_blocking_key && text("effect") != "PreferNoSchedule"
 }
 
 #[cfg(test)]
@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn what_waits_counts_and_what_has_ended_does_not() {
+    fn counts_pending_pods_but_not_terminated_pods() {
         let nodes = [node("a", "4Ki", &json!([])), node("b", "8Ki", &Value::Null)].map(Option::unwrap);
         let pods =
             [pod(Some("a"), "Running"), pod(Some("a"), "Succeeded"), pod(None, "Pending"), pod(Some("c"), "Running")];
@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_takes_no_pods_has_nothing_for_them() {
+    fn skips_nodes_with_a_blocking_taint() {
         for (key, effect, takes_pods) in [
             ("node.kubernetes.io/unschedulable", "NoSchedule", false),
             ("node.kubernetes.io/memory-pressure", "NoSchedule", true),

@@ -1,5 +1,6 @@
-//! The nodes that a Pod could be scheduled on: kubernetes.io, "Assigning Pods to Nodes" and "Taints and Tolerations".
-//! Volumes and the affinity to other Pods are not read.
+//! Finds the nodes that a Pod could be scheduled on. Volumes and inter-Pod affinity are not considered.
+//!
+//! Sources: kubernetes.io, "Assigning Pods to Nodes" and "Taints and Tolerations".
 
 use std::cmp::Reverse;
 
@@ -10,38 +11,38 @@ use super::pods::{Counted, Pods, bytes};
 use crate::kubernetes::{Operator, Snapshot, field, json, list, member, text};
 
 const REQUIRED_TERMS: &str = "/affinity/nodeAffinity/requiredDuringSchedulingIgnoredDuringExecution/nodeSelectorTerms";
-/// The prefix of the taints that tell a node's condition, such as `not-ready`.
+/// The key prefix of the taints that report a node's condition, such as `not-ready`.
 const CONDITION: &str = "node.kubernetes.io/";
 
-/// A node that a Pod could use.
+/// A node that a Pod could be scheduled on.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct UsableNode<'a> {
     pub(crate) name: &'a str,
-    /// Its memory for Pods, in bytes.
+    /// The node's allocatable memory, in bytes.
     pub(crate) allocatable: u64,
 }
 
-/// Lists the nodes that the Pods of a workload could use, the largest first. Cordoned and failed nodes count only if there
-/// are no others.
+/// Lists the nodes that the Pods of a workload could be scheduled on, the largest first. Cordoned and failed nodes
+/// count only if there are no others.
 pub(crate) fn list_usable_nodes<'a>(workload: &Value, nodes: impl Iterator<Item = &'a Value>) -> Vec<UsableNode<'a>> {
     let spec = pod_spec(workload);
-    let (mut open, mut closed) = (Vec::new(), Vec::new());
+    let (mut available, mut unavailable) = (Vec::new(), Vec::new());
     for node in nodes.filter(|node| is_selected(spec, node)) {
         let Some(allocatable) = json::at(node, "/status/allocatable/memory").and_then(bytes) else { continue };
         let usable = UsableNode { name: text(node, "/metadata/name"), allocatable };
         let taints: Vec<&Value> = list(node, "/spec/taints").iter().filter(|taint| repels(taint, spec)).collect();
         if taints.is_empty() && json::at(node, "/spec/unschedulable") != Some(&Value::Bool(true)) {
-            open.push(usable);
+            available.push(usable);
         } else if taints.iter().all(|taint| text(taint, "/key").starts_with(CONDITION)) {
-            closed.push(usable);
+            unavailable.push(usable);
         }
     }
-    let mut usable = if open.is_empty() { closed } else { open };
+    let mut usable = if available.is_empty() { unavailable } else { available };
     usable.sort_by_key(|node| Reverse(node.allocatable));
     usable
 }
 
-/// Returns true if neither a volume nor other Pods tie the Pods of a workload to some nodes.
+/// Returns true if no volume, inter-Pod affinity or topology spread constraint ties a workload's Pods to certain nodes.
 pub(crate) fn may_change_nodes(workload: &Value) -> bool {
     let spec = pod_spec(workload);
     let is_tied = |volume| ["persistentVolumeClaim", "hostPath"].iter().any(|kind| member(volume, kind).is_some());
@@ -63,7 +64,7 @@ pub(crate) fn reduce_node(node: &Value) -> Value {
     })
 }
 
-/// Returns a Pod with only its labels, its owners, its node and the sum of its memory requests; `None` once it has ended.
+/// Returns a copy of a Pod with only its labels, owners, node and total memory request; `None` if it has terminated.
 pub(crate) fn reduce_pod(pod: &Value) -> Option<Value> {
     let memory = requested_memory(pod)?.to_string();
     Some(json!({
@@ -73,10 +74,10 @@ pub(crate) fn reduce_pod(pod: &Value) -> Option<Value> {
     }))
 }
 
-/// Returns the bytes that a stored Pod takes of its node; `None` once it has ended.
+/// Returns the bytes of memory that a stored Pod requests from its node; `None` if the Pod has terminated.
 pub(crate) fn requested_memory(pod: &Value) -> Option<u64> {
-    let nothing = Snapshot::new();
-    let pods = Pods::read(pod, &nothing);
+    let empty_inventory = Snapshot::new();
+    let pods = Pods::read(pod, &empty_inventory);
     (pods.number > 0).then(|| pods.memory(Counted::Requests))
 }
 
@@ -84,16 +85,17 @@ fn pod_spec(workload: &Value) -> &Value {
     json::at(workload, "/spec/template/spec").unwrap_or(&workload["spec"])
 }
 
-fn is_selected(spec: &Value, node: &Value) -> bool {
-    let named = text(spec, "/nodeName");
-    let mut labels = member(spec, "nodeSelector").and_then(Value::as_object).into_iter().flatten();
-    let terms = list(spec, REQUIRED_TERMS);
-    (named.is_empty() || named == text(node, "/metadata/name"))
+fn is_selected(pod_spec: &Value, node: &Value) -> bool {
+    let node_name = text(pod_spec, "/nodeName");
+    let mut labels = member(pod_spec, "nodeSelector").and_then(Value::as_object).into_iter().flatten();
+    let terms = list(pod_spec, REQUIRED_TERMS);
+    (node_name.is_empty() || node_name == text(node, "/metadata/name"))
         && labels.all(|(key, value)| field(node, "/metadata/labels", key) == value.as_str())
         && (terms.is_empty() || terms.iter().any(|term| meets_term(node, term)))
 }
 
-/// An empty term selects no node. The only field that a term may name is `metadata.name`.
+/// Returns true if a node matches a node selector term. An empty term selects no node, and `matchFields` can only name
+/// `metadata.name`.
 fn meets_term(node: &Value, term: &Value) -> bool {
     let (labels, fields) = (list(term, "/matchExpressions"), list(term, "/matchFields"));
     labels.len() + fields.len() > 0
@@ -101,21 +103,22 @@ fn meets_term(node: &Value, term: &Value) -> bool {
         && fields.iter().all(|field| meets(Some(text(node, "/metadata/name")), field))
 }
 
-fn meets(value: Option<&str>, requirement: &Value) -> bool {
-    let values = list(requirement, "/values");
-    let numbers = [value, values.first().and_then(Value::as_str)].map(|text| text?.parse::<i64>().ok());
-    match (text(requirement, "/operator"), numbers) {
+fn meets(label_value: Option<&str>, selector_requirement: &Value) -> bool {
+    let values = list(selector_requirement, "/values");
+    let numbers = [label_value, values.first().and_then(Value::as_str)].map(|text| text?.parse::<i64>().ok());
+    match (text(selector_requirement, "/operator"), numbers) {
         ("Gt", [Some(value), Some(bound)]) => value > bound,
         ("Lt", [Some(value), Some(bound)]) => value < bound,
-        _ => Operator::deserialize(&requirement["operator"]).is_ok_and(|operator| operator.holds(value, values)),
+        _ => Operator::deserialize(&selector_requirement["operator"])
+            .is_ok_and(|operator| operator.holds(label_value, values)),
     }
 }
 
-/// Every Pod with a memory request tolerates memory pressure.
-fn repels(taint: &Value, spec: &Value) -> bool {
+/// Returns true if a taint keeps a Pod off its node. Every Pod with a memory request tolerates memory pressure.
+fn repels(taint: &Value, pod_spec: &Value) -> bool {
     text(taint, "/effect") != "PreferNoSchedule"
         && text(taint, "/key").strip_prefix(CONDITION) != Some("memory-pressure")
-        && !list(spec, "/tolerations").iter().any(|toleration| tolerates(toleration, taint))
+        && !list(pod_spec, "/tolerations").iter().any(|toleration| tolerates(toleration, taint))
 }
 
 fn tolerates(toleration: &Value, taint: &Value) -> bool {

@@ -1,11 +1,11 @@
-//! The Pods of an object, and what the API server counts of them against a quota: `PodRequests` and `PodUsageFunc` of
-//! Kubernetes 1.34, with the amounts that its LimitRanges and defaults give before quotas are asked.
+//! Computes the memory that the API server charges to a quota for an object's Pods, after defaults and LimitRanges are
+//! applied. It follows `PodRequests` and `PodUsageFunc` of Kubernetes 1.34.
 
 use serde_json::Value;
 
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Quantity, json};
 
-/// The fields of a Pod's spec that say what it asks for, and which quotas count it.
+/// The fields of a Pod spec that determine the Pod's resource usage and which quotas count the Pod.
 const COUNTED_BY: [&str; 8] = [
     "activeDeadlineSeconds",
     "affinity",
@@ -17,50 +17,51 @@ const COUNTED_BY: [&str; 8] = [
     "runtimeClassName",
 ];
 
-/// What is counted of the memory of Pods.
+/// Selects which memory amount of a Pod is counted: the requests or the limits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Counted {
     Requests,
     Limits,
 }
 
-/// The Pods that a controller makes, all alike, or a bare one.
+/// The identical Pods that a workload's controller creates, or a single bare Pod.
 #[derive(Debug)]
 pub(crate) struct Pods<'a> {
     spec: Option<&'a Value>,
-    /// How many; of a DaemonSet that no cluster has scheduled yet, one.
+    /// The number of Pods; 1 for a DaemonSet that has no status yet.
     pub(crate) number: u64,
-    /// Whether each node gets one, and nobody knows how many nodes there are.
+    /// True for a DaemonSet without a status: it has one Pod per node, and the number of nodes is unknown.
     pub(crate) each_node: bool,
     defaults: Defaults,
     class: Class<'a>,
-    /// The memory overhead of their `RuntimeClass` in bytes; `None` if they name one that is not seen.
+    /// The memory overhead of the Pods' `RuntimeClass`, in bytes; `None` if that class is not in the inventory.
     overhead: Option<u64>,
 }
 
-/// The `PriorityClass` of Pods.
+/// The `PriorityClass` of a workload's Pods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Class<'a> {
     Named(&'a str),
-    /// A Pod of a cluster, which has none.
+    /// A stored Pod has no `PriorityClass`, so no default will be added.
     None,
-    /// None is written, and no default one is seen; of a cluster's default nothing is known.
+    /// The spec names no `PriorityClass`, and the cluster's default class is unknown.
     Unwritten,
 }
 
-/// What the LimitRanges of a namespace give containers that say nothing themselves.
+/// The defaults that a namespace's LimitRanges give to containers without a request or limit.
 #[derive(Debug, Clone, Copy, Default)]
 struct Defaults {
-    /// The memory request in bytes.
+    /// The default memory request, in bytes.
     request: Option<u64>,
-    /// The memory limit in bytes.
+    /// The default memory limit, in bytes.
     limit: Option<u64>,
-    /// Whether they give anything that ends `BestEffort`.
+    /// True if there is a default for memory or CPU, which takes a Pod out of the `BestEffort` QoS class.
     any: bool,
 }
 
 impl<'a> Pods<'a> {
-    /// Reads them with what the LimitRanges of their namespace and the default `PriorityClass` give, as far as these are seen.
+    /// Reads the Pods of a workload or bare Pod, applying the LimitRanges and default `PriorityClass` from the
+    /// inventory.
     pub(crate) fn read(object: &'a Value, inventory: &'a dyn Inventory) -> Self {
         let name = ObjectRef::of(object);
         let spec = json::at(object, "/spec/template/spec").or_else(|| object.get("spec"));
@@ -72,7 +73,7 @@ impl<'a> Pods<'a> {
             _ => (json::at(object, "/spec/replicas").and_then(Value::as_u64).unwrap_or(1), false),
         };
         let written = spec.and_then(|spec| text(spec, "/priorityClassName")).filter(|class| !class.is_empty());
-        // Admission writes the default class into a Pod, so that of a stored one is final.
+        // Admission writes the default `PriorityClass` into a new Pod, so the class of a stored Pod is final.
         let is_stored = name.kind == "Pod" && json::at(object, "/metadata/uid").is_some();
         let class = match written.or_else(|| default_class(inventory).filter(|_| !is_stored)) {
             Some(class) => Class::Named(class),
@@ -83,7 +84,7 @@ impl<'a> Pods<'a> {
         Self { spec, number, each_node, defaults, class, overhead: None }.with_overhead(inventory)
     }
 
-    /// The same with the overhead of their `RuntimeClass` as this inventory has it.
+    /// Returns these Pods with the memory overhead of their `RuntimeClass`, looked up in `inventory`.
     pub(crate) fn with_overhead(self, inventory: &dyn Inventory) -> Self {
         let memory = |object, at| json::at(object, at).and_then(bytes).unwrap_or(0);
         let overhead = match self.runtime_class() {
@@ -93,14 +94,15 @@ impl<'a> Pods<'a> {
         Self { overhead, ..self }
     }
 
-    /// The `RuntimeClass` whose overhead the API server adds to each Pod; `None` if the spec holds an overhead already.
+    /// Returns the `RuntimeClass` whose overhead the API server adds to each Pod; `None` if the spec names none or
+    /// already has an overhead.
     pub(crate) fn runtime_class(&self) -> Option<ObjectRef> {
         let spec = self.spec.filter(|spec| json::at(spec, "/overhead/memory").is_none())?;
         let name = text(spec, "/runtimeClassName").filter(|name| !name.is_empty())?;
         Some(ObjectRef::new(Kind::RUNTIME_CLASS.api_version, Kind::RUNTIME_CLASS.name, "", name))
     }
 
-    /// Whether [`Pods::memory`] includes their overhead.
+    /// Returns true if the `RuntimeClass` overhead is known, so that [`PodGroup::memory_per_pod`] includes it.
     pub(crate) fn is_overhead_known(&self) -> bool {
         self.overhead.is_some()
     }
@@ -109,47 +111,51 @@ impl<'a> Pods<'a> {
         self.class
     }
 
-    /// What one Pod asks for, or is limited to, in bytes: what its containers and sidecars have together, or an init container
-    /// with the sidecars started before it where that is more; else what the Pod itself has; and its overhead.
-    pub(crate) fn memory(&self, counted: Counted) -> u64 {
-        let (mut sidecars, mut starting) = (0_u64, 0);
+    /// Returns the effective memory request or limit of one Pod in bytes, including the overhead. A Pod-level amount
+    /// takes precedence. Otherwise it is the sum over the containers and sidecars, or, if larger, an init container
+    /// plus the sidecars that start before it.
+    pub(crate) fn memory(&self, amount_kind: Counted) -> u64 {
+        let (mut sidecars, mut init_peak) = (0_u64, 0);
         for container in self.containers("initContainers") {
-            let memory = self.memory_of(container, counted);
+            let memory = self.memory_of(container, amount_kind);
             if text(container, "/restartPolicy") == Some("Always") {
                 sidecars = sidecars.saturating_add(memory);
-                starting = starting.max(sidecars);
+                init_peak = init_peak.max(sidecars);
             } else {
-                starting = starting.max(sidecars.saturating_add(memory));
+                init_peak = init_peak.max(sidecars.saturating_add(memory));
             }
         }
-        let running = self.containers("containers").map(|container| self.memory_of(container, counted));
-        let containers = running.fold(sidecars, u64::saturating_add).max(starting);
+        let running = self.containers("containers").map(|container| self.memory_of(container, amount_kind));
+        let containers = running.fold(sidecars, u64::saturating_add).max(init_peak);
         let (request, limit) = (self.spec.and_then(memory_request), self.spec.and_then(memory_limit));
-        let pod = match counted {
+        let pod = match amount_kind {
             Counted::Requests => request.or(limit.filter(|_| containers == 0)).unwrap_or(containers),
             Counted::Limits => limit.unwrap_or(containers),
         };
-        match counted {
-            // Without any limit there is nothing that the overhead is added to.
+        match amount_kind {
+            // The overhead is added to a limit only if the Pod has a limit.
             Counted::Limits if pod == 0 => 0,
             _ => pod.saturating_add(self.overhead.unwrap_or(0)),
         }
     }
 
-    /// The memory request and limit of each container, in bytes.
+    /// Returns `[request, limit]` of memory for each container and init container, in bytes.
     pub(crate) fn amounts_of_containers(&self) -> Vec<[u64; 2]> {
-        let all = self.containers("containers").chain(self.containers("initContainers"));
-        all.map(|container| [Counted::Requests, Counted::Limits].map(|counted| self.memory_of(container, counted)))
+        let containers = self.containers("containers").chain(self.containers("initContainers"));
+        containers
+            .map(|container| {
+                [Counted::Requests, Counted::Limits].map(|amount_kind| self.memory_of(container, amount_kind))
+            })
             .collect()
     }
 
-    /// Whether each container says this amount itself, or is known to be given it.
-    pub(crate) fn names_all(&self, counted: Counted) -> bool {
-        let mut all = self.containers("containers").chain(self.containers("initContainers"));
-        all.all(|container| self.memory_of(container, counted) > 0)
+    /// Returns true if every container has this memory request or limit, from its spec or from a known default.
+    pub(crate) fn names_all(&self, amount_kind: Counted) -> bool {
+        let mut containers = self.containers("containers").chain(self.containers("initContainers"));
+        containers.all(|container| self.memory_of(container, amount_kind) > 0)
     }
 
-    /// Whether its class of quality of service is `BestEffort`: no memory and no CPU is asked for or limited anywhere.
+    /// Returns true if the Pods' QoS class is `BestEffort`: they have no request or limit for memory or CPU.
     pub(crate) fn is_best_effort(&self) -> bool {
         let all = self.containers("containers").chain(self.containers("initContainers"));
         let containers: Vec<&Value> = all.collect();
@@ -159,13 +165,13 @@ impl<'a> Pods<'a> {
         !has_defaults && !has_amounts
     }
 
-    /// Whether it has a deadline.
+    /// Returns true if the Pods have `activeDeadlineSeconds`, which puts them in the quota scope `Terminating`.
     pub(crate) fn is_terminating(&self) -> bool {
         let deadline = self.spec.and_then(|spec| spec.get("activeDeadlineSeconds")).and_then(Value::as_i64);
         deadline.is_some_and(|seconds| seconds >= 0)
     }
 
-    /// Whether a term of its affinity or anti-affinity to Pods names other namespaces.
+    /// Returns true if a term of the Pods' inter-Pod affinity or anti-affinity refers to other namespaces.
     pub(crate) fn crosses_namespaces(&self) -> bool {
         let Some(affinity) = self.spec.and_then(|spec| spec.get("affinity")) else { return false };
         ["podAffinity", "podAntiAffinity"].iter().filter_map(|kind| affinity.get(kind)).any(|terms| {
@@ -175,14 +181,15 @@ impl<'a> Pods<'a> {
         })
     }
 
-    fn containers(&self, key: &'a str) -> impl Iterator<Item = &'a Value> {
-        self.spec.into_iter().flat_map(move |spec| list(spec, key))
+    fn containers(&self, spec_field: &'a str) -> impl Iterator<Item = &'a Value> {
+        self.spec.into_iter().flat_map(move |spec| list(spec, spec_field))
     }
 
-    /// Where no request is written, the API server takes the limit, and then what a LimitRange gives.
-    fn memory_of(&self, container: &Value, counted: Counted) -> u64 {
+    /// Returns a container's memory request or limit in bytes, or 0 if it has none. As in the API server, a missing
+    /// request defaults to the limit, and then to the LimitRange's default.
+    fn memory_of(&self, container: &Value, amount_kind: Counted) -> u64 {
         let limit = memory_limit(container);
-        match counted {
+        match amount_kind {
             Counted::Requests => memory_request(container).or(limit).or(self.defaults.request),
             Counted::Limits => limit.or(self.defaults.limit),
         }
@@ -190,7 +197,7 @@ impl<'a> Pods<'a> {
     }
 }
 
-/// Takes out of an object what its Pods are not counted by, for whoever keeps very many.
+/// Removes the fields of a workload that don't affect quota usage, to save memory when many objects are kept.
 pub(crate) fn take_out_uncounted(object: &mut Value) {
     if let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut) {
         metadata.retain(|field, _| ["name", "namespace", "uid"].contains(&field.as_str()));
@@ -214,8 +221,8 @@ pub(crate) fn take_out_uncounted(object: &mut Value) {
 }
 
 impl Defaults {
-    /// Of several LimitRanges, the first that says something. As the API server has it, a default request is the default
-    /// limit where unset, that the largest limit, and without all of these the smallest amount.
+    /// Reads the container defaults of a namespace; the first LimitRange that sets a value wins. As in the API server,
+    /// `defaultRequest` falls back to `default`, then to `max`, and then to `min`.
     fn read(namespace: &str, inventory: &dyn Inventory) -> Self {
         let ranges = inventory.look(&Lookup::All(&Kind::LIMIT_RANGE, namespace.to_owned())).found().unwrap_or_default();
         let limits = ranges.iter().filter_map(|range| range.get("spec")).flat_map(|spec| list(spec, "limits"));
@@ -231,44 +238,44 @@ impl Defaults {
     }
 }
 
-/// The request that a limit of a LimitRange gives where none is written.
-fn default_request<'a>(limit: &'a Value, resource: &str) -> Option<&'a Value> {
+/// Returns the request that a LimitRange entry gives to a container that requests none of `resource`.
+fn default_request<'a>(limit_range_entry: &'a Value, resource: &str) -> Option<&'a Value> {
     let kinds = ["defaultRequest", "default", "max", "min"];
-    kinds.iter().find_map(|kind| json::at(limit, &format!("/{kind}/{resource}")))
+    kinds.iter().find_map(|kind| json::at(limit_range_entry, &format!("/{kind}/{resource}")))
 }
 
-/// The memory that a container or a Pod asks for, in bytes.
-fn memory_request(requester: &Value) -> Option<u64> {
-    bytes(json::at(requester, "/resources/requests/memory")?)
+/// Returns the memory request of a container or a Pod spec, in bytes.
+fn memory_request(container_or_pod: &Value) -> Option<u64> {
+    bytes(json::at(container_or_pod, "/resources/requests/memory")?)
 }
 
-/// The memory that a container or a Pod is limited to, in bytes.
-fn memory_limit(requester: &Value) -> Option<u64> {
-    bytes(json::at(requester, "/resources/limits/memory")?)
+/// Returns the memory limit of a container or a Pod spec, in bytes.
+fn memory_limit(container_or_pod: &Value) -> Option<u64> {
+    bytes(json::at(container_or_pod, "/resources/limits/memory")?)
 }
 
-/// Whether a container or a Pod asks for memory or CPU, or limits it.
-fn names_amounts(requester: &Value) -> bool {
+/// Returns true if a container or a Pod spec has a request or limit for memory or CPU.
+fn names_amounts(container_or_pod: &Value) -> bool {
     ["requests/memory", "requests/cpu", "limits/memory", "limits/cpu"].iter().any(|at| {
-        let amount = json::at(requester, &format!("/resources/{at}")).and_then(parse_quantity);
+        let amount = json::at(container_or_pod, &format!("/resources/{at}")).and_then(parse_quantity);
         amount.is_some_and(|amount| amount > Quantity::of_bytes(0))
     })
 }
 
-/// Whether a term of an affinity names other namespaces.
-fn names_namespaces(term: &Value) -> bool {
-    let names = term.get("namespaces").and_then(Value::as_array);
+/// Returns true if an affinity term has `namespaces` or a `namespaceSelector`.
+fn names_namespaces(affinity_term: &Value) -> bool {
+    let names = affinity_term.get("namespaces").and_then(Value::as_array);
     names.is_some_and(|names| !names.is_empty())
-        || term.get("namespaceSelector").is_some_and(|selector| !selector.is_null())
+        || affinity_term.get("namespaceSelector").is_some_and(|selector| !selector.is_null())
 }
 
-/// The `PriorityClass` that Pods get which name none, where it is seen.
+/// Returns the name of the cluster's default `PriorityClass`, if the inventory has it.
 fn default_class(inventory: &dyn Inventory) -> Option<&str> {
     let classes = inventory.look(&Lookup::All(&Kind::PRIORITY_CLASS, String::new())).found()?;
     text(classes.iter().find(|class| class.get("globalDefault") == Some(&Value::Bool(true)))?, "/metadata/name")
 }
 
-/// A Pod that is over counts against no quota.
+/// Returns true if a Pod has succeeded or failed. Such a Pod counts against no quota.
 fn has_ended(pod: &Value) -> bool {
     matches!(text(pod, "/status/phase"), Some("Succeeded" | "Failed"))
 }
@@ -277,8 +284,8 @@ fn list<'a>(value: &'a Value, key: &str) -> impl Iterator<Item = &'a Value> {
     value.get(key).and_then(Value::as_array).into_iter().flatten()
 }
 
-fn text<'a>(value: &'a Value, at: &str) -> Option<&'a str> {
-    json::at(value, at)?.as_str()
+fn text<'a>(value: &'a Value, pointer: &str) -> Option<&'a str> {
+    json::at(value, pointer)?.as_str()
 }
 
 fn parse_quantity(amount: &Value) -> Option<Quantity> {
@@ -289,9 +296,9 @@ fn parse_quantity(amount: &Value) -> Option<Quantity> {
     }
 }
 
-/// An amount in bytes; nothing where it is none, or a negative one.
-pub(crate) fn bytes(amount: &Value) -> Option<u64> {
-    parse_quantity(amount)?.bytes()
+/// Parses a Kubernetes quantity as bytes; `None` if it is invalid or negative.
+pub(crate) fn bytes(quantity: &Value) -> Option<u64> {
+    parse_quantity(quantity)?.bytes()
 }
 
 #[cfg(test)]
@@ -302,7 +309,7 @@ mod tests {
     use crate::kubernetes::Snapshot;
 
     #[test]
-    fn nothing_is_taken_out_that_counts() {
+    fn stripping_an_object_keeps_its_quota_usage() {
         let container = json!({"name": "a", "image": "redis", "env": [{"name": "A", "value": "b"}], "restartPolicy": "Always",
             "resources": {"requests": {"memory": "1Gi", "cpu": "1"}, "limits": {"memory": "2Gi"}}});
         let terms = json!([{"topologyKey": "a", "namespaces": ["b"]}]);
@@ -313,17 +320,17 @@ mod tests {
         let set = json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": metadata.clone(),
             "spec": {"replicas": 3, "template": {"spec": spec.clone()}, "volumeClaimTemplates": [{}]}});
         let pod = json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec});
-        let nothing = Snapshot::new();
+        let empty_inventory = Snapshot::new();
         let counted = |object: &Value| {
-            let pods = Pods::read(object, &nothing);
+            let pods = Pods::read(object, &empty_inventory);
             let memory = [Counted::Requests, Counted::Limits].map(|counted| pods.memory(counted));
             (memory, pods.number, format!("{:?}", pods.class()), pods.is_terminating(), pods.crosses_namespaces())
         };
         for object in [set, pod] {
-            let mut taken = object.clone();
-            take_out_uncounted(&mut taken);
-            assert!(!taken.to_string().contains("image"), "{taken}");
-            assert_eq!(counted(&taken), counted(&object));
+            let mut stripped = object.clone();
+            take_out_uncounted(&mut stripped);
+            assert!(!stripped.to_string().contains("image"), "{stripped}");
+            assert_eq!(counted(&stripped), counted(&object));
             assert!(counted(&object).0[0] > 0);
         }
     }

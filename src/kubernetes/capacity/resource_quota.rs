@@ -1,4 +1,4 @@
-//! A `ResourceQuota`, as far as it bounds memory.
+//! Reads the memory bounds and the scopes of a `ResourceQuota`.
 
 use serde_json::Value;
 
@@ -14,32 +14,33 @@ const RESOURCES: [(&str, Counted); 3] =
 #[derive(Debug)]
 pub(crate) struct ResourceQuota {
     pub(crate) name: String,
-    /// Which Pods it counts, or why that can't be determined.
+    /// The scopes that select the Pods which the quota counts, or the reason why they can't be evaluated.
     pub(crate) scopes: Result<Scopes, ScopeError>,
-    /// At least one.
+    /// The quota's memory bounds; never empty.
     pub(crate) bounds: Vec<Bound>,
 }
 
-/// What a quota allows of one resource, and has given out.
+/// The hard limit and the current usage of one memory resource in a `ResourceQuota`.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Bound {
-    /// As the quota names it.
+    /// The resource's name in the quota, such as `requests.memory`.
     pub(crate) resource: &'static str,
-    /// What it counts of each Pod.
+    /// The amount of each Pod that counts against this bound: the request or the limit.
     pub(crate) counted: Counted,
-    /// In bytes.
+    /// The quota's hard limit, in bytes.
     pub(crate) hard: u64,
-    /// In bytes; nothing where no cluster has counted it yet.
+    /// The quota's current usage in bytes; `None` if the quota has no status yet.
     pub(crate) used: Option<u64>,
 }
 
 impl ResourceQuota {
-    /// Nothing for one that bounds no memory.
+    /// Reads a `ResourceQuota` object; `None` if it doesn't bound memory.
     pub(crate) fn read(quota: &Value) -> Option<Self> {
         let mut bounds = Vec::new();
         for (resource, counted) in RESOURCES {
             let amount = |at: &str| bytes(json::at(quota, at)?.get(resource)?);
-            // A quota that was changed a moment ago is enforced as its status says.
+            // The API server enforces `status.hard`, which lags behind the spec just after a change, so the lower value
+            // counts.
             let hard = [amount("/spec/hard"), amount("/status/hard")].into_iter().flatten().min();
             bounds.extend(hard.map(|hard| Bound { resource, counted, hard, used: amount("/status/used") }));
         }
@@ -47,7 +48,7 @@ impl ResourceQuota {
         is_bound.then(|| Self { name: ObjectRef::of(quota).name, scopes: Scopes::read(quota), bounds })
     }
 
-    /// Whether it counts these Pods, as far as that can be determined.
+    /// Returns true if the quota counts these Pods, or if that can't be ruled out.
     pub(crate) fn may_count(&self, pods: &Pods) -> bool {
         match &self.scopes {
             Ok(scopes) => scopes.may_count(pods),
@@ -56,7 +57,7 @@ impl ResourceQuota {
         }
     }
 
-    /// Whether it counts these Pods beyond doubt.
+    /// Returns true if the quota certainly counts these Pods.
     pub(crate) fn surely_counts(&self, pods: &Pods) -> bool {
         self.scopes.as_ref().is_ok_and(|scopes| scopes.surely_count(pods))
     }

@@ -1,4 +1,5 @@
-//! Which Pods a `ResourceQuota` counts: `podMatchesScopeFunc` of Kubernetes 1.34. All scopes of a quota must match.
+//! Decides which Pods a `ResourceQuota` counts, like `podMatchesScopeFunc` of Kubernetes 1.34. All scopes of a quota
+//! must match.
 
 use std::fmt;
 
@@ -7,14 +8,14 @@ use serde_json::Value;
 use super::pods::{Class, Pods};
 use crate::kubernetes::{Operator, json};
 
-/// The scopes of a quota; none counts all Pods.
+/// The scopes of a `ResourceQuota`. A quota without scopes counts all Pods.
 #[derive(Debug, Default)]
 pub(crate) struct Scopes(Vec<Scope>);
 
-/// Why it can't be determined what a quota counts.
+/// The reason why the scopes of a `ResourceQuota` can't be evaluated.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ScopeError {
-    /// So it is in no cluster.
+    /// The API server rejects such a quota, so it can't exist in a cluster.
     #[error("{0}: no API server takes it")]
     Refused(String),
     #[error("{0} is not known here")]
@@ -31,7 +32,7 @@ enum Scope {
 }
 
 impl Scopes {
-    /// Those of a quota that bounds memory; else why it can't be determined what it counts.
+    /// Reads the scopes of a `ResourceQuota` that bounds memory. Fails if a scope is invalid or unknown.
     pub(crate) fn read(quota: &Value) -> Result<Self, ScopeError> {
         let mut scopes = Vec::new();
         for name in list(quota, "/spec/scopes") {
@@ -47,7 +48,7 @@ impl Scopes {
         Ok(Self(scopes))
     }
 
-    /// Whether the quota counts these Pods.
+    /// Returns true if these Pods match all of the quota's scopes.
     pub(crate) fn count(&self, pods: &Pods) -> bool {
         self.0.iter().all(|scope| match scope {
             Scope::Terminating => pods.is_terminating(),
@@ -64,30 +65,30 @@ impl Scopes {
         })
     }
 
-    /// Whether the quota counts these Pods, if there is a default `PriorityClass` or not.
+    /// Returns true if the quota counts these Pods, or might do so depending on the default `PriorityClass`.
     pub(crate) fn may_count(&self, pods: &Pods) -> bool {
         self.count(pods) || self.depend_on_default_class(pods)
     }
 
-    /// Whether the quota counts these Pods, whatever the default `PriorityClass` is.
+    /// Returns true if the quota counts these Pods, whatever the default `PriorityClass` is.
     pub(crate) fn surely_count(&self, pods: &Pods) -> bool {
         self.count(pods) && !self.depend_on_default_class(pods)
     }
 
-    /// Whether it depends on a default `PriorityClass`, of which nothing is known, if the quota counts these Pods.
+    /// Returns true if the cluster's default `PriorityClass` is unknown and decides if the quota counts these Pods.
     pub(crate) fn depend_on_default_class(&self, pods: &Pods) -> bool {
         let by_class = self.0.iter().any(|scope| matches!(scope, Scope::PriorityClass(..)));
         pods.class() == Class::Unwritten && by_class
     }
 
-    /// Each as people read it.
+    /// Returns each scope as text for a message.
     pub(crate) fn names(&self) -> Vec<String> {
         self.0.iter().map(ToString::to_string).collect()
     }
 }
 
 impl Scope {
-    /// An element of `matchExpressions`.
+    /// Reads a scope from an element of `scopeSelector.matchExpressions`.
     fn read(expression: &Value) -> Result<Self, ScopeError> {
         let text = |key: &str| expression.get(key).and_then(Value::as_str).unwrap_or_default();
         let values = list(expression, "/values").filter_map(Value::as_str).map(str::to_owned);
@@ -127,12 +128,12 @@ impl Scope {
     }
 }
 
-fn list<'a>(value: &'a Value, at: &str) -> impl Iterator<Item = &'a Value> + use<'a> {
-    json::at(value, at).and_then(Value::as_array).into_iter().flatten()
+fn list<'a>(value: &'a Value, pointer: &str) -> impl Iterator<Item = &'a Value> + use<'a> {
+    json::at(value, pointer).and_then(Value::as_array).into_iter().flatten()
 }
 
-fn refused(why: &str) -> ScopeError {
-    ScopeError::Refused(why.to_owned())
+fn refused(reason: &str) -> ScopeError {
+    ScopeError::Refused(reason.to_owned())
 }
 
 impl fmt::Display for Scope {

@@ -1,42 +1,41 @@
-//! How many Pods a workload has beyond its number while it is rolled out, and how many of them are of its template of now.
+//! Counts the extra Pods that a workload has during a rollout, and the Pods that already run its current template.
 
 use serde_json::Value;
 
 use crate::kubernetes::{json, plain, text};
 
-/// The Pods that are made before others go, for a workload of this many: `maxSurge`, whose share is rounded up. By default a
-/// quarter for a Deployment, and none for a DaemonSet. A StatefulSet replaces one Pod after the other, whatever
-/// `maxUnavailable` says: the old one goes first.
-pub(crate) fn count_surge(object: &Value, number: u64) -> u64 {
-    let strategy = text(object, "/spec/strategy/type");
-    let (at, default) = match text(object, "/kind") {
-        _ if strategy == "Recreate" || text(object, "/spec/updateStrategy/type") == "OnDelete" => return 0,
+/// Returns the number of extra Pods during a rollout: `maxSurge`, with a percentage rounded up. The default is 25% for
+/// a Deployment and 0 for a DaemonSet. A StatefulSet never surges, because it deletes each old Pod first.
+pub(crate) fn count_surge(workload: &Value, replicas: u64) -> u64 {
+    let strategy = text(workload, "/spec/strategy/type");
+    let (at, default) = match text(workload, "/kind") {
+        _ if strategy == "Recreate" || text(workload, "/spec/updateStrategy/type") == "OnDelete" => return 0,
         "Deployment" => ("/spec/strategy/rollingUpdate/maxSurge", "25%"),
         "DeploymentConfig" => ("/spec/strategy/rollingParams/maxSurge", "25%"),
-        "Rollout" if runs_both_versions(object) => return number,
+        "Rollout" if runs_both_versions(workload) => return replicas,
         "Rollout" => ("/spec/strategy/canary/maxSurge", "25%"),
         "DaemonSet" => ("/spec/updateStrategy/rollingUpdate/maxSurge", "0"),
         "CloneSet" => ("/spec/updateStrategy/maxSurge", "0"),
         _ => return 0,
     };
-    let written = json::at(object, at).filter(|surge| !surge.is_null());
+    let written = json::at(workload, at).filter(|surge| !surge.is_null());
     let surge = written.map_or_else(|| default.to_owned(), plain);
     match surge.strip_suffix('%') {
-        Some(share) => share.parse::<u64>().map_or(number, |share| number.saturating_mul(share).div_ceil(100)),
-        None => surge.parse().unwrap_or(number),
+        Some(share) => share.parse::<u64>().map_or(replicas, |share| replicas.saturating_mul(share).div_ceil(100)),
+        None => surge.parse().unwrap_or(replicas),
     }
 }
 
-/// Returns true if a Rollout keeps all old Pods until traffic has moved to the new ones.
+/// Returns true if an Argo Rollout keeps all old Pods until traffic has moved to the new ones.
 fn runs_both_versions(rollout: &Value) -> bool {
     let strategies = ["/spec/strategy/blueGreen", "/spec/strategy/canary/trafficRouting"];
     strategies.iter().any(|at| json::at(rollout, at).is_some_and(Value::is_object))
 }
 
-/// How many of its Pods a cluster has made from the template that the object has now; none where its controller has not seen
-/// the object yet.
-pub(crate) fn count_updated(object: &Value) -> u64 {
-    let number = |at: &str| json::at(object, at).and_then(Value::as_u64);
+/// Returns the number of Pods that run the workload's current template; 0 if the controller has not yet observed the
+/// current generation.
+pub(crate) fn count_updated(workload: &Value) -> u64 {
+    let number = |at: &str| json::at(workload, at).and_then(Value::as_u64);
     if number("/status/observedGeneration") != number("/metadata/generation") {
         return 0;
     }
@@ -50,7 +49,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_share_is_rounded_up_and_sets_do_not_surge() {
+    fn rounds_percentages_up_and_never_surges_a_stateful_set() {
         let surge = |kind: &str, strategy: Value, number: u64| {
             let field = if kind == "Deployment" { "strategy" } else { "updateStrategy" };
             count_surge(&json!({"kind": kind, "spec": {field: strategy}}), number)
@@ -68,7 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn only_pods_of_the_template_of_now_are_known() {
+    fn counts_updated_pods_only_for_the_observed_generation() {
         let updated = |generation: u64, observed: u64| {
             count_updated(&json!({
                 "metadata": {"generation": generation}, "status": {"observedGeneration": observed, "updatedReplicas": 2},
