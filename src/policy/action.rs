@@ -1,28 +1,28 @@
-//! What is done about a finding, and how far a mode or a door lets that go.
+//! Defines the actions for a finding, and the modes that cap them.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::rules::Strongest;
 
-/// What is done about a finding. The order is that of strength: a cap is a minimum.
+/// The action for a finding. The variants are ordered from weakest to strongest, so `min` applies a cap.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Action {
-    /// Nothing, and it is not reported.
+    /// The finding is ignored and not reported.
     Off,
-    /// Reported only.
+    /// The finding is only reported.
     Audit,
-    /// A warning to the user.
+    /// The user gets a warning.
     Warn,
-    /// Patched where a Safe fix exists; what then still falls short follows `otherwise`.
+    /// The object is patched if a safe fix exists. A finding that remains gets the policy's `otherwise` action.
     Mutate,
-    /// Refused.
+    /// The request is denied.
     Deny,
 }
 
 impl Action {
-    /// The name in policies and outputs.
+    /// Returns the action's name in policies and in output.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -59,7 +59,7 @@ pub enum Mode {
 }
 
 impl Mode {
-    /// The name in policies and outputs.
+    /// Returns the mode's name in policies and in output.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -69,7 +69,7 @@ impl Mode {
         }
     }
 
-    /// The strongest action under this mode.
+    /// Returns the strongest action that this mode allows.
     #[must_use]
     pub fn cap(self) -> Action {
         match self {

@@ -1,5 +1,5 @@
-//! The schemas of our kinds, from the types: as the check of what users write reads them, and as structural schemas inside
-//! custom resource definitions.
+//! Generates the schemas of `RedisPolicy` and `RedisPolicyException` from the Rust types: as JSON Schema for Plimsoll's
+//! own validation, and as structural schemas for the CRDs.
 
 use std::sync::LazyLock;
 
@@ -10,7 +10,7 @@ use serde_json::{Map, Value, json};
 use super::keywords::UNTYPED;
 use super::schema::{API_VERSION, EXCEPTION, GROUP, NOUN, POLICY, RawException, RawSpec};
 
-/// What the single words of an enumeration mean, kept aside until a description is written.
+/// The schema keyword that keeps the description of each enum value until they are merged into the field's description.
 const WORDS: &str = "x-plimsoll-words";
 
 /// The schema of a policy's `spec`.
@@ -18,7 +18,7 @@ pub(crate) static POLICY_SPEC: LazyLock<Value> = LazyLock::new(of::<RawSpec>);
 /// The schema of an exception's `spec`.
 pub(crate) static EXCEPTION_SPEC: LazyLock<Value> = LazyLock::new(of::<RawException>);
 
-/// The custom resource definitions of our kinds, each with the name of its file.
+/// Returns the CRDs of `RedisPolicy` and `RedisPolicyException`, each with the name of its file.
 #[must_use]
 pub fn custom_resource_definitions() -> [(&'static str, Value); 2] {
     let policy = KindDefinition {
@@ -66,7 +66,7 @@ struct KindDefinition<'a> {
     short: &'a str,
     scope: &'a str,
     spec: &'a Value,
-    /// The fields of its status beside the conditions.
+    /// The schemas of the kind's status fields other than `conditions`.
     status: Value,
     columns: Value,
 }
@@ -107,8 +107,8 @@ impl KindDefinition<'_> {
     }
 }
 
-fn build_column(name: &str, kind: &str, path: &str, priority: u8) -> Value {
-    let mut column = json!({"name": name, "type": kind, "jsonPath": path});
+fn build_column(name: &str, column_type: &str, json_path: &str, priority: u8) -> Value {
+    let mut column = json!({"name": name, "type": column_type, "jsonPath": json_path});
     // The API server drops a priority of 0, and Argo CD would report that as drift.
     if priority > 0 {
         column["priority"] = json!(priority);
@@ -116,8 +116,8 @@ fn build_column(name: &str, kind: &str, path: &str, priority: u8) -> Value {
     column
 }
 
-fn build_condition_column(name: &str) -> Value {
-    build_column(name, "string", &format!(".status.conditions[?(@.type==\"{name}\")].status"), 0)
+fn build_condition_column(condition_type: &str) -> Value {
+    build_column(condition_type, "string", &format!(".status.conditions[?(@.type==\"{condition_type}\")].status"), 0)
 }
 
 fn build_status_schema(fields: &Value) -> Value {
@@ -153,7 +153,7 @@ fn build_status_schema(fields: &Value) -> Value {
     })
 }
 
-/// The schema of a type.
+/// Generates the simplified JSON Schema of a type, with all subschemas inlined.
 pub(crate) fn of<T: JsonSchema>() -> Value {
     let settings = SchemaSettings::draft2020_12().with(|settings| {
         settings.inline_subschemas = true;
@@ -164,14 +164,15 @@ pub(crate) fn of<T: JsonSchema>() -> Value {
     schema
 }
 
-/// Without nulls, titles and what else a reader of a schema does not need; enumerations in one list.
+/// Recursively removes null types, titles and other noise from a schema, and merges each enum into one `enum` list.
 fn tidy(schema: &mut Value) {
     match schema {
         Value::Array(items) => items.iter_mut().for_each(tidy),
         Value::Object(fields) => {
             for (key, value) in fields.iter_mut() {
                 match (key.as_str(), value) {
-                    // Its keys are names of users' fields, not words of a schema.
+                    // The keys of `properties` are field names and not schema keywords, so only the values are
+                    // simplified.
                     ("properties", Value::Object(properties)) => properties.values_mut().for_each(tidy),
                     (_, value) => tidy(value),
                 }
@@ -184,20 +185,20 @@ fn tidy(schema: &mut Value) {
 
 fn tidy_object(fields: &mut Map<String, Value>) {
     let null = json!("null");
-    let most = match fields.get("format").and_then(Value::as_str) {
+    let maximum = match fields.get("format").and_then(Value::as_str) {
         Some("uint8") => Some(u64::from(u8::MAX)),
         Some("uint16") => Some(u64::from(u16::MAX)),
         Some("uint32") => Some(u64::from(u32::MAX)),
         _ => None,
     };
-    if let (Some(most), None) = (most, fields.get("maximum")) {
-        fields.insert("maximum".to_owned(), most.into());
+    if let (Some(maximum), None) = (maximum, fields.get("maximum")) {
+        fields.insert("maximum".to_owned(), maximum.into());
     }
     if let Some(Value::Array(types)) = fields.get_mut("type") {
-        types.retain(|one| *one != null);
-        if let [one] = types.as_slice() {
-            let one = one.clone();
-            fields.insert("type".to_owned(), one);
+        types.retain(|type_name| *type_name != null);
+        if let [only_type] = types.as_slice() {
+            let only_type = only_type.clone();
+            fields.insert("type".to_owned(), only_type);
         }
     }
     fields.retain(|key, value| match key.as_str() {
@@ -209,37 +210,37 @@ fn tidy_object(fields: &mut Map<String, Value>) {
     if let Some(Value::String(description)) = fields.get_mut("description") {
         *description = description.replace('\n', " ");
     }
-    for word in ["oneOf", "anyOf"] {
-        let Some(Value::Array(mut branches)) = fields.shift_remove(word) else { continue };
+    for keyword in ["oneOf", "anyOf"] {
+        let Some(Value::Array(mut branches)) = fields.shift_remove(keyword) else { continue };
         branches.retain(|branch| branch.get("type") != Some(&null));
-        if let Some(words) = read_enum_words(&branches) {
+        if let Some(variants) = read_enum_words(&branches) {
             fields.insert("type".to_owned(), json!("string"));
-            fields.insert("enum".to_owned(), words.keys().cloned().map(Value::from).collect());
-            fields.insert(WORDS.to_owned(), Value::Object(words));
+            fields.insert("enum".to_owned(), variants.keys().cloned().map(Value::from).collect());
+            fields.insert(WORDS.to_owned(), Value::Object(variants));
         } else if let [Value::Object(only)] = branches.as_slice() {
             for (key, value) in only {
                 fields.entry(key.clone()).or_insert_with(|| value.clone());
             }
         } else {
-            fields.insert(word.to_owned(), Value::Array(branches));
+            fields.insert(keyword.to_owned(), Value::Array(branches));
         }
     }
 }
 
-/// The words of an enumeration with what they mean; nothing where the branches are something else.
+/// Maps each value of a string enum to its description; `None` if the `oneOf` or `anyOf` branches are not such an enum.
 fn read_enum_words(branches: &[Value]) -> Option<Map<String, Value>> {
-    branches.iter().map(read_word).collect::<Option<Map<_, _>>>().filter(|words| !words.is_empty())
+    branches.iter().map(read_word).collect::<Option<Map<_, _>>>().filter(|variants| !variants.is_empty())
 }
 
 fn read_word(branch: &Value) -> Option<(String, Value)> {
-    let word = branch.get("const")?.as_str()?.to_owned();
-    Some((word, branch.get("description").cloned().unwrap_or_default()))
+    let variant = branch.get("const")?.as_str()?.to_owned();
+    Some((variant, branch.get("description").cloned().unwrap_or_default()))
 }
 
-/// As the API server takes a schema: typed throughout, and where a type would have to be two, untyped.
+/// Converts a schema to the structural form that CRDs require. A field that allows several types becomes untyped.
 fn make_structural(schema: &Value) -> Value {
     let Some(fields) = schema.as_object() else { return schema.clone() };
-    if ["oneOf", "anyOf", UNTYPED].iter().any(|word| fields.contains_key(*word)) {
+    if ["oneOf", "anyOf", UNTYPED].iter().any(|keyword| fields.contains_key(*keyword)) {
         return json!({"description": build_description(fields), UNTYPED: true});
     }
     let mut result = Map::new();
@@ -253,7 +254,7 @@ fn make_structural(schema: &Value) -> Value {
             }
             "items" => drop(result.insert(key.clone(), make_structural(value))),
             "additionalProperties" if value.is_object() => drop(result.insert(key.clone(), make_structural(value))),
-            // We report mistyped names ourselves, with the nearest match.
+            // Unknown keys are preserved, so that Plimsoll can report a misspelt name and suggest the nearest match.
             NOUN => drop(result.insert(UNTYPED.to_owned(), true.into())),
             "exclusiveMinimum" => {
                 result.insert("minimum".to_owned(), value.clone());
@@ -271,8 +272,8 @@ fn make_structural(schema: &Value) -> Value {
 
 fn build_description(fields: &Map<String, Value>) -> String {
     let mut text = fields.get("description").and_then(Value::as_str).unwrap_or_default().to_owned();
-    for (word, meaning) in fields.get(WORDS).and_then(Value::as_object).into_iter().flatten() {
-        for part in [" ", word, ": ", meaning.as_str().unwrap_or_default()] {
+    for (variant, meaning) in fields.get(WORDS).and_then(Value::as_object).into_iter().flatten() {
+        for part in [" ", variant, ": ", meaning.as_str().unwrap_or_default()] {
             text.push_str(part);
         }
     }
@@ -283,15 +284,15 @@ fn build_description(fields: &Map<String, Value>) -> String {
 mod tests {
     use super::*;
 
-    /// Every field, with its path.
-    fn walk(schema: &Value, path: &str, seen: &mut Vec<(String, Value)>) {
-        seen.push((path.to_owned(), schema.clone()));
+    /// Collects the schema of every field, with the field's path.
+    fn collect_fields(schema: &Value, path: &str, fields: &mut Vec<(String, Value)>) {
+        fields.push((path.to_owned(), schema.clone()));
         for (name, field) in schema.get("properties").and_then(Value::as_object).into_iter().flatten() {
-            walk(field, &format!("{path}.{name}"), seen);
+            collect_fields(field, &format!("{path}.{name}"), fields);
         }
-        for word in ["items", "additionalProperties"] {
-            if let Some(below) = schema.get(word) {
-                walk(below, &format!("{path}[]"), seen);
+        for keyword in ["items", "additionalProperties"] {
+            if let Some(child) = schema.get(keyword) {
+                collect_fields(child, &format!("{path}[]"), fields);
             }
         }
     }
@@ -299,10 +300,10 @@ mod tests {
     #[test]
     fn every_field_is_described_and_typed() {
         for (file, definition) in custom_resource_definitions() {
-            let mut seen = Vec::new();
-            walk(&definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"], "", &mut seen);
-            assert!(seen.len() > 10, "{file}");
-            for (path, field) in seen {
+            let mut fields = Vec::new();
+            collect_fields(&definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"], "", &mut fields);
+            assert!(fields.len() > 10, "{file}");
+            for (path, field) in fields {
                 let typed = field["type"].is_string() || field[UNTYPED] == true;
                 assert!(typed, "{file} {path}: {field}");
                 let described = field["description"].is_string() || path.is_empty() || path.ends_with("[]");
@@ -314,7 +315,7 @@ mod tests {
     }
 
     #[test]
-    fn words_are_listed_and_explained() {
+    fn lists_and_describes_enum_values() {
         let mode = make_structural(&POLICY_SPEC["properties"]["mode"]);
         assert_eq!(mode["enum"], json!(["observe", "warn", "enforce"]));
         assert!(mode["description"].as_str().unwrap().contains("enforce: As written."), "{mode}");

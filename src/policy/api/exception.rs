@@ -1,4 +1,4 @@
-//! From what users write to exceptions that can count. What could never let anything through is an error.
+//! Parses and validates a `RedisPolicyException`. An exception that could never match a finding is an error.
 
 use jiff::Timestamp;
 use serde_json::Value;
@@ -11,7 +11,7 @@ use crate::policy::exception::{Exception, parse_end};
 use crate::rules;
 use crate::yaml::{Diagnostic, Path, hint};
 
-/// One exception.
+/// Parses a `RedisPolicyException` object, or returns all of its errors.
 pub(crate) fn exception(object: &Value) -> Result<Exception, Vec<Diagnostic>> {
     let mut errors = Vec::new();
     head(object, EXCEPTION, &mut errors)?;
@@ -21,15 +21,15 @@ pub(crate) fn exception(object: &Value) -> Result<Exception, Vec<Diagnostic>> {
     let Some(raw) = raw else { return Err(errors) };
     check_workload(&raw.workload, &spec.key("workload"), &mut errors);
     for (index, id) in raw.rules.iter().enumerate() {
-        if let Some(what) = wrong_rule(id) {
-            errors.push(Diagnostic::new(spec.key("rules").index(index), what));
+        if let Some(message) = wrong_rule(id) {
+            errors.push(Diagnostic::new(spec.key("rules").index(index), message));
         }
     }
     let expires = parse_end(&raw.expires);
     if expires.is_none() {
         let example = if raw.expires.contains(':') { "2027-03-01T14:00:00Z" } else { "2027-03-01" };
-        let what = format!("`{}` is not a date; write it as {example}", raw.expires);
-        errors.push(Diagnostic::new(spec.key("expires"), what));
+        let message = format!("`{}` is not a date; write it as {example}", raw.expires);
+        errors.push(Diagnostic::new(spec.key("expires"), message));
     }
     match expires {
         Some(expires) if errors.is_empty() => Ok(Exception {
@@ -50,59 +50,67 @@ pub(crate) fn exception(object: &Value) -> Result<Exception, Vec<Diagnostic>> {
     }
 }
 
-/// The error of an exception that has the name of another one in the same files.
-pub(crate) fn twice<'a>(mut others: impl Iterator<Item = &'a Exception>, one: &Exception) -> Option<Diagnostic> {
-    let is_twice = others.any(|other| (&other.namespace, &other.name) == (&one.namespace, &one.name));
-    let what = format!("there are two exceptions {}/{}; only one of them can be in a cluster", one.namespace, one.name);
-    is_twice.then(|| Diagnostic::new(Path::root("metadata").key("name"), what))
+/// Returns an error if `exception` has the same namespace and name as one of `others`.
+pub(crate) fn twice<'a>(mut others: impl Iterator<Item = &'a Exception>, exception: &Exception) -> Option<Diagnostic> {
+    let is_duplicate = others.any(|other| (&other.namespace, &other.name) == (&exception.namespace, &exception.name));
+    let message = format!(
+        "there are two exceptions {}/{}; only one of them can be in a cluster",
+        exception.namespace, exception.name
+    );
+    is_duplicate.then(|| Diagnostic::new(Path::root("metadata").key("name"), message))
 }
 
-/// What no workload that we judge can be called.
-fn check_workload(raw: &RawWorkload, at: &Path, errors: &mut Vec<Diagnostic>) {
-    let mut refuse = |field: &str, what: String| errors.push(Diagnostic::new(at.key(field), what));
-    let kind = &raw.kind;
-    // Several projects have a kind `Redis` or `Rollout`.
-    let is_another =
-        |known: &Kind| known.is_optional() && !known.is_of(&raw.api_version) && is_custom(&raw.api_version);
-    match Kind::named_in(kind, &raw.api_version).filter(|known| !is_another(known)) {
+/// Reports the fields of an exception's `spec.workload` that can't match any workload which Plimsoll checks.
+fn check_workload(workload: &RawWorkload, at: &Path, errors: &mut Vec<Diagnostic>) {
+    let mut refuse = |field: &str, message: String| errors.push(Diagnostic::new(at.key(field), message));
+    let kind = &workload.kind;
+    // Several projects define a kind `Redis` or `Rollout`, so a custom kind from another API group is not an error.
+    let is_other_project =
+        |known: &Kind| known.is_optional() && !known.is_of(&workload.api_version) && is_custom(&workload.api_version);
+    match Kind::named_in(kind, &workload.api_version).filter(|known| !is_other_project(known)) {
         Some(known) => {
             if known.name != kind {
                 refuse("kind", format!("`{kind}` is not a kind; write {}", known.name));
             }
-            if !known.is_of(&raw.api_version) {
-                let (found, right) = (&raw.api_version, known.api_version);
+            if !known.is_of(&workload.api_version) {
+                let (found, right) = (&workload.api_version, known.api_version);
                 refuse("apiVersion", format!("a {} is of `{right}`, not of `{found}`; write {right}", known.name));
             }
         }
-        None if matches!(raw.api_version.as_str(), "v1" | "apps/v1") => {
+        None if matches!(workload.api_version.as_str(), "v1" | "apps/v1") => {
             let names: Vec<&str> = Kind::workloads().filter(|kind| !kind.is_optional()).map(|kind| kind.name).collect();
             refuse("kind", format!("`{kind}` is not a kind of workload that Plimsoll checks{}", hint(kind, &names)));
         }
         None => {}
     }
-    if !is_label(&raw.namespace) {
-        refuse("namespace", format!("`{}` is not a valid name of a namespace; write one whole name", raw.namespace));
+    if !is_label(&workload.namespace) {
+        refuse(
+            "namespace",
+            format!("`{}` is not a valid name of a namespace; write one whole name", workload.namespace),
+        );
     }
-    if !is_subdomain(&raw.name) {
+    if !is_subdomain(&workload.name) {
         let kind = Kind::named(kind).map_or(kind.as_str(), |known| known.name);
-        refuse("name", format!("`{}` is not a valid name of a {kind}; write one whole name", raw.name));
+        refuse("name", format!("`{}` is not a valid name of a {kind}; write one whole name", workload.name));
     }
 }
 
-/// Why an exception can't let through the findings of this rule.
-fn wrong_rule(id: &str) -> Option<String> {
-    let Some(custom) = id.strip_prefix("custom/") else { return rules::entry(id).is_none().then(|| no_rule(id)) };
+/// Returns the reason why an exception can't apply to this rule; `None` if it can.
+fn wrong_rule(rule_id: &str) -> Option<String> {
+    let Some(custom) = rule_id.strip_prefix("custom/") else {
+        return rules::entry(rule_id).is_none().then(|| no_rule(rule_id));
+    };
     let is_whole = custom.split_once('/').is_some_and(|(policy, name)| is_subdomain(policy) && is_rule_name(name));
-    (!is_whole).then(|| format!("`{id}` names no custom rule; write custom/POLICY/NAME with both names whole"))
+    (!is_whole).then(|| format!("`{rule_id}` names no custom rule; write custom/POLICY/NAME with both names whole"))
 }
 
-fn no_rule(id: &str) -> String {
-    if rules::notice(id).is_some() {
-        return format!("`{id}` is reported and never denied, so no exception applies to it");
+fn no_rule(rule_id: &str) -> String {
+    if rules::notice(rule_id).is_some() {
+        return format!("`{rule_id}` is reported and never denied, so no exception applies to it");
     }
-    let custom = if id.contains('*') { "" } else { "; a custom rule is written custom/POLICY/NAME" };
+    let custom = if rule_id.contains('*') { "" } else { "; a custom rule is written custom/POLICY/NAME" };
     let ids: Vec<&str> = rules::entries().map(|entry| entry.info.id).collect();
-    let near = hint(id, &ids);
-    let more = if near.is_empty() { custom } else { near.as_str() };
-    format!("there is no rule `{id}`{more} (`plimsoll rules` lists them)")
+    let suggestion = hint(rule_id, &ids);
+    let more = if suggestion.is_empty() { custom } else { suggestion.as_str() };
+    format!("there is no rule `{rule_id}`{more} (`plimsoll rules` lists them)")
 }

@@ -1,4 +1,4 @@
-//! Policies and exceptions from files. Everything that is wrong with all files is found in one pass, each with its place.
+//! Loads policies and exceptions from files. All errors in all files are reported in one pass, each with its place.
 
 use serde_json::Value;
 
@@ -12,20 +12,20 @@ use crate::policy::exception::Exception;
 use crate::policy::model::Policy;
 use crate::yaml::{Diagnostic, Diagnostics, Document, Path, hint, read_documents};
 
-/// What files hold.
+/// The policies and exceptions that were read from files.
 #[derive(Debug, Default)]
 pub(crate) struct Loaded {
     pub(crate) policies: Vec<Policy>,
-    /// Where each policy is.
+    /// The YAML document of each policy, in the order of `policies`.
     pub(crate) policy_places: Vec<Document>,
     pub(crate) exceptions: Vec<Exception>,
-    /// Where each exception is.
+    /// The YAML document of each exception, in the order of `exceptions`.
     pub(crate) places: Vec<Document>,
-    /// Values that are written and do not count.
+    /// Notes about values in the files that have no effect.
     pub(crate) notes: Vec<Diagnostic>,
 }
 
-/// All policies and exceptions of files: each is a name to quote and its text.
+/// Reads all policies and exceptions from `files`, each of which is a file name for messages and the file's text.
 pub(crate) fn read_policies(defaults: &Defaults, files: &[(String, String)]) -> Result<Loaded, Diagnostics> {
     let (mut loaded, mut errors) = (Loaded::default(), Vec::new());
     for (file, text) in files {
@@ -34,24 +34,24 @@ pub(crate) fn read_policies(defaults: &Defaults, files: &[(String, String)]) -> 
             errors.push(Diagnostic::of_file(file, format!("holds no {POLICY}")));
         }
         loaded.notes.extend(documents.notes);
-        let mut found = documents.errors;
+        let mut file_errors = documents.errors;
         for document in documents.objects {
-            found.extend(loaded.add(defaults, document));
+            file_errors.extend(loaded.add(defaults, document));
         }
-        found.sort_by_key(|error| error.span.map(|span| span.start.line));
-        errors.extend(found);
+        file_errors.sort_by_key(|error| error.span.map(|span| span.start.line));
+        errors.extend(file_errors);
     }
     if errors.is_empty() { Ok(loaded) } else { Err(Diagnostics(errors)) }
 }
 
 impl Loaded {
-    /// Adds the policy or exception of a document, or says what is wrong with it.
+    /// Adds the policy or exception in a YAML document, and returns the document's errors.
     fn add(&mut self, defaults: &Defaults, document: Document) -> Vec<Diagnostic> {
         let mut errors = document.misread.clone();
         let misread: Vec<Path> = errors.iter().map(|error| error.path.clone()).collect();
-        // Errors that follow from a misread value are not reported separately.
-        let found = self.read(defaults, &document.value).into_iter();
-        errors.extend(found.filter(|error| !misread.contains(&error.path.in_text().0)));
+        // Errors that only follow from a value which YAML misread are not reported separately.
+        let object_errors = self.read(defaults, &document.value).into_iter();
+        errors.extend(object_errors.filter(|error| !misread.contains(&error.path.in_text().0)));
         let errors = document.with_spans(errors);
         if self.exceptions.len() > self.places.len() {
             self.places.push(document);
@@ -72,7 +72,7 @@ impl Loaded {
                     Some(error) => errors.push(error),
                     None => self.exceptions.push(exception),
                 },
-                Err(found) => errors.extend(found),
+                Err(parse_errors) => errors.extend(parse_errors),
             }
             return errors;
         }
@@ -81,7 +81,7 @@ impl Loaded {
                 Some(error) => errors.push(error),
                 None => self.policies.push(policy),
             },
-            Err(found) => errors.extend(found),
+            Err(parse_errors) => errors.extend(parse_errors),
         }
         errors
     }

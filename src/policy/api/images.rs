@@ -1,4 +1,4 @@
-//! `spec.images`: private images and mirrors, and the public images that they behave as.
+//! Implements a policy's `spec.images`, which maps private images and mirrors to the public images that they behave as.
 
 use std::fmt;
 use std::str::FromStr;
@@ -10,7 +10,7 @@ use crate::kubernetes::shell_word;
 use crate::workload::{is_known_image, split_image};
 use crate::yaml::{Diagnostic, Path};
 
-/// Entries of one policy. Each is tried on every container of a request.
+/// The maximum number of `spec.images` entries in a policy, because each is tried on every container of a request.
 pub(super) const MAX_IMAGES: usize = 64;
 
 /// The longest image reference that is matched: a name of 255 characters with a tag and a digest.
@@ -31,7 +31,7 @@ pub(crate) struct ImageAlias {
 }
 
 impl ImageAlias {
-    /// The public image for a private one; `None` if the pattern does not match.
+    /// Returns the public image that a private image behaves as; `None` if the pattern does not match.
     pub(crate) fn resolve(&self, image: &str) -> Option<String> {
         if image.len() > MAX_REFERENCE {
             return None;
@@ -47,13 +47,14 @@ impl ImageAlias {
         })
     }
 
-    /// Returns the entry, or its first mistake.
+    /// Returns the alias if it is valid, and otherwise the message of its first error.
     pub(crate) fn checked(self) -> Result<Self, String> {
-        let of_pattern = self.find_pattern_error().map(|error| format!("`{}`: {error}", self.pattern.escape_debug()));
-        of_pattern.or_else(|| self.find_like_error()).map_or(Ok(self), Err)
+        let pattern_error =
+            self.find_pattern_error().map(|error| format!("`{}`: {error}", self.pattern.escape_debug()));
+        pattern_error.or_else(|| self.find_like_error()).map_or(Ok(self), Err)
     }
 
-    /// Returns the option that gives this entry to a command.
+    /// Formats the alias as an `--image-like` option for a command line.
     pub(crate) fn to_option(&self) -> String {
         format!("--image-like {}", shell_word(&self.to_string()))
     }
@@ -84,7 +85,7 @@ impl ImageAlias {
     }
 }
 
-/// Reads `IMAGE=PUBLIC`, the value of `--image-like`.
+/// Parses `IMAGE=PUBLIC`, the value of `--image-like`.
 impl FromStr for ImageAlias {
     type Err = String;
 
@@ -101,22 +102,23 @@ impl fmt::Display for ImageAlias {
     }
 }
 
-/// Checks what the schema can't.
+/// Reports the errors in `spec.images` that the schema can't detect: bad or repeated patterns, and unknown images.
 pub(super) fn check_images(images: &[ImageAlias], at: &Path, diagnostics: &mut Vec<Diagnostic>) {
     for (index, alias) in images.iter().enumerate() {
         let is_repeated = images.iter().take(index).any(|earlier| earlier.pattern == alias.pattern);
         let repeated = is_repeated.then(|| "is in an earlier entry too, and the first match counts".to_owned());
-        for (field, what) in [("match", alias.find_pattern_error().or(repeated)), ("like", alias.find_like_error())] {
-            diagnostics.extend(what.map(|what| Diagnostic::new(at.index(index).key(field), what)));
+        for (field, message) in [("match", alias.find_pattern_error().or(repeated)), ("like", alias.find_like_error())]
+        {
+            diagnostics.extend(message.map(|message| Diagnostic::new(at.index(index).key(field), message)));
         }
     }
 }
 
-fn is_in_references(letter: char) -> bool {
-    letter.is_ascii_alphanumeric() || "._-/:@".contains(letter)
+fn is_in_references(character: char) -> bool {
+    character.is_ascii_alphanumeric() || "._-/:@".contains(character)
 }
 
-/// Whether the whole text matches a pattern in which `*` is any text.
+/// Returns true if the whole text matches a pattern in which `*` stands for any text.
 fn matches_pattern(pattern: &str, text: &str) -> bool {
     let mut parts = pattern.split('*');
     let Some(mut rest) = parts.next().and_then(|first| text.strip_prefix(first)) else { return false };
@@ -155,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn errors_say_what_to_write() {
+    fn explains_each_invalid_alias() {
         for (pattern, like, expected) in [
             ("r.example/*", "redis", "would take images of any name"),
             ("*", "redis", "would take images of any name"),
@@ -169,7 +171,10 @@ mod tests {
         ] {
             let mut diagnostics = Vec::new();
             check_images(&[alias(pattern, like)], &Path::root("images"), &mut diagnostics);
-            assert!(matches!(&diagnostics[..], [one] if one.message.contains(expected)), "{pattern}: {diagnostics:?}");
+            assert!(
+                matches!(&diagnostics[..], [diagnostic] if diagnostic.message.contains(expected)),
+                "{pattern}: {diagnostics:?}"
+            );
         }
     }
 

@@ -1,4 +1,4 @@
-//! Words of Kubernetes' structural schemas that our types say themselves.
+//! The keywords of Kubernetes' structural schemas that Plimsoll's types put into their own schemas.
 
-/// What makes a field untyped for the API server, also where its schema has a type for us.
+/// The keyword that makes the API server treat a field as untyped, even if Plimsoll's own schema gives it a type.
 pub(crate) const UNTYPED: &str = "x-kubernetes-preserve-unknown-fields";

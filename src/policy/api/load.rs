@@ -1,4 +1,4 @@
-//! Builds a policy from what its author wrote. All errors are found in one pass, each with its place.
+//! Builds a `Policy` from a `RedisPolicy` object. All errors are reported in one pass, each with its place.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -26,12 +26,12 @@ pub(crate) fn profile(name: &str, ruleset: Option<Ruleset>) -> Result<Policy, Di
     Ok(policy)
 }
 
-/// Loads a shipped profile with the full action of every rule.
+/// Loads a shipped profile without capping the actions of rules that are newer than a ruleset.
 fn uncapped_profile(name: &str) -> Result<Policy, Diagnostics> {
     let text = PROFILES.iter().find(|(profile, _)| *profile == name).map(|(_, text)| *text);
     let Some(text) = text else {
-        let what = format!("`{name}` does not exist; write one of {}", ALL_PROFILE_NAMES.join(", "));
-        return Err(Diagnostic::of_file("profile", what).into());
+        let message = format!("`{name}` does not exist; write one of {}", ALL_PROFILE_NAMES.join(", "));
+        return Err(Diagnostic::of_file("profile", message).into());
     };
     let file = format!("policies/{name}.yaml");
     let documents = yaml::read_documents(&file, text);
@@ -43,23 +43,23 @@ fn uncapped_profile(name: &str) -> Result<Policy, Diagnostics> {
     policy.ok_or_else(|| Diagnostics(document.with_spans(diagnostics)))
 }
 
-/// The error of a policy that has the priority, or the name, of another.
+/// Returns an error if `policy` has the same name or priority as one of `others`.
 pub(crate) fn clash<'a>(mut others: impl Iterator<Item = &'a Policy>, policy: &Policy) -> Option<Diagnostic> {
     others.find_map(|other| {
         let spec = Path::root("spec");
         if other.name == policy.name {
-            let what = format!("there are two policies of the name {}", policy.name);
-            return Some(Diagnostic::new(Path::root("metadata").key("name"), what));
+            let message = format!("there are two policies of the name {}", policy.name);
+            return Some(Diagnostic::new(Path::root("metadata").key("name"), message));
         }
-        let what = format!(
+        let message = format!(
             "policies {} and {} both have priority {}; the highest matching one wins whole, so give each its own",
             other.name, policy.name, policy.priority
         );
-        (other.priority == policy.priority).then(|| Diagnostic::new(spec.key("priority"), what))
+        (other.priority == policy.priority).then(|| Diagnostic::new(spec.key("priority"), message))
     })
 }
 
-/// One policy.
+/// Parses a `RedisPolicy` object, or returns all of its errors.
 pub(crate) fn policy(object: &Value) -> Result<Policy, Vec<Diagnostic>> {
     let mut diagnostics = Vec::new();
     head(object, POLICY, &mut diagnostics)?;
@@ -67,14 +67,14 @@ pub(crate) fn policy(object: &Value) -> Result<Policy, Vec<Diagnostic>> {
     if diagnostics.is_empty() { policy.ok_or(diagnostics) } else { Err(diagnostics) }
 }
 
-/// The policy that `object` writes over `base`, or over the profile that it extends.
+/// Builds a policy by applying the spec of `object` on top of `base`, or on top of the profile that the spec extends.
 fn build(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diagnostic>) -> Option<Policy> {
     let is_profile = base.is_some();
-    // Building the schema takes longer than most runs do. A test holds the shipped profiles against it.
+    // Shipped profiles skip validation, because building the schema takes longer than most runs. A test validates them.
     let schema = if is_profile { &Value::Null } else { &*POLICY_SPEC };
     let spec: RawSpec = read(object, schema, diagnostics)?;
     let at = Path::root("spec");
-    let named: Vec<String> = spec.rules.keys().cloned().collect();
+    let listed_rule_ids: Vec<String> = spec.rules.keys().cloned().collect();
     let base = match (base, spec.extends) {
         (Some(base), None) => base,
         (_, extends) => match uncapped_profile(extends.unwrap_or(Profile::Baseline).name()) {
@@ -121,7 +121,7 @@ fn build(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diagnostic>
     policy.custom = custom_rules::load(&policy.name, &spec.custom_rules, &at.key("customRules"), diagnostics);
     match spec.ruleset.as_deref().map(str::parse).transpose() {
         Ok(_) if is_profile => {}
-        Ok(ruleset) => policy.cap_new_rules(ruleset, &named),
+        Ok(ruleset) => policy.cap_new_rules(ruleset, &listed_rule_ids),
         Err(error) => diagnostics.push(Diagnostic::new(at.key("ruleset"), format!("{error}"))),
     }
     Some(policy)
@@ -145,23 +145,23 @@ fn digest_spec(object: &Value) -> String {
 
 fn check_spec(spec: &RawSpec, at: &Path, diagnostics: &mut Vec<Diagnostic>) {
     spec.matches.check(&at.key("match"), diagnostics);
-    let homes = at.key("exceptions").key("namespaces");
-    check_namespaces(&spec.exceptions.namespaces, "name each: there is no pattern", &homes, diagnostics);
+    let namespaces_path = at.key("exceptions").key("namespaces");
+    check_namespaces(&spec.exceptions.namespaces, "name each: there is no pattern", &namespaces_path, diagnostics);
     check_images(&spec.images, &at.key("images"), diagnostics);
     check_users(&spec.exempt_users, &at.key("exemptUsers"), diagnostics);
     diagnostics.extend(check_write_to(spec.write_to, spec.delivery));
 }
 
 fn check_write_to(write_to: Option<WriteTo>, delivery: Option<DeliveryMode>) -> Option<Diagnostic> {
-    let what =
+    let message =
         "`configmap` changes your ConfigMaps, which is the drift that `writeTo: pods` avoids; remove one of them";
     let is_drift = write_to == Some(WriteTo::Pods) && delivery == Some(DeliveryMode::ConfigMap);
-    is_drift.then(|| Diagnostic::new(Path::root("spec").key("delivery"), what.to_owned()))
+    is_drift.then(|| Diagnostic::new(Path::root("spec").key("delivery"), message.to_owned()))
 }
 
-fn no_rule(id: &str) -> String {
+fn no_rule(rule_id: &str) -> String {
     let ids: Vec<&str> = rules::entries().map(|entry| entry.info.id).collect();
-    format!("there is no rule `{id}`{} (`plimsoll rules` lists them)", hint(id, &ids))
+    format!("there is no rule `{rule_id}`{} (`plimsoll rules` lists them)", hint(rule_id, &ids))
 }
 
 fn build_writes(raw: &RawMaxmemory, base: Writes) -> Writes {
@@ -185,13 +185,13 @@ fn build_derivation(raw: &RawMaxmemory, base: Derivation, writes: Writes) -> Der
     .resilient(raw.derive.map_or(base.is_resilient(), |derive| derive == Derive::Resilient))
 }
 
-/// What the name of each service account begins with.
+/// The prefix of every service account's user name.
 const SERVICE_ACCOUNTS: &str = "system:serviceaccount:";
 
 fn check_users(users: &[String], at: &Path, diagnostics: &mut Vec<Diagnostic>) {
     for (index, user) in users.iter().enumerate() {
         let stem = user.strip_suffix('*').unwrap_or(user);
-        let what = if user == "*" {
+        let message = if user == "*" {
             "`*` would exempt everybody; use mode: observe for that"
         } else if stem != user && SERVICE_ACCOUNTS.starts_with(stem) && !stem.is_empty() {
             "would exempt all service accounts; name a namespace: system:serviceaccount:backup:*"
@@ -202,11 +202,12 @@ fn check_users(users: &[String], at: &Path, diagnostics: &mut Vec<Diagnostic>) {
         } else {
             continue;
         };
-        diagnostics.push(Diagnostic::new(at.index(index), what.to_owned()));
+        diagnostics.push(Diagnostic::new(at.index(index), message.to_owned()));
     }
 }
 
-/// Sets what is written of a rule; the rest stays the profile's. An action stands for all severities but those written.
+/// Applies one entry of `spec.rules` to the policy; unset fields keep the profile's values. An `action` applies to all
+/// severities except those that the entry lists.
 fn set_rule(policy: &mut Policy, entry: &rules::Entry, rule: RawRule, at: &Path) -> Vec<Diagnostic> {
     let mut diagnostics = Vec::new();
     let profile = policy.rules.get(entry.info.id);
@@ -214,15 +215,15 @@ fn set_rule(policy: &mut Policy, entry: &rules::Entry, rule: RawRule, at: &Path)
     let inherited = inherited.unwrap_or(Response { action: Action::Audit, otherwise: Action::Audit });
     let fallback = if inherited.action == Action::Mutate { inherited.otherwise } else { Action::Warn };
     let response = build_response(rule.action.unwrap_or(inherited.action), rule.otherwise, fallback);
-    let action = if rule.is_short { at.clone() } else { at.key("action") };
-    diagnostics.extend(rule.action.and_then(|written| without_fix(entry.info, written, &action)));
+    let action_path = if rule.is_short { at.clone() } else { at.key("action") };
+    diagnostics.extend(rule.action.and_then(|written| without_fix(entry.info, written, &action_path)));
     diagnostics.extend(rule.otherwise.and_then(|_| check_unused_otherwise(response.action, &at.key("otherwise"))));
     let kept = profile.filter(|_| rule.action.is_none()).map(|setting| setting.severities.clone());
     let mut severities = kept.unwrap_or_default();
     severities.extend(rule.severities.into_iter().map(|(severity, raw)| {
         let at = at.key("severities").key(severity.name());
-        let action = if raw.is_short { at.clone() } else { at.key("action") };
-        diagnostics.extend(without_fix(entry.info, raw.action, &action));
+        let action_path = if raw.is_short { at.clone() } else { at.key("action") };
+        diagnostics.extend(without_fix(entry.info, raw.action, &action_path));
         diagnostics.extend(raw.otherwise.and_then(|_| check_unused_otherwise(raw.action, &at.key("otherwise"))));
         (severity, build_response(raw.action, raw.otherwise, Action::Warn))
     }));
@@ -240,23 +241,23 @@ fn set_rule(policy: &mut Policy, entry: &rules::Entry, rule: RawRule, at: &Path)
     diagnostics
 }
 
-/// The response of an action: only a mutation may come to something else.
+/// Combines an action with its `otherwise` action, which only `mutate` can have and which defaults to `fallback`.
 fn build_response(action: Action, otherwise: Option<Action>, fallback: Action) -> Response {
     let otherwise = if action == Action::Mutate { otherwise.unwrap_or(fallback) } else { action };
     Response { action, otherwise }
 }
 
-/// `mutate` where there is no fix that is safe to apply.
-fn without_fix(info: &RuleInfo, written: Action, at: &Path) -> Option<Diagnostic> {
-    let what = format!("{} has no safe fix, so nothing can be mutated; write deny, warn, audit or off", info.id);
-    (written == Action::Mutate && !info.fix.is_ever_safe()).then(|| Diagnostic::new(at.clone(), what))
+/// Returns an error if the action is `mutate` and the rule never has a safe fix.
+fn without_fix(info: &RuleInfo, action: Action, at: &Path) -> Option<Diagnostic> {
+    let message = format!("{} has no safe fix, so nothing can be mutated; write deny, warn, audit or off", info.id);
+    (action == Action::Mutate && !info.fix.is_ever_safe()).then(|| Diagnostic::new(at.clone(), message))
 }
 
-/// `otherwise` beside an action, written or inherited, that leaves nothing to it.
+/// Returns an error for an `otherwise` that has no effect, because the written or inherited action is not `mutate`.
 fn check_unused_otherwise(action: Action, at: &Path) -> Option<Diagnostic> {
-    let what = format!(
+    let message = format!(
         "is for what `mutate` can't fix, and the action here is {}; leave it out, or write action: mutate",
         action.name()
     );
-    (action != Action::Mutate).then(|| Diagnostic::new(at.clone(), what))
+    (action != Action::Mutate).then(|| Diagnostic::new(at.clone(), message))
 }

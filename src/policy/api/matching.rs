@@ -1,4 +1,4 @@
-//! Which workloads a policy is for: namespaces, labels of namespaces and workloads, flavours, topologies.
+//! Implements a policy's `spec.match`, which selects workloads by namespace, labels, flavour and topology.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -15,10 +15,10 @@ use crate::yaml::{Diagnostic, Path};
 /// Labels of an object.
 pub type Labels = BTreeMap<String, String>;
 
-/// The label that every namespace carries: its own name.
+/// The label that Kubernetes sets on every namespace to the namespace's name.
 const NAMESPACE_NAME: &str = "kubernetes.io/metadata.name";
 
-/// What is known of what a policy is looked for. What is not known meets no condition on it.
+/// The namespace and workload for which a policy is selected. If the workload is unknown, no condition on it matches.
 #[derive(Debug, Clone)]
 pub struct Target {
     namespace: String,
@@ -26,34 +26,34 @@ pub struct Target {
 }
 
 impl Target {
-    /// The labels of its namespace. Of one that is not among the known ones we know the one label that all carry.
-    pub(crate) fn namespace_labels<'a>(&self, known: &'a BTreeMap<String, Labels>) -> Cow<'a, Labels> {
-        match known.get(&self.namespace) {
+    /// Returns the labels of the target's namespace. An unknown namespace gets only `kubernetes.io/metadata.name`.
+    pub(crate) fn namespace_labels<'a>(&self, labels_by_namespace: &'a BTreeMap<String, Labels>) -> Cow<'a, Labels> {
+        match labels_by_namespace.get(&self.namespace) {
             Some(labels) => Cow::Borrowed(labels),
             None => Cow::Owned(Labels::from([(NAMESPACE_NAME.to_owned(), self.namespace.clone())])),
         }
     }
 
-    /// Whether the labels of its namespace are among the known ones.
-    pub(crate) fn is_labelled(&self, known: &BTreeMap<String, Labels>) -> bool {
-        known.contains_key(&self.namespace)
+    /// Returns true if the labels of the target's namespace are known.
+    pub(crate) fn is_labelled(&self, labels_by_namespace: &BTreeMap<String, Labels>) -> bool {
+        labels_by_namespace.contains_key(&self.namespace)
     }
 
-    /// A workload; `object` is the object that it was read from.
+    /// Creates the target for a workload; `object` is the manifest that the workload was read from.
     #[must_use]
     pub fn workload(workload: &Workload, object: &Value) -> Self {
         let known = (labels_of(object), workload.flavour, workload.topology);
         Self { namespace: workload.object.namespace.clone(), workload: Some(known) }
     }
 
-    /// A namespace, where no workload is known.
+    /// Creates the target for a namespace, if no workload is known.
     #[must_use]
     pub fn namespace(name: &str) -> Self {
         Self { namespace: name.to_owned(), workload: None }
     }
 }
 
-/// The labels of an object.
+/// Returns the `metadata.labels` of an object.
 #[must_use]
 pub fn labels_of(object: &Value) -> Labels {
     let labels = json::at(object, "/metadata/labels").and_then(Value::as_object);
@@ -101,7 +101,7 @@ pub(crate) struct Expression {
     values: Vec<String>,
 }
 
-/// Who made a manifest, by the name of its flavour.
+/// A flavour in `spec.match.flavours`: the chart or image family that a manifest comes from, such as `bitnami`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct RawFlavour(Flavour);
 
@@ -166,26 +166,25 @@ impl Selector {
 
     fn matches(&self, labels: &Labels) -> bool {
         self.match_labels.iter().all(|(key, value)| labels.get(key) == Some(value))
-            && self
-                .match_expressions
-                .iter()
-                .all(|one| one.operator.holds(labels.get(&one.key).map(String::as_str), &one.values))
+            && self.match_expressions.iter().all(|requirement| {
+                requirement.operator.holds(labels.get(&requirement.key).map(String::as_str), &requirement.values)
+            })
     }
 
-    /// Returns true if a label that this one demands breaks a condition of the other.
+    /// Returns true if a label in this selector's `matchLabels` violates `other`, so that no object can match both.
     fn excludes(&self, other: &Self) -> bool {
         self.match_labels.iter().any(|(key, value)| {
-            let mut conditions = other.match_expressions.iter().filter(|one| one.key == *key);
+            let mut conditions = other.match_expressions.iter().filter(|requirement| requirement.key == *key);
             other.match_labels.get(key).is_some_and(|wanted| wanted != value)
-                || conditions.any(|one| !one.operator.holds(Some(value.as_str()), &one.values))
+                || conditions.any(|requirement| !requirement.operator.holds(Some(value.as_str()), &requirement.values))
         })
     }
 
     fn check(&self, at: &Path, diagnostics: &mut Vec<Diagnostic>) {
         for (key, value) in &self.match_labels {
             if !is_label_value(value) {
-                let what = format!("`{value}` is not a valid label value, so nothing would match");
-                diagnostics.push(Diagnostic::new(at.key("matchLabels").key(key), what));
+                let message = format!("`{value}` is not a valid label value, so nothing would match");
+                diagnostics.push(Diagnostic::new(at.key("matchLabels").key(key), message));
             }
         }
         for (index, expression) in self.match_expressions.iter().enumerate() {
@@ -201,30 +200,39 @@ impl Selector {
 }
 
 impl RawMatch {
-    /// Whether a policy with this is for `target`; `namespace` are the labels of its namespace.
-    pub(crate) fn matches(&self, target: &Target, namespace: &Labels) -> bool {
-        self.names(target) && self.namespace_selector.matches(namespace) && self.matches_workload(target)
+    /// Returns true if `target` meets all conditions of this `spec.match`.
+    pub(crate) fn matches(&self, target: &Target, namespace_labels: &Labels) -> bool {
+        self.names(target) && self.namespace_selector.matches(namespace_labels) && self.matches_workload(target)
     }
 
-    /// Returns true if its conditions on the namespace hold.
-    pub(crate) fn matches_namespace(&self, target: &Target, namespace: &Labels) -> bool {
-        self.names(target) && self.namespace_selector.matches(namespace)
+    /// Returns true if `target` meets the conditions on the namespace's name and labels.
+    pub(crate) fn matches_namespace(&self, target: &Target, namespace_labels: &Labels) -> bool {
+        self.names(target) && self.namespace_selector.matches(namespace_labels)
     }
 
-    /// Like [`Self::matches`], whatever the labels of its namespace.
+    /// Returns true if `target` meets all conditions except `namespaceSelector`.
     pub(crate) fn matches_but_for_labels(&self, target: &Target) -> bool {
         self.names(target) && self.matches_workload(target)
     }
 
-    /// Whether the conditions hold that need no model: all but flavours and topologies.
-    pub(crate) fn matches_before_reading(&self, target: &Target, namespace: &Labels, labels: &Labels) -> bool {
-        self.names(target) && self.namespace_selector.matches(namespace) && self.selector.matches(labels)
+    /// Returns true if `target` meets the conditions that need no model, which are all but `flavours` and `topologies`.
+    pub(crate) fn matches_before_reading(
+        &self,
+        target: &Target,
+        namespace_labels: &Labels,
+        workload_labels: &Labels,
+    ) -> bool {
+        self.names(target)
+            && self.namespace_selector.matches(namespace_labels)
+            && self.selector.matches(workload_labels)
     }
 
-    /// Returns the namespaces in which a workload may match both, which is empty for any; `None` if no workload can.
+    /// Returns the namespaces in which a workload could match both policies (empty means all); `None` if no workload
+    /// can.
     pub(crate) fn find_overlap(&self, other: &Self) -> Option<Vec<String>> {
-        for (one, another) in [(self, other), (other, self)] {
-            if one.selector.excludes(&another.selector) || one.namespace_selector.excludes(&another.namespace_selector)
+        for (first, second) in [(self, other), (other, self)] {
+            if first.selector.excludes(&second.selector)
+                || first.namespace_selector.excludes(&second.namespace_selector)
             {
                 return None;
             }
@@ -234,7 +242,7 @@ impl RawMatch {
         intersect(&self.namespaces, &other.namespaces)
     }
 
-    /// Whether it has a condition on the model.
+    /// Returns true if there is a condition on the flavour or topology, which needs the workload's model.
     pub(crate) fn needs_model(&self) -> bool {
         !self.flavours.is_empty() || !self.topologies.is_empty()
     }
@@ -243,17 +251,17 @@ impl RawMatch {
         self.namespaces.is_empty() || self.namespaces.contains(&target.namespace)
     }
 
-    /// Whether it takes the labels of a namespace to know, and not only its name.
+    /// Returns true if `namespaceSelector` needs the labels of a namespace, and not only its name.
     pub(crate) fn needs_namespaces(&self) -> bool {
         self.namespace_selector.keys().any(|key| key != NAMESPACE_NAME)
     }
 
     fn matches_workload(&self, target: &Target) -> bool {
-        let any = self.selector.is_empty() && self.flavours.is_empty() && self.topologies.is_empty();
-        let Some((labels, flavour, topology)) = &target.workload else { return any };
+        let is_unconditional = self.selector.is_empty() && self.flavours.is_empty() && self.topologies.is_empty();
+        let Some((labels, flavour, topology)) = &target.workload else { return is_unconditional };
         self.selector.matches(labels)
-            && (self.flavours.is_empty() || self.flavours.iter().any(|one| one.0 == *flavour))
-            && (self.topologies.is_empty() || self.topologies.iter().any(|one| Topology::from(*one) == *topology))
+            && (self.flavours.is_empty() || self.flavours.iter().any(|listed| listed.0 == *flavour))
+            && (self.topologies.is_empty() || self.topologies.iter().any(|listed| Topology::from(*listed) == *topology))
     }
 
     pub(crate) fn check(&self, at: &Path, diagnostics: &mut Vec<Diagnostic>) {
@@ -264,21 +272,21 @@ impl RawMatch {
     }
 }
 
-/// Intersects two lists, of which an empty one stands for everything; `None` if they share nothing.
-fn intersect<T: Clone + PartialEq>(one: &[T], other: &[T]) -> Option<Vec<T>> {
-    if one.is_empty() || other.is_empty() {
-        return Some([one, other].concat());
+/// Intersects two lists, in which an empty list stands for everything; `None` if they have no item in common.
+fn intersect<T: Clone + PartialEq>(first: &[T], second: &[T]) -> Option<Vec<T>> {
+    if first.is_empty() || second.is_empty() {
+        return Some([first, second].concat());
     }
-    let shared: Vec<T> = one.iter().filter(|item| other.contains(item)).cloned().collect();
+    let shared: Vec<T> = first.iter().filter(|item| second.contains(item)).cloned().collect();
     if shared.is_empty() { None } else { Some(shared) }
 }
 
-/// Names of namespaces that can be none would silently match nothing; `instead` says what to write for a pattern.
-pub(crate) fn check_namespaces(names: &[String], instead: &str, at: &Path, diagnostics: &mut Vec<Diagnostic>) {
+/// Reports invalid namespace names, which would silently match nothing. `advice` is appended to each message.
+pub(crate) fn check_namespaces(names: &[String], advice: &str, at: &Path, diagnostics: &mut Vec<Diagnostic>) {
     for (index, name) in names.iter().enumerate() {
         if !is_label(name) {
-            let what = format!("`{name}` is not a valid name of a namespace; {instead}");
-            diagnostics.push(Diagnostic::new(at.index(index), what));
+            let message = format!("`{name}` is not a valid name of a namespace; {advice}");
+            diagnostics.push(Diagnostic::new(at.index(index), message));
         }
     }
 }
@@ -309,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn every_condition_counts_and_all_of_them_have_to_hold() {
+    fn requires_all_conditions_to_match() {
         matches(json!({}), true);
         matches(json!({"namespaces": ["other", "shop"]}), true);
         matches(json!({"namespaces": ["other"]}), false);
@@ -326,7 +334,7 @@ mod tests {
     }
 
     #[test]
-    fn expressions_mean_what_they_mean_in_kubernetes() {
+    fn evaluates_match_expressions_as_kubernetes_does() {
         let cases = [
             ("tier", "In", json!(["gold", "silver"]), true),
             ("tier", "In", json!(["silver"]), false),
@@ -346,7 +354,7 @@ mod tests {
     }
 
     #[test]
-    fn of_an_unknown_namespace_only_the_name_is_known() {
+    fn matches_an_unknown_namespace_only_by_its_name_label() {
         let raw: RawMatch =
             serde_json::from_value(json!({"namespaceSelector": {"matchLabels": {NAMESPACE_NAME: "shop"}}})).unwrap();
         assert!(raw.matches(&target(), &target().namespace_labels(&BTreeMap::new())));
@@ -356,7 +364,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_known_of_a_workload_meets_no_condition() {
+    fn an_unknown_workload_meets_no_workload_condition() {
         let unknown = Target::namespace("shop");
         for (written, expected) in
             [(json!({}), true), (json!({"namespaces": ["shop"]}), true), (json!({"flavours": ["plain"]}), false)]
@@ -367,7 +375,7 @@ mod tests {
     }
 
     #[test]
-    fn the_names_are_those_of_the_model() {
+    fn parses_every_flavour_name_of_the_model() {
         for flavour in Flavour::all() {
             assert_eq!(serde_json::from_value::<RawFlavour>(json!(flavour.name())).unwrap().0, flavour);
         }

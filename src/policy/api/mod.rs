@@ -1,5 +1,4 @@
-//! `RedisPolicy` and `RedisPolicyException` as they are written: their types, their definitions, and how they are checked
-//! and read.
+//! The API of `RedisPolicy` and `RedisPolicyException`: their serde types, CRDs, validation and parsing.
 
 pub(crate) mod crd;
 pub(crate) mod exception;

@@ -1,4 +1,5 @@
-//! What our kinds have in common: version, kind, name, and a `spec` that is held against its schema.
+//! The validation that `RedisPolicy` and `RedisPolicyException` share: `apiVersion`, `kind`, `metadata`, and the check
+//! of `spec` against its schema.
 
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -8,35 +9,36 @@ use super::validate::{check, described, without};
 use crate::kubernetes::{is_subdomain, json};
 use crate::yaml::{Diagnostic, Path, hint};
 
-pub(crate) fn text<'a>(object: &'a Value, at: &str) -> Option<&'a str> {
-    json::at(object, at).and_then(Value::as_str)
+pub(crate) fn text<'a>(object: &'a Value, pointer: &str) -> Option<&'a str> {
+    json::at(object, pointer).and_then(Value::as_str)
 }
 
-/// Version, kind and name. What is of another kind is not looked at any further: that error alone is the error.
+/// Checks an object's `apiVersion`, `kind` and `metadata`, and that it has a `spec`. A wrong kind or version is
+/// returned as `Err` and ends the validation; other errors are added to `errors`.
 pub(crate) fn head(object: &Value, kind: &str, errors: &mut Vec<Diagnostic>) -> Result<(), Vec<Diagnostic>> {
     if let Some(error) = wrong_kind(object) {
         return Err(vec![error]);
     }
     let metadata = Path::root("metadata");
-    let mut refuse = |at: &Path, what: &str| errors.push(Diagnostic::new(at.clone(), what.to_owned()));
+    let mut refuse = |at: &Path, message: &str| errors.push(Diagnostic::new(at.clone(), message.to_owned()));
     match text(object, "/metadata/name").filter(|name| !name.is_empty()) {
         Some(name) if !is_subdomain(name) => {
-            let what = format!(
+            let message = format!(
                 "`{name}` is not a valid name of an object: use lower-case letters, digits, hyphens and dots, 253 at \
                  most, and start and end with a letter or digit"
             );
-            refuse(&metadata.key("name"), &what);
+            refuse(&metadata.key("name"), &message);
         }
         None if text(object, "/metadata/generateName").is_none() => refuse(&metadata, "`name` is required"),
         _ => {}
     }
-    let namespace = text(object, "/metadata/namespace").is_some_and(|namespace| !namespace.is_empty());
-    if kind == EXCEPTION && !namespace {
+    let has_namespace = text(object, "/metadata/namespace").is_some_and(|namespace| !namespace.is_empty());
+    if kind == EXCEPTION && !has_namespace {
         refuse(&metadata, "`namespace` is required: an exception counts only in the namespaces that a policy names");
     }
-    if kind == POLICY && namespace {
-        let what = "a RedisPolicy is cluster-scoped: leave the namespace out; spec.match selects workloads";
-        refuse(&metadata.key("namespace"), what);
+    if kind == POLICY && has_namespace {
+        let message = "a RedisPolicy is cluster-scoped: leave the namespace out; spec.match selects workloads";
+        refuse(&metadata.key("namespace"), message);
     }
     match object.get("spec") {
         None => refuse(&Path::default(), "`spec` is required"),
@@ -46,7 +48,7 @@ pub(crate) fn head(object: &Value, kind: &str, errors: &mut Vec<Diagnostic>) -> 
     Ok(())
 }
 
-/// What is wrong with the kind of an object that should be a Plimsoll resource.
+/// Returns an error unless the object's `apiVersion` and `kind` are those of a policy or an exception.
 pub(crate) fn wrong_kind(object: &Value) -> Option<Diagnostic> {
     const POLICY_KINDS: [&str; 2] = [POLICY, EXCEPTION];
     let root = Path::default();
@@ -54,8 +56,8 @@ pub(crate) fn wrong_kind(object: &Value) -> Option<Diagnostic> {
     let Some(fields) = object.as_object() else {
         return Some(Diagnostic::new(root, format!("expected {expected}, found {}", described(object))));
     };
-    let word = |key: &str| fields.get(key).and_then(Value::as_str).filter(|word| !word.is_empty());
-    let (at, what) = match (word("apiVersion"), word("kind")) {
+    let non_empty = |key: &str| fields.get(key).and_then(Value::as_str).filter(|text| !text.is_empty());
+    let (at, message) = match (non_empty("apiVersion"), non_empty("kind")) {
         (Some(API_VERSION), Some(kind)) if POLICY_KINDS.contains(&kind) => return None,
         (None, None) => (root, format!("expected {expected}, found a mapping without `kind` and `apiVersion`")),
         (Some(_), None) => (root, format!("`kind` is required: {POLICY} or {EXCEPTION}")),
@@ -73,10 +75,10 @@ pub(crate) fn wrong_kind(object: &Value) -> Option<Diagnostic> {
             (Path::root("kind"), format!("expected {expected}, found {found}"))
         }
     };
-    Some(Diagnostic::new(at, what))
+    Some(Diagnostic::new(at, message))
 }
 
-/// Checks `spec` against its schema and reads what is right of it.
+/// Validates an object's `spec` against `schema`, adds the errors to `errors`, and deserializes the valid fields.
 pub(crate) fn read<T: DeserializeOwned>(object: &Value, schema: &Value, errors: &mut Vec<Diagnostic>) -> Option<T> {
     let mut spec = object.get("spec").cloned().filter(|spec| !spec.is_null())?;
     drop_nulls(&mut spec);
@@ -84,27 +86,27 @@ pub(crate) fn read<T: DeserializeOwned>(object: &Value, schema: &Value, errors: 
     typed(&spec, schema, &Path::root("spec"), errors)
 }
 
-/// Checks a value against the schema of its type and reads what is right of it.
+/// Validates a value against `schema`, adds the errors to `errors`, and deserializes the valid fields.
 pub(crate) fn typed<T: DeserializeOwned>(
     value: &Value,
     schema: &Value,
     at: &Path,
     errors: &mut Vec<Diagnostic>,
 ) -> Option<T> {
-    let mut found = Vec::new();
-    check(schema, value, at, &mut found);
+    let mut new_errors = Vec::new();
+    check(schema, value, at, &mut new_errors);
     let root = Path::root("value");
-    let places = found.iter().map(|error| error.path.from(at).under(&root));
-    let rest = without(json!({"value": value}), places)["value"].take();
-    let read = T::deserialize(rest);
-    if let (Err(error), true) = (&read, found.is_empty()) {
-        found.push(Diagnostic::new(at.clone(), error.to_string()));
+    let places = new_errors.iter().map(|error| error.path.from(at).under(&root));
+    let valid_part = without(json!({"value": value}), places)["value"].take();
+    let result = T::deserialize(valid_part);
+    if let (Err(error), true) = (&result, new_errors.is_empty()) {
+        new_errors.push(Diagnostic::new(at.clone(), error.to_string()));
     }
-    errors.append(&mut found);
-    read.ok()
+    errors.append(&mut new_errors);
+    result.ok()
 }
 
-/// A field without a value is not there.
+/// Recursively removes the fields whose value is null, so that they count as unset.
 pub(crate) fn drop_nulls(value: &mut Value) {
     match value {
         Value::Object(fields) => {
@@ -116,25 +118,25 @@ pub(crate) fn drop_nulls(value: &mut Value) {
     }
 }
 
-/// Readers of YAML 1.1, kubectl among them, take a bare `off` for `false`.
+/// Turns an action `false` back into `off`, because YAML 1.1 parsers such as kubectl's read a bare `off` as `false`.
 fn spell_off(spec: &mut Value) {
-    fn spell(action: &mut Value) {
+    fn restore_in_action(action: &mut Value) {
         if *action == Value::Bool(false) {
             *action = "off".into();
         }
     }
-    fn response(value: &mut Value) {
-        spell(value);
+    fn restore_in_response(value: &mut Value) {
+        restore_in_action(value);
         for key in ["action", "otherwise"] {
-            value.get_mut(key).into_iter().for_each(spell);
+            value.get_mut(key).into_iter().for_each(restore_in_action);
         }
     }
     for rule in spec.get_mut("customRules").and_then(Value::as_array_mut).into_iter().flatten() {
-        response(rule);
+        restore_in_response(rule);
     }
     for (_, rule) in spec.get_mut("rules").and_then(Value::as_object_mut).into_iter().flatten() {
-        response(rule);
+        restore_in_response(rule);
         let severities = rule.get_mut("severities").and_then(Value::as_object_mut);
-        severities.into_iter().flatten().for_each(|(_, value)| response(value));
+        severities.into_iter().flatten().for_each(|(_, value)| restore_in_response(value));
     }
 }

@@ -1,5 +1,5 @@
-//! `RedisPolicy` and `RedisPolicyException` as they are written. The custom resource definitions, the check of what users
-//! write and the reading of it all come from these types; the comments on fields are what `kubectl explain` shows.
+//! The serde types of `RedisPolicy` and `RedisPolicyException`. The CRDs, the validation and the parsing all derive
+//! from these types, and `kubectl explain` shows the comments on their fields.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -17,18 +17,18 @@ use crate::policy::custom_rules::RawCustomRule;
 use crate::purpose::Purpose;
 use crate::rules::{self, Existing, Ratio, Severity};
 
-/// The group of our own kinds.
+/// The API group of `RedisPolicy` and `RedisPolicyException`.
 pub const GROUP: &str = "plimsoll.dev";
-/// The group and version of our own kinds.
+/// The `apiVersion` of `RedisPolicy` and `RedisPolicyException`.
 pub(crate) const API_VERSION: &str = "plimsoll.dev/v1alpha1";
 /// The kind of a policy.
 pub(crate) const POLICY: &str = "RedisPolicy";
 /// The kind of an exception.
 pub(crate) const EXCEPTION: &str = "RedisPolicyException";
 
-/// How many days a policy honours an exception where it says nothing.
+/// The number of days for which an exception is honoured if the policy sets no `exceptions.maxDays`.
 pub const EXCEPTION_DAYS: u16 = 90;
-/// The most days that a policy may say.
+/// The largest value that a policy may set for `exceptions.maxDays`.
 pub const MAX_EXCEPTION_DAYS: u16 = 3650;
 
 /// What is wanted of the Redis workloads that this policy matches. The highest matching policy wins whole; where none
@@ -269,11 +269,11 @@ pub(crate) struct RawWorkload {
     pub(crate) name: String,
 }
 
-/// What a word of the schemas calls the keys of a mapping, for the text of an error.
+/// The schema keyword that gives the noun for a mapping's keys in error messages, as in "there is no rule `x`".
 pub(crate) const NOUN: &str = "x-plimsoll-noun";
 
-/// One field for each rule. The short form and `off`, which YAML 1.1 reads as `false`, make a rule's line untyped for the
-/// API server; we check it ourselves.
+/// Builds the schema of `spec.rules`, with one property for each rule. A rule's value may be a bare action, or `off`,
+/// which YAML 1.1 reads as `false`. So the value is untyped for the API server, and Plimsoll validates it.
 fn rules_schema(generator: &mut SchemaGenerator) -> Schema {
     let mut properties = Map::new();
     for entry in rules::entries() {
@@ -305,10 +305,10 @@ fn rule_schema(summary: &str, params: &Schema) -> Value {
     }]})
 }
 
-/// A rule's line: an action, or an action with more.
+/// One entry of a policy's `spec.rules`: a bare action, or a mapping with an action and further settings.
 #[derive(Debug, Clone)]
 pub(crate) struct RawRule {
-    /// Whether it is a bare action.
+    /// True if the rule's entry is written as a bare action, and not as a mapping.
     pub(crate) is_short: bool,
     pub(crate) action: Option<Action>,
     pub(crate) otherwise: Option<Action>,
@@ -321,7 +321,7 @@ pub(crate) struct RawRule {
 struct RawFullRule {
     action: Option<Action>,
     otherwise: Option<Action>,
-    /// Actions for findings of one severity.
+    /// The actions for the rule's findings of particular severities.
     #[serde(default)]
     severities: BTreeMap<Severity, RawResponse>,
     params: Option<Value>,
@@ -345,10 +345,10 @@ impl<'de> Deserialize<'de> for RawRule {
     }
 }
 
-/// The line of one severity: an action, or an action and what follows where it can't fix.
+/// One entry of a rule's `severities`: an action, and for `mutate` the action for findings that can't be fixed.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct RawResponse {
-    /// Whether it is a bare action.
+    /// True if the severity's entry is written as a bare action, and not as a mapping.
     pub(crate) is_short: bool,
     pub(crate) action: Action,
     pub(crate) otherwise: Option<Action>,
@@ -375,7 +375,8 @@ enum Either<T> {
     Full(T),
 }
 
-/// Reads a bare action or a mapping, so that an error is named where it is and not as "no variant matched".
+/// A visitor for a bare action or a mapping. Unlike `#[serde(untagged)]`, it reports the actual error and not "no
+/// variant matched".
 struct ShortOrFull<T>(PhantomData<T>);
 
 impl<'de, T: Deserialize<'de>> Visitor<'de> for ShortOrFull<T> {

@@ -1,11 +1,11 @@
-//! What is reported about policies with errors: all in one pass, each with its place and the nearest right word.
+//! Tests the error messages for invalid policies: all come in one pass, each with its place and the nearest valid name.
 
 use super::{one, parse, refuses, written};
 use crate::policy::action::Action;
 use crate::rules::Severity;
 
 #[test]
-fn errors_are_placed_to_the_column() {
+fn reports_the_line_and_column_of_an_error() {
     let errors = parse(&written("  maxmemory: {ratio: 1.5}")).unwrap_err();
     assert_eq!(errors.to_string(), "mine.yaml:5:22: spec.maxmemory.ratio: must be at most 1, found 1.5");
 }
@@ -74,8 +74,8 @@ fn all_diagnostics_are_reported_in_one_pass() {
 #[test]
 fn no_wildcard_exempts_all_service_accounts() {
     for user in ["system:*", "system:serviceaccount:*", "system:service*", "s*"] {
-        let said = "would exempt all service accounts; name a namespace: system:serviceaccount:backup:*";
-        let diagnostic = format!("mine.yaml:5: spec.exemptUsers[0]: {said}");
+        let message = "would exempt all service accounts; name a namespace: system:serviceaccount:backup:*";
+        let diagnostic = format!("mine.yaml:5: spec.exemptUsers[0]: {message}");
         refuses(&written(&format!("  exemptUsers: [\"{user}\"]")), &[&diagnostic]);
     }
     let policy = one("  exemptUsers: [\"system:serviceaccount:backup:*\", \"system:node:*\", system:admin]");
@@ -83,7 +83,7 @@ fn no_wildcard_exempts_all_service_accounts() {
 }
 
 #[test]
-fn a_priority_belongs_to_one_policy() {
+fn rejects_two_policies_with_the_same_priority() {
     let two = format!("{}---\n{}", written("  priority: 7"), written("  priority: 7").replace("mine", "yours"));
     refuses(
         &two,
@@ -94,7 +94,7 @@ fn a_priority_belongs_to_one_policy() {
 }
 
 #[test]
-fn what_could_never_be_fixed_is_never_mutated() {
+fn rejects_mutate_for_a_rule_without_a_safe_fix() {
     let no_fix = "has no safe fix, so nothing can be mutated; write deny, warn, audit or off";
     refuses(
         &written(
@@ -113,8 +113,8 @@ fn what_could_never_be_fixed_is_never_mutated() {
 }
 
 #[test]
-fn otherwise_goes_with_mutate() {
-    let idle = |action: &str| {
+fn rejects_otherwise_without_mutate() {
+    let unused_message = |action: &str| {
         format!(
             "is for what `mutate` can't fix, and the action here is {action}; leave it out, or write action: mutate"
         )
@@ -125,9 +125,9 @@ fn otherwise_goes_with_mutate() {
              \x20   probe-delay-short: {severities: {low: {action: off, otherwise: warn}}}",
         ),
         &[
-            &format!("mine.yaml:6: spec.rules.maxmemory-missing.otherwise: {}", idle("deny")),
-            &format!("mine.yaml:7: spec.rules.maxmemory-above-ratio.otherwise: {}", idle("warn")),
-            &format!("mine.yaml:8: spec.rules.probe-delay-short.severities.low.otherwise: {}", idle("off")),
+            &format!("mine.yaml:6: spec.rules.maxmemory-missing.otherwise: {}", unused_message("deny")),
+            &format!("mine.yaml:7: spec.rules.maxmemory-above-ratio.otherwise: {}", unused_message("warn")),
+            &format!("mine.yaml:8: spec.rules.probe-delay-short.severities.low.otherwise: {}", unused_message("off")),
         ],
     );
     let inherited = one("  rules: {maxmemory-missing: {otherwise: deny}}");
@@ -135,7 +135,7 @@ fn otherwise_goes_with_mutate() {
 }
 
 #[test]
-fn what_an_api_server_refuses_is_refused() {
+fn rejects_a_missing_spec_and_invalid_metadata() {
     let head = "apiVersion: plimsoll.dev/v1alpha1\nkind: RedisPolicy\n";
     refuses(&format!("{head}metadata: {{name: mine}}\n"), &["mine.yaml:1: `spec` is required"]);
     refuses(&format!("{head}metadata: {{name: mine}}\nspec:\n"), &["mine.yaml:4: spec: is empty"]);
@@ -151,7 +151,7 @@ fn what_an_api_server_refuses_is_refused() {
 }
 
 #[test]
-fn what_is_of_another_kind_is_reported_once_with_the_right_spelling() {
+fn reports_a_wrong_kind_once_with_a_suggestion() {
     let policy_kinds = "a RedisPolicy or a RedisPolicyException of plimsoll.dev/v1alpha1";
     let good = written("  mode: warn");
     refuses(
@@ -179,7 +179,7 @@ fn what_is_of_another_kind_is_reported_once_with_the_right_spelling() {
 }
 
 #[test]
-fn numbers_have_their_range_and_words_their_quotes() {
+fn explains_range_and_type_errors() {
     refuses(
         &written(
             "  priority: 99999999999\n  maxmemory: {ratio: 75%, writesPerSecond: 9999999999, snapshotSeconds: 99999999999999999999}\n\

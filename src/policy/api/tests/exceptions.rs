@@ -1,4 +1,4 @@
-//! What is reported about exceptions.
+//! Tests the error messages for invalid `RedisPolicyException` objects.
 
 use super::{parse, refuses};
 
@@ -7,7 +7,7 @@ const EXCEPTION: &str = "apiVersion: plimsoll.dev/v1alpha1\nkind: RedisPolicyExc
                          \x20 reason: a reason\n  expires: 2027-03-01\n";
 
 #[test]
-fn exceptions_are_checked_alike() {
+fn reports_misspelt_names_and_invalid_dates() {
     let exception = parse(EXCEPTION).unwrap().exceptions.pop().unwrap();
     assert_eq!(exception.title(), "RedisPolicyException platform/x");
     let wrong = EXCEPTION
@@ -37,21 +37,21 @@ fn exceptions_are_checked_alike() {
     );
 }
 
-/// The errors of the exception, changed in one place.
+/// Asserts that the sample exception has the `expected` errors once `from` is replaced with `to`.
 #[track_caller]
-fn refuses_exception(from: &str, to: &str, expected: &[&str]) {
+fn assert_errors_after_replacing(from: &str, to: &str, expected: &[&str]) {
     assert!(EXCEPTION.contains(from), "{from}");
     refuses(&EXCEPTION.replace(from, to), expected);
 }
 
 #[test]
-fn an_exception_that_could_never_count_is_a_diagnostic() {
+fn rejects_an_exception_that_could_never_match() {
     assert_eq!(parse(EXCEPTION).unwrap().exceptions.len(), 1);
     for (kind, right) in [("Statefulset", "StatefulSet"), ("sts", "StatefulSet"), ("deployments", "Deployment")] {
         let expected = format!("mine.yaml:5: spec.workload.kind: `{kind}` is not a kind; write {right}");
-        refuses_exception("kind: StatefulSet", &format!("kind: {kind}"), &[&expected]);
+        assert_errors_after_replacing("kind: StatefulSet", &format!("kind: {kind}"), &[&expected]);
     }
-    refuses_exception(
+    assert_errors_after_replacing(
         "kind: StatefulSet",
         "kind: CronJob",
         &[
@@ -62,9 +62,9 @@ fn an_exception_that_could_never_count_is_a_diagnostic() {
         let expected = format!(
             "mine.yaml:5: spec.workload.apiVersion: a StatefulSet is of `apps/v1`, not of `{version}`; write apps/v1"
         );
-        refuses_exception("apiVersion: apps/v1", &format!("apiVersion: {version}"), &[&expected]);
+        assert_errors_after_replacing("apiVersion: apps/v1", &format!("apiVersion: {version}"), &[&expected]);
     }
-    refuses_exception(
+    assert_errors_after_replacing(
         "namespace: shop, name: ledger",
         "namespace: 'team-*', name: 'redis-*'",
         &[
@@ -72,7 +72,7 @@ fn an_exception_that_could_never_count_is_a_diagnostic() {
             "mine.yaml:5: spec.workload.name: `redis-*` is not a valid name of a StatefulSet; write one whole name",
         ],
     );
-    refuses_exception(
+    assert_errors_after_replacing(
         "[maxmemory-missing]",
         "[custom/payments/*, custom/lacks-team, lacks-team, unknown-fact]",
         &[

@@ -1,4 +1,4 @@
-//! Policies and exceptions as texts, and what comes of them.
+//! Tests the parsing of policies and exceptions from YAML text.
 
 mod diagnostics;
 mod exceptions;
@@ -21,7 +21,7 @@ fn one(spec: &str) -> Policy {
     parse(&written(spec)).unwrap().policies.pop().unwrap()
 }
 
-/// Everything that is wrong, as it is printed, but for the columns.
+/// Asserts that parsing `text` fails with exactly the `expected` messages, ignoring column numbers.
 #[track_caller]
 fn refuses(text: &str, expected: &[&str]) {
     let errors = parse(text).unwrap_err().0;
