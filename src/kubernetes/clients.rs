@@ -221,9 +221,10 @@ impl Client {
             kind => kind.and_then(|kind| kind.template).unwrap_or_default(),
         };
         let at = Pointer::new(template).key("spec");
-        let Some(pod) = at.find(object).filter(|_| object["spec"]["suspend"] != true && !is_chart_test(object)) else {
+        let Some(pod) = at.find(object) else { return client };
+        if object["spec"]["suspend"] == true || is_chart_test(object) {
             return client;
-        };
+        }
         client.is_idle = object["spec"]["replicas"] == 0;
         client.lacks_password = json::at(object, template).is_some_and(|template| !may_mount_login(template));
         let runs_redis = list(pod, "/containers").iter().any(|container| is_redis_image(text(container, "/image")));
@@ -278,8 +279,10 @@ impl Client {
                 self.add_line(line, &origin, &at.key(field), None);
             }
         }
-        for source in list(container, "/envFrom").iter().filter(|_| role == ClientRole::Application) {
-            push_name(&mut self.config_maps, text(source, "/configMapRef/name"));
+        if role == ClientRole::Application {
+            for source in list(container, "/envFrom") {
+                push_name(&mut self.config_maps, text(source, "/configMapRef/name"));
+            }
         }
     }
 

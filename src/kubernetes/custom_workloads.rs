@@ -13,7 +13,10 @@ use super::object::ObjectRef;
 
 /// Returns the Deployment from which an Argo Rollout takes its Pod template; `None` for any other object.
 pub(crate) fn referenced_deployment(object: &Value) -> Option<ObjectRef> {
-    let reference = json::at(object, "/spec/workloadRef").filter(|_| text(object, "/kind") == Kind::ROLLOUT.name)?;
+    if text(object, "/kind") != Kind::ROLLOUT.name {
+        return None;
+    }
+    let reference = json::at(object, "/spec/workloadRef")?;
     let namespace = text(object, "/metadata/namespace");
     let deployment = ObjectRef::new("apps/v1", "Deployment", namespace, text(reference, "/name"));
     (text(reference, "/kind") == deployment.kind).then_some(deployment)

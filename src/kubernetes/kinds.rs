@@ -300,8 +300,10 @@ impl Kind {
     /// kubernetes.io, "Deprecated API Migration Guide".
     #[must_use]
     pub fn successor(api_version: &str, kind: &str) -> Option<&'static str> {
-        let is_former = matches!(api_version, "apps/v1beta1" | "apps/v1beta2" | "extensions/v1beta1");
-        Self::find("apps", kind).filter(|_| is_former).map(|kind| kind.api_version)
+        if !matches!(api_version, "apps/v1beta1" | "apps/v1beta2" | "extensions/v1beta1") {
+            return None;
+        }
+        Self::find("apps", kind).map(|kind| kind.api_version)
     }
 
     /// Finds a kind by its API group (empty for the core group) and its name.

@@ -61,7 +61,10 @@ fn add_container(facts: &mut Facts, container: &Container) {
     {
         facts.add(FactName::Probes, explain_string_number(probe).as_ref(), &probe.at);
     }
-    let Some(config) = container.config.as_ref().filter(|_| container.role == Role::Server) else { return };
+    if container.role != Role::Server {
+        return;
+    }
+    let Some(config) = &container.config else { return };
     facts.add(FactName::MaxmemoryBytes, config.maxmemory.needs(), &container.at);
     facts.add(FactName::MaxmemoryPolicy, config.maxmemory_policy.needs(), &container.at);
     facts.add(FactName::Persistence, config.persistence.needs(), &container.at);

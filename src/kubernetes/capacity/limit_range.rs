@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::pods::{Counted, Pods, bytes};
+use super::pods::{Counted, MemoryRequestAndLimit, Pods, bytes};
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Pointer, Quantity, json, list, plain, text};
 
 /// Returns the reason why one of the LimitRanges would make the API server reject these Pods; `None` if all allow them.
@@ -15,7 +15,10 @@ pub(crate) fn refusal_by_limit_range(pods: &Pods, ranges: &[Arc<Value>]) -> Opti
         for entry in list(range, "/spec/limits") {
             let (scope, amounts) = match text(entry, "/type") {
                 "Container" => ("container", pods.amounts_of_containers()),
-                "Pod" => ("Pod", vec![[Counted::Requests, Counted::Limits].map(|counted| pods.memory(counted))]),
+                "Pod" => {
+                    let (request, limit) = (pods.memory(Counted::Requests), pods.memory(Counted::Limits));
+                    ("Pod", vec![MemoryRequestAndLimit { request, limit }])
+                }
                 _ => continue,
             };
             let exceeded = amounts.into_iter().find_map(|amounts| find_exceeded_bound(entry, amounts));
@@ -44,8 +47,9 @@ pub(crate) fn allows_memory(workload: &Value, container: &Pointer, bytes: u64, i
     refusal_by_limit_range(&Pods::read(&sized, inventory), limit_ranges_of(workload, inventory)).is_none()
 }
 
-/// Describes the bound of a LimitRange entry that a memory request and limit, in bytes, exceed; `None` if they fit.
-fn find_exceeded_bound(limit_range_entry: &Value, [request, limit]: [u64; 2]) -> Option<String> {
+/// Describes the bound of a LimitRange entry that a memory request and limit exceed; `None` if they fit.
+fn find_exceeded_bound(limit_range_entry: &Value, memory: MemoryRequestAndLimit) -> Option<String> {
+    let MemoryRequestAndLimit { request, limit } = memory;
     let max = json::at(limit_range_entry, "/max/memory").and_then(bytes);
     if let Some(max) = max.filter(|max| request.max(limit) > *max) {
         let [max, amount] = [max, request.max(limit)].map(|bytes| Quantity::of_bytes(bytes).to_string());

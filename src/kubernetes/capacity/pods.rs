@@ -24,6 +24,13 @@ pub(crate) enum Counted {
     Limits,
 }
 
+/// The memory request and limit of a container or a Pod, in bytes; 0 if unset.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct MemoryRequestAndLimit {
+    pub(super) request: u64,
+    pub(super) limit: u64,
+}
+
 /// The identical Pods that a workload's controller creates, or a single bare Pod.
 #[derive(Debug)]
 pub(crate) struct Pods<'a> {
@@ -129,7 +136,8 @@ impl<'a> Pods<'a> {
         let containers = running.fold(sidecars, u64::saturating_add).max(init_peak);
         let (request, limit) = (self.spec.and_then(memory_request), self.spec.and_then(memory_limit));
         let pod = match amount_kind {
-            Counted::Requests => request.or(limit.filter(|_| containers == 0)).unwrap_or(containers),
+            Counted::Requests if containers == 0 => request.or(limit).unwrap_or(0),
+            Counted::Requests => request.unwrap_or(containers),
             Counted::Limits => limit.unwrap_or(containers),
         };
         match amount_kind {
@@ -139,12 +147,13 @@ impl<'a> Pods<'a> {
         }
     }
 
-    /// Returns `[request, limit]` of memory for each container and init container, in bytes.
-    pub(crate) fn amounts_of_containers(&self) -> Vec<[u64; 2]> {
+    /// Returns the memory request and limit of each container and init container.
+    pub(super) fn amounts_of_containers(&self) -> Vec<MemoryRequestAndLimit> {
         let containers = self.containers("containers").chain(self.containers("initContainers"));
         containers
-            .map(|container| {
-                [Counted::Requests, Counted::Limits].map(|amount_kind| self.memory_of(container, amount_kind))
+            .map(|container| MemoryRequestAndLimit {
+                request: self.memory_of(container, Counted::Requests),
+                limit: self.memory_of(container, Counted::Limits),
             })
             .collect()
     }

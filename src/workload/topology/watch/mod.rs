@@ -35,7 +35,9 @@ pub struct Ties {
 impl Workload {
     /// Updates the model's topology and Sentinel counts with the Sentinels that run in other workloads.
     pub fn tie(&mut self, ties: &Ties) {
-        if let Some(watcher) = ties.watched_by.as_ref().filter(|_| self.topology != Topology::Cluster) {
+        if let Some(watcher) = &ties.watched_by
+            && self.topology != Topology::Cluster
+        {
             self.topology = Topology::Sentinel;
             self.watched_by = Some(watcher.clone());
         }
@@ -139,7 +141,7 @@ pub fn find_ties(
     is_same_application: impl Fn(usize, usize) -> bool,
 ) -> Vec<Ties> {
     let mut ties = vec![Ties::default(); peers.len()];
-    for (server, sentinels) in find_watched(peers, answers_to) {
+    for MonitoredWorkload { server, sentinels } in find_watched(peers, answers_to) {
         if let Some((ties, sentinels)) = ties.get_mut(server).zip(peers.get(sentinels)) {
             ties.watched_by = Some(sentinels.object.clone());
         }
@@ -183,8 +185,14 @@ fn forget_doubtful_counts(peers: &[Peer], ties: &mut [Ties], is_same_application
     }
 }
 
-/// Returns the pairs `(server, sentinels)` of indices into `peers` in which the second workload monitors the first.
-fn find_watched(peers: &[Peer], answers_to: impl Fn(usize, usize, &str) -> bool) -> Vec<(usize, usize)> {
+/// A workload with servers and the other workload whose Sentinels monitor them, both as indices into `peers`.
+struct MonitoredWorkload {
+    server: usize,
+    sentinels: usize,
+}
+
+/// Finds the workloads whose servers are monitored by the Sentinels of another workload.
+fn find_watched(peers: &[Peer], answers_to: impl Fn(usize, usize, &str) -> bool) -> Vec<MonitoredWorkload> {
     let mut servers: HashMap<&str, Vec<(usize, &Peer)>> = HashMap::new();
     for (index, peer) in peers.iter().enumerate().filter(|(_, peer)| peer.has_servers) {
         servers.entry(&peer.object.namespace).or_default().push((index, peer));
@@ -197,7 +205,7 @@ fn find_watched(peers: &[Peer], answers_to: impl Fn(usize, usize, &str) -> bool)
             let others = candidates.flatten().filter(|(_, server)| server.object != peer.object);
             let first_match =
                 others.map(|(index, _)| *index).filter(|server| answers_to(*server, sentinels, host)).min();
-            watched.extend(first_match.map(|server| (server, sentinels)));
+            watched.extend(first_match.map(|server| MonitoredWorkload { server, sentinels }));
         }
     }
     watched
@@ -339,7 +347,7 @@ fn is_same_service(first: &str, second: &str) -> bool {
 fn service_of(host: &str) -> &str {
     let mut labels = host.split('.');
     let first = labels.next().unwrap_or_default();
-    labels.next().filter(|_| set_of_pod(first).is_some()).unwrap_or(first)
+    if set_of_pod(first).is_some() { labels.next().unwrap_or(first) } else { first }
 }
 
 /// Returns true if a host is empty, loopback or a placeholder, and so can't identify a master that workloads share.
