@@ -17,7 +17,7 @@ use super::proxy::Proxy;
 use crate::purpose::{ClientSigns, Purpose, SettingUse};
 
 /// The field of a [client summary](ClientFacts::to_summary_object) that replaces the object's `spec`.
-const SUMMARY: &str = "plimsoll.dev/client";
+const SUMMARY_FIELD: &str = "plimsoll.dev/client";
 /// Substrings of a command, image or container name that indicate a backup.
 const BACKUP_WORDS: [&str; 7] = ["--rdb", ".rdb", "backup", "snapshot", "restic", "rclone", "redis-dump"];
 /// Substrings of a command that copies a file. Without a copy, `BGSAVE` leaves the snapshot on the same volume.
@@ -136,7 +136,7 @@ impl NamedClient {
     /// Reads the client facts from a workload, a CronJob, or a summary object that replaces either.
     pub(crate) fn read(object: &Value) -> Self {
         let name = ObjectRef::of(object);
-        let client = match object.get(SUMMARY) {
+        let client = match object.get(SUMMARY_FIELD) {
             Some(summary) => Client::deserialize(summary).unwrap_or_default(),
             None => Client::read(&name, object),
         };
@@ -157,12 +157,12 @@ impl Client {
     /// Returns an object with only the name and this client's facts, which an audit keeps in place of the workload.
     pub(crate) fn summary(&self, name: &ObjectRef) -> Value {
         let metadata = json!({"name": name.name, "namespace": name.namespace});
-        json!({"apiVersion": name.api_version, "kind": name.kind, "metadata": metadata, SUMMARY: self})
+        json!({"apiVersion": name.api_version, "kind": name.kind, "metadata": metadata, SUMMARY_FIELD: self})
     }
 
     /// Returns true for an object that [`ClientFacts::to_summary_object`] made.
     pub(crate) fn is_summary(object: &Value) -> bool {
-        object.get(SUMMARY).is_some()
+        object.get(SUMMARY_FIELD).is_some()
     }
 
     /// Reads a GitOps Helm release as a client of the queues and stores that its values name, because its chart may not

@@ -30,7 +30,8 @@ pub(crate) struct RefusedChange {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum RefusalCause {
     Immutable,
-    /// The field is immutable, but the cluster may have filled in the new value already, such as its default storage class.
+    /// The field is immutable, but the cluster may already have filled in the new value, such as its default storage
+    /// class.
     ChosenByCluster,
     /// The stored object has a default `rollingUpdate` that no apply removes, and the new strategy allows none.
     StoredDefault,

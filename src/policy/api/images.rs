@@ -14,7 +14,7 @@ use crate::yaml::{Diagnostic, Path};
 pub(super) const MAX_IMAGES: usize = 64;
 
 /// The longest image reference that is matched: a name of 255 characters with a tag and a digest.
-const MAX_REFERENCE: usize = 512;
+const MAX_IMAGE_REFERENCE_BYTES: usize = 512;
 
 /// A private image or a mirror, and the public image that it behaves as.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, Serialize, JsonSchema)]
@@ -22,18 +22,18 @@ const MAX_REFERENCE: usize = 512;
 pub(crate) struct ImageAlias {
     /// The image as manifests write it, with or without its tag; `*` matches any text: `registry.example.com/team/redis*`.
     #[serde(rename = "match")]
-    #[schemars(length(min = 1, max = MAX_REFERENCE))]
+    #[schemars(length(min = 1, max = MAX_IMAGE_REFERENCE_BYTES))]
     pub(crate) pattern: String,
     /// The public image whose entrypoint and configuration it has, such as `redis`, `valkey/valkey` or `bitnami/redis`.
     /// Without a tag, the private image's tag is taken for the version.
-    #[schemars(length(min = 1, max = MAX_REFERENCE))]
+    #[schemars(length(min = 1, max = MAX_IMAGE_REFERENCE_BYTES))]
     pub(crate) like: String,
 }
 
 impl ImageAlias {
     /// Returns the public image that a private image behaves as; `None` if the pattern does not match.
     pub(crate) fn resolve(&self, image: &str) -> Option<String> {
-        if image.len() > MAX_REFERENCE {
+        if image.len() > MAX_IMAGE_REFERENCE_BYTES {
             return None;
         }
         let (repository, tag) = split_image(image);

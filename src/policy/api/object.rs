@@ -120,23 +120,23 @@ pub(crate) fn drop_nulls(value: &mut Value) {
 
 /// Turns an action `false` back into `off`, because YAML 1.1 parsers such as kubectl's read a bare `off` as `false`.
 fn spell_off(spec: &mut Value) {
-    fn restore_in_action(action: &mut Value) {
+    fn restore_off_action(action: &mut Value) {
         if *action == Value::Bool(false) {
             *action = "off".into();
         }
     }
-    fn restore_in_response(value: &mut Value) {
-        restore_in_action(value);
+    fn restore_off_in_rule_entry(value: &mut Value) {
+        restore_off_action(value);
         for key in ["action", "otherwise"] {
-            value.get_mut(key).into_iter().for_each(restore_in_action);
+            value.get_mut(key).into_iter().for_each(restore_off_action);
         }
     }
     for rule in spec.get_mut("customRules").and_then(Value::as_array_mut).into_iter().flatten() {
-        restore_in_response(rule);
+        restore_off_in_rule_entry(rule);
     }
     for (_, rule) in spec.get_mut("rules").and_then(Value::as_object_mut).into_iter().flatten() {
-        restore_in_response(rule);
+        restore_off_in_rule_entry(rule);
         let severities = rule.get_mut("severities").and_then(Value::as_object_mut);
-        severities.into_iter().flatten().for_each(|(_, value)| restore_in_response(value));
+        severities.into_iter().flatten().for_each(|(_, value)| restore_off_in_rule_entry(value));
     }
 }
