@@ -11,20 +11,20 @@ use crate::rules::ruleset::{Ruleset, policies_inherit};
 use crate::yaml::{Diagnostic, Path};
 
 const BASELINE: &str = "baseline";
-/// This profile evicts keys, so a policy gets it only by naming it.
+/// The `cache` profile evicts keys, so a policy never inherits it from the installation and must name it.
 const CACHE: &str = "cache";
 
-/// The settings for workloads that no policy matches.
+/// The installation's settings, which apply to workloads that no policy matches.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Defaults {
     pub(crate) profile: String,
     pub(crate) ruleset: Option<Ruleset>,
     pub(crate) write_to: WriteTo,
-    /// The private images, which count under every policy.
+    /// The aliases of private images, which apply under every policy.
     pub(crate) images: Vec<ImageAlias>,
-    /// The namespace whose exceptions count under every policy.
+    /// The namespace whose exceptions every policy honours.
     pub(crate) exceptions_in: Option<String>,
-    /// The memory limit of a new server that names no memory, which counts under every policy.
+    /// The memory limit for a new server that sets no memory. It applies under every policy.
     pub(crate) default_memory: Option<MemorySize>,
 }
 
@@ -41,17 +41,17 @@ impl Default for Defaults {
     }
 }
 
-/// A field in which a policy falls below the installation.
+/// A field in which a policy is less strict than the installation's defaults.
 struct Lowered {
     field: &'static str,
     /// The installation's value, as YAML.
     installed: String,
-    /// The policy's value, for people.
+    /// The policy's value, formatted for a warning.
     instead: String,
 }
 
 impl Defaults {
-    /// Returns the options that choose these settings.
+    /// Formats these settings as command-line flags, such as `--profile baseline`.
     pub(crate) fn to_options(&self) -> String {
         let mut options = vec![format!("--profile {}", self.profile)];
         if let Some(ruleset) = self.ruleset {
@@ -66,9 +66,9 @@ impl Defaults {
         options.join(" ")
     }
 
-    /// Returns a `RedisPolicy` with the fields that it inherits.
+    /// Returns the `RedisPolicy` with unset `extends`, `ruleset` and `writeTo` inherited from these defaults.
     pub(super) fn complete<'a>(&self, policy: &'a Value) -> Cow<'a, Value> {
-        // Loading reports a spec of another type.
+        // A `spec` that is not a mapping is left as it is, so that loading reports it.
         if !policies_inherit(self.ruleset) || !policy["spec"].is_object() {
             return Cow::Borrowed(policy);
         }
@@ -86,22 +86,23 @@ impl Defaults {
         Cow::Owned(policy)
     }
 
-    /// Warns of each setting that a `RedisPolicy` lowers. A value that it names for some workloads is taken as intended.
+    /// Returns a warning for each field in which a `RedisPolicy` is less strict than these defaults. An explicit value
+    /// in a policy with a `match` is taken as intended.
     pub(crate) fn warn_of_lowering(&self, policy: &Value) -> Vec<Diagnostic> {
-        let written = &policy["spec"];
+        let declared_spec = &policy["spec"];
         let mut warnings = Vec::new();
         for Lowered { field, installed, instead } in self.find_lowered(&self.complete(policy)["spec"]) {
             let effect = format!("{instead} instead of the installation's {installed}");
-            let message = if is_unset(written, field) {
+            let message = if is_unset(declared_spec, field) {
                 format!("is left out, so its workloads get {effect}; to keep that, write `{field}: {installed}`")
-            } else if is_blank(&written["match"]) {
+            } else if is_blank(&declared_spec["match"]) {
                 format!("gives every workload {effect}, since the policy has no `match`")
             } else {
                 continue;
             };
             warnings.push(Diagnostic::new(Path::root("spec").key(field), message));
         }
-        if self.write_to == WriteTo::Pods && writes_config_maps(written) && is_unset(written, "writeTo") {
+        if self.write_to == WriteTo::Pods && writes_config_maps(declared_spec) && is_unset(declared_spec, "writeTo") {
             let message = "`configmap` gives its workloads `writeTo: workload` instead of the installation's pods";
             warnings.push(Diagnostic::new(Path::root("spec").key("delivery"), message.to_owned()));
         }
@@ -131,7 +132,8 @@ impl Defaults {
     }
 }
 
-/// Warns of a `RedisPolicy` that may lower a whole installation whose settings are unknown.
+/// Returns a warning if a `RedisPolicy` matches every workload and omits `extends` or `ruleset`. Such a policy may be
+/// less strict than an installation whose defaults are unknown.
 pub(super) fn warn_of_possible_lowering(policy: &Value) -> Option<Diagnostic> {
     let spec = &policy["spec"];
     let unset: Vec<&str> = ["extends", "ruleset"].into_iter().filter(|field| is_unset(spec, field)).collect();
@@ -146,13 +148,13 @@ pub(super) fn warn_of_possible_lowering(policy: &Value) -> Option<Diagnostic> {
     Some(Diagnostic::new(Path::root("spec"), message))
 }
 
-/// Warns of a `RedisPolicy` that names a ruleset which this version does not have.
+/// Returns a warning if a `RedisPolicy` names a ruleset that this version of Plimsoll does not have.
 pub(super) fn warn_of_unknown_ruleset(policy: &Value) -> Option<Diagnostic> {
     let ruleset: Ruleset = policy["spec"]["ruleset"].as_str()?.parse().ok()?;
     Some(Diagnostic::new(Path::root("spec").key("ruleset"), ruleset.warn_if_unknown()?))
 }
 
-/// Orders the profiles by how much they do.
+/// Returns the rank of a shipped profile, from 0 for the least strict; `None` for an unknown name.
 fn strictness(profile: &str) -> Option<usize> {
     [BASELINE, CACHE, "bounded", "production", "resilient"].iter().position(|name| *name == profile)
 }
@@ -165,7 +167,7 @@ fn writes_config_maps(spec: &Value) -> bool {
     spec["delivery"] == "configmap"
 }
 
-/// Returns true for a `match` that holds nothing but empty lists and selectors.
+/// Returns true if a policy's `match` is null, or contains only empty lists and selectors.
 fn is_blank(value: &Value) -> bool {
     match value {
         Value::Object(fields) => fields.values().all(is_blank),

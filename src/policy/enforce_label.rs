@@ -6,18 +6,18 @@ use std::str::FromStr;
 use super::api::matching::{Labels, is_label_value};
 use crate::kubernetes::is_subdomain;
 
-/// The label whose value [`OFF`] switches the webhook off for a namespace.
+/// The namespace label that switches the webhook off when it has the value [`OFF`].
 pub(crate) const MODE_LABEL: &str = "plimsoll.dev/mode";
 pub(super) const OFF: &str = "off";
 
-/// The label of the namespaces that are enforced, while the others keep a lower mode.
+/// The label that puts a namespace in `enforce` mode while other namespaces keep a lower mode.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct EnforceLabel {
     pub(crate) key: String,
     pub(crate) value: String,
 }
 
-/// A text that can't be an [`EnforceLabel`].
+/// The error of parsing a string as an [`EnforceLabel`].
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum EnforceLabelError {
     #[error("write one label as KEY=VALUE, such as {MODE_LABEL}=enforce")]
@@ -32,10 +32,10 @@ impl EnforceLabel {
     }
 }
 
-/// Explains why a namespace's [`MODE_LABEL`] has no effect; `None` if it has one, or is not set.
-pub(crate) fn explain_idle_label(labels: &Labels, enforcing: Option<&EnforceLabel>) -> Option<String> {
-    let value = labels.get(MODE_LABEL).filter(|value| *value != OFF)?;
-    let reason = match enforcing {
+/// Returns a message if a namespace's [`MODE_LABEL`] has no effect; `None` if the label works or is not set.
+pub(crate) fn explain_idle_label(namespace_labels: &Labels, enforce_label: Option<&EnforceLabel>) -> Option<String> {
+    let value = namespace_labels.get(MODE_LABEL).filter(|value| *value != OFF)?;
+    let reason = match enforce_label {
         Some(label) if label.key == MODE_LABEL && label.value == *value => return None,
         Some(label) => format!("only {label} and {MODE_LABEL}={OFF} change a namespace's mode"),
         None => format!("only `{OFF}` counts, unless the installation names an enforceLabel (docs/install.md)"),

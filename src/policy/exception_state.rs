@@ -1,4 +1,4 @@
-//! What has become of exceptions: those that are expired, about to expire, or let nothing through.
+//! Reports exceptions that have expired, expire soon, or waive no finding.
 
 use std::collections::BTreeSet;
 
@@ -9,30 +9,32 @@ use super::set::Policies;
 use crate::kubernetes::{ObjectRef, Place, Pointer};
 use crate::rules::{EXCEPTION_EXPIRED, EXCEPTION_EXPIRING, EXCEPTION_UNUSED, Finding, Identity, Severity};
 
-/// How long before its end an exception is spoken of.
+/// An exception is reported as expiring during this period before its end.
 const NOTICE: SignedDuration = SignedDuration::from_hours(7 * 24);
 
-/// What has become of the exceptions, for reports and never at admission. `workloads` are all that were judged, and `used`
-/// the titles of the exceptions that let something through: of a workload that is not among them nobody knows what an
-/// exception lets through.
+/// Lists findings for expired, expiring and unused exceptions. They are for reports, never for admission.
+///
+/// `used_titles` names the exceptions that waived a finding. An exception outside `used_titles` counts as unused only
+/// if its workload is among `judged_workloads`.
 #[must_use]
 pub(crate) fn exception_findings<'a>(
     policies: &Policies,
-    workloads: impl IntoIterator<Item = &'a ObjectRef>,
-    used: impl IntoIterator<Item = &'a str>,
+    judged_workloads: impl IntoIterator<Item = &'a ObjectRef>,
+    used_titles: impl IntoIterator<Item = &'a str>,
 ) -> Vec<Finding> {
     let Some(now) = policies.now else { return Vec::new() };
-    let known: BTreeSet<_> = workloads.into_iter().map(key).collect();
-    let used: BTreeSet<&str> = used.into_iter().collect();
+    let judged_keys: BTreeSet<_> = judged_workloads.into_iter().map(key).collect();
+    let used_titles: BTreeSet<&str> = used_titles.into_iter().collect();
     let mut findings = Vec::new();
     for exception in policies.exceptions.iter() {
-        let is_idle = known.contains(&key(&exception.workload)) && !used.contains(exception.title().as_str());
-        findings.extend(exception_state(policies, exception, now, is_idle));
+        let is_unused =
+            judged_keys.contains(&key(&exception.workload)) && !used_titles.contains(exception.title().as_str());
+        findings.extend(exception_state(policies, exception, now, is_unused));
     }
     findings
 }
 
-fn exception_state(policies: &Policies, exception: &Exception, now: Timestamp, is_idle: bool) -> Option<Finding> {
+fn exception_state(policies: &Policies, exception: &Exception, now: Timestamp, is_unused: bool) -> Option<Finding> {
     let title = exception.title();
     let Some(max_days) = policies.honoured_days(&exception.namespace) else {
         let namespace = &exception.namespace;
@@ -41,13 +43,13 @@ fn exception_state(policies: &Policies, exception: &Exception, now: Timestamp, i
         return Some(build_finding(exception, EXCEPTION_UNUSED, Severity::Low, ("/metadata/namespace", message)));
     };
     let ends = exception.ends(max_days, now);
-    let by = if ends < exception.expires { format!(" (a policy allows {max_days} days)") } else { String::new() };
+    let cap_note = if ends < exception.expires { format!(" (a policy allows {max_days} days)") } else { String::new() };
     if ends <= now {
         let message =
-            format!("{title} ended on {}{by}: its findings count again; delete it", exception.format_end(ends));
+            format!("{title} ended on {}{cap_note}: its findings count again; delete it", exception.format_end(ends));
         return Some(build_finding(exception, EXCEPTION_EXPIRED, Severity::Low, ("/spec/expires", message)));
     }
-    if is_idle {
+    if is_unused {
         let (workload, namespace) = (&exception.workload, &exception.namespace);
         let message = format!(
             "{title} lets nothing through: {workload} breaks none of its rules, or has a policy that honours no \
@@ -56,7 +58,8 @@ fn exception_state(policies: &Policies, exception: &Exception, now: Timestamp, i
         return Some(build_finding(exception, EXCEPTION_UNUSED, Severity::Low, ("/spec/rules", message)));
     }
     if ends.duration_since(now) <= NOTICE {
-        let message = format!("{title} ends on {}{by}: then its findings count again", exception.format_end(ends));
+        let message =
+            format!("{title} ends on {}{cap_note}: then its findings count again", exception.format_end(ends));
         return Some(build_finding(exception, EXCEPTION_EXPIRING, Severity::Info, ("/spec/expires", message)));
     }
     None
@@ -66,9 +69,9 @@ fn build_finding(
     exception: &Exception,
     rule: &'static str,
     severity: Severity,
-    (at, message): (&str, String),
+    (pointer, message): (&str, String),
 ) -> Finding {
     let subject = format!("{}/{}", exception.namespace, exception.name);
     let identity = Identity { rule: rule.into(), workload: exception.workload.clone(), subject };
-    Finding::new(identity, severity, Place::new(exception.object(), Pointer::new(at)), message)
+    Finding::new(identity, severity, Place::new(exception.object(), Pointer::new(pointer)), message)
 }

@@ -1,4 +1,4 @@
-//! What keeps an exception from counting, or from holding as long as it says, though nothing in it is wrong.
+//! Warns about valid exceptions that have no effect, or that end earlier than their `expires`.
 
 use jiff::{SignedDuration, Timestamp};
 
@@ -11,25 +11,26 @@ use crate::kubernetes::{Kind, ObjectRef};
 use crate::yaml::{Diagnostic, Diagnostics, Path, Warning, hint};
 
 impl Policies {
-    /// Warns why exceptions in these files do not count at a given time. Checks that need policies run only if the
-    /// files have some.
+    /// Validates policy files, given as pairs of name and text. Returns warnings, such as for exceptions that have no
+    /// effect at `now`. Exceptions are checked against policies only if the files contain a policy.
     ///
     /// # Errors
-    /// With every error, each with file and line, as [`Policies::parse`].
-    pub fn check(texts: &[(String, String)], now: Timestamp) -> Result<Vec<Warning>, Diagnostics> {
-        Self::check_for(Some(&Defaults::default()), texts, now)
+    /// Returns every error with its file and line, like [`Policies::parse`].
+    pub fn check(files: &[(String, String)], now: Timestamp) -> Result<Vec<Warning>, Diagnostics> {
+        Self::check_for(Some(&Defaults::default()), files, now)
     }
 
-    /// Also warns of the settings of an installation that the policies lower; `None` if those are unknown.
+    /// Validates policy files like [`Self::check`], and warns about policies that are less strict than the
+    /// installation. `installed_defaults` is `None` if the installation's settings are unknown.
     pub(crate) fn check_for(
-        installed: Option<&Defaults>,
-        texts: &[(String, String)],
+        installed_defaults: Option<&Defaults>,
+        files: &[(String, String)],
         now: Timestamp,
     ) -> Result<Vec<Warning>, Diagnostics> {
-        let defaults = installed.cloned().unwrap_or_default();
-        let mut loaded = read_policies(&defaults, texts)?;
+        let defaults = installed_defaults.cloned().unwrap_or_default();
+        let mut loaded = read_policies(&defaults, files)?;
         for (policy, document) in loaded.policies.iter().zip(&loaded.policy_places) {
-            let mut warnings = match installed {
+            let mut warnings = match installed_defaults {
                 Some(defaults) => defaults.warn_of_lowering(&document.value),
                 None => Vec::from_iter(warn_of_possible_lowering(&document.value)),
             };
@@ -49,63 +50,64 @@ impl Policies {
         Ok(loaded.notes.into_iter().chain(warnings).map(Warning).collect())
     }
 
-    /// All that is known of an exception beside these policies.
+    /// Lists all reasons why an exception has no effect, or ends early, under these policies.
     pub(crate) fn limits(&self, exception: &Exception) -> Vec<Diagnostic> {
         self.limits_alone(exception).into_iter().chain(self.limits_by_policies(exception)).collect()
     }
 
-    /// What keeps it from counting under any policies.
+    /// Lists the reasons why an exception has no effect under any policy: an unchecked kind, or a past expiry.
     fn limits_alone(&self, exception: &Exception) -> Vec<Diagnostic> {
         let spec = Path::root("spec");
-        let mut limits = Vec::new();
+        let mut warnings = Vec::new();
         if !Kind::of(&exception.workload).is_some_and(Kind::is_judged) {
             let ObjectRef { kind, api_version, .. } = &exception.workload;
-            let what = format!("it lets nothing through: no {kind} of {api_version} is checked");
-            limits.push(Diagnostic::new(spec.key("workload").key("kind"), what));
+            let message = format!("it lets nothing through: no {kind} of {api_version} is checked");
+            warnings.push(Diagnostic::new(spec.key("workload").key("kind"), message));
         }
         if self.now.is_some_and(|now| exception.expires <= now) {
-            let what = "it has already expired".to_owned();
-            limits.push(Diagnostic::new(spec.key("expires"), what));
+            let message = "it has already expired".to_owned();
+            warnings.push(Diagnostic::new(spec.key("expires"), message));
         }
-        limits
+        warnings
     }
 
     fn limits_by_policies(&self, exception: &Exception) -> Vec<Diagnostic> {
         let namespace = &exception.namespace;
         let spec = Path::root("spec");
-        let mut limits = Vec::new();
+        let mut warnings = Vec::new();
         match self.honoured_days(namespace) {
             None => {
-                let what = format!(
+                let message = format!(
                     "this exception has no effect yet; list {namespace} under spec.exceptions.namespaces in a RedisPolicy"
                 );
-                limits.push(Diagnostic::new(Path::root("metadata").key("namespace"), what));
+                warnings.push(Diagnostic::new(Path::root("metadata").key("namespace"), message));
             }
             Some(days) => {
-                let at = spec.key("expires");
-                limits.extend(self.cut_short(exception, days).map(|what| Diagnostic::new(at, what)));
+                let path = spec.key("expires");
+                warnings.extend(self.cut_short(exception, days).map(|message| Diagnostic::new(path, message)));
             }
         }
         let known: Vec<&str> = self.custom_rules().collect();
         for (index, rule) in exception.rules.iter().enumerate() {
             if rule.starts_with("custom/") && !known.contains(&rule.as_str()) {
-                let what = format!("no policy has the rule `{rule}`{}", hint(rule, &known));
-                limits.push(Diagnostic::new(spec.key("rules").index(index), what));
+                let message = format!("no policy has the rule `{rule}`{}", hint(rule, &known));
+                warnings.push(Diagnostic::new(spec.key("rules").index(index), message));
             }
         }
-        limits
+        warnings
     }
 
-    /// Where it ends sooner than it says.
-    fn cut_short(&self, exception: &Exception, days: u16) -> Option<String> {
+    /// Returns a warning if `max_days` ends the exception more than a day before its `expires`.
+    fn cut_short(&self, exception: &Exception, max_days: u16) -> Option<String> {
         let now = self.now.filter(|now| exception.expires > *now)?;
-        let ends = exception.ends(days, now);
-        // A day that has begun counts as a whole one.
+        let ends = exception.ends(max_days, now);
+        // Tolerate 24 hours, because a day that has begun counts as a whole day.
         let is_cut = exception.expires.duration_since(ends) > SignedDuration::from_hours(24);
         let ends = date(ends);
-        let what =
-            format!("it ends after {days} days, the most that a policy allows (spec.exceptions.maxDays): on {ends}");
-        is_cut.then_some(what)
+        let message = format!(
+            "it ends after {max_days} days, the most that a policy allows (spec.exceptions.maxDays): on {ends}"
+        );
+        is_cut.then_some(message)
     }
 }
 
@@ -121,8 +123,8 @@ mod tests {
                              \x20 workload: {apiVersion: apps/v1, kind: StatefulSet, namespace: shop, name: ledger}\n\
                              \x20 rules: [maxmemory-missing]\n  reason: a reason\n  expires: 2027-03-01\n";
 
-    /// The warnings of an exception, changed in one place, on the 20th of February 2027.
-    fn warnings(files: &[&str], from: &str, to: &str) -> Vec<String> {
+    /// Replaces `from` with `to` in each file, and returns the warnings as of 20 February 2027.
+    fn list_warnings_after_replacing(files: &[&str], from: &str, to: &str) -> Vec<String> {
         let name = |(index, text): (usize, &&str)| (format!("{index}.yaml"), text.replace(from, to));
         let files: Vec<(String, String)> = files.iter().enumerate().map(name).collect();
         let warnings = Policies::check(&files, "2027-02-20T12:00:00Z".parse().unwrap()).unwrap();
@@ -130,39 +132,43 @@ mod tests {
     }
 
     #[test]
-    fn what_never_counts_is_reported_with_its_line() {
+    fn ineffective_exception_is_reported_with_its_line() {
         let both = [POLICY, EXCEPTION];
-        assert!(warnings(&both, "", "").is_empty());
+        assert!(list_warnings_after_replacing(&both, "", "").is_empty());
         assert_eq!(
-            warnings(&both, "expires: 2027-03-01", "expires: 2027-02-20"),
+            list_warnings_after_replacing(&both, "expires: 2027-03-01", "expires: 2027-02-20"),
             ["1.yaml:8:12: warning: spec.expires: it has already expired"]
         );
         assert_eq!(
-            warnings(&both, "expires: 2027-03-01", "expires: 2028-03-01"),
+            list_warnings_after_replacing(&both, "expires: 2027-03-01", "expires: 2028-03-01"),
             ["1.yaml:8:12: warning: spec.expires: it ends after 30 days, the most that a policy allows \
                  (spec.exceptions.maxDays): on 2027-03-22"]
         );
         assert_eq!(
-            warnings(&both, "namespace: platform}", "namespace: shop}"),
+            list_warnings_after_replacing(&both, "namespace: platform}", "namespace: shop}"),
             ["1.yaml:3:32: warning: metadata.namespace: this exception has no effect yet; list shop under \
                  spec.exceptions.namespaces in a RedisPolicy"]
         );
         assert_eq!(
-            warnings(&both, "[maxmemory-missing]", "[maxmemory-missing, custom/payments/exporter-mising]"),
+            list_warnings_after_replacing(
+                &both,
+                "[maxmemory-missing]",
+                "[maxmemory-missing, custom/payments/exporter-mising]"
+            ),
             [
                 "1.yaml:6:30: warning: spec.rules[1]: no policy has the rule `custom/payments/exporter-mising`; did you mean \
                  `custom/payments/exporter-missing`?"
             ]
         );
         assert_eq!(
-            warnings(&both, "apps/v1, kind: StatefulSet", "batch/v1, kind: CronJob"),
+            list_warnings_after_replacing(&both, "apps/v1, kind: StatefulSet", "batch/v1, kind: CronJob"),
             ["1.yaml:5:42: warning: spec.workload.kind: it lets nothing through: no CronJob of batch/v1 is checked"]
         );
     }
 
     #[test]
-    fn of_exceptions_without_a_policy_only_the_clock_speaks() {
-        assert!(warnings(&[EXCEPTION], "[maxmemory-missing]", "[custom/other/rule]").is_empty());
-        assert_eq!(warnings(&[EXCEPTION], "expires: 2027-03-01", "expires: 2026-03-01").len(), 1);
+    fn skips_checks_against_policies_if_the_files_have_none() {
+        assert!(list_warnings_after_replacing(&[EXCEPTION], "[maxmemory-missing]", "[custom/other/rule]").is_empty());
+        assert_eq!(list_warnings_after_replacing(&[EXCEPTION], "expires: 2027-03-01", "expires: 2026-03-01").len(), 1);
     }
 }

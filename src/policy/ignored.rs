@@ -1,4 +1,4 @@
-//! A rule that a repository switches off for its own files. Only `check` and `fix` know of it, never admission.
+//! A rule that a repository switches off for its own files. Only `check` and `fix` apply this, never admission.
 
 use std::path::{Path, PathBuf};
 
@@ -7,16 +7,16 @@ use std::path::{Path, PathBuf};
 pub(crate) struct Ignored {
     /// A rule's id, or `*` for all.
     pub(crate) rule: String,
-    /// The file or release that says so, with its reason.
+    /// The file or release that switches the rule off, with the reason given there.
     pub(crate) by: String,
-    /// The canonical paths of the files and folders in which it holds; empty for all.
+    /// The canonical paths of the files and folders in which the rule is ignored; empty for all.
     pub(crate) paths: Vec<PathBuf>,
-    /// True if the paths also match the file that a finding points at, and not only that of its workload.
+    /// True if `paths` also match the file that a finding points at, and not only the file of the finding's workload.
     pub(crate) matches_findings: bool,
 }
 
 impl Ignored {
-    /// Returns true if one of its paths holds this canonical file.
+    /// Returns true if `file`, a canonical path, is one of `paths` or lies below one.
     pub(crate) fn lists(&self, file: &Path) -> bool {
         self.paths.iter().any(|path| file.starts_with(path))
     }

@@ -1,4 +1,4 @@
-//! The settings of a cluster's webhook, read from the options of its Deployment.
+//! The settings of a cluster's webhook, read from the flags and environment variables of its Deployment.
 
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -11,7 +11,7 @@ use super::profiles::ALL_PROFILE_NAMES;
 use super::reach::own_webhooks;
 use crate::kubernetes::{ObjectRef, is_label, list, text};
 
-/// The options of `plimsoll serve` that decide what it does to a workload.
+/// The options of `plimsoll serve` that affect how the webhook treats a workload.
 #[derive(Debug, Clone)]
 pub(crate) struct Installed {
     pub(crate) defaults: Defaults,
@@ -20,15 +20,16 @@ pub(crate) struct Installed {
 }
 
 impl Installed {
-    /// Names the Deployment behind these `MutatingWebhookConfigurations`. Anybody may label a Deployment as Plimsoll's, but
-    /// only an administrator can register one.
-    pub(crate) fn find_deployment<'a>(configurations: impl Iterator<Item = &'a Value>) -> Option<ObjectRef> {
-        let service = &own_webhooks(configurations).next()?["clientConfig"]["service"];
+    /// Finds the webhook's Deployment through the Service in these `MutatingWebhookConfigurations`. Labels are not
+    /// trusted: any user can label a Deployment as Plimsoll's, but only an administrator can register a webhook.
+    pub(crate) fn find_deployment<'a>(webhook_configurations: impl Iterator<Item = &'a Value>) -> Option<ObjectRef> {
+        let service = &own_webhooks(webhook_configurations).next()?["clientConfig"]["service"];
         let namespace = service["namespace"].as_str().unwrap_or("plimsoll-system");
         Some(ObjectRef::new("apps/v1", "Deployment", namespace, service["name"].as_str().unwrap_or("plimsoll")))
     }
 
-    /// Reads that Deployment; `None` if a setting comes from a file or another object, or is unknown to this version.
+    /// Reads the settings from the webhook's Deployment; `None` if a setting comes from a file or another object, or is
+    /// unknown to this version.
     pub(crate) fn read(deployment: &Value) -> Option<Self> {
         let containers = list(deployment, "/spec/template/spec/containers");
         let container = containers.iter().find(|container| words(container).any(|word| word == "serve"))?;
@@ -62,10 +63,10 @@ impl Installed {
         Some(installed)
     }
 
-    /// Returns the mode of a namespace; `None` if that depends on its labels, and they are unknown.
-    pub(crate) fn mode_in(&self, labels: Option<&Labels>) -> Option<Mode> {
+    /// Returns the mode of a namespace; `None` if the mode depends on the namespace's labels and they are unknown.
+    pub(crate) fn mode_in(&self, namespace_labels: Option<&Labels>) -> Option<Mode> {
         match &self.enforce_label {
-            Some(label) if label.is_among(labels?) => Some(Mode::Enforce),
+            Some(label) if label.is_among(namespace_labels?) => Some(Mode::Enforce),
             _ => Some(self.mode),
         }
     }
@@ -75,13 +76,14 @@ fn words(container: &Value) -> impl Iterator<Item = &str> {
     list(container, "/command").iter().chain(list(container, "/args")).filter_map(Value::as_str)
 }
 
-fn option<'a>(container: &'a Value, name: &str) -> Option<&'a str> {
-    options(container, name).first().copied()
+fn option<'a>(container: &'a Value, flag_name: &str) -> Option<&'a str> {
+    options(container, flag_name).first().copied()
 }
 
-/// Lists the values of a flag, or else that of its variable. A variable that refers to another object is empty.
-fn options<'a>(container: &'a Value, name: &str) -> Vec<&'a str> {
-    let flag = format!("--{name}");
+/// Lists the values of a flag of the container, or else the value of the flag's `PLIMSOLL_*` environment variable. A
+/// variable with `valueFrom` gives an empty string.
+fn options<'a>(container: &'a Value, flag_name: &str) -> Vec<&'a str> {
+    let flag = format!("--{flag_name}");
     let (mut words, mut values) = (words(container), Vec::new());
     while let Some(word) = words.next() {
         match word.split_once('=') {
@@ -90,7 +92,7 @@ fn options<'a>(container: &'a Value, name: &str) -> Vec<&'a str> {
             _ => {}
         }
     }
-    let variable = format!("PLIMSOLL_{}", name.to_uppercase().replace('-', "_"));
+    let variable = format!("PLIMSOLL_{}", flag_name.to_uppercase().replace('-', "_"));
     let entry = list(container, "/env").iter().rfind(|entry| text(entry, "/name") == variable);
     if values.is_empty() {
         values.extend(entry.map(|entry| text(entry, "/value")));

@@ -1,4 +1,4 @@
-//! The memory of one server, as an option or a setting gives it.
+//! The memory size of one Redis server, parsed from a flag or a setting.
 
 use std::fmt;
 use std::ops::RangeInclusive;
@@ -6,7 +6,7 @@ use std::str::FromStr;
 
 use crate::kubernetes::Quantity;
 
-/// Below 32Mi no maxmemory fits. A number outside this range usually lacks its unit.
+/// The valid sizes in bytes. Below 32Mi no maxmemory fits, and a number outside this range usually lacks its unit.
 const RANGE: RangeInclusive<u64> = (32 << 20)..=(64 << 40);
 
 /// A memory limit that a server can run with.
@@ -48,7 +48,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_size_needs_a_unit_of_kubernetes() {
+    fn requires_a_kubernetes_quantity_within_the_range() {
         assert_eq!("0.5Gi".parse::<MemorySize>().unwrap().to_string(), "512Mi");
         for wrong in ["512", "512m", "512mb", "16Mi", "", "-1Gi"] {
             assert!(wrong.parse::<MemorySize>().is_err(), "{wrong}");

@@ -1,4 +1,4 @@
-//! Loads profiles, policies, exceptions and custom rules. [`Policies`] holds them, and finds the policy of a workload.
+//! Loads profiles, policies, exceptions and custom rules. [`Policies`] contains them, and finds a workload's policy.
 
 pub(crate) mod action;
 pub(crate) mod api;

@@ -12,20 +12,21 @@ use super::memory_size::MemorySize;
 use crate::purpose::{Purpose, PurposeSource};
 use crate::rules::{self, Buffer, ConfiguredRule, Derivation, Door, RuleInfo, Ruleset, Severity, Violation, Writes};
 
-/// One policy, ready to judge.
+/// A loaded and validated `RedisPolicy` or profile.
 #[derive(Debug, Clone)]
 pub struct Policy {
-    /// Its name.
+    /// The name of the `RedisPolicy` or profile.
     pub name: String,
-    /// How a derived maxmemory gets to the server.
+    /// The method by which a derived maxmemory is delivered to the server.
     pub delivery: DeliveryMode,
-    /// A digest of its spec, by which saved reports tell that it was edited.
+    /// A digest of the policy's spec. Saved reports use it to detect that the policy was edited.
     pub(crate) checksum: String,
     pub(crate) priority: i32,
     pub(crate) matches: RawMatch,
     pub(crate) mode: Mode,
     pub(crate) derivation: Derivation,
-    /// The writes during a snapshot, if the policy gives a rate or derives by headroom.
+    /// The expected writes during a Redis snapshot; set if the policy gives a write rate or derives maxmemory by
+    /// headroom.
     pub(crate) writes: Option<Writes>,
     pub(crate) write_to: WriteTo,
     pub(crate) purpose: Option<Purpose>,
@@ -33,12 +34,13 @@ pub struct Policy {
     pub(crate) on_error: OnError,
     pub(crate) on_budget: OnBudget,
     pub(crate) on_recovery: OnRecovery,
-    /// The installation's memory limit for a new server that names no memory.
+    /// The installation's memory limit for a new server that sets no memory.
     pub(crate) default_memory: Option<MemorySize>,
     pub(crate) rules: BTreeMap<&'static str, RuleSetting>,
-    /// The ruleset that it names.
+    /// The ruleset version that the policy names, if any.
     pub(crate) ruleset: Option<Ruleset>,
-    /// The full settings of the rules that are capped because they are newer than that ruleset.
+    /// The original settings of the rules whose actions are capped because the rules are newer than the policy's
+    /// ruleset.
     pub(super) uncapped: BTreeMap<&'static str, RuleSetting>,
     pub(crate) custom: Vec<CustomRule>,
     pub(crate) images: Vec<ImageAlias>,
@@ -46,7 +48,7 @@ pub struct Policy {
     pub(super) exempt_users: Vec<String>,
 }
 
-/// One rule of a policy.
+/// A policy's configuration of one built-in rule: its parameters and actions.
 #[derive(Debug, Clone)]
 pub(crate) struct RuleSetting {
     pub(crate) info: &'static RuleInfo,
@@ -57,7 +59,7 @@ pub(crate) struct RuleSetting {
     pub(crate) is_only_for_caches: bool,
 }
 
-/// What is done about a finding: `otherwise` is for what `mutate` can't fix.
+/// The actions for a finding. `otherwise` applies if `action` is `mutate` and the finding can't be fixed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Response {
     pub(crate) action: Action,
@@ -65,35 +67,36 @@ pub(crate) struct Response {
 }
 
 impl RuleSetting {
-    /// The response to a finding of this severity.
+    /// Returns the actions for a finding of this severity.
     pub(crate) fn response(&self, severity: Severity) -> Response {
         self.severities.get(&severity).copied().unwrap_or(self.response)
     }
 
-    /// Whether the response to findings of some severity is like this.
-    pub(crate) fn may_respond(&self, is_like: impl Fn(Response) -> bool) -> bool {
+    /// Returns true if the actions for at least one severity satisfy `predicate`.
+    pub(crate) fn may_respond(&self, predicate: impl Fn(Response) -> bool) -> bool {
         if self.severities.is_empty() {
-            return is_like(self.response);
+            return predicate(self.response);
         }
-        Severity::ALL.into_iter().any(|severity| is_like(self.response(severity)))
+        Severity::ALL.into_iter().any(|severity| predicate(self.response(severity)))
     }
 
-    /// Returns true if some findings are denied, at least where they can't be fixed.
+    /// Returns true if the rule denies findings of some severity, at least when they can't be fixed.
     pub(crate) fn may_deny(&self) -> bool {
         self.may_respond(|response| response.otherwise == Action::Deny)
     }
 
-    /// Whether findings may be fixed in the workload itself.
+    /// Returns true if the rule may mutate, and its fix edits the workload and not an object of another kind.
     pub(crate) fn fixes_workload(&self) -> bool {
         self.may_respond(|response| response.action == Action::Mutate) && self.info.fixes_kind.is_none()
     }
 
-    /// Whether it is to be fixed by adding this directive.
+    /// Returns true if the rule is set to `mutate` and its fix adds `directive`.
     fn adds(&self, directive: &str) -> bool {
         self.info.adds_directive == Some(directive) && self.response(self.info.severity).action == Action::Mutate
     }
 
-    /// Returns true if its fix limits an output buffer. `derive: resilient` asks for those under any ruleset.
+    /// Returns true if the rule's fix limits a client output buffer. `derive: resilient` enables such fixes under any
+    /// ruleset.
     pub(super) fn sizes_buffer(&self) -> bool {
         self.info.adds_directive.and_then(Buffer::of_directive).is_some()
     }
@@ -104,47 +107,50 @@ impl RuleSetting {
 }
 
 impl Policy {
-    /// The action for a finding of a rule at this severity, as the tables print it; `off` for rules not in the policy.
+    /// Returns a rule's configured action at this severity, and the fallback action for a finding that can't be fixed.
+    /// Both are `off` for a rule that is not in the policy.
     #[must_use]
-    pub fn action(&self, rule: &str, severity: Severity) -> (Action, Action) {
-        if let Some(custom) = self.custom.iter().find(|custom| **custom.id() == *rule) {
+    pub fn action(&self, rule_id: &str, severity: Severity) -> (Action, Action) {
+        if let Some(custom) = self.custom.iter().find(|custom| **custom.id() == *rule_id) {
             return (custom.action(), custom.action());
         }
-        self.rules.get(rule).map_or((Action::Off, Action::Off), |setting| {
+        self.rules.get(rule_id).map_or((Action::Off, Action::Off), |setting| {
             let response = setting.response(severity);
             (response.action, response.otherwise)
         })
     }
 
-    /// Returns the same for one finding. One that came after its rule warns at most, even if the rule is named.
-    pub(crate) fn action_on(&self, finding: &Violation) -> (Action, Action) {
-        let (action, otherwise) = self.action(&finding.rule, finding.severity);
-        if self.unnamed_widening(finding).is_some() {
+    /// Returns the action and the fallback action for a violation. A check that a newer ruleset added to an existing
+    /// rule warns at most, even if the policy names the rule.
+    pub(crate) fn action_on(&self, violation: &Violation) -> (Action, Action) {
+        let (action, otherwise) = self.action(&violation.rule, violation.severity);
+        if self.unnamed_widening(violation).is_some() {
             return (action.min(Action::Warn), otherwise.min(Action::Warn));
         }
-        if finding.is_never_denied || finding.purpose_source.is_some_and(PurposeSource::is_inferred) {
+        if violation.is_never_denied || violation.purpose_source.is_some_and(PurposeSource::is_inferred) {
             // An inferred purpose may lead to a patch, but never to a denial.
             return (if action == Action::Deny { Action::Warn } else { action }, otherwise.min(Action::Warn));
         }
         (action, otherwise)
     }
 
-    /// Returns true if a finding is denied, at least where it can't be fixed.
-    pub(crate) fn may_deny(&self, finding: &Violation) -> bool {
-        self.action_on(finding).1 == Action::Deny
+    /// Returns true if the violation is denied, at least when it can't be fixed.
+    pub(crate) fn may_deny(&self, violation: &Violation) -> bool {
+        self.action_on(violation).1 == Action::Deny
     }
 
-    /// Returns the ruleset that added a finding to an older rule, unless this policy names it or a later one.
-    pub(crate) fn unnamed_widening(&self, finding: &Violation) -> Option<Ruleset> {
-        finding.since.filter(|since| self.ruleset < Some(*since))
+    /// Returns the ruleset that extended an existing rule to report this violation; `None` if there is no such ruleset,
+    /// or the policy names it or a later one.
+    pub(crate) fn unnamed_widening(&self, violation: &Violation) -> Option<Ruleset> {
+        violation.since.filter(|since| self.ruleset < Some(*since))
     }
 
-    /// Whether a missing directive is written into the mounted ConfigMap.
+    /// Returns true if the policy adds this directive, when missing, to the mounted ConfigMap.
     pub(crate) fn adds_to_config_map(&self, directive: &str) -> bool {
         self.delivery == DeliveryMode::ConfigMap && self.rules.values().any(|setting| setting.adds(directive))
     }
 
-    /// The rules that are not off and are checked at this door.
+    /// Lists the rules that are not off and are checked at this door.
     pub(crate) fn active_at(&self, door: Door) -> impl Iterator<Item = &RuleSetting> {
         self.rules.values().filter(move |setting| setting.info.doors.include(door) && !setting.is_off())
     }
@@ -160,7 +166,7 @@ impl Policy {
         comparing.filter_map(|entry| self.rules.get(entry.info.id)).filter(|setting| !setting.is_off())
     }
 
-    /// Whether requests of this user are neither patched nor denied under this policy.
+    /// Returns true if the policy exempts this user, whose requests are then neither patched nor denied.
     #[must_use]
     pub fn exempts(&self, user: &str) -> bool {
         self.exempt_users.iter().any(|exempt| match exempt.strip_suffix('*') {
@@ -169,20 +175,22 @@ impl Policy {
         })
     }
 
-    /// Caps the rules that the policy's author can't have known, so that an upgrade never starts to deny or patch.
-    pub(super) fn cap_new_rules(&mut self, ruleset: Option<Ruleset>, named: &[String]) {
+    /// Caps the actions of rules newer than `ruleset`, so that an upgrade of Plimsoll never starts to deny or patch.
+    /// `named_rule_ids` are the rules that the policy configures explicitly.
+    pub(super) fn cap_new_rules(&mut self, ruleset: Option<Ruleset>, named_rule_ids: &[String]) {
         self.ruleset = ruleset;
-        self.drop_subscriber_limit(named);
-        self.turn_off_snapshots_of_caches(named);
+        self.drop_subscriber_limit(named_rule_ids);
+        self.turn_off_snapshots_of_caches(named_rule_ids);
         let is_resilient = self.derivation.is_resilient();
         for setting in self.rules.values_mut().filter(|setting| !(is_resilient && setting.sizes_buffer())) {
-            let is_named = named.iter().any(|id| id == setting.info.id);
+            let is_named = named_rule_ids.iter().any(|id| id == setting.info.id);
             let cap = match ruleset {
                 Some(Ruleset(version)) if setting.info.since > version => Action::Audit,
                 None if setting.info.since > Ruleset::FIRST.0 && !is_named => Action::Warn,
                 _ => continue,
             };
-            // A further directive is for most servers, and `fix` would write it under any other action.
+            // A rule that adds a directive applies to most servers, and `fix` would write it under any action but
+            // `off`.
             let cap = if setting.info.adds_directive.is_some() && !is_named { Action::Off } else { cap };
             self.uncapped.insert(setting.info.id, setting.clone());
             for response in std::iter::once(&mut setting.response).chain(setting.severities.values_mut()) {
@@ -192,26 +200,27 @@ impl Policy {
         }
     }
 
-    /// Turns the limit on subscribers' buffers off unless the policy asks for it. It loses messages even on an empty server.
-    fn drop_subscriber_limit(&mut self, named: &[String]) {
+    /// Turns off the rule that limits Pub/Sub output buffers, unless the policy asks for it. Such a limit loses
+    /// messages even on an empty server.
+    fn drop_subscriber_limit(&mut self, named_rule_ids: &[String]) {
         let is_derived = self.derivation.is_resilient() || self.derivation.headroom.is_some();
         if is_derived || !rules::ruleset::limits_subscribers_on_request(self.ruleset) {
             return;
         }
         for setting in self.rules.values_mut() {
-            if setting.adds(Buffer::Subscriber.directive()) && !named.iter().any(|id| id == setting.info.id) {
+            if setting.adds(Buffer::Subscriber.directive()) && !named_rule_ids.iter().any(|id| id == setting.info.id) {
                 setting.response = Response { action: Action::Off, otherwise: Action::Off };
             }
         }
     }
 
-    /// Lets a profile that demands a volume write `save ""` for a cache, which needs none.
-    fn turn_off_snapshots_of_caches(&mut self, named: &[String]) {
+    /// Enables the fix that writes `save ""`, for caches only. A cache then passes a profile that requires a volume.
+    fn turn_off_snapshots_of_caches(&mut self, named_rule_ids: &[String]) {
         if !rules::ruleset::spares_caches_denials(self.ruleset) {
             return;
         }
         for setting in self.rules.values_mut() {
-            let is_named = named.iter().any(|id| id == setting.info.id);
+            let is_named = named_rule_ids.iter().any(|id| id == setting.info.id);
             if setting.info.adds_directive == Some(rules::SAVE) && setting.is_off() && !is_named {
                 setting.response = Response { action: Action::Mutate, otherwise: Action::Warn };
                 setting.is_only_for_caches = true;
@@ -219,42 +228,44 @@ impl Policy {
         }
     }
 
-    /// Returns the ruleset under which this policy has a stronger action for a finding.
-    pub(crate) fn ruleset_to_raise(&self, finding: &Violation) -> Option<Ruleset> {
-        if let Some(ruleset) = self.unnamed_widening(finding) {
+    /// Returns the newer ruleset under which this policy would take a stronger action on the violation, if any.
+    pub(crate) fn ruleset_to_raise(&self, violation: &Violation) -> Option<Ruleset> {
+        if let Some(ruleset) = self.unnamed_widening(violation) {
             return Some(ruleset);
         }
-        let full = self.uncapped.get(finding.rule.as_str())?;
-        let is_capped = full.response(finding.severity) != self.rules.get(full.info.id)?.response(finding.severity);
-        is_capped.then_some(Ruleset(full.info.since))
+        let uncapped = self.uncapped.get(violation.rule.as_str())?;
+        let is_capped =
+            uncapped.response(violation.severity) != self.rules.get(uncapped.info.id)?.response(violation.severity);
+        is_capped.then_some(Ruleset(uncapped.info.since))
     }
 
-    /// Returns the ruleset that the user has to name before a finding changes an exit code; `None` if it counts already.
-    pub(crate) fn ruleset_to_count(&self, finding: &Violation) -> Option<Ruleset> {
-        let of_rule = self.uncapped.get(finding.rule.as_str()).map(|full| Ruleset(full.info.since));
-        self.unnamed_widening(finding).or(of_rule).filter(|ruleset| *ruleset > Ruleset::LAST_COUNTED)
+    /// Returns the ruleset that the user has to name before the violation affects the exit code; `None` if it already
+    /// does.
+    pub(crate) fn ruleset_to_count(&self, violation: &Violation) -> Option<Ruleset> {
+        let rule_since = self.uncapped.get(violation.rule.as_str()).map(|uncapped| Ruleset(uncapped.info.since));
+        self.unnamed_widening(violation).or(rule_since).filter(|ruleset| *ruleset > Ruleset::LAST_COUNTED)
     }
 
-    /// Returns this policy with the full actions of the rules up to a ruleset.
+    /// Returns a copy of this policy in which the rules up to `ruleset` have their uncapped actions.
     pub(crate) fn with_ruleset(&self, ruleset: Ruleset) -> Self {
         let mut raised = self.clone();
         raised.ruleset = self.ruleset.max(Some(ruleset));
-        for (id, full) in &self.uncapped {
-            if full.info.since <= ruleset.0 {
-                raised.rules.insert(id, full.clone());
+        for (id, uncapped) in &self.uncapped {
+            if uncapped.info.since <= ruleset.0 {
+                raised.rules.insert(id, uncapped.clone());
             }
         }
         raised
     }
 
-    /// Returns this policy with a size for the servers that have no memory limit.
-    pub(crate) fn with_first_limit(&self, bytes: u64) -> Self {
+    /// Returns a copy of this policy whose fix gives a server without a memory limit a limit of `limit_bytes`.
+    pub(crate) fn with_first_limit(&self, limit_bytes: u64) -> Self {
         let mut policy = self.clone();
         for entry in rules::entries() {
             if let Some(configure) = entry.traits.with_first_limit
                 && let Some(setting) = policy.rules.get_mut(entry.info.id)
             {
-                setting.check = configure(bytes);
+                setting.check = configure(limit_bytes);
             }
         }
         policy

@@ -1,5 +1,5 @@
-//! The shipped profiles. The head of each file is written by hand; what is below its marker is written from the rules,
-//! each of which knows its own line in every profile.
+//! The shipped profiles. The head of each file is written by hand. `make bless` generates the part below the marker
+//! comment from the action that each rule declares for the profile.
 
 pub(crate) const PROFILES: [(&str, &str); 5] = [
     ("baseline", include_str!("../../policies/baseline.yaml")),
@@ -12,8 +12,8 @@ pub(crate) const PROFILES: [(&str, &str); 5] = [
 /// The names of all shipped profiles.
 pub(crate) const ALL_PROFILE_NAMES: [&str; 5] = ["baseline", "production", "cache", "resilient", "bounded"];
 
-/// The names of the shipped profiles for which each rule declares its action. `resilient` is `production` with another
-/// derivation, and `bounded` is `resilient` with fewer denials.
+/// The names of the shipped profiles for which each rule declares its action. The other two are derived: `resilient` is
+/// `production` with another maxmemory derivation, and `bounded` is `resilient` with fewer denials.
 pub const PROFILE_NAMES: [&str; 3] = ["baseline", "production", "cache"];
 
 #[cfg(test)]
@@ -25,11 +25,11 @@ mod tests {
     use super::*;
     use crate::rules::{self, ProfileAction, ProfileSetting, Profiles};
 
-    /// The last line by hand.
+    /// The comment that separates the hand-written part of a profile's file from the generated part.
     const MARKER: &str = "  # From here on written from the rules by `make bless`\n";
 
-    /// The line of a rule in a profile; nothing where it is that of `baseline`, which the others extend.
-    fn setting(profiles: &Profiles, profile: &str) -> Option<ProfileSetting> {
+    /// Returns a rule's setting in a profile; `None` if the profile inherits the same setting from `baseline`.
+    fn find_own_setting(profiles: &Profiles, profile: &str) -> Option<ProfileSetting> {
         let setting = match profile {
             "baseline" => return Some(profiles.baseline),
             "production" => profiles.production,
@@ -39,7 +39,7 @@ mod tests {
         (setting != profiles.baseline).then_some(setting)
     }
 
-    fn action(action: ProfileAction) -> &'static str {
+    fn format_action(action: ProfileAction) -> &'static str {
         match action {
             ProfileAction::MutateOrDeny => "{action: mutate, otherwise: deny}",
             ProfileAction::MutateOrWarn => "{action: mutate, otherwise: warn}",
@@ -50,8 +50,8 @@ mod tests {
         }
     }
 
-    fn line(setting: &ProfileSetting) -> String {
-        let first = action(setting.action);
+    fn format_setting(setting: &ProfileSetting) -> String {
+        let first = format_action(setting.action);
         if setting.severities.is_empty() && setting.params.is_empty() {
             return first.to_owned();
         }
@@ -65,17 +65,21 @@ mod tests {
             }
         };
         let severities = setting.severities.iter();
-        map("severities", severities.map(|(severity, set)| format!("{}: {}", severity.name(), action(*set))).collect());
+        map(
+            "severities",
+            severities.map(|(severity, set)| format!("{}: {}", severity.name(), format_action(*set))).collect(),
+        );
         map("params", setting.params.iter().map(|(name, value)| format!("{name}: {value}")).collect());
         line + "}"
     }
 
-    /// Returns the lines of `bounded`: each denial of `production` becomes a warning, unless its rule is essential.
+    /// Formats the `rules` of the profile `bounded`: each denial of `production` becomes a warning, unless the rule is
+    /// essential.
     fn list_lowered_rules() -> String {
         let mut text = "  rules:\n".to_owned();
         for entry in rules::entries().filter(|entry| !entry.traits.is_essential) {
-            // A policy inherits the parameters.
-            let strict = line(&entry.info.profiles.production.params(&[]));
+            // The parameters are omitted, because `bounded` inherits them.
+            let strict = format_setting(&entry.info.profiles.production.params(&[]));
             if strict.contains("deny") {
                 writeln!(text, "    {}: {}", entry.info.id, strict.replace("deny", "warn")).unwrap();
             }
@@ -84,24 +88,24 @@ mod tests {
             .replace("{action: warn, severities: {low: warn}}", "warn")
     }
 
-    fn rules_of(profile: &str) -> String {
+    fn format_rules(profile: &str) -> String {
         if profile == "bounded" {
             return list_lowered_rules();
         }
         let mut text = "  rules:\n".to_owned();
         for info in rules::all() {
-            if let Some(setting) = setting(&info.profiles, profile) {
-                writeln!(text, "    {}: {}", info.id, line(&setting)).unwrap();
+            if let Some(setting) = find_own_setting(&info.profiles, profile) {
+                writeln!(text, "    {}: {}", info.id, format_setting(&setting)).unwrap();
             }
         }
         text
     }
 
     #[test]
-    fn profiles_have_the_lines_of_the_rules() {
+    fn profile_files_match_the_settings_that_rules_declare() {
         for (name, text) in PROFILES.into_iter().filter(|(name, _)| *name != "resilient") {
             let (head, _) = text.split_once(MARKER).unwrap_or_else(|| panic!("{name} has no line {MARKER}"));
-            let expected = format!("{head}{MARKER}{}", rules_of(name));
+            let expected = format!("{head}{MARKER}{}", format_rules(name));
             if std::env::var_os("PLIMSOLL_BLESS").is_some() {
                 let file = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("policies/{name}.yaml"));
                 fs::write(file, &expected).unwrap();
@@ -121,24 +125,24 @@ mod tests {
 
     #[test]
     fn bounded_denies_all_that_baseline_denies() {
-        for entry in rules::entries().filter(|entry| line(&entry.info.profiles.baseline).contains("deny")) {
+        for entry in rules::entries().filter(|entry| format_setting(&entry.info.profiles.baseline).contains("deny")) {
             assert!(entry.traits.is_essential, "{}", entry.info.id);
         }
     }
 
     #[test]
-    fn names_are_those_of_the_files() {
+    fn profile_names_match_the_embedded_files() {
         assert_eq!(PROFILES.map(|(name, _)| name), ALL_PROFILE_NAMES);
     }
 
     #[test]
-    fn a_setting_is_written_as_a_policy_reads_it() {
+    fn formats_a_setting_in_policy_syntax() {
         const HIGH: ProfileSetting = ProfileSetting {
             action: ProfileAction::MutateOrDeny,
             severities: &[(rules::Severity::Low, ProfileAction::Audit)],
             params: &[("minimum", "5"), ("other", "true")],
         };
         let expected = "{action: mutate, otherwise: deny, severities: {low: audit}, params: {minimum: 5, other: true}}";
-        assert_eq!(line(&HIGH), expected);
+        assert_eq!(format_setting(&HIGH), expected);
     }
 }

@@ -1,4 +1,4 @@
-//! A repository's knowledge of its servers' purposes. Only the commands that read files have it, never admission.
+//! The evidence in a repository about its servers' purposes. Only commands that read files have it, never admission.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -12,13 +12,13 @@ use crate::purpose::KnownPurpose;
 #[derive(Debug, Clone)]
 pub(crate) struct Declaration {
     pub(crate) purpose: KnownPurpose,
-    /// The canonical paths of the files and folders in which it holds; empty for all.
+    /// The canonical paths of the files and folders to which the declaration applies; empty for all.
     pub(crate) paths: Vec<PathBuf>,
-    /// The workloads for which it holds, as `NAME` or `NAMESPACE/NAME`; empty for all.
+    /// The workloads to which the declaration applies, as `NAME` or `NAMESPACE/NAME`; empty for all.
     pub(crate) workloads: Vec<String>,
 }
 
-/// A Service that clients name. Several folders or releases may each have one of the same name.
+/// Identifies a Service that clients connect to. Several folders or releases may each define a Service of one name.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct ServiceAddress {
     pub(crate) namespace: String,
@@ -27,12 +27,12 @@ pub(crate) struct ServiceAddress {
     pub(crate) defined_at: Option<(Arc<str>, usize)>,
 }
 
-/// The declarations and the clients of all files, overlays and releases of a run.
+/// The purpose declarations and the Redis clients found in all files, Kustomize overlays and Helm releases of a run.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct RepositoryPurposes {
     pub(crate) declarations: Vec<Declaration>,
     /// The summaries of each Service's clients.
     pub(crate) clients: BTreeMap<ServiceAddress, Vec<Arc<Value>>>,
-    /// The NetworkPolicies of the plain files, by their files.
+    /// The NetworkPolicies in plain manifest files, keyed by file.
     pub(crate) network_policies: BTreeMap<Arc<str>, Vec<Arc<Value>>>,
 }

@@ -1,4 +1,4 @@
-//! The namespaces whose requests reach the webhook. The API server decides that, by the `namespaceSelector` of each webhook.
+//! Determines which namespaces' requests reach the webhook, as the API server does from each `namespaceSelector`.
 
 use serde_json::{Map, Value};
 
@@ -7,23 +7,23 @@ use super::enforce_label::{MODE_LABEL, OFF};
 use super::set::Policies;
 use crate::kubernetes::{list, selects, text};
 
-/// The namespaces that `deploy/manifests/webhooks.yaml` leaves out.
+/// The namespaces that the selectors in `deploy/manifests/webhooks.yaml` exclude.
 const LEFT_OUT: [&str; 2] = ["kube-system", "plimsoll-system"];
-/// The end of the names of Plimsoll's webhooks.
+/// The suffix of the names of Plimsoll's webhooks.
 const DOMAIN: &str = ".plimsoll.dev";
 
-/// The namespace selectors of the webhook. The default is those of the shipped manifests.
+/// The namespace selectors of Plimsoll's webhooks. The default value behaves like the shipped manifests.
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct Reach {
-    /// Those that a cluster has registered; empty if it has none, or they can't be read.
+    /// The selectors registered in the cluster; empty if there are none, or they can't be read.
     selectors: Vec<Value>,
 }
 
 impl Reach {
     /// Reads the selectors of Plimsoll's webhooks in these `MutatingWebhookConfigurations`.
-    pub(crate) fn read<'a>(configurations: impl Iterator<Item = &'a Value>) -> Self {
+    pub(crate) fn read<'a>(webhook_configurations: impl Iterator<Item = &'a Value>) -> Self {
         let mut selectors = Vec::new();
-        for webhook in own_webhooks(configurations) {
+        for webhook in own_webhooks(webhook_configurations) {
             let selector = webhook.get("namespaceSelector").cloned().unwrap_or_else(|| Value::Object(Map::new()));
             if !selectors.contains(&selector) {
                 selectors.push(selector);
@@ -32,7 +32,7 @@ impl Reach {
         Self { selectors }
     }
 
-    /// Returns why the webhook is never called for a namespace; `None` if it is called.
+    /// Returns the reason why the webhook is never called for a namespace; `None` if it is called.
     pub(crate) fn why_excluded(&self, policies: &Policies, namespace: &str) -> Option<&'static str> {
         let labels = policies.labels_of_namespace(namespace);
         let is_off = labels.is_some_and(|labels| labels.get(MODE_LABEL).is_some_and(|mode| mode == OFF));
@@ -54,8 +54,10 @@ impl Reach {
     }
 }
 
-/// Lists Plimsoll's webhooks in these configurations.
-pub(super) fn own_webhooks<'a>(configurations: impl Iterator<Item = &'a Value>) -> impl Iterator<Item = &'a Value> {
-    let webhooks = configurations.flat_map(|configuration| list(configuration, "/webhooks"));
+/// Lists Plimsoll's webhooks in these `MutatingWebhookConfigurations`.
+pub(super) fn own_webhooks<'a>(
+    webhook_configurations: impl Iterator<Item = &'a Value>,
+) -> impl Iterator<Item = &'a Value> {
+    let webhooks = webhook_configurations.flat_map(|configuration| list(configuration, "/webhooks"));
     webhooks.filter(|webhook| text(webhook, "/name").ends_with(DOMAIN))
 }

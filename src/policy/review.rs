@@ -1,4 +1,4 @@
-//! Checks a policy or an exception against those in force, for its author and its status.
+//! Checks a policy or an exception against the policies in force, for admission feedback and for the object's status.
 
 use serde_json::Value;
 
@@ -11,16 +11,16 @@ use super::shadowing::warn_of_lost_rules;
 use crate::kubernetes::ObjectRef;
 use crate::yaml::Diagnostic;
 
-/// Why an exception is not in force.
+/// The reason why an exception is not in force.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum InactiveError {
-    /// It can't be read.
+    /// The exception is invalid.
     #[error("it has errors")]
     Invalid,
-    /// No policy lists its namespace.
+    /// No policy lists the exception's namespace.
     #[error("no policy lists namespace {0} under spec.exceptions.namespaces")]
     NotHonoured(String),
-    /// It has ended.
+    /// The exception has expired.
     #[error("it has expired")]
     Expired,
 }
@@ -28,25 +28,26 @@ pub enum InactiveError {
 /// The feedback on a policy or exception that is being applied.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Reviewed {
-    /// Why it can't be used.
+    /// The errors that make the object unusable.
     pub diagnostics: Vec<Diagnostic>,
-    /// What its author should know.
+    /// The warnings for the object's author.
     pub warnings: Vec<String>,
 }
 
 impl Policies {
-    /// What there is to say of a `RedisPolicy` or `RedisPolicyException` that is being applied beside these.
+    /// Validates a `RedisPolicy` or `RedisPolicyException` that is being applied, against the policies in force.
     #[must_use]
     pub fn review(&self, object: &Value) -> Reviewed {
         match ObjectRef::of(object).kind.as_str() {
             POLICY => {
                 let defaults = self.defaults();
-                let mut lost = Vec::new();
+                let mut shadowing_warnings = Vec::new();
                 let diagnostics: Vec<Diagnostic> = match load::policy(&defaults.complete(object)) {
                     Ok(policy) => {
                         let others = self.ranked.iter().filter(|other| other.name != policy.name);
                         for other in others.clone() {
-                            lost.extend(warn_of_lost_rules(&policy, other).or(warn_of_lost_rules(other, &policy)));
+                            shadowing_warnings
+                                .extend(warn_of_lost_rules(&policy, other).or(warn_of_lost_rules(other, &policy)));
                         }
                         load::clash(others, &policy).into_iter().collect()
                     }
@@ -54,13 +55,13 @@ impl Policies {
                 };
                 let mut warnings = if diagnostics.is_empty() { defaults.warn_of_lowering(object) } else { Vec::new() };
                 warnings.extend(warn_of_unknown_ruleset(object));
-                warnings.extend(lost);
+                warnings.extend(shadowing_warnings);
                 Reviewed { diagnostics, warnings: warnings.iter().map(ToString::to_string).collect() }
             }
             EXCEPTION => match exception_api::exception(object) {
                 Ok(exception) => {
-                    let limits = self.limits(&exception).into_iter();
-                    Reviewed { diagnostics: Vec::new(), warnings: limits.map(|limit| limit.message).collect() }
+                    let warnings = self.limits(&exception).into_iter();
+                    Reviewed { diagnostics: Vec::new(), warnings: warnings.map(|warning| warning.message).collect() }
                 }
                 Err(diagnostics) => Reviewed { diagnostics, warnings: Vec::new() },
             },
@@ -68,12 +69,12 @@ impl Policies {
         }
     }
 
-    /// Whether an exception is honoured now by any policy, else why not.
+    /// Returns `Ok` if some policy currently honours this `RedisPolicyException`.
     ///
     /// # Errors
-    /// With the reason, for its status.
-    pub fn is_active(&self, object: &Value) -> Result<(), InactiveError> {
-        let Ok(exception) = exception_api::exception(object) else { return Err(InactiveError::Invalid) };
+    /// Returns the reason why the exception is inactive, for its status.
+    pub fn is_active(&self, exception_object: &Value) -> Result<(), InactiveError> {
+        let Ok(exception) = exception_api::exception(exception_object) else { return Err(InactiveError::Invalid) };
         let namespace = &exception.namespace;
         let days = self.honoured_days(namespace);
         let Some(days) = days else { return Err(InactiveError::NotHonoured(namespace.clone())) };

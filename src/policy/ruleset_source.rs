@@ -1,12 +1,12 @@
 //! The origin of the ruleset under which a workload is judged.
 
-/// The place where the ruleset of a workload is named.
+/// The setting that selects the ruleset of a workload.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum RulesetSource {
-    /// `--ruleset`, since the workload gets the profile.
+    /// The flag `--ruleset`, because the workload is judged under the profile and not under a policy.
     Flag,
     /// `spec.ruleset` of the workload's policy.
     Policy,
-    /// Nowhere: no policy of `--policy` matches the workload, and `--ruleset` is not given.
+    /// No setting: no policy from `--policy` matches the workload, and `--ruleset` is not given.
     Unmatched,
 }

@@ -1,4 +1,4 @@
-//! The policies and exceptions in force, and which of them holds for a workload.
+//! The policies and exceptions in force, and the selection of those that apply to a workload.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -26,9 +26,9 @@ use crate::yaml::hint;
 /// The policies in force. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Policies {
-    /// Highest priority first.
+    /// The policies, sorted with the highest priority first.
     pub(crate) ranked: Arc<[Policy]>,
-    /// For workloads that none of them matches.
+    /// The profile for workloads that no policy matches.
     fallback: Arc<Policy>,
     pub(super) fallback_source: RulesetSource,
     pub(crate) exceptions: Arc<[Exception]>,
@@ -38,22 +38,22 @@ pub struct Policies {
     pub(crate) evidence: Option<Arc<RepositoryEvidence>>,
     namespaces: Arc<BTreeMap<String, Labels>>,
     pub(crate) mode: Mode,
-    /// The label of the namespaces in which `mode` caps nothing.
+    /// The label that exempts a namespace from the global cap in `mode`.
     pub(crate) enforce_label: Option<Arc<EnforceLabel>>,
-    /// If true, every policy runs in `enforce`, whatever the modes say.
+    /// If true, every policy runs in `enforce`, regardless of the configured modes.
     is_preview: bool,
     pub(crate) shown_advice: ShownAdvice,
     pub(crate) now: Option<Timestamp>,
 }
 
-/// The findings whose advice a caller shows. Only those get the findings that may follow it, since that judges the workload
-/// again for each alternative.
+/// Selects the findings whose advice the caller shows. The findings that would follow from advice are computed only for
+/// these, because the workload has to be judged again for each alternative.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ShownAdvice {
     All,
-    /// The high ones that harm a server, which the next steps of an audit may quote.
+    /// Only high-severity findings that harm a server. The "next steps" of an audit may quote their advice.
     Urgent,
-    /// No patches are built either.
+    /// No advice is shown, so no patches are built either.
     None,
 }
 
@@ -70,7 +70,7 @@ impl Policies {
         }
     }
 
-    /// These policies, with the exceptions of others beside their own.
+    /// Adds the exceptions of `others` to these policies.
     #[must_use]
     pub fn with_exceptions_of(mut self, others: &Self) -> Self {
         self.exceptions = self.exceptions.iter().chain(&*others.exceptions).cloned().collect();
@@ -83,7 +83,7 @@ impl Policies {
         self
     }
 
-    /// Adds the `[[ignore]]` entries of plimsoll.toml, whose reach depends on the ruleset.
+    /// Adds the `[[ignore]]` entries of plimsoll.toml. The ruleset decides which files their paths are matched against.
     pub(crate) fn with_ignore_entries(self, entries: &[Ignored]) -> Self {
         let mut entries = entries.to_vec();
         for entry in &mut entries {
@@ -92,18 +92,18 @@ impl Policies {
         self.with_ignored(&entries)
     }
 
-    /// Adds what a repository says of its servers' purposes.
+    /// Sets the repository's evidence about its servers' purposes.
     pub(crate) fn with_repository(self, repository: RepositoryPurposes) -> Self {
         Self { repository: Some(Arc::new(repository)), ..self }
     }
 
-    /// Returns these policies with other declarations of purposes in place of the repository's.
+    /// Returns a copy of these policies with the repository's purpose declarations replaced by `declarations`.
     pub(crate) fn with_declarations(&self, declarations: Vec<Declaration>) -> Self {
         let repository = self.repository.as_deref().cloned().unwrap_or_default();
         self.clone().with_repository(RepositoryPurposes { declarations, ..repository })
     }
 
-    /// Returns these policies for the one workload that the evidence is about.
+    /// Returns a copy of these policies for judging the single workload that `evidence` describes.
     pub(crate) fn with_evidence(&self, evidence: RepositoryEvidence) -> Self {
         Self { evidence: Some(Arc::new(evidence)), ..self.clone() }
     }
@@ -141,7 +141,7 @@ impl Policies {
         self
     }
 
-    /// Returns these policies with the full actions of the rules up to a ruleset.
+    /// Returns a copy of these policies in which the rules up to `ruleset` have their uncapped actions.
     pub(crate) fn with_ruleset(&self, ruleset: Ruleset) -> Self {
         Self {
             ranked: self.ranked.iter().map(|policy| policy.with_ruleset(ruleset)).collect(),
@@ -165,11 +165,11 @@ impl Policies {
         self
     }
 
-    /// Returns these policies with a size for the servers that have no memory limit.
-    pub(crate) fn with_first_limit(&self, bytes: u64) -> Self {
+    /// Returns a copy of these policies whose fix gives a server without a memory limit a limit of `limit_bytes`.
+    pub(crate) fn with_first_limit(&self, limit_bytes: u64) -> Self {
         Self {
-            ranked: self.ranked.iter().map(|policy| policy.with_first_limit(bytes)).collect(),
-            fallback: Arc::new(self.fallback.with_first_limit(bytes)),
+            ranked: self.ranked.iter().map(|policy| policy.with_first_limit(limit_bytes)).collect(),
+            fallback: Arc::new(self.fallback.with_first_limit(limit_bytes)),
             ..self.clone()
         }
     }
@@ -183,21 +183,22 @@ impl Policies {
         self.ranked.iter().chain([&*self.fallback]).filter_map(|policy| policy.ruleset)
     }
 
-    /// Says where the ruleset is named for a policy that [`Self::of`] returned.
+    /// Returns the setting that selects the ruleset of `policy`, which must be a reference from [`Self::of`].
     pub(crate) fn ruleset_source(&self, policy: &Policy) -> RulesetSource {
         if std::ptr::eq(policy, Arc::as_ptr(&self.fallback)) { self.fallback_source } else { RulesetSource::Policy }
     }
 
-    /// Caps all policies.
+    /// Sets the global mode, which caps the mode of every policy.
     #[must_use]
     pub fn capped(mut self, mode: Mode) -> Self {
         self.mode = mode;
         self
     }
 
-    /// Returns the policies for the requests of one namespace, without the cap if it is labelled to be enforced.
-    pub(crate) fn for_namespace(self, name: &str) -> Self {
-        if self.is_labelled_to_enforce(name) { self.capped(Mode::Enforce) } else { self }
+    /// Returns the policies for one namespace's requests. The global mode cap is lifted if the namespace has the
+    /// enforce label.
+    pub(crate) fn for_namespace(self, namespace: &str) -> Self {
+        if self.is_labelled_to_enforce(namespace) { self.capped(Mode::Enforce) } else { self }
     }
 
     fn is_labelled_to_enforce(&self, namespace: &str) -> bool {
@@ -205,14 +206,14 @@ impl Policies {
         self.namespaces.get(namespace).is_some_and(|labels| label.is_among(labels))
     }
 
-    /// The same at a moment: without one, no exception is honoured.
+    /// Sets the current time, against which exceptions expire. Without a time, no exception is honoured.
     #[must_use]
     pub fn at(mut self, now: Timestamp) -> Self {
         self.now = Some(now);
         self
     }
 
-    /// The same with the labels of namespaces. Of one that is not among them only its name is known.
+    /// Sets the labels of namespaces, keyed by name. For any other namespace, only the name is known.
     #[must_use]
     pub fn with_namespaces(mut self, namespaces: BTreeMap<String, Labels>) -> Self {
         self.namespaces = Arc::new(namespaces);
@@ -225,17 +226,17 @@ impl Policies {
     }
 
     /// Returns the labels of a namespace; `None` if they are unknown.
-    pub(crate) fn labels_of_namespace(&self, name: &str) -> Option<&Labels> {
-        self.namespaces.get(name)
+    pub(crate) fn labels_of_namespace(&self, namespace: &str) -> Option<&Labels> {
+        self.namespaces.get(namespace)
     }
 
-    /// Whether it takes the labels of namespaces to know which policy or mode holds.
+    /// Returns true if choosing the policy or the mode requires the labels of namespaces.
     #[must_use]
     pub fn needs_namespaces(&self) -> bool {
         self.enforce_label.is_some() || self.ranked.iter().any(|policy| policy.matches.needs_namespaces())
     }
 
-    /// The policy that holds for a workload, or for a namespace of which no workload is known.
+    /// Returns the highest-priority policy that matches `target`, a workload or a namespace; else the fallback profile.
     #[must_use]
     pub fn of(&self, target: &Target) -> &Policy {
         let namespace = target.namespace_labels(&self.namespaces);
@@ -243,7 +244,7 @@ impl Policies {
         matching.unwrap_or(&self.fallback)
     }
 
-    /// The source of image aliases; `None` if neither a policy nor the installation has `images`.
+    /// Returns the resolver of image aliases; `None` if neither a policy nor the installation has `images`.
     pub(crate) fn image_aliases(&self) -> Option<&dyn ImageAliases> {
         let mut policies = self.ranked.iter().chain([&*self.fallback]);
         if policies.all(|policy| policy.images.is_empty()) { None } else { Some(self) }
@@ -255,60 +256,61 @@ impl Policies {
         surroundings.read_workload(object).map(Arc::unwrap_or_clone)
     }
 
-    /// The policy that might hold for a workload instead of the one that does: it asks for labels of the namespace, which
-    /// are not known.
+    /// Returns a higher-priority policy that might apply to `target`, but selects on namespace labels that are unknown.
     #[must_use]
     pub fn waits_for_labels(&self, target: &Target) -> Option<&Policy> {
         if target.is_labelled(&self.namespaces) {
             return None;
         }
-        let holds = self.of(target);
-        let above = self.ranked.iter().take_while(|policy| policy.name != holds.name);
-        let mut waiting = above.filter(|policy| policy.matches.needs_namespaces());
-        waiting.find(|policy| policy.matches.matches_but_for_labels(target))
+        let applied = self.of(target);
+        let higher = self.ranked.iter().take_while(|policy| policy.name != applied.name);
+        let mut candidates = higher.filter(|policy| policy.matches.needs_namespaces());
+        candidates.find(|policy| policy.matches.matches_but_for_labels(target))
     }
 
-    /// Whether any of them, the fallback included, is so.
-    pub(crate) fn any(&self, is_so: impl Fn(&Policy) -> bool) -> bool {
-        self.ranked.iter().chain(std::iter::once(&*self.fallback)).any(is_so)
+    /// Returns true if any policy, or the fallback profile, satisfies `predicate`.
+    pub(crate) fn any(&self, predicate: impl Fn(&Policy) -> bool) -> bool {
+        self.ranked.iter().chain(std::iter::once(&*self.fallback)).any(predicate)
     }
 
-    /// The ids of all custom rules, the fallback's among them.
+    /// Lists the ids of the custom rules of all policies and of the fallback profile.
     pub(crate) fn custom_rules(&self) -> impl Iterator<Item = &str> {
         let policies = self.ranked.iter().chain(std::iter::once(&*self.fallback));
         policies.flat_map(|policy| policy.custom.iter().map(|rule| rule.id().as_str()))
     }
 
-    /// What is wrong with an id of a rule; nothing where something finds what it names.
+    /// Returns an error message if `rule_id` is no built-in rule, notice or custom rule; `None` if the id is known.
     #[must_use]
-    pub fn unknown_rule(&self, id: &str) -> Option<String> {
-        let own = rules::entries().map(|entry| entry.info.id);
+    pub fn unknown_rule(&self, rule_id: &str) -> Option<String> {
+        let built_in = rules::entries().map(|entry| entry.info.id);
         let notices = rules::NOTICES.iter().map(|notice| notice.id);
-        let known: Vec<&str> = own.chain(notices).chain(self.custom_rules()).collect();
-        let is_known = known.contains(&id);
-        (!is_known)
-            .then(|| format!("there is no rule `{id}`{} (`plimsoll rules` lists the built-in ones)", hint(id, &known)))
+        let known: Vec<&str> = built_in.chain(notices).chain(self.custom_rules()).collect();
+        let is_known = known.contains(&rule_id);
+        (!is_known).then(|| {
+            format!("there is no rule `{rule_id}`{} (`plimsoll rules` lists the built-in ones)", hint(rule_id, &known))
+        })
     }
 
-    /// The names of the policies, highest priority first; the fallback is not among them.
+    /// Lists the names of the policies, highest priority first, without the fallback profile.
     pub fn names(&self) -> impl Iterator<Item = &str> {
         self.ranked.iter().map(|policy| policy.name.as_str())
     }
 
-    /// What happens to a request of a namespace when its review fails by an internal error.
+    /// Returns the `onError` setting of a namespace, which decides a request whose review fails with an internal error.
     #[must_use]
     pub fn on_error(&self, namespace: &str) -> OnError {
         self.of(&Target::namespace(namespace)).on_error
     }
 
-    /// What happens to a request of a namespace whose object takes more than a review may.
+    /// Returns the `onBudget` setting of a namespace, which decides a request that exceeds a review's resource budget.
+    /// Outside `enforce` mode it is always `warn`.
     #[must_use]
     pub fn on_budget(&self, namespace: &str) -> OnBudget {
         let policy = self.of(&Target::namespace(namespace));
         if self.mode(policy) == Mode::Enforce { policy.on_budget } else { OnBudget::Warn }
     }
 
-    /// How far a policy may go under the cap of all.
+    /// Returns the mode of `policy`, capped by the global mode. A preview always runs in `enforce`.
     pub(crate) fn mode(&self, policy: &Policy) -> Mode {
         if self.is_preview { Mode::Enforce } else { self.mode.min(policy.mode) }
     }
@@ -327,10 +329,10 @@ impl Policies {
         self.is_preview
     }
 
-    /// How far the policy of this name goes in any namespace, where it is in force.
+    /// Returns the highest mode that the named policy has in any namespace; `None` if the policy is not in force.
     #[must_use]
-    pub fn mode_of(&self, name: &str) -> Option<Mode> {
-        let policy = self.ranked.iter().find(|policy| policy.name == name)?;
+    pub fn mode_of(&self, policy_name: &str) -> Option<Mode> {
+        let policy = self.ranked.iter().find(|policy| policy.name == policy_name)?;
         let is_uncapped = self.namespaces.iter().any(|(namespace, labels)| {
             self.is_labelled_to_enforce(namespace)
                 && policy.matches.matches_namespace(&Target::namespace(namespace), labels)
@@ -338,7 +340,7 @@ impl Policies {
         Some(if is_uncapped { policy.mode } else { self.mode(policy) })
     }
 
-    /// The exception that lets a finding through under its workload's policy.
+    /// Returns the unexpired exception that waives `finding`, from a namespace that `policy` honours.
     pub(crate) fn excepted(&self, policy: &Policy, finding: &Finding) -> Option<&Exception> {
         let now = self.now?;
         let honoured = &policy.exceptions;
@@ -347,16 +349,17 @@ impl Policies {
         exceptions.find(|exception| exception.covers(finding) && now < exception.ends(honoured.max_days, now))
     }
 
-    /// When the next exception ends that lets findings on a workload through now.
+    /// Returns the earliest end among the exceptions that currently apply to `workload` under `policy`.
     pub(crate) fn next_end(&self, policy: &Policy, workload: &ObjectRef) -> Option<Timestamp> {
         let now = self.now?;
         let honoured = &policy.exceptions;
-        let own = self.exceptions.iter().filter(|exception| exception.is_for(workload));
-        let counting = own.filter(|exception| honoured.namespaces.contains(&exception.namespace));
-        counting.map(|exception| exception.ends(honoured.max_days, now)).filter(|end| now < *end).min()
+        let for_workload = self.exceptions.iter().filter(|exception| exception.is_for(workload));
+        let applicable = for_workload.filter(|exception| honoured.namespaces.contains(&exception.namespace));
+        applicable.map(|exception| exception.ends(honoured.max_days, now)).filter(|end| now < *end).min()
     }
 
-    /// For how many days exceptions of a namespace are honoured at most; nothing where no policy honours them.
+    /// Returns the highest `maxDays` among the policies that honour exceptions from `namespace`; `None` if no policy
+    /// does.
     #[must_use]
     pub fn honoured_days(&self, namespace: &str) -> Option<u16> {
         let policies = self.ranked.iter().chain(std::iter::once(&*self.fallback));
@@ -367,7 +370,8 @@ impl Policies {
 }
 
 impl ImageAliases for Policies {
-    /// Flavour and topology depend on the image, so a policy that asks for them is tried, and so is the next one.
+    /// Finds an image's alias in the policy that matches `object`. Flavour and topology depend on the image, so a
+    /// policy that selects on them may not match in the end, and the next policy is tried too.
     fn find_alias(&self, object: &Value, image: &str) -> Option<String> {
         let target = Target::namespace(text(object, "/metadata/namespace"));
         let (namespace, labels) = (target.namespace_labels(&self.namespaces), labels_of(object));

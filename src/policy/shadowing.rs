@@ -1,10 +1,11 @@
-//! Warns of custom rules that a policy takes away from workloads, because only the highest matching policy applies.
+//! Warns when a higher-priority policy turns off another policy's custom rules, since only one policy applies to a
+//! workload.
 
 use super::action::Action;
 use super::model::Policy;
 use crate::yaml::{Diagnostic, Path};
 
-/// Returns a warning if `winner` replaces `other` for some workloads, and lacks a custom rule of it.
+/// Returns a warning if `winner` takes precedence over `other` for some workloads, and lacks a custom rule of `other`.
 pub(super) fn warn_of_lost_rules(winner: &Policy, other: &Policy) -> Option<Diagnostic> {
     if winner.priority <= other.priority || winner.name == other.name {
         return None;
@@ -35,7 +36,7 @@ mod tests {
 
     const RULES: &str = "customRules: [{name: owner-label, expression: 'true', message: m}]";
 
-    fn warn(winner: &str, other: &str) -> String {
+    fn find_shadowing_warning(winner: &str, other: &str) -> String {
         let head = "apiVersion: plimsoll.dev/v1alpha1\nkind: RedisPolicy\nmetadata:";
         let text = format!(
             "{head} {{name: a}}\nspec: {{priority: 2, {winner}}}\n---\n{head} {{name: b}}\nspec: {{{RULES}, match: {other}}}\n"
@@ -58,9 +59,9 @@ mod tests {
             ("{namespaces: [pay]}", "{namespaces: [web]}", None),
             ("{topologies: [cluster]}", "{topologies: [sentinel]}", None),
         ] {
-            let said = warn(&format!("match: {winner}"), other);
-            assert!(place.map_or(said.is_empty(), |place| said.contains(place)), "{winner} {other}: {said}");
+            let warning = find_shadowing_warning(&format!("match: {winner}"), other);
+            assert!(place.map_or(warning.is_empty(), |place| warning.contains(place)), "{winner} {other}: {warning}");
         }
-        assert_eq!(warn(RULES, "{}"), "");
+        assert_eq!(find_shadowing_warning(RULES, "{}"), "");
     }
 }

@@ -17,17 +17,17 @@ use crate::yaml::{Diagnostic, Diagnostics};
 /// A policy or exception that can't be used.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Refused {
-    /// The object.
+    /// The invalid policy or exception.
     pub object: ObjectRef,
-    /// What is wrong with it: at least one.
+    /// The object's errors; never empty.
     pub diagnostics: Vec<Diagnostic>,
 }
 
 impl Policies {
-    /// A shipped profile: `baseline`, `production`, `cache`, `resilient` or `bounded`.
+    /// Loads a shipped profile: `baseline`, `production`, `cache`, `resilient` or `bounded`.
     ///
     /// # Errors
-    /// When there is no profile of that name; the text lists them.
+    /// Fails if no profile has that name. The message lists the valid names.
     pub fn profile(name: &str) -> Result<Self, Diagnostics> {
         Self::pinned_profile(name, None)
     }
@@ -37,16 +37,16 @@ impl Policies {
         Ok(Self::over(load::profile(name, ruleset)?))
     }
 
-    /// Policies and exceptions from files: each is a name to quote and its text (YAML, several documents allowed). Where
-    /// no policy matches, `baseline` holds.
+    /// Parses policies and exceptions from `files`, which are pairs of a file name and YAML text with any number of
+    /// documents. `baseline` applies to workloads that no policy matches.
     ///
     /// # Errors
-    /// With every error, each with file and line; also where two policies have the same priority.
+    /// Returns every error with its file and line. Two policies with the same priority are an error too.
     pub fn parse(files: &[(String, String)]) -> Result<Self, Diagnostics> {
         Self::parse_over(&Defaults::default(), files)
     }
 
-    /// Reads the same files for an installation with these settings.
+    /// Parses policy files like [`Self::parse`], for an installation with these defaults.
     pub(crate) fn parse_over(defaults: &Defaults, files: &[(String, String)]) -> Result<Self, Diagnostics> {
         let loaded = super::api::files::read_policies(defaults, files)?;
         Self::of_files(defaults, loaded.policies, loaded.exceptions)
@@ -64,13 +64,13 @@ impl Policies {
         Ok(profile.with(policies, exceptions))
     }
 
-    /// Loads the profile of an installation.
+    /// Loads the installation's profile, without any policies or exceptions.
     pub(crate) fn of_defaults(defaults: &Defaults) -> Result<Self, Diagnostics> {
         Ok(Self::pinned_profile(&defaults.profile, defaults.ruleset)?.with_defaults(defaults))
     }
 
-    /// These policies' fallback and caps with other policies and exceptions: objects of a cluster. What can't be used
-    /// is left out and reported. Of two policies with the same priority the older is used.
+    /// Returns a copy of this set with its policies and exceptions replaced by a cluster's `objects`. Invalid objects
+    /// are skipped and returned as [`Refused`]. Of two policies with the same priority, the older is used.
     #[must_use]
     pub fn of_objects<'a>(&self, objects: impl IntoIterator<Item = &'a Value>) -> (Self, Vec<Refused>) {
         let mut objects: Vec<&Value> = objects.into_iter().collect();
@@ -96,7 +96,7 @@ impl Policies {
     }
 }
 
-/// When a cluster created an object, as it writes times: their order is that of the texts.
+/// Returns an object's `creationTimestamp` as a string. The API server's format sorts chronologically.
 fn read_creation(object: &Value) -> Option<String> {
     object.pointer("/metadata/creationTimestamp").and_then(Value::as_str).map(str::to_owned)
 }

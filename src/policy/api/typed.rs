@@ -1,4 +1,4 @@
-//! YAML files of a caller's type, checked and reported like policies.
+//! Reads a YAML file into a caller's type, with the same schema validation and diagnostics as for policies.
 
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
@@ -7,30 +7,30 @@ use super::crd;
 use super::object::{drop_nulls, typed};
 use crate::yaml::{Diagnostic, Diagnostics, Document, Path, read_documents};
 
-/// What a file holds, and where.
+/// A value read from a YAML file, with the parsed document that gives diagnostics their lines and columns.
 #[derive(Debug)]
 pub struct Typed<T> {
-    /// It.
+    /// The deserialized value.
     pub value: T,
     document: Document,
 }
 
 impl<T: DeserializeOwned + JsonSchema> Typed<T> {
-    /// Reads the one document of a file; `file` is its name in diagnostics.
+    /// Parses and validates `text`, which must be a single YAML document. Diagnostics quote `file_name`.
     ///
     /// # Errors
-    /// With everything that is wrong, each with its place.
-    pub fn read(file: &str, text: &str) -> Result<Self, Diagnostics> {
-        let mut documents = read_documents(file, text);
+    /// Returns a diagnostic, with its source location, for every syntax or schema error.
+    pub fn read(file_name: &str, text: &str) -> Result<Self, Diagnostics> {
+        let mut documents = read_documents(file_name, text);
         if !documents.errors.is_empty() {
             return Err(Diagnostics(documents.errors));
         }
         let document = match (documents.objects.pop(), documents.objects.len()) {
             (Some(document), 0) => document,
-            (None, _) => return Err(Diagnostic::of_file(file, "is empty").into()),
+            (None, _) => return Err(Diagnostic::of_file(file_name, "is empty").into()),
             (Some(_), more) => {
                 let message = format!("holds {} documents where one is expected", more + 1);
-                return Err(Diagnostic::of_file(file, message).into());
+                return Err(Diagnostic::of_file(file_name, message).into());
             }
         };
         let mut value = document.value.clone();
@@ -44,7 +44,7 @@ impl<T: DeserializeOwned + JsonSchema> Typed<T> {
 }
 
 impl<T> Typed<T> {
-    /// Diagnostics with the file and their spans.
+    /// Adds the file name and the source spans to these diagnostics.
     #[must_use]
     pub fn with_spans(&self, errors: Vec<Diagnostic>) -> Vec<Diagnostic> {
         self.document.with_spans(errors)

@@ -1,115 +1,115 @@
-//! The check of what a user wrote against the schemas of our types: every error in one pass, each with its place.
+//! Validates a user's YAML against the JSON Schemas of Plimsoll's types, and reports all errors with their paths.
 //!
-//! Only the words of JSON Schema that those schemas hold are known here.
+//! Only the JSON Schema keywords that those schemas use are supported.
 
 use serde_json::{Map, Value};
 
 use super::schema::NOUN;
 use crate::yaml::{Diagnostic, Path, Segment, find_near, hint};
 
-/// Finds every error in `value`.
-pub(crate) fn check(schema: &Value, value: &Value, at: &Path, errors: &mut Vec<Diagnostic>) {
-    let mut say = |what: String| errors.push(Diagnostic::new(at.clone(), what));
-    if let Some(wrong) = wrong_choice(schema, value) {
-        return say(wrong);
+/// Appends to `errors` every violation of `schema` in `value`. `path` is the position of `value` in its document.
+pub(crate) fn check(schema: &Value, value: &Value, path: &Path, errors: &mut Vec<Diagnostic>) {
+    let mut report = |message: String| errors.push(Diagnostic::new(path.clone(), message));
+    if let Some(message) = wrong_choice(schema, value) {
+        return report(message);
     }
     if let Some(branch) = find_branch(schema, value) {
-        return check(branch, value, at, errors);
+        return check(branch, value, path, errors);
     }
     if let Some(expected) = schema.get("type").and_then(Value::as_str).filter(|expected| !is_of_type(value, expected)) {
-        return say(format!(
+        return report(format!(
             "must be {}, found {}{}",
             describe_type(expected),
             described(value),
             suggest_value(expected, value)
         ));
     }
-    if let Some(wrong) = out_of_range(schema, value) {
-        return say(wrong);
+    if let Some(message) = out_of_range(schema, value) {
+        return report(message);
     }
     match value {
-        Value::Object(fields) => check_object(schema, fields, at, errors),
+        Value::Object(fields) => check_object(schema, fields, path, errors),
         Value::Array(items) => {
             let Some(schema) = schema.get("items") else { return };
             for (index, item) in items.iter().enumerate() {
-                check(schema, item, &at.index(index), errors);
+                check(schema, item, &path.index(index), errors);
             }
         }
         _ => {}
     }
 }
 
-fn check_object(schema: &Value, fields: &Map<String, Value>, at: &Path, errors: &mut Vec<Diagnostic>) {
-    let known = schema.get("properties").and_then(Value::as_object);
-    let others = schema.get("additionalProperties");
+fn check_object(schema: &Value, fields: &Map<String, Value>, path: &Path, errors: &mut Vec<Diagnostic>) {
+    let properties = schema.get("properties").and_then(Value::as_object);
+    let additional_properties = schema.get("additionalProperties");
     for (key, value) in fields {
-        let at = at.key(key);
-        match known.and_then(|known| known.get(key)).or(others) {
+        let path = path.key(key);
+        match properties.and_then(|properties| properties.get(key)).or(additional_properties) {
             Some(Value::Bool(false)) => {
-                let names: Vec<&str> = known.into_iter().flatten().map(|(name, _)| name.as_str()).collect();
+                let names: Vec<&str> = properties.into_iter().flatten().map(|(name, _)| name.as_str()).collect();
                 let noun = schema.get(NOUN).and_then(Value::as_str).unwrap_or("field");
                 errors.push(Diagnostic::new(
-                    at,
+                    path,
                     format!("there is no {noun} `{key}`{}", suggest_name(key, &names, noun)),
                 ));
             }
-            Some(schema) => check(schema, value, &at, errors),
+            Some(schema) => check(schema, value, &path, errors),
             None => {}
         }
     }
     for required in read_strings(schema, "required").filter(|name| !fields.contains_key(*name)) {
-        errors.push(Diagnostic::new(at.clone(), format!("`{required}` is required")));
+        errors.push(Diagnostic::new(path.clone(), format!("`{required}` is required")));
     }
 }
 
-fn suggest_name(key: &str, names: &[&str], noun: &str) -> String {
-    let more = if noun == "rule" { " (`plimsoll rules` lists them)" } else { "" };
-    match (names, hint(key, names)) {
+fn suggest_name(unknown_name: &str, valid_names: &[&str], noun: &str) -> String {
+    let listing_hint = if noun == "rule" { " (`plimsoll rules` lists them)" } else { "" };
+    match (valid_names, hint(unknown_name, valid_names)) {
         ([], _) => format!("; it takes no {noun}s"),
-        (_, hint) => format!("{hint}{more}"),
+        (_, hint) => format!("{hint}{listing_hint}"),
     }
 }
 
-/// Where `value` has to be one of a few words and is another.
+/// Returns an error message if `schema` is an enum and `value` is none of its values.
 fn wrong_choice(schema: &Value, value: &Value) -> Option<String> {
-    let words: Vec<&str> = match list_alternatives(schema) {
+    let allowed: Vec<&str> = match list_alternatives(schema) {
         None => read_strings(schema, "enum").collect(),
         Some(branches) => {
-            let words: Vec<&str> = branches.iter().flat_map(list_words).collect();
-            return wrong_word(&words, has_mapping(branches), value);
+            let allowed: Vec<&str> = branches.iter().flat_map(list_words).collect();
+            return wrong_word(&allowed, has_mapping(branches), value);
         }
     };
-    wrong_word(&words, false, value)
+    wrong_word(&allowed, false, value)
 }
 
-/// The words that a branch stands for.
+/// Lists the `const` and `enum` strings that a branch of a `oneOf` or `anyOf` allows.
 fn list_words(branch: &Value) -> impl Iterator<Item = &str> {
-    let one = branch.get("const").and_then(Value::as_str);
-    one.into_iter().chain(read_strings(branch, "enum"))
+    let constant = branch.get("const").and_then(Value::as_str);
+    constant.into_iter().chain(read_strings(branch, "enum"))
 }
 
-fn wrong_word(words: &[&str], or_mapping: bool, value: &Value) -> Option<String> {
-    let more = if or_mapping { " or a mapping" } else { "" };
+fn wrong_word(allowed: &[&str], allows_mapping: bool, value: &Value) -> Option<String> {
+    let or_mapping = if allows_mapping { " or a mapping" } else { "" };
     match value {
-        _ if words.is_empty() => None,
-        Value::String(word) if words.contains(&word.as_str()) => None,
-        Value::Object(_) if or_mapping => None,
+        _ if allowed.is_empty() => None,
+        Value::String(word) if allowed.contains(&word.as_str()) => None,
+        Value::Object(_) if allows_mapping => None,
         Value::String(word) => {
-            let hint = hint(word, words);
-            let all = if find_near(word, words).is_some() {
-                format!(" (one of {}{more})", words.join(", "))
+            let hint = hint(word, allowed);
+            let choices = if find_near(word, allowed).is_some() {
+                format!(" (one of {}{or_mapping})", allowed.join(", "))
             } else {
                 String::new()
             };
-            Some(format!("`{word}` is not allowed{hint}{all}"))
+            Some(format!("`{word}` is not allowed{hint}{choices}"))
         }
         _ => {
-            let bare = if value.is_boolean() {
+            let quoting_hint = if value.is_boolean() {
                 "; YAML reads a bare on, off, yes and no so: put the word in quotes"
             } else {
                 ""
             };
-            Some(format!("must be one of {}{more}, found {}{bare}", words.join(", "), described(value)))
+            Some(format!("must be one of {}{or_mapping}, found {}{quoting_hint}", allowed.join(", "), described(value)))
         }
     }
 }
@@ -118,7 +118,7 @@ fn has_mapping(branches: &[Value]) -> bool {
     branches.iter().any(|branch| branch.get("type").and_then(Value::as_str) == Some("object"))
 }
 
-/// The alternative that has the type of `value`.
+/// Returns the first `oneOf` or `anyOf` branch that accepts the JSON type of `value`; `None` for a string.
 fn find_branch<'a>(schema: &'a Value, value: &Value) -> Option<&'a Value> {
     let branches = list_alternatives(schema)?;
     branches.iter().find(|branch| !value.is_string() && has_type(branch, value))
@@ -132,9 +132,9 @@ fn list_alternatives(schema: &Value) -> Option<&Vec<Value>> {
     schema.get("oneOf").or_else(|| schema.get("anyOf")).and_then(Value::as_array)
 }
 
-/// What the author of a value of another type may have meant.
-fn suggest_value(expected: &str, value: &Value) -> String {
-    match (expected, value) {
+/// Returns a hint to append to a type error, such as to add quotes; empty if there is no likely correction.
+fn suggest_value(expected_type: &str, value: &Value) -> String {
+    match (expected_type, value) {
         ("string", Value::Bool(_) | Value::Number(_)) => format!("; put it in quotes: \"{value}\""),
         ("boolean", Value::String(text)) if matches!(text.as_str(), "true" | "false") => {
             "; write it without quotes".to_owned()
@@ -154,14 +154,14 @@ fn suggest_value(expected: &str, value: &Value) -> String {
 fn out_of_range(schema: &Value, value: &Value) -> Option<String> {
     match value {
         Value::Number(number) => {
-            let found = number.as_f64()?;
-            let above = read_limit(schema, "maximum").filter(|most| found > *most);
-            let below = read_limit(schema, "minimum").filter(|least| found < *least);
-            let not_above = read_limit(schema, "exclusiveMinimum").filter(|least| found <= *least);
+            let actual = number.as_f64()?;
+            let above = read_limit(schema, "maximum").filter(|maximum| actual > *maximum);
+            let below = read_limit(schema, "minimum").filter(|minimum| actual < *minimum);
+            let not_above = read_limit(schema, "exclusiveMinimum").filter(|minimum| actual <= *minimum);
             above
-                .map(|most| format!("must be at most {most}, found {number}"))
-                .or_else(|| below.map(|least| format!("must be at least {least}, found {number}")))
-                .or_else(|| not_above.map(|least| format!("must be above {least}, found {number}")))
+                .map(|maximum| format!("must be at most {maximum}, found {number}"))
+                .or_else(|| below.map(|minimum| format!("must be at least {minimum}, found {number}")))
+                .or_else(|| not_above.map(|minimum| format!("must be above {minimum}, found {number}")))
         }
         Value::String(text) if is_shorter(schema, "minLength", text.len()) => Some("is empty".to_owned()),
         Value::Array(items) if is_shorter(schema, "minItems", items.len()) => Some("is empty".to_owned()),
@@ -169,36 +169,36 @@ fn out_of_range(schema: &Value, value: &Value) -> Option<String> {
     }
 }
 
-/// A limit of a number: as it is written, else that of its format.
-fn read_limit(schema: &Value, key: &str) -> Option<f64> {
+/// Returns a numeric bound of a schema, such as `maximum`. If the keyword is absent, the `int32` format implies one.
+fn read_limit(schema: &Value, keyword: &str) -> Option<f64> {
     let is_int32 = schema.get("format").and_then(Value::as_str) == Some("int32");
-    let of_format = match key {
+    let implied_by_format = match keyword {
         "minimum" if is_int32 => Some(f64::from(i32::MIN)),
         "maximum" if is_int32 => Some(f64::from(i32::MAX)),
         _ => None,
     };
-    schema.get(key).and_then(Value::as_f64).or(of_format)
+    schema.get(keyword).and_then(Value::as_f64).or(implied_by_format)
 }
 
-fn is_shorter(schema: &Value, key: &str, length: usize) -> bool {
-    schema.get(key).and_then(Value::as_u64).is_some_and(|least| (length as u64) < least)
+fn is_shorter(schema: &Value, keyword: &str, length: usize) -> bool {
+    schema.get(keyword).and_then(Value::as_u64).is_some_and(|minimum| (length as u64) < minimum)
 }
 
-fn is_of_type(value: &Value, expected: &str) -> bool {
-    match expected {
+fn is_of_type(value: &Value, type_name: &str) -> bool {
+    match type_name {
         "object" => value.is_object(),
         "array" => value.is_array(),
         "string" => value.is_string(),
         "boolean" => value.is_boolean(),
-        // What is beyond 64 bits comes as a float; its range says what is wrong with it.
+        // An integer beyond 64 bits is parsed as a float. Accept it here, so that the range check reports it.
         "integer" => value.is_i64() || value.is_u64() || value.as_f64().is_some_and(|number| number.abs() >= 18e18),
         "number" => value.is_number(),
         _ => true,
     }
 }
 
-fn describe_type(name: &str) -> &'static str {
-    match name {
+fn describe_type(type_name: &str) -> &'static str {
+    match type_name {
         "object" => "a mapping",
         "array" => "a list",
         "string" => "a string",
@@ -208,7 +208,7 @@ fn describe_type(name: &str) -> &'static str {
     }
 }
 
-/// A value as it is called in errors.
+/// Describes a JSON value for an error message, such as "a list".
 pub(crate) fn described(value: &Value) -> String {
     match value {
         Value::Object(_) => "a mapping".to_owned(),
@@ -219,21 +219,22 @@ pub(crate) fn described(value: &Value) -> String {
     }
 }
 
-fn read_strings<'a>(schema: &'a Value, key: &str) -> impl Iterator<Item = &'a str> {
-    schema.get(key).and_then(Value::as_array).into_iter().flatten().filter_map(Value::as_str)
+fn read_strings<'a>(schema: &'a Value, keyword: &str) -> impl Iterator<Item = &'a str> {
+    schema.get(keyword).and_then(Value::as_array).into_iter().flatten().filter_map(Value::as_str)
 }
 
-/// Takes what is wrong out of `value`, so that the rest can still be read; of a list the whole.
-pub(crate) fn without(mut value: Value, places: impl Iterator<Item = Path>) -> Value {
-    for at in places {
-        // What is wrong with a whole item takes its list away: the others would change their places.
-        let named = at.segments().iter().rposition(|segment| matches!(segment, Segment::Key(_)));
-        let Some((Segment::Key(last), above)) =
-            named.and_then(|named| at.segments().get(..=named)).and_then(<[Segment]>::split_last)
+/// Removes the fields at `invalid_paths`, so that the rest of `value` can still be deserialized.
+pub(crate) fn without(mut value: Value, invalid_paths: impl Iterator<Item = Path>) -> Value {
+    for path in invalid_paths {
+        // An invalid list item removes its whole list, because removing only the item would shift the others' indices.
+        let last_key_index = path.segments().iter().rposition(|segment| matches!(segment, Segment::Key(_)));
+        let Some((Segment::Key(last), parents)) = last_key_index
+            .and_then(|last_key_index| path.segments().get(..=last_key_index))
+            .and_then(<[Segment]>::split_last)
         else {
             continue;
         };
-        let parent = above.iter().try_fold(&mut value, |value, segment| match segment {
+        let parent = parents.iter().try_fold(&mut value, |value, segment| match segment {
             Segment::Key(key) => value.get_mut(key),
             Segment::Index(index) => value.get_mut(index),
             Segment::Character(_) => None,

@@ -1,8 +1,8 @@
-//! Rules that a policy brings along: CEL expressions over the workload model, as `inspect` prints it.
+//! Custom rules: CEL expressions in a `RedisPolicy`, evaluated on the workload model that `inspect` prints.
 //!
-//! As in Kubernetes' `ValidatingAdmissionPolicy`, an expression says what must hold: where it is false, that is a
-//! finding. It is type-checked when it is loaded, bounded in size and time, and never guesses: what it can't tell, since
-//! the model could not see it or the expression fails, is an unknown fact. `docs/custom-rules.md` is the page for authors.
+//! As in Kubernetes' `ValidatingAdmissionPolicy`, an expression states a requirement, and a false result is a finding.
+//! Expressions are type-checked on loading, and bounded in size and cost. If an expression fails, or reads a fact that
+//! is unknown, the finding is `unknown-fact`. `docs/custom-rules.md` is the guide for authors.
 
 mod on_demand;
 mod samples;
@@ -28,12 +28,12 @@ use crate::rules::{Finding, Identity, RuleId, Scene, Severity, UNKNOWN_FACT};
 use crate::workload::{Config, Fact, Needs, Workload};
 use crate::yaml::{Diagnostic, Path};
 
-/// The most custom rules of one policy.
-const RULES: usize = 64;
-/// The most steps that all rules of a policy may take on one workload.
-const COST: u64 = 400_000;
-/// The longest message, in characters.
-const MESSAGE: usize = 256;
+/// The maximum number of custom rules in one policy.
+const MAX_RULES: usize = 64;
+/// The maximum number of CEL evaluation steps that all custom rules of a policy may take on one workload.
+const MAX_COST: u64 = 400_000;
+/// The maximum length of a custom rule's message, in characters.
+const MAX_MESSAGE_LENGTH: usize = 256;
 
 /// A custom rule as it is written.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
@@ -51,16 +51,17 @@ pub(crate) struct RawCustomRule {
     pub(crate) severity: Option<Severity>,
     /// deny, warn, audit or off: warn where unset. There is no fix, so there is no mutate.
     #[serde(default)]
-    #[schemars(schema_with = "actions")]
+    #[schemars(schema_with = "build_action_schema")]
     pub(crate) action: Option<Action>,
 }
 
-/// Untyped for the API server, as the actions of our rules: kubectl reads a bare `off` as `false`.
-fn actions(_: &mut SchemaGenerator) -> Schema {
+/// Returns the schema of a custom rule's `action`. The CRD leaves the field untyped, as for built-in rules, because
+/// kubectl reads a bare `off` as `false`.
+fn build_action_schema(_: &mut SchemaGenerator) -> Schema {
     json_schema!({"type": "string", "enum": ["deny", "warn", "audit", "off"], UNTYPED: true})
 }
 
-/// A custom rule, ready to run.
+/// A compiled custom rule.
 #[derive(Debug, Clone)]
 pub(crate) struct CustomRule {
     id: RuleId,
@@ -72,37 +73,39 @@ pub(crate) struct CustomRule {
     message_expression: Option<Arc<Expression>>,
 }
 
-/// The rules of a policy, as far as they are right. `at` is where they stand.
+/// Compiles the custom rules of a policy, and appends their errors to `diagnostics`. A rule whose expressions don't
+/// compile is skipped. `path` is the position of the list in the policy.
 pub(crate) fn load(
-    policy: &str,
-    raw: &[RawCustomRule],
-    at: &Path,
+    policy_name: &str,
+    raw_rules: &[RawCustomRule],
+    path: &Path,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> Vec<CustomRule> {
     let (mut rules, mut names) = (Vec::new(), BTreeSet::new());
-    if raw.len() > RULES {
-        let what = format!("there are {} custom rules; at most {RULES} are allowed", raw.len());
-        diagnostics.push(Diagnostic::new(at.clone(), what));
+    if raw_rules.len() > MAX_RULES {
+        let message = format!("there are {} custom rules; at most {MAX_RULES} are allowed", raw_rules.len());
+        diagnostics.push(Diagnostic::new(path.clone(), message));
         return rules;
     }
-    for (index, raw) in raw.iter().enumerate() {
-        let at = at.index(index);
+    for (index, raw) in raw_rules.iter().enumerate() {
+        let path = path.index(index);
         if !names.insert(raw.name.as_str()) {
-            let what = format!("there are two custom rules `{}`", raw.name);
-            diagnostics.push(Diagnostic::new(at.key("name"), what));
+            let message = format!("there are two custom rules `{}`", raw.name);
+            diagnostics.push(Diagnostic::new(path.key("name"), message));
         }
-        diagnostics.extend(check_shape(raw).into_iter().map(|(field, what)| Diagnostic::new(at.key(field), what)));
+        diagnostics
+            .extend(check_shape(raw).into_iter().map(|(field, message)| Diagnostic::new(path.key(field), message)));
         let expression =
-            compile_field(&at.key("expression"), Expression::condition(&LANGUAGE, &raw.expression), diagnostics);
-        // What a message may read depends on the condition: of a condition with an error nobody knows.
+            compile_field(&path.key("expression"), Expression::condition(&LANGUAGE, &raw.expression), diagnostics);
+        // The message expression is type-checked against the condition, so an invalid condition leaves it unchecked.
         let Some(expression) = expression else { continue };
         let message = raw.message_expression.as_ref().map(|text| Expression::message(&LANGUAGE, text, &expression));
-        let message = message.map(|message| compile_field(&at.key("messageExpression"), message, diagnostics));
+        let message = message.map(|message| compile_field(&path.key("messageExpression"), message, diagnostics));
         if message.as_ref().is_some_and(Option::is_none) {
             continue;
         }
         rules.push(CustomRule {
-            id: RuleId::custom(policy, &raw.name),
+            id: RuleId::custom(policy_name, &raw.name),
             name: raw.name.clone(),
             severity: raw.severity.unwrap_or(Severity::Medium),
             action: raw.action.unwrap_or(Action::Warn),
@@ -112,58 +115,58 @@ pub(crate) fn load(
         });
     }
     let cost: u64 = rules.iter().map(CustomRule::cost).sum();
-    if cost > COST {
-        let what = format!(
-            "custom rules could take {cost} steps together; at most {COST} are allowed: put fewer loops within one another, \
-             or leave out a rule"
+    if cost > MAX_COST {
+        let message = format!(
+            "custom rules could take {cost} steps together; at most {MAX_COST} are allowed: \
+             put fewer loops within one another, or leave out a rule"
         );
-        diagnostics.push(Diagnostic::new(at.clone(), what));
+        diagnostics.push(Diagnostic::new(path.clone(), message));
     }
     rules
 }
 
-/// The compiled expression of a field; its error lies in the field's text.
+/// Returns the compiled expression; on an error, appends a diagnostic at the faulty character and returns `None`.
 fn compile_field(
-    field: &Path,
+    field_path: &Path,
     expression: Result<Expression, cel::CompileError>,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> Option<Expression> {
     match expression {
         Ok(expression) => Some(expression),
-        Err(diagnostic) => {
-            let at = diagnostic.at.map_or_else(|| field.clone(), |place| field.character(place.characters));
-            diagnostics.push(Diagnostic::new(at, diagnostic.to_string()));
+        Err(error) => {
+            let path = error.at.map_or_else(|| field_path.clone(), |place| field_path.character(place.characters));
+            diagnostics.push(Diagnostic::new(path, error.to_string()));
             None
         }
     }
 }
 
-/// What is wrong with everything but the expressions: the field, and what.
-fn check_shape(raw: &RawCustomRule) -> Vec<(&'static str, String)> {
+/// Validates a custom rule's `name`, `message` and `action`. Returns each error as a field name and a message.
+fn check_shape(raw_rule: &RawCustomRule) -> Vec<(&'static str, String)> {
     let mut diagnostics = Vec::new();
-    if !is_rule_name(&raw.name) {
-        let name = raw.name.escape_debug();
-        let what = format!(
+    if !is_rule_name(&raw_rule.name) {
+        let name = raw_rule.name.escape_debug();
+        let message = format!(
             "`{name}` is not a valid name of a rule: use lower-case letters, digits and hyphens, {LABEL} at most"
         );
-        diagnostics.push(("name", what));
+        diagnostics.push(("name", message));
     }
-    let length = raw.message.trim().chars().count();
+    let length = raw_rule.message.trim().chars().count();
     if length == 0 {
         diagnostics.push(("message", "is empty; say what is wrong".to_owned()));
-    } else if length > MESSAGE {
-        diagnostics.push(("message", format!("has {length} characters; at most {MESSAGE} are allowed")));
-    } else if !is_message(raw.message.trim()) {
+    } else if length > MAX_MESSAGE_LENGTH {
+        diagnostics.push(("message", format!("has {length} characters; at most {MAX_MESSAGE_LENGTH} are allowed")));
+    } else if !is_message(raw_rule.message.trim()) {
         diagnostics.push(("message", "takes one line without control characters".to_owned()));
     }
-    if raw.action == Some(Action::Mutate) {
+    if raw_rule.action == Some(Action::Mutate) {
         diagnostics.push(("action", "is deny, warn, audit or off: a custom rule has no fix".to_owned()));
     }
     diagnostics
 }
 
 fn is_message(text: &str) -> bool {
-    !text.trim().is_empty() && text.chars().count() <= MESSAGE && !text.chars().any(char::is_control)
+    !text.trim().is_empty() && text.chars().count() <= MAX_MESSAGE_LENGTH && !text.chars().any(char::is_control)
 }
 
 impl CustomRule {
@@ -184,7 +187,7 @@ impl CustomRule {
         self.expression.cost.saturating_add(message)
     }
 
-    /// Adds a finding where the workload does not hold what the rule says, or where that can't be told.
+    /// Evaluates the rule. Adds a finding if the expression is false, or an `unknown-fact` finding if evaluation fails.
     pub(crate) fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         if workload.is_dragonfly() {
             return; // Custom rules are written for Redis' model.
@@ -192,12 +195,12 @@ impl CustomRule {
         match self.expression.holds(context) {
             Ok(true) => {}
             Ok(false) => {
-                let made = self.message_expression.as_ref().and_then(|made| made.text(context).ok());
-                let message = made.map(|text| text.trim().to_owned()).filter(|text| is_message(text));
+                let computed = self.message_expression.as_ref().and_then(|computed| computed.text(context).ok());
+                let message = computed.map(|text| text.trim().to_owned()).filter(|text| is_message(text));
                 let message = message.unwrap_or_else(|| self.message.clone());
                 findings.push(self.finding(workload, message));
             }
-            Err(why) => findings.push(self.unknown(workload, &why)),
+            Err(error) => findings.push(self.unknown(workload, &error)),
         }
     }
 
@@ -207,28 +210,29 @@ impl CustomRule {
         Finding::new(identity, self.severity, workload.place(Pointer::root()), message)
     }
 
-    /// What the rule could not tell: it needs what the model needs, or an expression that does not fail.
-    fn unknown(&self, workload: &Workload, why: &EvalError) -> Finding {
-        let read = workload.unknown.iter().filter(|unknown| self.expression.reads(unknown.fact.field()));
-        let mut needs: Vec<Needs> = read.map(|unknown| unknown.needs.clone()).collect();
+    /// Builds the `unknown-fact` finding for a failed evaluation. Its `needs` are those of the unknown facts that the
+    /// expression reads, or else describe the error.
+    fn unknown(&self, workload: &Workload, error: &EvalError) -> Finding {
+        let unknown_facts = workload.unknown.iter().filter(|unknown| self.expression.reads(unknown.fact.field()));
+        let mut needs: Vec<Needs> = unknown_facts.map(|unknown| unknown.needs.clone()).collect();
         needs.dedup();
         let needs = if needs.is_empty() && self.expression.reads(SERVERS) {
             Needs::thing("the other workloads of this Redis, which only `check` and `audit` read")
         } else if needs.is_empty() {
             Needs::thing("an expression that can be answered: {}")
                 .because("the expression can't be evaluated: {}")
-                .with(why.to_string())
+                .with(error.to_string())
         } else {
             Needs::All(needs.into())
         };
-        let message = format!("{} could not be answered: {why}", self.id);
+        let message = format!("{} could not be answered: {error}", self.id);
         let identity =
             Identity { rule: UNKNOWN_FACT.into(), workload: workload.object.clone(), subject: self.id.to_string() };
         Finding::new(identity, Severity::Info, workload.place(Pointer::root()), message).needs(needs)
     }
 }
 
-/// What all custom rules read of a workload.
+/// The input of all custom rules for one workload: the model as JSON, and the names of its unknown facts.
 pub(crate) struct Facts {
     model: Value,
     unseen: Vec<&'static str>,
@@ -242,7 +246,8 @@ impl Facts {
         }
     }
 
-    /// Adds the fields that `inspect` does not print, and of the maps the keys that these rules read.
+    /// Adds the fields that `inspect` does not print. Annotations and directives are added only for the keys that
+    /// `rules` read.
     pub(crate) fn with_maps(mut self, workload: &Workload, object: &Value, rules: &[CustomRule]) -> Self {
         let Some(model) = self.model.as_object_mut() else { return self };
         on_demand::add_pod_fields(model, workload, object);
@@ -256,7 +261,7 @@ impl Facts {
         self
     }
 
-    /// Adds the number of servers, if a rule reads it: counting reads other workloads.
+    /// Adds the `servers` count, but only if a rule reads it, because counting has to read other workloads.
     pub(crate) fn with_servers(mut self, scene: &Scene, rules: &[CustomRule]) -> Self {
         if !rules.iter().any(CustomRule::counts_servers) {
             return self;
@@ -278,40 +283,42 @@ impl Facts {
         self
     }
 
-    /// What expressions run in: it serves all rules of a policy.
+    /// Returns the CEL evaluation context, which all custom rules of a policy can share.
     pub(crate) fn context(&self) -> Context<'_, '_> {
         LANGUAGE.context(&self.model, &self.unseen)
     }
 }
 
-/// Returns a directive of the server, or of a lone Sentinel: a text, null if it is unset, `false` if it is unknown.
-fn read_directive(workload: &Workload, name: &str) -> Value {
-    let main = workload.servers().chain(workload.redis_containers()).find_map(|main| main.config.as_ref());
-    match main.map(|config| config.directive(name)) {
+/// Returns the value of a Redis directive for CEL: a string, null if unset, or `false` if unknown. The value comes from
+/// the server, or from the Sentinel if the workload has no server.
+fn read_directive(workload: &Workload, directive_name: &str) -> Value {
+    let container =
+        workload.servers().chain(workload.redis_containers()).find_map(|container| container.config.as_ref());
+    match container.map(|config| config.directive(directive_name)) {
         Some(Fact::Set(setting)) => setting.value.into(),
         // A misspelt name must not pass as unset.
-        Some(Fact::Unset) if Config::is_directive(name) => Value::Null,
+        Some(Fact::Unset) if Config::is_directive(directive_name) => Value::Null,
         Some(Fact::Unset | Fact::Unknown(_)) | None => false.into(),
     }
 }
 
-/// One condition on its own, outside a policy: what a benchmark runs, and anybody who asks one question of many models.
+/// A compiled CEL condition outside any policy, for benchmarks and for callers that test many workloads against it.
 #[derive(Debug)]
 pub struct Condition(Expression);
 
 impl Condition {
-    /// Reads and checks a condition as a custom rule's `expression`.
+    /// Parses and type-checks `text` as the `expression` of a custom rule.
     ///
     /// # Errors
-    /// What is wrong with it, with the place.
+    /// Returns the syntax or type error, with its position in `text`.
     pub fn parse(text: &str) -> Result<Self, cel::CompileError> {
         Expression::condition(&LANGUAGE, text).map(Self)
     }
 
-    /// Whether it holds for a workload, the conversion of the model included.
+    /// Returns true if the condition is true for `workload`. Each call converts the workload to JSON.
     ///
     /// # Errors
-    /// Why that can't be told.
+    /// Fails if the expression reads an unknown fact, or can't be evaluated.
     pub fn holds(&self, workload: &Workload) -> Result<bool, EvalError> {
         let facts = Facts::of(workload);
         self.0.holds(&facts.context())

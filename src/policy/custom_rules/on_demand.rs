@@ -1,4 +1,5 @@
-//! The fields of `workload` that `inspect` does not print. They are read from the object when a rule asks for them.
+//! The fields of the CEL variable `workload` that `inspect` does not print. They are read from the raw object, and only
+//! for custom rules.
 
 use serde_json::{Map, Value, json};
 
@@ -6,7 +7,7 @@ use crate::cel::{Field, FieldType, NAME, field, nullable};
 use crate::kubernetes::{Pointer, list, text};
 use crate::workload::{Container, Workload, split_image};
 
-/// Linux has 41.
+/// The maximum length of a list of Linux capabilities. Linux has 41.
 const CAPABILITIES: u64 = 64;
 
 pub(super) const SECURITY_CONTEXT: &[Field] = &[
@@ -46,24 +47,31 @@ pub(super) const VERSION: &[Field] = &[
     nullable("patch", FieldType::Int, "has(workload.version.patch)"),
 ];
 
-/// Adds the labels, and the annotations with these keys.
-pub(super) fn add_metadata(model: &mut Map<String, Value>, workload: &Workload, object: &Value, keys: &[&String]) {
-    for (prefix, at) in [("", Pointer::root()), ("pod_", workload.template.clone())] {
-        let metadata = at.join("metadata").find(object).unwrap_or(&Value::Null);
+/// Adds to `model` the labels of the object and of its Pod template, and their annotations with `annotation_keys`.
+pub(super) fn add_metadata(
+    model: &mut Map<String, Value>,
+    workload: &Workload,
+    object: &Value,
+    annotation_keys: &[&String],
+) {
+    for (prefix, pointer) in [("", Pointer::root()), ("pod_", workload.template.clone())] {
+        let metadata = pointer.join("metadata").find(object).unwrap_or(&Value::Null);
         model.insert(format!("{prefix}labels"), metadata["labels"].clone());
-        let asked = keys.iter().filter_map(|key| Some(((*key).clone(), metadata["annotations"].get(*key)?.clone())));
-        model.insert(format!("{prefix}annotations"), asked.collect());
+        let annotations =
+            annotation_keys.iter().filter_map(|key| Some(((*key).clone(), metadata["annotations"].get(*key)?.clone())));
+        model.insert(format!("{prefix}annotations"), annotations.collect());
     }
 }
 
-/// Adds the fields of the Pod, and of its server or lone Sentinel.
+/// Adds to `model` the priority class and init containers of the Pod, and the security context and version of its
+/// server (or of its Sentinel, if it has no server).
 pub(super) fn add_pod_fields(model: &mut Map<String, Value>, workload: &Workload, object: &Value) {
     let pod = workload.template.join("spec").find(object).unwrap_or(&Value::Null);
-    let main = workload.servers().chain(workload.redis_containers()).next();
-    let container = main.and_then(|main| main.at.find(object)).unwrap_or(&Value::Null);
+    let main_container = workload.servers().chain(workload.redis_containers()).next();
+    let container = main_container.and_then(|main_container| main_container.at.find(object)).unwrap_or(&Value::Null);
     model.insert("priority_class".to_owned(), pod["priorityClassName"].as_str().filter(|name| !name.is_empty()).into());
     model.insert("security_context".to_owned(), read_security_context(pod, container));
-    model.insert("version".to_owned(), read_version(main));
+    model.insert("version".to_owned(), read_version(main_container));
     let mut init_containers = Vec::new();
     for init in list(pod, "/initContainers") {
         init_containers.push(json!({"name": text(init, "/name"), "image": text(init, "/image")}));
@@ -71,16 +79,16 @@ pub(super) fn add_pod_fields(model: &mut Map<String, Value>, workload: &Workload
     model.insert("init_containers".to_owned(), init_containers.into());
 }
 
-/// A container's setting wins over its Pod's.
+/// Merges the `securityContext` of a Pod and of a container. The container's settings take precedence.
 fn read_security_context(pod: &Value, container: &Value) -> Value {
     let mut context = Map::new();
-    for holder in [pod, container] {
-        let written = &holder["securityContext"];
+    for spec in [pod, container] {
+        let declared = &spec["securityContext"];
         for Field { name, .. } in SECURITY_CONTEXT {
             let value = match *name {
-                "seccomp_profile" => &written["seccompProfile"]["type"],
-                "dropped_capabilities" => &written["capabilities"]["drop"],
-                name => &written[name],
+                "seccomp_profile" => &declared["seccompProfile"]["type"],
+                "dropped_capabilities" => &declared["capabilities"]["drop"],
+                name => &declared[name],
             };
             if !value.is_null() {
                 context.insert((*name).to_owned(), value.clone());
@@ -91,9 +99,9 @@ fn read_security_context(pod: &Value, container: &Value) -> Value {
     Value::Object(context)
 }
 
-/// Reads the numbers at the start of the tag: `7.4.2-alpine`, `v7.0.15`.
-fn read_version(main: Option<&Container>) -> Value {
-    let tag = main.and_then(|main| split_image(&main.image).1).unwrap_or_default();
+/// Reads the major, minor and patch version from the start of the image tag, such as `7.4.2-alpine` or `v7.0.15`.
+fn read_version(container: Option<&Container>) -> Value {
+    let tag = container.and_then(|container| split_image(&container.image).1).unwrap_or_default();
     let numbers = tag.trim_start_matches('v').split(['-', '_', '+']).next().unwrap_or_default();
     let mut numbers = numbers.split('.').map_while(|number| number.parse::<u16>().ok()).fuse();
     json!({"major": numbers.next(), "minor": numbers.next(), "patch": numbers.next()})

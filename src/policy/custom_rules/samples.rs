@@ -1,10 +1,11 @@
-//! Models that every expression is tried on when it is loaded: the checker says what can't be, these say that it is so.
+//! Sample workload models. Every CEL expression is evaluated on them when it is loaded, to confirm that the type
+//! checker missed no error.
 
 use serde_json::{Value, json};
 
 use crate::cel::Sample;
 
-/// All of them.
+/// Lists the sample models on which every CEL expression is tried.
 pub(crate) fn all() -> Vec<Sample> {
     let facts = [
         "maxmemory_bytes",
@@ -24,7 +25,7 @@ pub(crate) fn all() -> Vec<Sample> {
     ]
 }
 
-/// Everything is set.
+/// Builds a sample model in which every field is set.
 pub(crate) fn full() -> Value {
     let probe = json!({
         "initialDelaySeconds": 10, "timeoutSeconds": 5, "periodSeconds": 10, "successThreshold": 1,
@@ -67,7 +68,7 @@ pub(crate) fn full() -> Value {
     })
 }
 
-/// What can be null is null.
+/// Builds a sample model in which every nullable field is null.
 pub(crate) fn empty() -> Value {
     json!({
         "apiVersion": "apps/v1", "kind": "DaemonSet", "namespace": "", "name": "cache",
@@ -76,7 +77,7 @@ pub(crate) fn empty() -> Value {
     })
 }
 
-/// Containers with nothing set, probes that are invalid.
+/// Builds a sample model with unusual values, such as empty containers and invalid probes.
 fn build_odd_sample() -> Value {
     let mut odd = empty();
     odd["containers"] =

@@ -1,4 +1,5 @@
-//! The fields of the model that hold one of a few words: comparing them with another one is an error.
+//! The allowed values of the model's enum fields. A CEL expression that compares such a field with any other string is
+//! rejected.
 
 pub(crate) const KINDS: &[&str] = &[
     "StatefulSet",
@@ -14,5 +15,5 @@ pub(crate) const KINDS: &[&str] = &[
 pub(crate) const FLAVOURS: &[&str] = &["dragonfly", "bitnami", "bitnami-cluster", "official", "script", "plain"];
 pub(crate) const TOPOLOGIES: &[&str] = &["standalone", "replication", "sentinel", "cluster", "unknown"];
 pub(crate) const PERSISTENCES: &[&str] = &["aof", "rdb", "both", "none", "unknown"];
-/// Without `unknown`, which is unseen.
+/// The container roles. `unknown` is omitted, because a role with that value counts as an unknown fact.
 pub(crate) const ROLES: &[&str] = &["server", "sentinel", "exporter", "client", "proxy", "other"];

@@ -1,6 +1,7 @@
-//! The language of custom rules: the model as they see it, which is the JSON of `inspect`. What the fields mean is in
-//! `workload/fields.rs`; this table adds what CEL needs beside it, bounds, words and an example, and a test holds that
-//! both have the same fields of the same types.
+//! Declares the CEL variable `workload` of custom rules, which is the JSON that `inspect` prints.
+//!
+//! `workload/fields.rs` documents the fields. This table adds size limits, enum values and an example for each field,
+//! and a test checks that both have the same fields and types.
 
 use std::sync::LazyLock;
 
@@ -10,7 +11,7 @@ use crate::cel::{Amounts, Field, FieldType, Language, NAME, Schema, field, nulla
 use crate::kubernetes::{self, Quantity};
 use crate::yaml::hint_within;
 
-/// The language of custom rules.
+/// The CEL environment in which custom rules are compiled and evaluated.
 pub(crate) static LANGUAGE: LazyLock<Language> = LazyLock::new(|| {
     Language::new::<Quantities>(Schema {
         variable: "workload",
@@ -21,22 +22,23 @@ pub(crate) static LANGUAGE: LazyLock<Language> = LazyLock::new(|| {
     })
 });
 
-/// Whether a field of `workload` comes from a neighbour of this kind. Admission looks these up for any policy with a custom rule.
+/// Returns true if a field of the CEL variable `workload` comes from a related object of this kind. Admission looks up
+/// these kinds for any policy with a custom rule.
 pub(crate) fn can_read(kind: &kubernetes::Kind) -> bool {
     matches!(kind.name, "Service" | "PersistentVolumeClaim")
 }
 
-/// For an unknown field, at most as many names are listed as a `workload` has.
+/// The maximum number of field names listed in the error for an unknown field; enough for all fields of `workload`.
 const MAX_NAMES: usize = 36;
 const LONG: u64 = 1024;
 const COMMAND_WORD: u64 = 4096;
 const COMMAND_WORDS: u64 = 64;
-/// What is the most in a Pod that anybody runs.
+/// The maximum length of a list of containers; more than any real Pod has.
 const CONTAINERS: u64 = 64;
-/// Kubernetes knows four access modes.
+/// The maximum length of a list of access modes. Kubernetes has four.
 const MODES: u64 = 8;
 
-/// Amounts as Kubernetes writes them.
+/// Parses and formats Kubernetes quantities, such as `512Mi`, for the CEL functions `quantity` and `formatQuantity`.
 struct Quantities;
 
 impl Amounts for Quantities {
@@ -49,7 +51,7 @@ impl Amounts for Quantities {
     }
 }
 
-/// All fields of `workload`. `inspect` prints those before `labels`.
+/// The fields of the CEL variable `workload`. `inspect` prints only the fields before `labels`.
 pub(crate) const WORKLOAD: &[Field] = &[
     field("apiVersion", FieldType::Text(NAME), "workload.apiVersion == 'apps/v1'"),
     one_of(words::KINDS, field("kind", FieldType::Text(NAME), "workload.kind == 'StatefulSet'")),
@@ -116,7 +118,7 @@ pub(crate) const WORKLOAD: &[Field] = &[
     nullable(SERVERS, FieldType::Int, "!has(workload.servers) || workload.servers >= 3"),
 ];
 
-/// The only field that is read from other workloads.
+/// The name of the server count, the only CEL field that is read from other workloads.
 pub(super) const SERVERS: &str = "servers";
 
 const INIT_CONTAINER: &[Field] = &[

@@ -1,4 +1,4 @@
-//! What is read of policies without errors.
+//! Tests the values that are read from valid policies.
 
 use super::one;
 use crate::policy::action::{Action, Mode};
@@ -10,7 +10,7 @@ use crate::policy::profiles::{PROFILE_NAMES, PROFILES};
 use crate::rules::{self, Door, Doors, Severity};
 
 #[test]
-fn profiles_know_every_rule() {
+fn every_profile_has_a_setting_for_every_rule() {
     for name in PROFILE_NAMES {
         let policy = profile(name, None).unwrap();
         assert_eq!(policy.rules.len(), rules::entries().count(), "{name}");
@@ -32,29 +32,30 @@ fn extends_a_profile_rule_by_rule() {
     assert_eq!(policy.derivation.ratio.to_string(), "0.6");
 }
 
-/// An entry changes what it names: the profile's severities go only with its action, its parameters with others.
+/// A rule entry overrides only the fields that it sets. Setting `action` also drops the profile's `severities`, and
+/// setting `params` replaces the profile's parameters.
 #[test]
-fn what_an_entry_does_not_name_stays_the_profiles() {
-    let of = |entry: &str| one(&format!("  extends: production\n  rules:\n    {entry}"));
+fn a_rule_entry_inherits_unset_fields_from_the_profile() {
+    let policy_with = |entry: &str| one(&format!("  extends: production\n  rules:\n    {entry}"));
     let actions = |policy: &Policy| {
         [Severity::High, Severity::Medium, Severity::Low]
             .map(|severity| policy.action("quorum-not-majority", severity).0)
     };
-    assert_eq!(actions(&of("probe-delay-short: off")), [Action::Deny, Action::Warn, Action::Warn]);
+    assert_eq!(actions(&policy_with("probe-delay-short: off")), [Action::Deny, Action::Warn, Action::Warn]);
     assert_eq!(
-        actions(&of("quorum-not-majority: {severities: {low: off}}")),
+        actions(&policy_with("quorum-not-majority: {severities: {low: off}}")),
         [Action::Deny, Action::Warn, Action::Off]
     );
-    assert_eq!(actions(&of("quorum-not-majority: audit")), [Action::Audit; 3]);
-    let only = of("quorum-not-majority: {action: audit, severities: {low: off}}");
-    assert_eq!(actions(&only), [Action::Audit, Action::Audit, Action::Off]);
-    let check = |entry: &str| format!("{:?}", of(entry).rules["storage-ephemeral"].check);
+    assert_eq!(actions(&policy_with("quorum-not-majority: audit")), [Action::Audit; 3]);
+    let overridden = policy_with("quorum-not-majority: {action: audit, severities: {low: off}}");
+    assert_eq!(actions(&overridden), [Action::Audit, Action::Audit, Action::Off]);
+    let check = |entry: &str| format!("{:?}", policy_with(entry).rules["storage-ephemeral"].check);
     assert!(check("storage-ephemeral: warn").contains("true"), "production looks at default save points");
     assert!(check("storage-ephemeral: {params: {evenByDefault: false}}").contains("false"));
 }
 
 #[test]
-fn every_field_of_the_design_is_read() {
+fn reads_every_field_of_the_spec() {
     let policy = one(
         "  extends: production\n  priority: 100\n  match:\n    namespaces: [shop]\n    namespaceSelector: {matchLabels: {team: x}}\n\
          \x20   selector: {matchExpressions: [{key: tier, operator: In, values: [gold]}]}\n    flavours: [bitnami]\n    topologies: [sentinel]\n\
@@ -74,7 +75,7 @@ fn every_field_of_the_design_is_read() {
 }
 
 #[test]
-fn a_bare_off_is_off_however_yaml_is_read() {
+fn reads_both_off_and_false_as_the_action_off() {
     for off in ["off", "false"] {
         let policy = one(&format!(
             "  rules:\n    too-few-sentinels: {off}\n    probe-delay-short: {{action: warn, severities: {{low: {off}}}}}"
@@ -94,9 +95,9 @@ fn rules_newer_than_the_ruleset_only_audit() {
 
 #[test]
 fn a_new_rule_denies_only_if_the_policy_names_it_or_its_ruleset() {
-    let new: Vec<_> = crate::rules::all().into_iter().filter(|info| info.since > (0, 1)).collect();
+    let new_rules: Vec<_> = crate::rules::all().into_iter().filter(|info| info.since > (0, 1)).collect();
     let strongest = |policy: &Policy| {
-        let actions = new.iter().map(|info| policy.action(info.id, info.severity));
+        let actions = new_rules.iter().map(|info| policy.action(info.id, info.severity));
         actions.map(|(action, otherwise)| action.max(otherwise)).max().unwrap()
     };
     assert_eq!(strongest(&profile("production", None).unwrap()), Action::Warn);

@@ -1,4 +1,4 @@
-//! The page for policy authors: its examples run, and its fields are those of the table.
+//! Tests the docs on custom rules: the examples run, and the field reference matches `WORKLOAD`.
 
 use std::fmt::Write as _;
 
@@ -13,23 +13,23 @@ use crate::policy::set::Policies;
 const PAGE: &str = include_str!("../../../../docs/custom-rules.md");
 const FIELDS: &str = include_str!("../../../../docs/reference/workload-fields.md");
 
-/// The blocks of a language, by what is behind the three backticks.
-fn blocks(language: &str) -> Vec<&'static str> {
+/// Lists the fenced code blocks of `docs/custom-rules.md` that are tagged with `language`.
+fn list_code_blocks(language: &str) -> Vec<&'static str> {
     let opening = format!("```{language}\n");
     PAGE.split(&opening).skip(1).map(|rest| rest.split("\n```").next().unwrap()).collect()
 }
 
 #[test]
-fn examples_run() {
-    let examples: Vec<&str> = blocks("cel").into_iter().flat_map(str::lines).collect();
+fn cel_examples_compile_and_evaluate() {
+    let examples: Vec<&str> = list_code_blocks("cel").into_iter().flat_map(str::lines).collect();
     assert!(examples.len() >= 10, "{examples:?}");
     for text in examples {
-        let expression = Expression::condition(&LANGUAGE, text).unwrap_or_else(|why| panic!("{text}: {why}"));
+        let expression = Expression::condition(&LANGUAGE, text).unwrap_or_else(|error| panic!("{text}: {error}"));
         for model in [samples::full(), samples::empty()] {
-            expression.holds(&LANGUAGE.context(&model, &[])).unwrap_or_else(|why| panic!("{text}: {why}"));
+            expression.holds(&LANGUAGE.context(&model, &[])).unwrap_or_else(|error| panic!("{text}: {error}"));
         }
     }
-    let refused: Vec<&str> = blocks("cel refused").into_iter().flat_map(str::lines).collect();
+    let refused: Vec<&str> = list_code_blocks("cel refused").into_iter().flat_map(str::lines).collect();
     assert!(!refused.is_empty());
     for text in refused {
         assert!(Expression::condition(&LANGUAGE, text).unwrap_err().to_string().contains("can be null here"), "{text}");
@@ -37,8 +37,8 @@ fn examples_run() {
 }
 
 #[test]
-fn policies_load() {
-    let policies = blocks("yaml");
+fn policy_examples_load() {
+    let policies = list_code_blocks("yaml");
     assert!(!policies.is_empty());
     for text in policies {
         Policies::parse(&[("docs/custom-rules.md".to_owned(), text.to_owned())]).unwrap();
@@ -46,37 +46,37 @@ fn policies_load() {
 }
 
 #[test]
-fn fields_are_those_of_the_table() {
+fn field_reference_matches_the_field_table() {
     let start = FIELDS.find("<!-- fields").unwrap();
-    let (_, found) = FIELDS[start..].split_once("-->\n").unwrap();
-    let expected = tables();
-    assert!(found == expected, "docs/reference/workload-fields.md ends in:\n{expected}");
+    let (_, documented) = FIELDS[start..].split_once("-->\n").unwrap();
+    let expected = format_field_tables();
+    assert!(documented == expected, "docs/reference/workload-fields.md ends in:\n{expected}");
 }
 
-/// A table for each kind of object, where it is met first.
-fn tables() -> String {
+/// Formats a Markdown table of the fields of each object type, under the first path that reaches the type.
+fn format_field_tables() -> String {
     let mut text = String::new();
     let workload = schema::workload();
-    let mut due: Vec<(String, &'static [Field], &Value)> = vec![("workload".to_owned(), WORKLOAD, &workload)];
-    let mut seen: Vec<&'static [Field]> = Vec::new();
-    while !due.is_empty() {
-        let (way, fields, object) = due.remove(0);
-        if seen.contains(&fields) {
+    let mut queue: Vec<(String, &'static [Field], &Value)> = vec![("workload".to_owned(), WORKLOAD, &workload)];
+    let mut visited: Vec<&'static [Field]> = Vec::new();
+    while !queue.is_empty() {
+        let (path, fields, object) = queue.remove(0);
+        if visited.contains(&fields) {
             continue;
         }
-        seen.push(fields);
-        write!(text, "\n## `{way}`\n\n| field | type | meaning | example |\n|---|---|---|---|\n").unwrap();
+        visited.push(fields);
+        write!(text, "\n## `{path}`\n\n| field | type | meaning | example |\n|---|---|---|---|\n").unwrap();
         for field in fields.iter().take_while(|field| field.name != "labels") {
             let null = if field.nullable { " or null" } else { "" };
             let example = field.example.replace('|', "\\|");
             let described = schema::property(object, field.name);
             let (kind, meaning) = (field.kind.name(), schema::meaning(described));
             writeln!(text, "| `{}` | {kind}{null} | {meaning} | `{example}` |", field.name).unwrap();
-            let way = format!("{way}.{}", field.name);
+            let path = format!("{path}.{}", field.name);
             match field.kind {
-                FieldType::Object(inner) => due.push((way, inner, described)),
+                FieldType::Object(inner) => queue.push((path, inner, described)),
                 FieldType::List(FieldType::Object(inner), _) => {
-                    due.push((format!("{way}[…]"), inner, schema::entry(described)));
+                    queue.push((format!("{path}[…]"), inner, schema::entry(described)));
                 }
                 _ => {}
             }
@@ -86,7 +86,7 @@ fn tables() -> String {
 }
 
 #[test]
-fn the_samples_are_of_the_shape_that_inspect_prints() {
+fn full_sample_has_the_fields_that_inspect_prints() {
     let object: Value = serde_json::json!({
         "apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "cache", "namespace": "shop"},
         "spec": {"serviceName": "cache", "template": {"spec": {"containers": [
@@ -102,7 +102,7 @@ fn the_samples_are_of_the_shape_that_inspect_prints() {
     let keys = |value: &Value| value.as_object().unwrap().keys().cloned().collect::<Vec<_>>();
     let sample = samples::full();
     assert_eq!(keys(&model), keys(&sample));
-    for at in [
+    for pointer in [
         "/containers/0",
         "/containers/0/memory",
         "/containers/0/probes",
@@ -111,6 +111,6 @@ fn the_samples_are_of_the_shape_that_inspect_prints() {
         "/storage",
         "/unknown/0",
     ] {
-        assert_eq!(keys(model.pointer(at).unwrap()), keys(sample.pointer(at).unwrap()), "{at}");
+        assert_eq!(keys(model.pointer(pointer).unwrap()), keys(sample.pointer(pointer).unwrap()), "{pointer}");
     }
 }

@@ -1,4 +1,4 @@
-//! Whatever is written, loading it ends in an expression or an error, and what loads never fails over types.
+//! Property tests: compiling any text never panics, and an expression that compiles has no type error at run time.
 
 use proptest::prelude::*;
 
@@ -6,7 +6,7 @@ use crate::cel::Expression;
 use crate::policy::custom_rules::samples;
 use crate::policy::custom_rules::workload::LANGUAGE;
 
-const PARTS: [&str; 48] = [
+const TOKENS: [&str; 48] = [
     "workload",
     ".containers",
     ".memory",
@@ -57,7 +57,7 @@ const PARTS: [&str; 48] = [
     "\n",
 ];
 
-/// Expressions that fit together often enough to get through the checker.
+/// Generates boolean CEL expressions, of which many pass the type checker.
 fn bool_expression() -> impl Strategy<Value = String> {
     let number = prop_oneof![
         Just("1".to_owned()),
@@ -72,18 +72,20 @@ fn bool_expression() -> impl Strategy<Value = String> {
         Just("has(workload.probes.liveness.timeoutSeconds)".to_owned()),
         Just("workload.memory.limit_bytes != null".to_owned()),
         Just("workload.maxmemory_bytes == null".to_owned()),
-        (number.clone(), number).prop_map(|(one, other)| format!("{one} < {other}")),
+        (number.clone(), number).prop_map(|(first, second)| format!("{first} < {second}")),
     ];
     leaf.prop_recursive(5, 24, 3, |inner| {
         prop_oneof![
-            (inner.clone(), inner.clone()).prop_map(|(one, other)| format!("({one} && {other})")),
-            (inner.clone(), inner.clone()).prop_map(|(one, other)| format!("({one} || {other})")),
-            inner.clone().prop_map(|of| format!("!({of})")),
+            (inner.clone(), inner.clone()).prop_map(|(first, second)| format!("({first} && {second})")),
+            (inner.clone(), inner.clone()).prop_map(|(first, second)| format!("({first} || {second})")),
+            inner.clone().prop_map(|operand| format!("!({operand})")),
             (inner.clone(), inner.clone(), inner.clone())
-                .prop_map(|(one, two, three)| format!("({one} ? {two} : {three})")),
-            inner.clone().prop_map(|of| format!("workload.containers.all(c, c.memory.limit_bytes == null || {of})")),
-            inner.prop_map(|of| format!(
-                "workload.containers.exists(c, has(c.memory.limit_bytes) && c.memory.limit_bytes > 1 && {of})"
+                .prop_map(|(condition, if_true, if_false)| format!("({condition} ? {if_true} : {if_false})")),
+            inner
+                .clone()
+                .prop_map(|operand| format!("workload.containers.all(c, c.memory.limit_bytes == null || {operand})")),
+            inner.prop_map(|operand| format!(
+                "workload.containers.exists(c, has(c.memory.limit_bytes) && c.memory.limit_bytes > 1 && {operand})"
             )),
         ]
     })
@@ -93,22 +95,22 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(256))]
 
     #[test]
-    fn any_text_is_read_or_refused(text in any::<String>()) {
+    fn any_text_does_not_panic(text in any::<String>()) {
         let _ = Expression::condition(&LANGUAGE, &text);
     }
 
     #[test]
-    fn any_row_of_parts_is_read_or_refused(parts in prop::collection::vec(prop::sample::select(&PARTS[..]), 0..40)) {
-        let _ = Expression::condition(&LANGUAGE, &parts.concat());
+    fn any_tokens_do_not_panic(tokens in prop::collection::vec(prop::sample::select(&TOKENS[..]), 0..40)) {
+        let _ = Expression::condition(&LANGUAGE, &tokens.concat());
     }
 
-    /// The samples would say so if the checker let a null through.
+    /// If the type checker missed a null, the trial on the sample models would report "don't fit together".
     #[test]
-    fn what_the_checker_takes_fits_together(text in bool_expression()) {
+    fn type_checked_expression_evaluates_without_error(text in bool_expression()) {
         match Expression::condition(&LANGUAGE, &text) {
             Ok(expression) => {
-                let said = expression.holds(&LANGUAGE.context(&samples::full(), &[]));
-                prop_assert!(said.is_ok(), "{}: {:?}", text, said);
+                let result = expression.holds(&LANGUAGE.context(&samples::full(), &[]));
+                prop_assert!(result.is_ok(), "{}: {:?}", text, result);
             }
             Err(diagnostic) => prop_assert!(!diagnostic.to_string().contains("don't fit together"), "{}: {}", text, diagnostic),
         }
