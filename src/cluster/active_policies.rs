@@ -1,4 +1,4 @@
-//! Which policies are in force: the last set without an error.
+//! Keeps the last valid set of policies in force.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,17 +11,18 @@ use super::conditions::{PolicyState, generation};
 use crate::kubernetes::ObjectRef;
 use crate::policy::{Labels, Policies, Refused, explain_idle_label};
 
-/// What the watches held at one moment.
+/// A snapshot of the watched policies, exceptions and namespace labels.
 pub(crate) struct ClusterState {
-    /// Policies and exceptions; nothing where they are not watched.
+    /// The policies and the exceptions, in that order; `None` if they are not watched.
     pub(crate) own: Option<[Vec<Arc<Value>>; 2]>,
     pub(crate) namespaces: BTreeMap<String, Labels>,
-    /// Why some of it may be stale.
+    /// The watch errors because of which this snapshot may be stale.
     pub(crate) troubles: Vec<String>,
 }
 
 impl ClusterState {
-    /// A base with the labels of namespaces, and these policies with the exceptions seen over it.
+    /// Builds a policy set from `base`, the watched namespace labels, and these policies and exceptions. Also returns
+    /// the invalid objects.
     pub(crate) fn build(
         &self,
         base: &Policies,
@@ -33,36 +34,36 @@ impl ClusterState {
     }
 }
 
-/// How many policies there are, for metrics.
+/// The numbers of policies and of failing watches, for metrics.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct PolicyCounts {
-    /// In force.
+    /// The number of policies in force.
     pub active: usize,
-    /// With an error.
+    /// The number of invalid policies and exceptions.
     pub refused: usize,
-    /// Watches that fail.
+    /// The number of watches that are failing.
     pub failing_watches: usize,
 }
 
-/// Puts sets of policies into force.
+/// Publishes the policy set in force, and keeps the last valid policies while any policy is invalid.
 pub(crate) struct ActivePolicies {
     base: Policies,
     in_force: Arc<ArcSwap<Policies>>,
     /// The policies of the last set without an error.
     last_good: Option<Vec<Arc<Value>>>,
     pub(crate) counts: PolicyCounts,
-    /// False outside the webhook, which alone knows the label that enforces.
+    /// True if ineffective mode labels are logged. False outside the webhook, which alone has the enforce label.
     pub(crate) checks_labels: bool,
     logged: LoggedState,
 }
 
-/// What was logged last, so that only changes are.
+/// The state that was last logged, kept so that only changes are logged.
 #[derive(Default, PartialEq)]
 struct LoggedState {
     names: Vec<String>,
     refused: Vec<String>,
     troubles: Vec<String>,
-    /// By namespace, why its mode label has no effect.
+    /// For each namespace whose mode label has no effect, the reason.
     idle_labels: BTreeMap<String, String>,
 }
 
@@ -78,7 +79,7 @@ impl ActivePolicies {
         }
     }
 
-    /// Puts what was seen into force. Gives what the statuses should say, where our kinds are watched.
+    /// Puts the watched policies into force. Returns the input for their statuses; `None` if policies are not watched.
     pub(crate) fn update(&mut self, state: ClusterState) -> Option<PolicyState> {
         let Some([policies, exceptions]) = &state.own else {
             let set = self.base.clone().with_namespaces(state.namespaces);
@@ -88,7 +89,7 @@ impl ActivePolicies {
         let (built, refused) = state.build(&self.base, policies, exceptions);
         let is_refused = |object: &Arc<Value>| refused.iter().any(|refused| refused.object == ObjectRef::of(object));
         let is_good = !policies.iter().any(is_refused);
-        // Before there was a good set, what is good of this one holds.
+        // Until a fully valid set has been seen, the valid policies of this set apply.
         let (set, used) = match &self.last_good {
             Some(good) if !is_good => (state.build(&self.base, good, exceptions).0, good.clone()),
             _ => (built, policies.iter().filter(|object| !is_refused(object)).map(Arc::clone).collect()),
@@ -96,18 +97,18 @@ impl ActivePolicies {
         if is_good {
             self.last_good = Some(policies.clone());
         }
-        let wanted = PolicyState {
+        let policy_state = PolicyState {
             policies: policies.clone(),
             exceptions: exceptions.clone(),
             in_force: used.iter().map(|object| (ObjectRef::of(object).name, generation(object))).collect(),
             refused,
             set: set.clone().at(Timestamp::now()),
         };
-        self.put_into_force(set, &wanted.refused, state.troubles);
-        Some(wanted)
+        self.put_into_force(set, &policy_state.refused, state.troubles);
+        Some(policy_state)
     }
 
-    fn put_into_force(&mut self, set: Policies, refused: &[Refused], troubles: Vec<String>) {
+    fn put_into_force(&mut self, set: Policies, refused: &[Refused], watch_errors: Vec<String>) {
         let names: Vec<String> = set.names().map(str::to_owned).collect();
         let mut idle_labels = BTreeMap::new();
         for (namespace, labels) in set.namespaces() {
@@ -118,9 +119,9 @@ impl ActivePolicies {
             }
         }
         self.in_force.store(Arc::new(set));
-        self.counts = PolicyCounts { active: names.len(), refused: refused.len(), failing_watches: troubles.len() };
+        self.counts = PolicyCounts { active: names.len(), refused: refused.len(), failing_watches: watch_errors.len() };
         let refused = refused.iter().map(describe_refusal).collect();
-        self.log_changes(LoggedState { names, refused, troubles, idle_labels });
+        self.log_changes(LoggedState { names, refused, troubles: watch_errors, idle_labels });
     }
 
     fn log_changes(&mut self, state: LoggedState) {
@@ -167,8 +168,8 @@ mod tests {
     }
 
     impl ActivePolicies {
-        /// The names in force after these policies were seen.
-        fn sees(&mut self, policies: &[Arc<Value>]) -> Vec<String> {
+        /// Updates the set with these policies, and returns the names of the policies in force.
+        fn update_with(&mut self, policies: &[Arc<Value>]) -> Vec<String> {
             let own = Some([policies.to_vec(), Vec::new()]);
             self.update(ClusterState { own, namespaces: BTreeMap::new(), troubles: Vec::new() });
             self.in_force.load().names().map(str::to_owned).collect()
@@ -176,34 +177,38 @@ mod tests {
     }
 
     #[test]
-    fn a_set_with_a_diagnostic_keeps_the_last_good_one() {
+    fn invalid_policy_keeps_the_last_valid_set_in_force() {
         let mut active = active();
-        let one = policy("one", 1, json!({"priority": 1}));
-        let two = policy("two", 1, json!({"priority": 2}));
+        let first = policy("one", 1, json!({"priority": 1}));
+        let second = policy("two", 1, json!({"priority": 2}));
         let broken = policy("two", 2, json!({"priority": 2, "mode": "strict"}));
-        assert_eq!(active.sees(&[Arc::clone(&one), two]), ["two", "one"]);
-        assert_eq!(active.sees(&[Arc::clone(&one), Arc::clone(&broken)]), ["two", "one"]);
-        assert_eq!(active.sees(std::slice::from_ref(&broken)), ["two", "one"], "nor does anything else of it count");
+        assert_eq!(active.update_with(&[Arc::clone(&first), second]), ["two", "one"]);
+        assert_eq!(active.update_with(&[Arc::clone(&first), Arc::clone(&broken)]), ["two", "one"]);
+        assert_eq!(
+            active.update_with(std::slice::from_ref(&broken)),
+            ["two", "one"],
+            "nor does anything else of it count"
+        );
         assert_eq!(active.counts.refused, 1);
-        assert_eq!(active.sees(std::slice::from_ref(&one)), ["one"]);
+        assert_eq!(active.update_with(std::slice::from_ref(&first)), ["one"]);
         assert_eq!(active.counts.refused, 0);
-        assert_eq!(active.sees(&[]), [""; 0]);
+        assert_eq!(active.update_with(&[]), [""; 0]);
     }
 
     #[test]
-    fn before_there_was_a_good_set_what_is_good_holds() {
+    fn uses_the_valid_policies_if_no_set_was_ever_valid() {
         let mut active = active();
-        let one = policy("one", 1, json!({"priority": 1}));
+        let first = policy("one", 1, json!({"priority": 1}));
         let broken = policy("two", 1, json!({"priorty": 2}));
-        assert_eq!(active.sees(&[one, broken]), ["one"]);
+        assert_eq!(active.update_with(&[first, broken]), ["one"]);
     }
 
     #[test]
-    fn of_two_with_a_priority_the_older_holds() {
+    fn older_of_two_policies_with_equal_priority_applies() {
         let mut active = active();
         let (mut older, mut newer) = (json!(*policy("b", 1, json!({}))), json!(*policy("a", 1, json!({}))));
         older["metadata"]["creationTimestamp"] = json!("2027-01-01T00:00:00Z");
         newer["metadata"]["creationTimestamp"] = json!("2027-01-02T00:00:00Z");
-        assert_eq!(active.sees(&[Arc::new(newer), Arc::new(older)]), ["b"]);
+        assert_eq!(active.update_with(&[Arc::new(newer), Arc::new(older)]), ["b"]);
     }
 }

@@ -1,4 +1,4 @@
-//! Changes the annotations of a workload, and nothing else of it.
+//! Patches the annotations of a workload, and no other field.
 
 use kube::api::PatchParams;
 use serde_json::{Map, Value, json};
@@ -7,15 +7,15 @@ use super::dry_run::DryRunError;
 use super::lists::{ClusterReader, ReadError};
 use crate::kubernetes::{Kind, ObjectRef};
 
-/// A field manager of their own keeps the annotations through a server-side apply.
+/// The field manager of annotation patches. A separate manager makes the annotations survive a server-side apply.
 const MANAGER: &str = "plimsoll-adopt";
-/// Attempts to patch an object whose status keeps changing.
+/// The maximum number of attempts to patch an object whose status keeps changing.
 const ATTEMPTS: usize = 3;
 
-/// Writes annotations with the rights of a reader's client.
+/// Writes annotations through the client of a `ClusterReader`.
 pub(crate) struct Annotator(pub(crate) ClusterReader);
 
-/// Why annotations were not written.
+/// The reason why annotations were not written.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum AnnotateError {
     #[error("it has changed since it was read")]
@@ -30,19 +30,19 @@ impl Annotator {
     /// Sets annotations, and removes those that are `null`. Returns the object as it is stored.
     ///
     /// # Errors
-    /// When the patch is refused, or the object's spec or these annotations are no longer those of `seen`.
+    /// Fails if the patch is refused, or if the object's spec or these annotations differ from `previously_read`.
     pub(crate) async fn annotate(
         &self,
-        seen: &Value,
+        previously_read: &Value,
         annotations: &Map<String, Value>,
     ) -> Result<Value, AnnotateError> {
-        let object = ObjectRef::of(seen);
+        let object = ObjectRef::of(previously_read);
         let kind = Kind::of(&object).ok_or(ReadError::NotFound)?;
         let params = PatchParams { field_manager: Some(MANAGER.to_owned()), ..PatchParams::default() };
         let mut attempt = 1;
         loop {
             let stored = self.0.get(kind, &object.namespace, &object.name).await?;
-            let (before, now) = (&seen["metadata"], &stored["metadata"]);
+            let (before, now) = (&previously_read["metadata"], &stored["metadata"]);
             if ["uid", "generation"].iter().any(|name| before[name] != now[name])
                 || annotations.keys().any(|name| before["annotations"][name] != now["annotations"][name])
             {
@@ -50,7 +50,7 @@ impl Annotator {
             }
             let patch = json!({"metadata": {"resourceVersion": now["resourceVersion"], "annotations": annotations}});
             match self.0.merge(&object, &params, &patch).await {
-                Err(DryRunError::Refused(why)) if why.contains("has been modified") && attempt < ATTEMPTS => {
+                Err(DryRunError::Refused(message)) if message.contains("has been modified") && attempt < ATTEMPTS => {
                     attempt += 1;
                 }
                 answer => return Ok(answer?),

@@ -1,5 +1,5 @@
-//! The answers of the API server to look-ups, within bounds: an object may have a million bytes, and a list hundreds of
-//! such. Whoever may create them must not fill the memory of the webhook with them.
+//! Reads the API server's responses to look-ups, with limits on size and concurrency. An object may have a megabyte and
+//! a list hundreds of objects, so a user who can create them could otherwise exhaust the webhook's memory.
 
 use std::sync::Arc;
 
@@ -14,15 +14,17 @@ use super::api_error::ApiError;
 use super::fair_semaphore::{FairPermit, FairSemaphore};
 use super::paths::BuiltRequest;
 
-/// Look-ups that are answered at once, in all and for one namespace.
+/// The maximum number of concurrent look-ups in all namespaces together.
 const AT_ONCE: usize = 12;
+/// The maximum number of concurrent look-ups in one namespace.
 const OF_NAMESPACE: usize = 8;
-/// Bytes of text that any of them may read.
+/// The number of bytes that a look-up may read before it needs the single permit for large responses.
 const SMALL: usize = 256 << 10;
-/// Bytes of one answer. Of those that are not small one is read at a time: until it is a tree it takes three times its text.
+/// The maximum size of one response, in bytes. Large responses are read one at a time, because each takes three times
+/// its size until it is parsed.
 const MAX_ANSWER: usize = 4 << 20;
 
-/// Reads answers with a client's rights.
+/// A Kubernetes client that limits the size and the concurrency of look-ups.
 #[derive(Clone)]
 pub(super) struct Answers {
     client: Client,
@@ -30,8 +32,8 @@ pub(super) struct Answers {
     large: Arc<Semaphore>,
 }
 
-/// The reading of one look-up, with all its pages. It keeps its turn until it ends: to wait for another one while others wait
-/// for it would stop all.
+/// Reads all pages of one look-up. The reader keeps its permit until it is dropped, because acquiring a permit for each
+/// page could deadlock with other readers.
 pub(super) struct AnswerReader<'a> {
     client: &'a Client,
     bytes: usize,
@@ -40,14 +42,14 @@ pub(super) struct AnswerReader<'a> {
     _turn: Option<FairPermit>,
 }
 
-/// Why there is no answer to be used.
+/// The reason why a look-up got no usable response.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum AnswerError {
     NotFound,
     Forbidden,
-    /// It has more bytes than one answer may.
+    /// The response exceeds the size limit.
     TooLarge,
-    /// What it would take.
+    /// Another failure, described for the look-up's `needs`.
     Other(String),
 }
 
@@ -56,27 +58,31 @@ impl Answers {
         Self { client, turns: Arc::new(FairSemaphore::new(AT_ONCE, OF_NAMESPACE)), large: Arc::new(Semaphore::new(1)) }
     }
 
-    /// Begins to read once it has a turn.
+    /// Waits for a concurrency permit of `namespace`, and returns the reader for one look-up.
     pub(super) async fn begin(&self, namespace: &str) -> AnswerReader<'_> {
-        let turn = self.turns.acquire(namespace, 1).await;
-        AnswerReader { client: &self.client, bytes: 0, large: &self.large, is_large: None, _turn: turn }
+        let permit = self.turns.acquire(namespace, 1).await;
+        AnswerReader { client: &self.client, bytes: 0, large: &self.large, is_large: None, _turn: permit }
     }
 }
 
 impl AnswerReader<'_> {
-    /// The text of an answer.
-    pub(super) async fn read(&mut self, request: BuiltRequest, accept: &'static str) -> Result<Vec<u8>, AnswerError> {
+    /// Sends `request` with this `Accept` header, and returns the response body.
+    pub(super) async fn read(
+        &mut self,
+        request: BuiltRequest,
+        accept_header: &'static str,
+    ) -> Result<Vec<u8>, AnswerError> {
         let mut request =
             request.map_err(|_| AnswerError::Other("a path that the API server would accept".to_owned()))?;
-        request.headers_mut().insert(ACCEPT, HeaderValue::from_static(accept));
-        let answer = self.client.send(request.map(Body::from)).await.map_err(|error| unreachable(&error))?;
-        match answer.status() {
+        request.headers_mut().insert(ACCEPT, HeaderValue::from_static(accept_header));
+        let response = self.client.send(request.map(Body::from)).await.map_err(|error| unreachable(&error))?;
+        match response.status() {
             status if status.is_success() => {}
             StatusCode::NOT_FOUND => return Err(AnswerError::NotFound),
             StatusCode::FORBIDDEN => return Err(AnswerError::Forbidden),
             status => return Err(AnswerError::Other(ApiError::Answered(status.as_u16()).to_string())),
         }
-        let (mut body, mut text) = (answer.into_body(), Vec::new());
+        let (mut body, mut text) = (response.into_body(), Vec::new());
         while let Some(frame) = body.frame().await {
             let Ok(data) = frame.map_err(|error| unreachable(&error))?.into_data() else { continue };
             if text.len() + data.len() > MAX_ANSWER {

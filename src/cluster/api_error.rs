@@ -1,19 +1,19 @@
-//! Why an API server did not do what it was asked, in the one wording of logs and conditions.
+//! The error of a failed API request, formatted alike in logs and status conditions.
 
 use std::time::Duration;
 
 use tokio::time::timeout;
 
-/// Why an API server did not do what it was asked. What it says itself is left out: that may quote an object.
+/// The reason why an API request failed. The API server's own message is omitted, because it may quote an object.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ApiError {
-    /// It answered with this status code.
+    /// The API server responded with this HTTP status code.
     #[error("the API server answered {0}")]
     Answered(u16),
-    /// There was no answer.
+    /// The API server could not be reached.
     #[error("the API server could not be asked")]
     Unreachable,
-    /// No answer came in this time.
+    /// The request timed out after this duration.
     #[error("no answer within {0:?}")]
     Late(Duration),
 }
@@ -27,13 +27,13 @@ impl From<&kube::Error> for ApiError {
     }
 }
 
-/// The answer to a request, where it comes in time.
+/// Awaits an API request; fails with `ApiError::Late` after `time_limit`.
 pub(crate) async fn answer_within<T>(
-    limit: Duration,
+    time_limit: Duration,
     request: impl Future<Output = Result<T, kube::Error>>,
 ) -> Result<T, ApiError> {
-    match timeout(limit, request).await {
-        Ok(answer) => answer.map_err(|error| ApiError::from(&error)),
-        Err(_) => Err(ApiError::Late(limit)),
+    match timeout(time_limit, request).await {
+        Ok(response) => response.map_err(|error| ApiError::from(&error)),
+        Err(_) => Err(ApiError::Late(time_limit)),
     }
 }

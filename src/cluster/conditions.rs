@@ -1,4 +1,4 @@
-//! The status of our objects: the conditions Accepted and Active, and the mode in which a policy holds.
+//! Computes the `status` of policies and exceptions: the conditions `Accepted` and `Active`, and a policy's mode.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -9,17 +9,17 @@ use serde_json::{Value, json};
 use crate::kubernetes::ObjectRef;
 use crate::policy::{Mode, Policies, Refused};
 
-/// What our objects are, and what is in force.
+/// The cluster's policies and exceptions, and which of them are in force or invalid.
 pub(crate) struct PolicyState {
     pub(crate) policies: Vec<Arc<Value>>,
     pub(crate) exceptions: Vec<Arc<Value>>,
-    /// The policies in force with their generations.
+    /// The `metadata.generation` in force for each policy, keyed by the policy's name.
     pub(crate) in_force: BTreeMap<String, i64>,
     pub(crate) refused: Vec<Refused>,
     pub(crate) set: Policies,
 }
 
-/// One condition, without its time.
+/// A Kubernetes status condition, without its `lastTransitionTime`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct StatusCondition {
     name: &'static str,
@@ -28,15 +28,15 @@ pub(crate) struct StatusCondition {
     message: String,
 }
 
-/// The status of an object.
+/// The desired `status` of a policy or an exception.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Status {
     conditions: [StatusCondition; 2],
-    /// How far a policy in force goes, `--mode` included.
+    /// The policy's effective mode, capped by `--mode`; `None` unless the object is a policy in force.
     mode: Option<Mode>,
 }
 
-/// Which version of its spec an object is.
+/// Returns an object's `metadata.generation`; 0 if it is unset.
 pub(crate) fn generation(object: &Value) -> i64 {
     object.pointer("/metadata/generation").and_then(Value::as_i64).unwrap_or_default()
 }
@@ -52,23 +52,23 @@ fn accepted_condition(object: &Value, refused: &[Refused]) -> StatusCondition {
     }
 }
 
-/// The status of a policy.
-pub(crate) fn policy_status(object: &Value, wanted: &PolicyState) -> Status {
-    let accepted = accepted_condition(object, &wanted.refused);
+/// Computes the desired `status` of a `RedisPolicy`.
+pub(crate) fn policy_status(object: &Value, state: &PolicyState) -> Status {
+    let accepted = accepted_condition(object, &state.refused);
     let name = ObjectRef::of(object).name;
-    let (holds, reason, message) = match wanted.in_force.get(&name) {
+    let (holds, reason, message) = match state.in_force.get(&name) {
         Some(generation) if *generation == self::generation(object) => (true, "InForce", "it is in force".to_owned()),
         Some(generation) => (true, "OlderInForce", format!("generation {generation} of it stays in force")),
         None if !accepted.holds => (false, "Invalid", "it has errors".to_owned()),
         None => (false, "OthersInvalid", "another policy has errors: the last good policies stay in force".to_owned()),
     };
     let active = StatusCondition { name: "Active", holds, reason, message };
-    Status { conditions: [accepted, active], mode: wanted.set.mode_of(&name) }
+    Status { conditions: [accepted, active], mode: state.set.mode_of(&name) }
 }
 
-/// The status of an exception.
-pub(crate) fn exception_status(object: &Value, wanted: &PolicyState) -> Status {
-    let active = match wanted.set.is_active(object) {
+/// Computes the desired `status` of a `RedisPolicyException`.
+pub(crate) fn exception_status(object: &Value, state: &PolicyState) -> Status {
+    let active = match state.set.is_active(object) {
         Ok(()) => {
             StatusCondition { name: "Active", holds: true, reason: "Honoured", message: "it is honoured".to_owned() }
         }
@@ -76,43 +76,43 @@ pub(crate) fn exception_status(object: &Value, wanted: &PolicyState) -> Status {
             StatusCondition { name: "Active", holds: false, reason: "NotHonoured", message: error.to_string() }
         }
     };
-    Status { conditions: [accepted_condition(object, &wanted.refused), active], mode: None }
+    Status { conditions: [accepted_condition(object, &state.refused), active], mode: None }
 }
 
-fn find_condition<'a>(object: &'a Value, name: &str) -> Option<&'a Value> {
+fn find_condition<'a>(object: &'a Value, condition_type: &str) -> Option<&'a Value> {
     let conditions = object.pointer("/status/conditions").and_then(Value::as_array)?;
-    conditions.iter().find(|condition| condition.get("type").and_then(Value::as_str) == Some(name))
+    conditions.iter().find(|condition| condition.get("type").and_then(Value::as_str) == Some(condition_type))
 }
 
 fn status_word(condition: &StatusCondition) -> &'static str {
     if condition.holds { "True" } else { "False" }
 }
 
-/// Whether an object says all of this already.
+/// Returns true if the object's stored `status` already equals `status`, for the current generation.
 pub(crate) fn is_shown(object: &Value, status: &Status) -> bool {
-    let shown = object.pointer("/status/mode").and_then(Value::as_str);
-    if shown != status.mode.map(Mode::name) {
+    let stored_mode = object.pointer("/status/mode").and_then(Value::as_str);
+    if stored_mode != status.mode.map(Mode::name) {
         return false;
     }
     status.conditions.iter().all(|condition| {
-        find_condition(object, condition.name).is_some_and(|found| {
-            found["status"] == status_word(condition)
-                && found["reason"] == condition.reason
-                && found["message"] == condition.message
-                && found["observedGeneration"] == generation(object)
+        find_condition(object, condition.name).is_some_and(|stored| {
+            stored["status"] == status_word(condition)
+                && stored["reason"] == condition.reason
+                && stored["message"] == condition.message
+                && stored["observedGeneration"] == generation(object)
         })
     })
 }
 
-/// The status as it is written; without a mode, one that was there goes.
+/// Builds the JSON of a `status` patch. A missing mode becomes null, which removes the stored mode.
 pub(crate) fn as_written(object: &Value, status: &Status) -> Value {
     let conditions = status.conditions.each_ref().map(|condition| as_condition(object, condition));
     json!({"mode": status.mode.map(Mode::name), "conditions": conditions})
 }
 
-/// A condition as the status holds it; its time stays where its status does.
+/// Builds the JSON of a condition. `lastTransitionTime` is kept if the condition's status is unchanged.
 fn as_condition(object: &Value, condition: &StatusCondition) -> Value {
-    let since = find_condition(object, condition.name).filter(|found| found["status"] == status_word(condition));
+    let since = find_condition(object, condition.name).filter(|stored| stored["status"] == status_word(condition));
     let now = Timestamp::from_second(Timestamp::now().as_second()).unwrap_or(Timestamp::UNIX_EPOCH).to_string();
     json!({
         "type": condition.name,
@@ -120,6 +120,6 @@ fn as_condition(object: &Value, condition: &StatusCondition) -> Value {
         "reason": condition.reason,
         "message": condition.message,
         "observedGeneration": generation(object),
-        "lastTransitionTime": since.map_or_else(|| now.into(), |found| found["lastTransitionTime"].clone()),
+        "lastTransitionTime": since.map_or_else(|| now.into(), |stored| stored["lastTransitionTime"].clone()),
     })
 }

@@ -1,4 +1,4 @@
-//! What an API server would answer to a patch: it goes through validation and all webhooks, and nothing is stored.
+//! Sends patches as server-side dry runs, which pass through validation and all webhooks but store nothing.
 
 use json_patch::PatchOperation;
 use kube::api::{Patch, PatchParams};
@@ -9,22 +9,22 @@ use super::lists::{ClusterReader, innermost};
 use super::paths::{collection, is_name};
 use crate::kubernetes::{Kind, ObjectRef, parse_object};
 
-/// The field manager of these dry runs, by which the webhook tells them from those of an apply.
+/// The field manager of the audit's dry runs. The webhook uses it to distinguish them from a user's dry runs.
 pub(crate) const AUDIT_MANAGER: &str = "plimsoll-audit-dry-run";
 
-/// How an API server ends what it says of a field that can't be changed, behind the value.
+/// The suffix of the API server's message for an immutable field. It follows the quoted value.
 const IMMUTABLE: &str = "field is immutable";
 
-/// Why a patch did not pass its dry run.
+/// The reason why a patch did not pass its dry run.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DryRunError {
-    /// Its kind is unknown, or its name is invalid.
+    /// The object's kind is unknown, or its name is invalid.
     #[error("{0} can't be patched")]
     NotPatchable(ObjectRef),
-    /// The API server refused it; the message quotes no value.
+    /// The API server refused the patch. The message quotes no field value.
     #[error("{0}")]
     Refused(String),
-    /// No answer came in time.
+    /// The request timed out.
     #[error("no answer in time")]
     Late,
     /// The request could not be built or sent.
@@ -33,12 +33,12 @@ pub enum DryRunError {
 }
 
 impl ClusterReader {
-    /// Tries a patch of an object. It is always a dry run: nothing here can leave that out.
+    /// Sends a JSON Patch for `object` as a dry run. No option makes this method store the patch.
     ///
     /// # Errors
-    /// The words with which it is refused, or why nobody answered.
+    /// Fails with the API server's reason if the patch is refused, or if the request fails or times out.
     pub async fn try_patch(&self, object: &ObjectRef, patch: &[PatchOperation]) -> Result<(), DryRunError> {
-        // kube has its own version of json-patch, so the operations get there as JSON.
+        // kube depends on another version of the json-patch crate, so the operations are converted through JSON.
         let patch = serde_json::to_value(patch).and_then(serde_json::from_value);
         let patch = Patch::Json(patch.map_err(|error| DryRunError::Failed(error.to_string()))?);
         self.send_patch(object, &dry_run(), &patch).await.map(drop)
@@ -69,12 +69,12 @@ impl ClusterReader {
         let requests = kind.and_then(|kind| collection(kind, &object.api_version, &object.namespace));
         let requests = requests.ok_or_else(|| DryRunError::NotPatchable(object.clone()))?;
         let request = requests.patch(&object.name, params, patch);
-        let answer = self.client.request_text(request.map_err(|error| DryRunError::Failed(error.to_string()))?);
-        let answer = match self.timeout {
-            Some(timeout) => tokio::time::timeout(timeout, answer).await.map_err(|_| DryRunError::Late)?,
-            None => answer.await,
+        let response = self.client.request_text(request.map_err(|error| DryRunError::Failed(error.to_string()))?);
+        let response = match self.timeout {
+            Some(timeout) => tokio::time::timeout(timeout, response).await.map_err(|_| DryRunError::Late)?,
+            None => response.await,
         };
-        answer.map_err(|error| match error {
+        response.map_err(|error| match error {
             kube::Error::Api(status) => DryRunError::Refused(words_of(&status)),
             error => DryRunError::Failed(innermost(&error)),
         })
@@ -85,7 +85,8 @@ fn dry_run() -> PatchParams {
     PatchParams { field_manager: Some(AUDIT_MANAGER.to_owned()), ..PatchParams::default() }.dry_run()
 }
 
-/// What a refusal says. Of an object that is invalid an API server may quote all, passwords too: then only where it is wrong.
+/// Formats the API server's refusal. The message for an invalid object (422) may quote passwords, so only the invalid
+/// fields and the kinds of error are kept.
 fn words_of(status: &Status) -> String {
     let causes = status.details.as_ref().map(|details| details.causes.as_slice()).unwrap_or_default();
     if status.code != 422 || causes.is_empty() {
@@ -97,15 +98,15 @@ fn words_of(status: &Status) -> String {
 fn words_of_cause(StatusCause { field, message, .. }: &StatusCause) -> String {
     let line = message.lines().next().unwrap_or_default();
     if field.is_empty() {
-        return line.to_owned(); // The words of a policy.
+        return line.to_owned(); // A cause without a field is the message of an admission policy.
     }
     let quotes_nothing = ["Forbidden:", "Required value"].iter().any(|start| line.starts_with(start));
-    let words = match line.split_once(':') {
+    let reason = match line.split_once(':') {
         _ if line.ends_with(IMMUTABLE) => IMMUTABLE,
         Some((kind, _)) if !quotes_nothing => kind,
         _ => line,
     };
-    format!("{field}: {words}")
+    format!("{field}: {reason}")
 }
 
 #[cfg(test)]
@@ -117,8 +118,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_value_is_quoted() {
-        let words = |code: u16, message: &str, causes: Value| {
+    fn refusal_message_quotes_no_field_value() {
+        let format_status = |code: u16, message: &str, causes: Value| {
             let status = json!({
                 "status": "Failure", "code": code, "message": message, "reason": "Invalid", "details": {"causes": causes},
             });
@@ -127,13 +128,13 @@ mod tests {
         let cause = |message: &str| json!([{"reason": "FieldValueInvalid", "field": "spec", "message": message}]);
         let diff =
             "Forbidden: pod updates may not change fields\n  core.PodSpec{Args: {\"--requirepass\", \"secret\"}}";
-        assert_eq!(words(422, diff, cause(diff)), "spec: Forbidden: pod updates may not change fields");
+        assert_eq!(format_status(422, diff, cause(diff)), "spec: Forbidden: pod updates may not change fields");
         let value = |end: &str| cause(&format!("Invalid value: {{\"args\":[\"a: secret\"]}}: {end}"));
-        assert_eq!(words(422, "secret", value("field is immutable")), "spec: field is immutable");
-        assert_eq!(words(422, "secret", value("must be no secret")), "spec: Invalid value");
+        assert_eq!(format_status(422, "secret", value("field is immutable")), "spec: field is immutable");
+        assert_eq!(format_status(422, "secret", value("must be no secret")), "spec: Invalid value");
         let policy = json!([{"message": "Policy 'a' denied request: no room"}]);
-        assert_eq!(words(422, "", policy), "Policy 'a' denied request: no room");
-        assert_eq!(words(403, "exceeded quota: team", json!([])), "exceeded quota: team");
+        assert_eq!(format_status(422, "", policy), "Policy 'a' denied request: no room");
+        assert_eq!(format_status(403, "exceeded quota: team", json!([])), "exceeded quota: team");
     }
 
     #[tokio::test]

@@ -1,5 +1,5 @@
-//! Events on an object. The name of each is derived from its subject, so the API server keeps one, however many replicas
-//! write it.
+//! Writes Kubernetes Events. An Event's name is derived from its subject, so the API server stores it only once, even
+//! if several replicas write it.
 
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ObjectReference;
@@ -11,9 +11,9 @@ use sha2::{Digest as _, Sha256};
 
 use crate::kubernetes::ObjectRef;
 
-/// The most bytes of an object's name in that of an Event.
+/// The maximum number of bytes of an object's name that go into the name of its Event.
 const MAX_NAME: usize = 200;
-/// The most bytes that the API server takes as a note.
+/// The maximum length of an Event's `note` that the API server accepts, in bytes.
 const MAX_NOTE: usize = 1024;
 
 /// The fields that all Events of one reason share.
@@ -48,7 +48,7 @@ impl EventKind {
 }
 
 impl NewEvent {
-    /// Writes the Event, unless the API server has it already. It keeps Events for an hour by default.
+    /// Creates the Event, unless it already exists. The API server keeps Events for an hour by default.
     pub(crate) async fn write(self, client: &Client) -> Result<(), kube::Error> {
         let Self { kind, name, regarding, uid, note } = self;
         let api: Api<Event> = Api::namespaced(client.clone(), &regarding.namespace);

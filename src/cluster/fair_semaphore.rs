@@ -1,23 +1,23 @@
-//! Permits of which no namespace gets all.
+//! A semaphore that keeps one namespace from taking all permits.
 //!
-//! All tenants reach the webhook through one API server. With one queue for all, whoever sends most decides how long the others
-//! wait. So a namespace waits for its own share first, and only then with the others.
+//! All tenants reach the webhook through one API server. With a single queue, the busiest tenant would decide how long
+//! the others wait. So a request waits for its namespace's share first, and only then in the common queue.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// A semaphore of which each namespace holds at most a share. Within a namespace, who asks first is served first.
+/// A semaphore of which each namespace may take only a share. Within a namespace, waiters are served in order.
 #[derive(Debug)]
 pub(crate) struct FairSemaphore {
     all: Arc<Semaphore>,
-    share: usize,
-    /// The shares of the namespaces that hold permits or wait for some.
+    permits_per_namespace: usize,
+    /// A semaphore for each namespace that has permits or waits for them.
     shares: Mutex<HashMap<String, Weak<Semaphore>>>,
 }
 
-/// Permits, given back when dropped.
+/// Permits of a `FairSemaphore`, which are released on drop.
 #[derive(Debug)]
 pub(crate) struct FairPermit {
     _of_all: OwnedSemaphorePermit,
@@ -25,36 +25,37 @@ pub(crate) struct FairPermit {
 }
 
 impl FairSemaphore {
-    /// Has `permits` in all, and `share` of them for one namespace.
-    pub(crate) fn new(permits: usize, share: usize) -> Self {
-        let permits = permits.min(Semaphore::MAX_PERMITS);
-        Self { all: Arc::new(Semaphore::new(permits)), share: share.min(permits), shares: Mutex::default() }
+    /// Creates a semaphore with `total_permits`, of which one namespace may take `permits_per_namespace`.
+    pub(crate) fn new(total_permits: usize, permits_per_namespace: usize) -> Self {
+        let permits = total_permits.min(Semaphore::MAX_PERMITS);
+        let permits_per_namespace = permits_per_namespace.min(permits);
+        Self { all: Arc::new(Semaphore::new(permits)), permits_per_namespace, shares: Mutex::default() }
     }
 
-    /// The most permits that one namespace holds.
+    /// Returns the maximum number of permits that one namespace may take.
     pub(crate) fn share(&self) -> usize {
-        self.share
+        self.permits_per_namespace
     }
 
-    /// Waits for permits. Returns `None` at once if they are more than a share.
+    /// Waits for permits. Returns `None` at once if `permits` exceeds the limit of one namespace.
     pub(crate) async fn acquire(&self, namespace: &str, permits: usize) -> Option<FairPermit> {
-        let permits = u32::try_from(permits).ok().filter(|_| permits <= self.share)?;
-        let of_share = self.find_share(namespace).acquire_many_owned(permits).await.ok()?;
-        let of_all = Arc::clone(&self.all).acquire_many_owned(permits).await.ok()?;
-        Some(FairPermit { _of_all: of_all, _of_share: of_share })
+        let permits = u32::try_from(permits).ok().filter(|_| permits <= self.permits_per_namespace)?;
+        let namespace_permit = self.find_share(namespace).acquire_many_owned(permits).await.ok()?;
+        let global_permit = Arc::clone(&self.all).acquire_many_owned(permits).await.ok()?;
+        Some(FairPermit { _of_all: global_permit, _of_share: namespace_permit })
     }
 
-    /// Takes permits if they are free now.
+    /// Takes permits without waiting; `None` if too few are free.
     pub(crate) fn try_acquire(&self, namespace: &str, permits: usize) -> Option<FairPermit> {
         let permits = u32::try_from(permits).ok()?;
-        let of_share = self.find_share(namespace).try_acquire_many_owned(permits).ok()?;
-        let of_all = Arc::clone(&self.all).try_acquire_many_owned(permits).ok()?;
-        Some(FairPermit { _of_all: of_all, _of_share: of_share })
+        let namespace_permit = self.find_share(namespace).try_acquire_many_owned(permits).ok()?;
+        let global_permit = Arc::clone(&self.all).try_acquire_many_owned(permits).ok()?;
+        Some(FairPermit { _of_all: global_permit, _of_share: namespace_permit })
     }
 
-    /// Whether a namespace holds at least as many permits as are left for all.
+    /// Returns true if `namespace` has taken at least as many permits as remain free in the whole semaphore.
     pub(crate) fn is_crowded_by(&self, namespace: &str) -> bool {
-        self.share - self.find_share(namespace).available_permits() >= self.all.available_permits()
+        self.permits_per_namespace - self.find_share(namespace).available_permits() >= self.all.available_permits()
     }
 
     fn find_share(&self, namespace: &str) -> Arc<Semaphore> {
@@ -63,7 +64,7 @@ impl FairSemaphore {
             return share;
         }
         shares.retain(|_, share| share.strong_count() > 0);
-        let share = Arc::new(Semaphore::new(self.share));
+        let share = Arc::new(Semaphore::new(self.permits_per_namespace));
         shares.insert(namespace.to_owned(), Arc::downgrade(&share));
         share
     }
@@ -78,7 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_namespace_that_waits_holds_up_no_other() {
+    fn waiting_namespace_does_not_block_another() {
         let semaphore = FairSemaphore::new(4, 3);
         let first = semaphore.try_acquire("greedy", 3).unwrap();
         let mut waiting = pin!(semaphore.acquire("greedy", 3));
@@ -90,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_waits_for_more_than_a_share() {
+    fn request_above_the_namespace_limit_fails_at_once() {
         assert!(matches!(FairSemaphore::new(4, 3).acquire("shop", 4).now_or_never(), Some(None)));
     }
 

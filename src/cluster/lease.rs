@@ -1,6 +1,6 @@
-//! One of several replicas works: the one that holds a Lease, as the controllers of Kubernetes do it.
+//! Leader election among replicas through a Lease, as in the Kubernetes controllers.
 //!
-//! Node clocks may differ, so only our clock decides whether the holder is alive, counted from the last renewal seen.
+//! Node clocks may differ, so a Lease expires by the local clock, counted from the last renewal that this replica saw.
 
 use std::time::Duration;
 use std::{fs, process};
@@ -15,37 +15,38 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::api_error::ApiError;
 
-/// After so long without a renewal another replica takes over.
+/// Another replica takes over a Lease that was not renewed for this long.
 const DURATION: Duration = Duration::from_secs(15);
-/// Without a renewal for so long the holder stops by itself, before anybody else begins.
+/// The leader steps down if it can't renew the Lease for this long, which is before another replica takes over.
 const DEADLINE: Duration = Duration::from_secs(10);
-/// Between two renewals, and two looks at another's.
+/// The interval between attempts to renew or acquire the Lease.
 const INTERVAL: Duration = Duration::from_secs(2);
 
 /// A Lease that one replica holds at a time.
 pub(crate) struct Lease {
     api: Api<LeaseObject>,
     name: String,
-    /// Who we are.
+    /// This replica's `holderIdentity`.
     identity: String,
-    /// The version of another's Lease, and when it was first seen.
+    /// The `resourceVersion` of the Lease while another replica leads, and the time when that version was first seen.
     seen: Option<(String, Instant)>,
     owner: Option<OwnerReference>,
 }
 
 impl Lease {
-    /// The Lease of this name, which need not be there yet. Each replica has to have an identity of its own.
+    /// Creates a handle for a Lease, which need not exist yet. `identity` must be unique to this replica.
     pub(crate) fn new(client: Client, namespace: &str, name: &str, identity: &str) -> Self {
         let api = Api::namespaced(client, namespace);
         Self { api, name: name.to_owned(), identity: identity.to_owned(), seen: None, owner: None }
     }
 
-    /// Names the object with which a Lease that we create is deleted.
+    /// Sets the owner reference for a Lease that this replica creates, so that the Lease is deleted with its owner.
     pub(crate) fn set_owner(&mut self, owner: OwnerReference) {
         self.owner = Some(owner);
     }
 
-    /// Makes our own service account that object, if it is in the Lease's namespace. Asking who we are needs no rights.
+    /// Makes this process's service account the Lease's owner, if both are in the same namespace. The
+    /// `SelfSubjectReview` that finds the account needs no RBAC rule.
     pub(crate) async fn set_own_account_as_owner(&mut self) {
         let reviews = Api::<SelfSubjectReview>::all(self.api.clone().into_client());
         let review = timeout(DEADLINE, reviews.create(&PostParams::default(), &SelfSubjectReview::default())).await;
@@ -64,7 +65,7 @@ impl Lease {
         }
     }
 
-    /// Waits until we hold the lease.
+    /// Waits until this replica has acquired the Lease.
     pub(crate) async fn acquire(&mut self) {
         let mut is_logged = false;
         loop {
@@ -81,7 +82,7 @@ impl Lease {
         }
     }
 
-    /// Renews the lease until we lose it.
+    /// Renews the Lease periodically, and returns when this replica has lost it.
     pub(crate) async fn hold(&mut self) {
         let mut renewed = Instant::now();
         loop {
@@ -97,7 +98,7 @@ impl Lease {
         tracing::warn!(lease = self.name, "this replica no longer leads");
     }
 
-    /// Gives it up, so that nobody has to wait for its end.
+    /// Releases the Lease, so that the other replicas need not wait for it to expire.
     pub(crate) async fn release(&mut self) {
         let released = async {
             let lease = self.api.get_opt(&self.name).await.ok().flatten()?;
@@ -109,7 +110,8 @@ impl Lease {
         let _ = timeout(INTERVAL, released).await;
     }
 
-    /// Takes or renews it where that is free to us. Of two who try at once the API server lets one.
+    /// Acquires or renews the Lease; returns false if another replica has it. If two replicas race, the API server
+    /// rejects one with a conflict.
     async fn take(&mut self) -> Result<bool, LeaseError> {
         let params = PostParams::default();
         let written = match self.api.get_opt(&self.name).await? {
@@ -172,7 +174,7 @@ fn read_holder(lease: &LeaseObject) -> &str {
     lease.spec.as_ref().and_then(|spec| spec.holder_identity.as_deref()).unwrap_or_default()
 }
 
-/// Why a Lease can't be taken.
+/// The reason why a Lease can't be acquired.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 enum LeaseError {
     #[error("forbidden; allow get, create and update on it (for the audit: `plimsoll generate rbac --watch`)")]
@@ -199,12 +201,12 @@ mod tests {
 
     use super::*;
 
-    /// What the holder writes of the time counts for nothing.
+    /// The `renewTime` that the leader writes is ignored; only changes of `resourceVersion` count.
     #[tokio::test(start_paused = true)]
     async fn a_holder_whose_clock_is_wrong_leads_as_long_as_it_renews() {
         let config = kube::Config::new("http://127.0.0.1:1".parse().unwrap());
         let mut candidate = Lease::new(Client::try_from(config).unwrap(), "default", "audit", "us");
-        let held = |version: u32, renewed: &str| -> LeaseObject {
+        let build_lease = |version: u32, renewed: &str| -> LeaseObject {
             let metadata = json!({"name": "audit", "resourceVersion": version.to_string()});
             serde_json::from_value(
                 json!({"metadata": metadata, "spec": {"holderIdentity": "them", "renewTime": renewed}}),
@@ -212,10 +214,10 @@ mod tests {
             .unwrap()
         };
         for version in 1..10 {
-            assert!(!candidate.is_free(&held(version, "2001-01-01T00:00:00.000000Z")));
+            assert!(!candidate.is_free(&build_lease(version, "2001-01-01T00:00:00.000000Z")));
             tokio::time::advance(DEADLINE).await;
         }
-        let dead = held(10, "2099-01-01T00:00:00.000000Z");
+        let dead = build_lease(10, "2099-01-01T00:00:00.000000Z");
         assert!(!candidate.is_free(&dead));
         tokio::time::advance(DURATION).await;
         assert!(candidate.is_free(&dead));

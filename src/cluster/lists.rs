@@ -1,4 +1,5 @@
-//! Whole objects of a cluster, one or page by page: of a list only what the caller keeps stays in memory.
+//! Gets and lists whole objects of a cluster. Lists are read page by page, and only the items that the caller keeps
+//! stay in memory.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,60 +14,61 @@ use serde_json::value::RawValue;
 use super::paths::{BuiltRequest, collection, is_name, page_params};
 use crate::kubernetes::{Kind, Lookup, ObjectRef, Seen, list, may_concern_redis, parse_object};
 
-/// What a page should hold, in bytes: small objects come in large pages, large ones in small pages.
+/// The target size of a list page in bytes. The number of items per page is adapted to it.
 const PAGE_BYTES: usize = 1 << 20;
-/// Objects of the first page, before anybody knows how large they are, and the least and most of the others.
+/// The number of items in the first page of a list, when the size of the objects is still unknown.
 const FIRST_PAGE: usize = 100;
+/// The minimum and maximum number of items in each later page of a list.
 const PAGES: (usize, usize) = (20, 1000);
-/// How often a list is begun anew that took longer than the API server remembers its start (410 Gone).
+/// The maximum number of times that a list restarts after its `continue` token has expired (410 Gone).
 const MAX_RESTARTS: usize = 3;
 
-/// Reads a cluster with the rights of its client, and writes nothing.
+/// Reads objects from a cluster with its client's permissions, and writes nothing.
 #[derive(Clone)]
 pub struct ClusterReader {
     pub(super) client: Client,
-    /// How long one answer may take; nothing for any time.
+    /// The timeout of each request; `None` for no timeout.
     pub(super) timeout: Option<Duration>,
 }
 
-/// Which objects of a kind are listed.
+/// The namespace and label selector that restrict a list request.
 #[derive(Debug, Clone, Default)]
 pub struct ListScope {
-    /// Empty for those of all namespaces.
+    /// The namespace to list; empty for all namespaces.
     pub namespace: String,
-    /// As kubectl takes it by `-l`; empty for all.
+    /// A label selector in the syntax of `kubectl -l`; empty for all objects.
     pub selector: String,
 }
 
-/// Why something could not be read.
+/// The reason why an object or a list could not be read.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError {
     /// There is no such object, or the API server serves no such kind.
     #[error("the API server knows nothing of it")]
     NotFound,
-    /// The right is missing.
+    /// RBAC forbids the request (403).
     #[error("forbidden; `plimsoll generate rbac` prints the RBAC rules")]
     Forbidden,
-    /// The API server knows neither token nor certificate.
+    /// The API server accepts neither the token nor the client certificate (401).
     #[error("the API server does not accept the credentials")]
     Unauthorized,
-    /// It answered something else, such as that the selector is none.
+    /// The API server returned another error, such as for an invalid selector.
     #[error("the API server answered {code}: {message}")]
     Refused {
         /// The status code.
         code: u16,
-        /// What it said.
+        /// The API server's error message.
         message: String,
     },
-    /// No answer came in time.
+    /// The request timed out after this duration.
     #[error("no answer within {0:?} (--request-timeout)")]
     Late(Duration),
-    /// There was no answer, or none in JSON.
+    /// The API server sent no response, or a response that is not JSON.
     #[error("the API server could not be asked: {0}")]
     Unreachable(String),
 }
 
-/// One page of a list, whose items are read only by who keeps them.
+/// One page of a list response. The items stay unparsed JSON, so that only the wanted ones are parsed.
 #[derive(Deserialize)]
 pub(super) struct Page<'a> {
     #[serde(default)]
@@ -82,16 +84,16 @@ pub(super) struct PageMetadata {
 }
 
 impl ClusterReader {
-    /// Reads with this client's rights; each answer may take so long.
+    /// Creates a reader that uses `client`, with an optional timeout for each request.
     #[must_use]
     pub fn new(client: Client, timeout: Option<Duration>) -> Self {
         Self { client, timeout }
     }
 
-    /// One object, whole.
+    /// Gets one object by namespace and name.
     ///
     /// # Errors
-    /// When it is not there, or can't be read.
+    /// Fails if the object does not exist, or can't be read.
     pub async fn get(&self, kind: &Kind, namespace: &str, name: &str) -> Result<Value, ReadError> {
         let requests =
             collection(kind, kind.api_version, namespace).filter(|_| is_name(name)).ok_or(ReadError::NotFound)?;
@@ -99,10 +101,11 @@ impl ClusterReader {
         parse_object(&text).map_err(|error| ReadError::Unreachable(error.to_string()))
     }
 
-    /// What `keep` makes of the objects of a kind. It gets the JSON of each, which names neither version nor kind.
+    /// Lists the objects of a kind, and collects the values that `keep` returns. `keep` gets each item's JSON text,
+    /// which lacks `apiVersion` and `kind`.
     ///
     /// # Errors
-    /// When one of the pages can't be read: part of a list is none.
+    /// Fails if any page can't be read. A partial list is never returned.
     pub async fn list<T>(
         &self,
         kind: &Kind,
@@ -112,12 +115,12 @@ impl ClusterReader {
         self.list_by_fields(kind, scope, None, keep).await
     }
 
-    /// Lists like [`Self::list`], with a field selector.
+    /// Lists objects like [`Self::list`], with an optional field selector.
     pub(crate) async fn list_by_fields<T>(
         &self,
         kind: &Kind,
         scope: &ListScope,
-        fields: Option<&str>,
+        field_selector: Option<&str>,
         mut keep: impl FnMut(&str) -> Option<T>,
     ) -> Result<Vec<T>, ReadError> {
         let requests = collection(kind, kind.api_version, &scope.namespace).ok_or(ReadError::NotFound)?;
@@ -125,7 +128,7 @@ impl ClusterReader {
         let (mut kept, mut token, mut limit) = (Vec::new(), String::new(), FIRST_PAGE);
         loop {
             let mut params = page_params(&scope.selector, limit, &token);
-            params.field_selector = fields.map(str::to_owned);
+            params.field_selector = field_selector.map(str::to_owned);
             let text = match self.read(requests.list(&params)).await {
                 Ok(text) => text,
                 Err(ReadError::Refused { code: 410, .. }) if restarts < MAX_RESTARTS => {
@@ -147,9 +150,9 @@ impl ClusterReader {
         }
     }
 
-    /// What a look-up sees. Pods by their labels are not looked for.
+    /// Performs a look-up against the API server. A look-up of Pods by label is unsupported, and gives `Seen::Unknown`.
     pub async fn look(&self, lookup: &Lookup) -> Seen<Vec<Arc<Value>>> {
-        let found = match (lookup, lookup.kind()) {
+        let result = match (lookup, lookup.kind()) {
             (Lookup::Object(name), Some(kind)) => {
                 self.get(kind, &name.namespace, &name.name).await.map(|object| vec![Arc::new(object)])
             }
@@ -159,7 +162,7 @@ impl ClusterReader {
             }
             _ => return Seen::Unknown(lookup.needs()),
         };
-        match found {
+        match result {
             Ok(objects) if objects.is_empty() => Seen::Absent,
             Ok(objects) => Seen::Found(objects),
             Err(ReadError::NotFound) => Seen::Absent,
@@ -167,8 +170,8 @@ impl ClusterReader {
         }
     }
 
-    /// Returns true if discovery, which takes no rights, says that the API server does not serve an optional kind. A list
-    /// without the right is forbidden either way.
+    /// Returns true if API discovery shows that the cluster does not serve this optional kind. Discovery needs no RBAC
+    /// rule, whereas a list without one is forbidden whether or not the kind exists.
     pub(crate) async fn lacks(&self, kind: &Kind) -> bool {
         if !kind.is_optional() {
             return false;
@@ -184,12 +187,12 @@ impl ClusterReader {
     pub(super) async fn read(&self, request: BuiltRequest) -> Result<String, ReadError> {
         let mut request = request.map_err(|error| ReadError::Unreachable(error.to_string()))?;
         request.headers_mut().insert(ACCEPT, HeaderValue::from_static("application/json"));
-        let answer = self.client.request_text(request);
-        let answer = match self.timeout {
-            Some(timeout) => tokio::time::timeout(timeout, answer).await.map_err(|_| ReadError::Late(timeout))?,
-            None => answer.await,
+        let response = self.client.request_text(request);
+        let response = match self.timeout {
+            Some(timeout) => tokio::time::timeout(timeout, response).await.map_err(|_| ReadError::Late(timeout))?,
+            None => response.await,
         };
-        answer.map_err(|error| match error {
+        response.map_err(|error| match error {
             kube::Error::Api(status) => match status.code {
                 404 => ReadError::NotFound,
                 403 => ReadError::Forbidden,
@@ -201,7 +204,7 @@ impl ClusterReader {
     }
 }
 
-/// What an error says at its root: the layers above only name themselves.
+/// Returns the message of the innermost source of `error`. The outer errors only name their layer.
 pub(super) fn innermost(error: &dyn std::error::Error) -> String {
     let mut root = error;
     while let Some(source) = root.source() {
@@ -210,24 +213,25 @@ pub(super) fn innermost(error: &dyn std::error::Error) -> String {
     root.to_string()
 }
 
-/// Returns true if the text of a workload may concern Redis. A Rollout that takes its template from a Deployment need not say so.
-pub(super) fn may_run_redis(item: &str) -> bool {
-    may_concern_redis(item.as_bytes()) || item.contains(r#""workloadRef""#)
+/// Returns true if a workload's JSON text may concern Redis. An Argo Rollout with a `workloadRef` always counts,
+/// because its Pod template is in a Deployment.
+pub(super) fn may_run_redis(item_json: &str) -> bool {
+    may_concern_redis(item_json.as_bytes()) || item_json.contains(r#""workloadRef""#)
 }
 
-/// An object of a list, with the version and kind that its list names for all; nothing where the text is none.
+/// Parses a list item and adds the `apiVersion` and `kind` that list items omit; `None` if the text is no JSON object.
 #[must_use]
-pub fn item_of_list(kind: &Kind, item: &str) -> Option<Value> {
-    let mut object = parse_object(item).ok()?;
+pub fn item_of_list(kind: &Kind, item_json: &str) -> Option<Value> {
+    let mut object = parse_object(item_json).ok()?;
     let fields = object.as_object_mut()?;
     fields.insert("apiVersion".to_owned(), kind.api_version.into());
     fields.insert("kind".to_owned(), kind.name.into());
     Some(object)
 }
 
-/// The name of an object of a list, as its kind has it; nothing where the text is none.
+/// Parses only the namespace and name of a list item into a reference; `None` if the text has no valid `metadata`.
 #[must_use]
-pub fn name_of_item(kind: &Kind, item: &str) -> Option<ObjectRef> {
+pub fn name_of_item(kind: &Kind, item_json: &str) -> Option<ObjectRef> {
     #[derive(Deserialize)]
     struct Item {
         metadata: Metadata,
@@ -238,7 +242,7 @@ pub fn name_of_item(kind: &Kind, item: &str) -> Option<ObjectRef> {
         #[serde(default)]
         namespace: String,
     }
-    let Item { metadata } = serde_json::from_str(item).ok()?;
+    let Item { metadata } = serde_json::from_str(item_json).ok()?;
     Some(ObjectRef::new(kind.api_version, kind.name, &metadata.namespace, &metadata.name))
 }
 
@@ -252,31 +256,32 @@ mod tests {
 
     use super::*;
 
-    /// A reader whose API server is a function from path and query to status and body; and what it was asked.
-    fn reader(
-        answer: impl Fn(&str, usize) -> (u16, Value) + Clone + Send + Sync + 'static,
+    /// Builds a reader on a mock API server, and the log of its requests. `respond` maps the path with query, and the
+    /// request's number, to a status and a body.
+    fn build_mock_reader(
+        respond: impl Fn(&str, usize) -> (u16, Value) + Clone + Send + Sync + 'static,
     ) -> (ClusterReader, Arc<Mutex<Vec<String>>>) {
-        let asked: Arc<Mutex<Vec<String>>> = Arc::default();
-        let log = Arc::clone(&asked);
+        let requests: Arc<Mutex<Vec<String>>> = Arc::default();
+        let log = Arc::clone(&requests);
         let service = tower::service_fn(move |request: Request<Body>| {
             let path = request.uri().path_and_query().map_or("", |path| path.as_str()).to_owned();
             let mut log = log.lock().unwrap();
-            let (code, body) = answer(&path, log.len());
+            let (code, body) = respond(&path, log.len());
             log.push(path);
             let response = Response::builder().status(StatusCode::from_u16(code).unwrap());
             std::future::ready(response.body(Body::from(body.to_string().into_bytes())))
         });
-        (ClusterReader::new(kube::Client::new(service, "default"), None), asked)
+        (ClusterReader::new(kube::Client::new(service, "default"), None), requests)
     }
 
-    /// A page of so many ConfigMaps, each with a text of so many bytes.
-    fn page(first: usize, count: usize, bytes: usize, token: &str) -> (u16, Value) {
+    /// Builds a list page of `count` ConfigMaps, each with `bytes` bytes of data.
+    fn build_page(first: usize, count: usize, bytes: usize, token: &str) -> (u16, Value) {
         let item = |number| json!({"metadata": {"name": format!("a-{number}")}, "data": {"a": "x".repeat(bytes)}});
         let items: Vec<Value> = (first..first + count).map(item).collect();
         (200, json!({"metadata": {"continue": token}, "items": items}))
     }
 
-    async fn names(reader: &ClusterReader) -> Result<Vec<String>, ReadError> {
+    async fn list_config_map_names(reader: &ClusterReader) -> Result<Vec<String>, ReadError> {
         let kind = Kind::find("", "ConfigMap").unwrap();
         let keep = |item: &str| name_of_item(kind, item).map(|name| name.name);
         reader.list(kind, &ListScope::default(), keep).await
@@ -284,37 +289,42 @@ mod tests {
 
     #[tokio::test]
     async fn large_objects_come_in_small_pages() {
-        let (small, asked) = reader(|_, request| page(request, 1, 10, if request < 1 { "more" } else { "" }));
-        assert_eq!(names(&small).await.unwrap(), ["a-0", "a-1"]);
+        let (small, requests) =
+            build_mock_reader(|_, request| build_page(request, 1, 10, if request < 1 { "more" } else { "" }));
+        assert_eq!(list_config_map_names(&small).await.unwrap(), ["a-0", "a-1"]);
         assert_eq!(
-            *asked.lock().unwrap(),
+            *requests.lock().unwrap(),
             ["/api/v1/configmaps?&limit=100", "/api/v1/configmaps?&limit=1000&continue=more"]
         );
-        let (large, asked) = reader(|_, request| page(request, 1, 1 << 20, if request < 1 { "more" } else { "" }));
-        names(&large).await.unwrap();
-        assert_eq!(asked.lock().unwrap()[1], "/api/v1/configmaps?&limit=20&continue=more");
+        let (large, requests) =
+            build_mock_reader(|_, request| build_page(request, 1, 1 << 20, if request < 1 { "more" } else { "" }));
+        list_config_map_names(&large).await.unwrap();
+        assert_eq!(requests.lock().unwrap()[1], "/api/v1/configmaps?&limit=20&continue=more");
     }
 
-    /// A list may take longer than the API server remembers how it began.
+    /// A slow list can outlast its `continue` token, which the API server then rejects with 410 Gone.
     #[tokio::test]
-    async fn a_list_that_expired_begins_anew() {
+    async fn restarts_a_list_whose_token_expired() {
         let gone = || (410, json!({"kind": "Status", "apiVersion": "v1", "status": "Failure", "code": 410}));
-        let (once, _) = reader(move |path, request| match request {
+        let (once, _) = build_mock_reader(move |path, request| match request {
             1 => gone(),
-            _ if path.contains("continue") => page(1, 1, 0, ""),
-            _ => page(0, 1, 0, "more"),
+            _ if path.contains("continue") => build_page(1, 1, 0, ""),
+            _ => build_page(0, 1, 0, "more"),
         });
-        assert_eq!(names(&once).await.unwrap(), ["a-0", "a-1"], "none twice");
-        let (always, _) = reader(move |path, _| if path.contains("continue") { gone() } else { page(0, 1, 0, "more") });
-        assert!(matches!(names(&always).await, Err(ReadError::Refused { code: 410, .. })));
+        assert_eq!(list_config_map_names(&once).await.unwrap(), ["a-0", "a-1"], "none twice");
+        let (always, _) =
+            build_mock_reader(
+                move |path, _| if path.contains("continue") { gone() } else { build_page(0, 1, 0, "more") },
+            );
+        assert!(matches!(list_config_map_names(&always).await, Err(ReadError::Refused { code: 410, .. })));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn an_answer_that_does_not_come_is_not_waited_for() {
+    async fn times_out_if_no_response_arrives() {
         let service =
             tower::service_fn(|_: Request<Body>| std::future::pending::<Result<Response<Body>, hyper::Error>>());
         let timeout = Duration::from_secs(5);
         let reader = ClusterReader::new(kube::Client::new(service, "default"), Some(timeout));
-        assert_eq!(names(&reader).await, Err(ReadError::Late(timeout)));
+        assert_eq!(list_config_map_names(&reader).await, Err(ReadError::Late(timeout)));
     }
 }

@@ -1,4 +1,4 @@
-//! The end of a container's log, for `audit --logs`.
+//! Reads the last lines of a container's log, for `audit --logs`.
 
 use http_body_util::{BodyExt as _, Limited};
 use kube::api::LogParams;
@@ -9,7 +9,7 @@ use super::lists::{ClusterReader, ReadError, innermost};
 use super::paths::is_name;
 use crate::kubernetes::ObjectRef;
 
-/// A bug report has some 400 lines, and its cause comes before it.
+/// The number of log lines to read. A Redis crash report has about 400 lines, and the cause is logged before it.
 const MAX_LINES: i64 = 1000;
 const MAX_BYTES: usize = 256 << 10;
 
@@ -21,10 +21,10 @@ pub(crate) enum ContainerRun {
 }
 
 impl ClusterReader {
-    /// Returns the last lines of a log. They may hold passwords; no error quotes them.
+    /// Returns the last lines of a container's log. They may contain passwords, so no error quotes them.
     ///
     /// # Errors
-    /// When the log can't be read. A run that the node does not have counts as not found.
+    /// Fails if the log can't be read. The error is `NotFound` if the node has no log of that run.
     pub(crate) async fn log_tail(
         &self,
         pod: &ObjectRef,
@@ -42,14 +42,15 @@ impl ClusterReader {
             ..LogParams::default()
         };
         let request = Request::new(format!("/api/v1/namespaces/{}/pods", pod.namespace)).logs(&pod.name, &params);
-        let answer = self.read_log(request.map_err(|error| ReadError::Unreachable(error.to_string()))?);
+        let response = self.read_log(request.map_err(|error| ReadError::Unreachable(error.to_string()))?);
         match self.timeout {
-            Some(timeout) => tokio::time::timeout(timeout, answer).await.map_err(|_| ReadError::Late(timeout))?,
-            None => answer.await,
+            Some(timeout) => tokio::time::timeout(timeout, response).await.map_err(|_| ReadError::Late(timeout))?,
+            None => response.await,
         }
     }
 
-    /// Unlike an object, a log need not be UTF-8, and its node may exceed the limit.
+    /// Sends a log request. Decoding is lossy and the body is capped, because a log need not be UTF-8 and a node may
+    /// exceed `limitBytes`.
     async fn read_log(&self, request: hyper::Request<Vec<u8>>) -> Result<String, ReadError> {
         let response = self.client.send(request.map(Body::from)).await;
         let response = response.map_err(|error| ReadError::Unreachable(innermost(&error)))?;

@@ -8,10 +8,10 @@ use tokio::time::Instant;
 
 use crate::kubernetes::Kind;
 
-/// Shorter than it takes to install a kind together with its controller.
+/// The time for which a 404 is remembered; shorter than it takes to install a CRD and its controller.
 const MAX_AGE: Duration = Duration::from_secs(10);
 
-/// For each such kind, the time of the last 404.
+/// The time of the last 404 for each optional kind that is not installed.
 #[derive(Default)]
 pub(crate) struct MissingKinds(Mutex<HashMap<&'static Kind, Instant>>);
 
@@ -33,7 +33,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn only_an_optional_kind_is_missing_and_only_for_a_while() {
+    async fn remembers_only_optional_kinds_and_forgets_them_later() {
         let missing = MissingKinds::default();
         missing.add(&Kind::VERTICAL_POD_AUTOSCALER);
         missing.add(&Kind::SERVICE);

@@ -1,4 +1,4 @@
-//! Talks to the API server: connects, looks up, lists and watches objects, and writes statuses and Leases.
+//! Accesses the API server: connects, looks up, lists and watches objects, and writes statuses and Leases.
 
 mod active_policies;
 mod annotations;

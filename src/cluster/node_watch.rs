@@ -1,4 +1,4 @@
-//! The nodes of a cluster, watched: no memory request is raised above what they have.
+//! Watches the cluster's nodes, so that no fix raises a memory request above their capacity.
 
 use std::sync::Arc;
 
@@ -14,18 +14,18 @@ use super::watched_object::WatchedObject;
 use crate::kubernetes::capacity::reduce_node;
 use crate::kubernetes::{Kind, Seen};
 
-/// Nodes in a page of the first list. Each names up to fifty images.
+/// The number of nodes per page of the initial list. It is small, because each node lists up to fifty images.
 const PAGE: u32 = 50;
 
-/// The size, labels and taints of all nodes as they change.
+/// A watch of the size, labels and taints of all nodes.
 pub(crate) struct NodeWatch {
     nodes: Receiver<Observed<Arc<Value>>>,
-    /// Ended when dropped.
+    /// The watch task, which is aborted on drop.
     _tasks: JoinSet<()>,
 }
 
 impl NodeWatch {
-    /// Starts to watch them, and waits for nothing. To be called on a tokio runtime.
+    /// Starts to watch the nodes, and returns at once. Must be called within a tokio runtime.
     pub(crate) fn start(client: Client) -> Self {
         let resource = resource_in_table(&Kind::NODE);
         let api: Api<WatchedObject> = Api::all_with(client, &resource);
@@ -38,7 +38,7 @@ impl NodeWatch {
         Self { nodes, _tasks: tasks }
     }
 
-    /// Returns the nodes as they were last seen. The right to read them is optional: without it there are none.
+    /// Returns the nodes as they were last seen; `Seen::Absent` without the optional permission to read nodes.
     pub(crate) fn look(&self) -> Seen<Vec<Arc<Value>>> {
         let observed = self.nodes.borrow();
         match &observed.objects {

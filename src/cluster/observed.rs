@@ -1,4 +1,4 @@
-//! One kind of object, watched: what is known of it, and why that may be stale.
+//! Watches one kind, and keeps its latest objects together with any error that makes them stale.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -15,69 +15,69 @@ use tokio::time::sleep;
 
 use super::api_error::ApiError;
 
-/// Between two tries of a watch that fails: the first pause and the longest.
+/// The initial and the maximum delay before a failed watch is retried.
 const PAUSES: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(5));
 
-/// What is known of one kind.
+/// The latest state of the watch of one kind.
 #[derive(Debug)]
 pub(crate) struct Observed<T> {
-    /// The objects by namespace and name; nothing before they were listed once.
+    /// The objects by namespace and name; `None` until the first list has completed.
     pub(crate) objects: Option<Arc<BTreeMap<(String, String), T>>>,
-    /// Why they may be stale.
+    /// The error of the watch, because of which `objects` may be stale.
     pub(crate) trouble: Option<String>,
-    /// What the API server answered where it refused to list or watch them: 404 for a kind that is not installed.
+    /// The HTTP status with which the API server refused the list or watch; 404 for a kind that is not installed.
     pub(crate) refusal: Option<u16>,
 }
 
 impl<T> Observed<T> {
-    /// Why it may be stale; or that the API server, which may be slow, has not listed it yet.
-    pub(crate) fn why_stale(&self, what: &str) -> Option<String> {
-        if self.is_decided() { self.trouble.clone() } else { Some(format!("{what} were not listed yet")) }
+    /// Returns the watch's error, or a message that the first list is still pending; `None` if the objects are current.
+    pub(crate) fn why_stale(&self, plural_name: &str) -> Option<String> {
+        if self.is_decided() { self.trouble.clone() } else { Some(format!("{plural_name} were not listed yet")) }
     }
 
-    /// Whether the kind was listed, or could not be.
+    /// Returns true if the first list has completed or failed.
     pub(crate) fn is_decided(&self) -> bool {
         self.objects.is_some() || self.trouble.is_some()
     }
 
-    /// Whether it is known now, or won't be without somebody's doing.
+    /// Returns true if the objects are listed and current, or if RBAC forbids the watch, so that waiting won't help.
     pub(crate) fn is_settled(&self) -> bool {
         self.is_decided() && (self.trouble.is_none() || self.is_forbidden())
     }
 
-    /// Whether the right to read it is missing.
+    /// Returns true if RBAC forbids listing or watching the kind.
     pub(crate) fn is_forbidden(&self) -> bool {
         self.refusal == Some(403)
     }
 
-    /// Whether the API server serves the kind.
+    /// Returns true unless the API server responded with 404 for the kind.
     pub(crate) fn is_installed(&self) -> bool {
         self.refusal != Some(404)
     }
 }
 
 impl<T: Clone + PartialEq> Observed<T> {
-    /// What is kept of an object now; false where that is what was kept before. It is changed where it is: there may be
-    /// thousands of objects, and many changes a second, of which most are none to whoever keeps little.
-    fn set(&mut self, name: (String, String), kept: Option<T>) -> bool {
-        if self.objects.as_ref().and_then(|objects| objects.get(&name)) == kept.as_ref() {
+    /// Stores an object's kept value, or removes the entry for `None`. Returns false if that changes nothing. The map
+    /// is edited in place, because there may be thousands of objects and many events a second.
+    fn set(&mut self, namespace_and_name: (String, String), kept: Option<T>) -> bool {
+        if self.objects.as_ref().and_then(|objects| objects.get(&namespace_and_name)) == kept.as_ref() {
             return false;
         }
         let objects = Arc::make_mut(self.objects.get_or_insert_default());
         match kept {
-            Some(kept) => drop(objects.insert(name, kept)),
-            None => drop(objects.remove(&name)),
+            Some(kept) => drop(objects.insert(namespace_and_name, kept)),
+            None => drop(objects.remove(&namespace_and_name)),
         }
         true
     }
 }
 
-/// A channel that holds the latest state of a kind.
+/// Creates a channel for the latest state of a watch, which starts as not yet listed.
 pub(crate) fn observed_channel<T>() -> (Sender<Observed<T>>, Receiver<Observed<T>>) {
     watch::channel(Observed { objects: None, trouble: None, refusal: None })
 }
 
-/// Watches a kind for ever, and keeps in `observed` what `keep` makes of its objects.
+/// Watches a kind forever, and publishes in `observed` the value that `keep` returns for each object.
 pub(crate) async fn watch_kind<K, T>(
     api: Api<K>,
     config: watcher::Config,
@@ -89,7 +89,7 @@ pub(crate) async fn watch_kind<K, T>(
 {
     let mut pause = PAUSES.0;
     loop {
-        // From the start after each failure: that a watch holds again, nothing else would tell.
+        // List again after each failure, because only a completed list shows that the watch has recovered.
         if watch_until_failure(&api, &config, &observed, &keep).await {
             pause = PAUSES.0;
         }
@@ -98,7 +98,7 @@ pub(crate) async fn watch_kind<K, T>(
     }
 }
 
-/// Lists a kind and follows it until that fails. Returns true if it was listed.
+/// Lists a kind and then watches it until an error occurs. Returns true if the list completed.
 pub(super) async fn watch_until_failure<K, T>(
     api: &Api<K>,
     config: &watcher::Config,
@@ -140,8 +140,8 @@ fn name_of(object: &impl Resource) -> (String, String) {
     (object.namespace().unwrap_or_default(), object.name_any())
 }
 
-/// Keeps what was known; a kind that is not installed has no objects.
-fn record_failure<T>(observed: &Sender<Observed<T>>, what: &str, error: &watcher::Error) {
+/// Records a watch error and keeps the known objects. A 404 clears them instead, because the kind is not installed.
+fn record_failure<T>(observed: &Sender<Observed<T>>, resource_url: &str, error: &watcher::Error) {
     let code = match error {
         watcher::Error::InitialListFailed(kube::Error::Api(status))
         | watcher::Error::WatchStartFailed(kube::Error::Api(status))
@@ -151,9 +151,9 @@ fn record_failure<T>(observed: &Sender<Observed<T>>, what: &str, error: &watcher
     };
     let trouble = match code {
         404 => None,
-        403 => Some(format!("{what}: forbidden; deploy/manifests/rbac.yaml grants the right")),
-        0 => Some(format!("{what}: {}", ApiError::Unreachable)),
-        code => Some(format!("{what}: {}", ApiError::Answered(code))),
+        403 => Some(format!("{resource_url}: forbidden; deploy/manifests/rbac.yaml grants the right")),
+        0 => Some(format!("{resource_url}: {}", ApiError::Unreachable)),
+        code => Some(format!("{resource_url}: {}", ApiError::Answered(code))),
     };
     observed.send_if_modified(|state| {
         let is_absent = code == 404;
@@ -175,23 +175,23 @@ mod tests {
 
     use super::*;
 
-    fn answer(code: u16) -> watcher::Error {
+    fn build_watch_error(code: u16) -> watcher::Error {
         let status = json!({"kind": "Status", "apiVersion": "v1", "status": "Failure", "code": code});
         watcher::Error::WatchError(serde_json::from_value(status).unwrap())
     }
 
     #[test]
-    fn only_a_404_says_that_there_is_nothing() {
+    fn only_a_404_clears_the_objects() {
         let (sender, receiver) = observed_channel();
         let objects = BTreeMap::from([((String::new(), "one".to_owned()), 1)]);
         sender.send_replace(Observed { objects: Some(Arc::new(objects)), trouble: None, refusal: None });
-        for error in [watcher::Error::NoResourceVersion, answer(500), answer(403)] {
+        for error in [watcher::Error::NoResourceVersion, build_watch_error(500), build_watch_error(403)] {
             record_failure(&sender, "policies", &error);
             let state = receiver.borrow();
             assert_eq!(state.objects.as_ref().map(|objects| objects.len()), Some(1), "{error}");
             assert!(state.trouble.is_some(), "{error}");
         }
-        record_failure(&sender, "policies", &answer(404));
+        record_failure(&sender, "policies", &build_watch_error(404));
         let state = receiver.borrow();
         assert_eq!((state.objects.as_ref().map(|objects| objects.len()), state.trouble.is_none()), (Some(0), true));
     }

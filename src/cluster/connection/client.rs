@@ -29,7 +29,7 @@ use crate::trust;
 /// Opens a byte stream to the API server, directly or through a proxy.
 type Dialer = BoxCloneSyncService<Uri, MaybeHttpsStream<TokioIo<TcpStream>>, BoxError>;
 
-/// An API server and the way to it.
+/// The client settings for an API server, and the proxy through which it is reached.
 pub(super) struct Endpoint {
     pub(super) config: Config,
     pub(super) proxy: Option<Intercept>,
@@ -79,11 +79,11 @@ impl Endpoint {
         let mut config = self.config.clone();
         let is_plain = config.cluster_url.scheme_str() == Some("http") && self.proxy.is_none();
         if config.root_cert.is_none() && (is_plain || config.accept_invalid_certs) {
-            // The system's authorities are not used, so it need not have any.
+            // The system's root certificates are not needed here, so don't fail if it has none.
             config.root_cert = Some(Vec::new());
         }
         let mut tls = config.rustls_client_config()?;
-        // In a Pod the library follows the authority's file, which may be replaced.
+        // In a Pod, kube reloads the CA file when it is rotated, so kube's own verifier is kept.
         let is_verified_here = !config.accept_invalid_certs && config.root_cert_file.is_none();
         if let Some(authorities) = self.config.root_cert.clone().filter(|_| is_verified_here) {
             let verifier = trust::Verifier::new(authorities.into_iter().map(CertificateDer::from).collect());
@@ -109,7 +109,7 @@ impl Endpoint {
             let socks = socks.map_response(MaybeHttpsStream::Http);
             return Ok(Dialer::new(socks.map_err(move |error| proxy_error(&name, &error))));
         }
-        // Like kubectl, we trust the cluster's authorities for an https proxy.
+        // As in kubectl, an https proxy is verified against the cluster's certificate authorities.
         let to_proxy = HttpsConnectorBuilder::new().with_tls_config(self.tls()?).https_or_http().enable_http1();
         let mut tunnel = Tunnel::new(address, to_proxy.wrap_connector(tcp));
         if let Some(header) = proxy.basic_auth() {
@@ -119,13 +119,13 @@ impl Endpoint {
     }
 }
 
-/// Names the proxy in an error. The name has no user and no password.
-fn proxy_error(proxy: &str, error: &dyn std::error::Error) -> BoxError {
+/// Builds a connection error that names the proxy. `proxy_address` contains no user name or password.
+fn proxy_error(proxy_address: &str, error: &dyn std::error::Error) -> BoxError {
     let cause = crate::cluster::lists::innermost(error);
-    format!("proxy {}: {cause}", proxy.trim_end_matches('/')).into()
+    format!("proxy {}: {cause}", proxy_address.trim_end_matches('/')).into()
 }
 
-/// Replaces errors that would quote a secret, or that say nothing to a user.
+/// Replaces authentication errors that would quote a secret, and TLS errors that a user could not act on.
 fn explained(error: BoxError) -> BoxError {
     if let Some(advice) = trust::tls_cause(&*error).and_then(trust::explain) {
         return advice.into();

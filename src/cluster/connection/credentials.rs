@@ -18,7 +18,7 @@ use crate::trust;
 /// Time after which a token file is read again, as in client-go.
 const TOKEN_FILE_LIFETIME: SignedDuration = SignedDuration::from_mins(1);
 
-/// A user's credentials at one time. No `Debug`: they are secret.
+/// A user's current token or client certificate. The type has no `Debug`, because the values are secret.
 #[derive(Default)]
 pub(super) struct Credentials {
     pub(super) token: Option<String>,
@@ -26,7 +26,7 @@ pub(super) struct Credentials {
     pub(super) expires: Option<Timestamp>,
 }
 
-/// The origin of the credentials. Basic authentication and `auth-provider` stay with the client library.
+/// The source of a user's credentials. Basic authentication and `auth-provider` are handled by kube instead.
 #[derive(Default)]
 pub(super) struct Source {
     token: Option<String>,
@@ -61,7 +61,7 @@ impl Source {
         Ok(Self { token, token_file, identity, plugin })
     }
 
-    /// Returns true if `obtain` may give other credentials later.
+    /// Returns true if the credentials come from a token file or a plugin, and so may change later.
     pub(super) fn can_change(&self) -> bool {
         self.token_file.is_some() || self.plugin.is_some()
     }
@@ -103,7 +103,8 @@ struct Status {
     expiration_timestamp: Option<Timestamp>,
 }
 
-/// Runs a credential plugin. Errors name the program alone: its arguments, variables and output hold secrets.
+/// Runs a credential plugin. Errors name only the program, because its arguments, environment and output contain
+/// secrets.
 fn run(plugin: &ExecConfig) -> Result<Credentials, Problem> {
     let program = plugin.command.clone().unwrap_or_default();
     let output = match command(plugin, &program)?.output() {

@@ -1,4 +1,4 @@
-//! Errors of connecting, in words that quote no secret.
+//! Errors of connecting to a cluster. Their messages never quote a secret.
 
 use std::io;
 use std::path::PathBuf;
@@ -7,13 +7,13 @@ use std::process::ExitStatus;
 use kube::client::AuthError;
 use kube::config::{InferConfigError, KubeconfigError};
 
-/// Why no API server can be asked.
+/// The reason why no client for an API server could be built.
 #[derive(Debug, thiserror::Error)]
 pub enum ConnectionError {
     /// The kubeconfig can't be used.
     #[error("{}: {}", .path.display(), describe_kubeconfig(.error))]
     File {
-        /// The file.
+        /// The path of the kubeconfig.
         path: PathBuf,
         /// The cause.
         error: KubeconfigError,
@@ -21,7 +21,7 @@ pub enum ConnectionError {
     /// The context can't be used.
     #[error("context {context}: {}", describe_kubeconfig(.error))]
     Context {
-        /// Its name.
+        /// The name of the context.
         context: String,
         /// The cause.
         error: KubeconfigError,
@@ -29,7 +29,7 @@ pub enum ConnectionError {
     /// The cluster or user of the kubeconfig can't be used.
     #[error("the kubeconfig: {}", describe_kubeconfig(.0))]
     Choice(KubeconfigError),
-    /// No cluster is named anywhere.
+    /// No kubeconfig names a cluster, and the process does not run in a Pod with a service account.
     #[error(
         "no API server is known: no kubeconfig names one, and this is no Pod with a service account; give --kubeconfig FILE"
     )]
@@ -39,7 +39,7 @@ pub enum ConnectionError {
     Client(kube::Error),
 }
 
-/// A fault in the address, the proxy or the credentials.
+/// An error in the API server's address, the proxy or the credentials.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Problem {
     #[error("its address must begin with https:// or http://")]
@@ -80,7 +80,7 @@ impl From<Problem> for ConnectionError {
 
 fn describe_kubeconfig(error: &KubeconfigError) -> String {
     match error {
-        // The parser's own message quotes lines of the file, which hold tokens and keys.
+        // The parser's own message quotes lines of the kubeconfig, which contain tokens and keys.
         KubeconfigError::Parse(error) => match error.location() {
             Some(at) => format!("not a valid kubeconfig at line {}, column {}", at.line(), at.column()),
             None => "not a valid kubeconfig".to_owned(),
@@ -107,7 +107,7 @@ fn describe_client(error: &kube::Error) -> String {
 
 pub(super) fn describe_auth(error: &AuthError) -> String {
     match error {
-        // The library's message holds the command's arguments and output.
+        // kube's own message contains the command's arguments and output, which may be secret.
         AuthError::AuthExecRun { out, .. } => format!("the command of the auth-provider failed ({})", out.status),
         other => other.to_string(),
     }

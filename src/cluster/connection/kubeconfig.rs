@@ -12,7 +12,7 @@ use rustls::pki_types::pem::PemObject as _;
 
 use super::error::{ConnectionError, Problem};
 
-/// The options that select within the kubeconfig.
+/// The command-line options that select a kubeconfig file, and a context, cluster or user in it.
 pub(super) struct Choice<'a> {
     pub(super) file: Option<&'a Path>,
     pub(super) context: Option<&'a str>,
@@ -21,14 +21,15 @@ pub(super) struct Choice<'a> {
     pub(super) server: Option<&'a Uri>,
 }
 
-/// The client's settings, and the entry of the cluster that they came from.
+/// The client settings, and the kubeconfig's cluster entry from which they were read.
 pub(super) struct Selection {
     pub(super) config: Config,
     pub(super) cluster: Cluster,
 }
 
 impl Choice<'_> {
-    /// Returns `None` only if nothing is chosen and no kubeconfig has a context: then a Pod's own account applies.
+    /// Reads the kubeconfig and builds the client settings. Returns `None` only if no option is set and no kubeconfig
+    /// has a context; the caller then uses the Pod's service account.
     pub(super) fn select(&self) -> Result<Option<Selection>, ConnectionError> {
         let kubeconfig = self.read()?;
         let is_chosen =
@@ -59,14 +60,16 @@ impl Choice<'_> {
         Ok(Some(Selection { config, cluster }))
     }
 
-    /// Names the chosen cluster for people: by the option that chose it, or else by its context.
+    /// Returns the cluster's name for messages: from `--server`, `--cluster` or `--context`, or else the current
+    /// context.
     pub(super) fn name(&self) -> Option<String> {
-        // An address may hold a password.
+        // Use only the host of the server's URL, because the URL may contain a password.
         let named = self.server.and_then(Uri::host).or(self.cluster).or(self.context);
         named.map(str::to_owned).or_else(|| self.read().ok()?.current_context)
     }
 
-    /// Merges the files; the first that sets a value wins. Only a file given by `--kubeconfig` has to exist.
+    /// Reads and merges the kubeconfig files. The first file that sets a value wins. Only a file given by
+    /// `--kubeconfig` has to exist.
     fn read(&self) -> Result<Kubeconfig, ConnectionError> {
         let paths = self.file.map_or_else(default_paths, |file| vec![file.to_owned()]);
         let mut merged = Kubeconfig::default();
@@ -118,7 +121,7 @@ impl Choice<'_> {
         }
     }
 
-    /// Attaches an error to the option that the user should look at.
+    /// Wraps a kubeconfig error so that its message names the file or the context that the user chose.
     fn blame(&self, error: KubeconfigError) -> ConnectionError {
         match (self.file, self.context) {
             (Some(path), _) => ConnectionError::File { path: path.to_owned(), error },
@@ -135,31 +138,31 @@ fn default_paths() -> Vec<PathBuf> {
     }
 }
 
-/// Returns the cluster's own authorities as DER, or `None` for those of the system.
+/// Returns the cluster's CA certificates as DER; `None` if the system's root certificates apply.
 fn authorities(cluster: &Cluster) -> Result<Option<Vec<Vec<u8>>>, Problem> {
     let field = "certificate-authority";
     let data = cluster.certificate_authority_data.as_deref();
     let Some(pem) = data_or_file(field, data, cluster.certificate_authority.as_deref())? else { return Ok(None) };
-    let found: Vec<Vec<u8>> = CertificateDer::pem_slice_iter(&pem).flatten().map(|der| der.to_vec()).collect();
-    if found.is_empty() {
+    let certificates: Vec<Vec<u8>> = CertificateDer::pem_slice_iter(&pem).flatten().map(|der| der.to_vec()).collect();
+    if certificates.is_empty() {
         return Err(Problem::Field { field, why: "it holds no certificate as PEM".to_owned() });
     }
-    Ok(Some(found))
+    Ok(Some(certificates))
 }
 
-/// Reads a field that is given inline as base64 (`FIELD-data`) or as the path of a file.
+/// Reads a kubeconfig field that is given inline as base64 (`FIELD-data`) or as the path of a file.
 pub(super) fn data_or_file(
     field: &'static str,
-    data: Option<&str>,
-    file: Option<&str>,
+    base64_data: Option<&str>,
+    file_path: Option<&str>,
 ) -> Result<Option<Vec<u8>>, Problem> {
-    if let Some(data) = data.filter(|data| !data.is_empty()) {
-        let joined: String = data.split_whitespace().collect();
+    if let Some(base64_data) = base64_data.filter(|base64_data| !base64_data.is_empty()) {
+        let joined: String = base64_data.split_whitespace().collect();
         return STANDARD
             .decode(joined)
             .map(Some)
             .map_err(|_| Problem::Field { field, why: "it is not base64".to_owned() });
     }
-    let Some(file) = file.filter(|file| !file.is_empty()) else { return Ok(None) };
-    fs::read(file).map(Some).map_err(|error| Problem::Field { field, why: format!("{file}: {error}") })
+    let Some(file_path) = file_path.filter(|file_path| !file_path.is_empty()) else { return Ok(None) };
+    fs::read(file_path).map(Some).map_err(|error| Problem::Field { field, why: format!("{file_path}: {error}") })
 }

@@ -1,7 +1,7 @@
 //! Connects to the API server of a cluster, as kubectl does or as a Pod does.
 //!
-//! The client library's own set-up differs from kubectl's in proxies, credential plugins and certificates, and its errors
-//! quote secrets. So this module chooses the settings and builds the client from the library's parts.
+//! The kube crate's own set-up differs from kubectl's in proxies, credential plugins and certificates, and its errors
+//! quote secrets. So this module chooses the settings and builds the client from kube's parts.
 
 mod client;
 mod credentials;
@@ -25,21 +25,21 @@ use self::kubeconfig::Selection;
 /// The options that choose a cluster and a user. The defaults are kubectl's.
 #[derive(Debug, Clone, Default)]
 pub struct Connection {
-    /// The kubeconfig file. Without it `$KUBECONFIG` and `~/.kube/config` are read, and else the service account of a Pod.
+    /// The kubeconfig file. If `None`, `$KUBECONFIG` or `~/.kube/config` is read, or else the Pod's service account.
     pub kubeconfig: Option<PathBuf>,
-    /// The context in it; without one the current one.
+    /// The name of the kubeconfig context; `None` for the current context.
     pub context: Option<String>,
-    /// The cluster in it; without one that of the context.
+    /// The name of the kubeconfig's cluster entry; `None` for the context's cluster.
     pub cluster_entry: Option<String>,
-    /// The user in it; without one that of the context.
+    /// The name of the kubeconfig's user entry; `None` for the context's user.
     pub user_entry: Option<String>,
-    /// The address of the API server; without one that of the cluster.
+    /// The address of the API server; `None` for the address in the cluster entry.
     pub server: Option<Uri>,
-    /// Whom to act as.
+    /// The user to impersonate.
     pub user: Option<String>,
-    /// The groups of whom to act as.
+    /// The groups to impersonate.
     pub groups: Vec<String>,
-    /// Whether to ask again, after a pause that the API server names, where it has too much to do.
+    /// True if a request is retried when the API server is overloaded, after the delay that the server asks for.
     pub retries: bool,
 }
 
@@ -47,7 +47,7 @@ impl Connection {
     /// Returns a client of the API server. A credential plugin runs now; no request is sent yet.
     ///
     /// # Errors
-    /// When no API server is known, or the credentials for it can't be read.
+    /// Fails if no API server is known, or the credentials for it can't be read.
     pub async fn connect(self) -> Result<Client, ConnectionError> {
         let (mut config, proxy, source) = match self.choice().select()? {
             Some(Selection { mut config, cluster }) => {
@@ -71,7 +71,7 @@ impl Connection {
         Ok(renewal::client(Endpoint { config, proxy }, source).await?)
     }
 
-    /// Names the cluster for people; `None` for the cluster that this program runs in.
+    /// Returns the cluster's name for messages; `None` for the cluster that this program runs in.
     pub(crate) fn name(&self) -> Option<String> {
         self.choice().name()
     }
@@ -87,7 +87,7 @@ impl Connection {
     }
 }
 
-/// Returns the settings of a Pod's service account. The caller found no kubeconfig.
+/// Returns the client settings of the Pod's service account, for use when there is no kubeconfig.
 async fn in_cluster() -> Result<Config, ConnectionError> {
     let mut config = Config::infer().await.map_err(ConnectionError::Unknown)?;
     // Inside the cluster, compression costs the API server more than it saves.
@@ -95,7 +95,7 @@ async fn in_cluster() -> Result<Config, ConnectionError> {
     Ok(config)
 }
 
-/// Keeps only the impersonation of a user: like kubectl, we send no credentials without TLS.
+/// Drops a user's credentials and keeps the impersonation settings. As in kubectl, no credentials are sent without TLS.
 fn without_credentials(user: AuthInfo) -> AuthInfo {
     AuthInfo {
         impersonate: user.impersonate,

@@ -7,35 +7,36 @@ use hyper_util::client::proxy::matcher::{Intercept, Matcher};
 
 use super::error::Problem;
 
-/// Returns an environment variable that is not empty; its lower-case name counts too.
+/// Returns the non-empty value of an environment variable, trying `name` and then `name` in lower case.
 pub(super) fn variable(name: &str) -> Option<String> {
     let names = [name.to_owned(), name.to_lowercase()];
     names.into_iter().find_map(|name| std::env::var(name).ok().filter(|value| !value.is_empty()))
 }
 
-/// Returns the proxy to use. `proxy-url` always holds; the variables hold unless the server is on loopback or in `NO_PROXY`.
+/// Returns the proxy to use. The kubeconfig's `proxy-url` always applies. `HTTPS_PROXY` and `HTTP_PROXY` apply unless
+/// the server is on loopback or in `NO_PROXY`.
 pub(super) fn choose(
     server: &Uri,
     proxy_url: Option<&str>,
-    variable: &dyn Fn(&str) -> Option<String>,
+    read_variable: &dyn Fn(&str) -> Option<String>,
 ) -> Result<Option<Intercept>, Problem> {
     if let Some(url) = proxy_url.filter(|url| !url.is_empty()) {
         return parse("proxy-url", url, server).map(Some);
     }
     let name = if server.scheme_str() == Some("https") { "HTTPS_PROXY" } else { "HTTP_PROXY" };
-    let Some(url) = variable(name) else { return Ok(None) };
-    if is_loopback(server) || is_listed(server, &variable("NO_PROXY").unwrap_or_default()) {
+    let Some(url) = read_variable(name) else { return Ok(None) };
+    if is_loopback(server) || is_listed(server, &read_variable("NO_PROXY").unwrap_or_default()) {
         return Ok(None);
     }
     parse(name, &url, server).map(Some)
 }
 
-/// Parses the URL of a proxy. The error names the setting and not the URL, which may hold a password.
-fn parse(setting: &'static str, url: &str, server: &Uri) -> Result<Intercept, Problem> {
-    let proxy = Matcher::builder().all(url).build().intercept(server);
+/// Parses the URL of a proxy. The error names the setting and not the URL, which may contain a password.
+fn parse(setting_name: &'static str, proxy_url: &str, server: &Uri) -> Result<Intercept, Problem> {
+    let proxy = Matcher::builder().all(proxy_url).build().intercept(server);
     let is_supported =
         |proxy: &Intercept| matches!(proxy.uri().scheme_str(), Some("http" | "https" | "socks5" | "socks5h"));
-    proxy.filter(is_supported).ok_or(Problem::Proxy(setting))
+    proxy.filter(is_supported).ok_or(Problem::Proxy(setting_name))
 }
 
 fn is_loopback(server: &Uri) -> bool {
@@ -43,7 +44,8 @@ fn is_loopback(server: &Uri) -> bool {
     host == "localhost" || host.trim_matches(['[', ']']).parse().is_ok_and(|address: IpAddr| address.is_loopback())
 }
 
-/// Returns true if `NO_PROXY` names the server. Go also reads `*`, `*.DOMAIN` and `HOST:PORT`, which the matcher does not.
+/// Returns true if `NO_PROXY` matches the server. Like Go, this accepts `*`, `*.DOMAIN` and `HOST:PORT`, which hyper's
+/// `Matcher` does not.
 fn is_listed(server: &Uri, no_proxy: &str) -> bool {
     let usual_port = if server.scheme_str() == Some("https") { 443 } else { 80 };
     let port = format!(":{}", server.port_u16().unwrap_or(usual_port));
@@ -62,7 +64,7 @@ fn is_listed(server: &Uri, no_proxy: &str) -> bool {
 mod tests {
     use super::*;
 
-    fn chosen(
+    fn choose_proxy_url(
         server: &'static str,
         proxy_url: Option<&str>,
         variables: &[(&str, &str)],
@@ -92,20 +94,23 @@ mod tests {
             ("https://localhost", "", true),
             ("http://api.corp.example", "", true),
         ] {
-            let proxy = chosen(server, None, &[("HTTPS_PROXY", "proxy.example:3128"), ("NO_PROXY", no_proxy)]).unwrap();
+            let proxy =
+                choose_proxy_url(server, None, &[("HTTPS_PROXY", "proxy.example:3128"), ("NO_PROXY", no_proxy)])
+                    .unwrap();
             assert_eq!(proxy.as_deref(), (!is_direct).then_some("http://proxy.example:3128/"), "{server} {no_proxy}");
         }
     }
 
     #[test]
-    fn proxy_url_always_holds() {
-        let proxy = chosen("https://localhost", Some("socks5://bastion:1080"), &[("NO_PROXY", "*")]);
+    fn proxy_url_overrides_loopback_and_no_proxy() {
+        let proxy = choose_proxy_url("https://localhost", Some("socks5://bastion:1080"), &[("NO_PROXY", "*")]);
         assert_eq!(proxy, Ok(Some("socks5://bastion:1080/".to_owned())));
     }
 
     #[test]
-    fn a_wrong_url_is_not_quoted() {
-        let error = chosen("https://api.example", None, &[("HTTPS_PROXY", "ftp://me:hunter2@proxy")]).unwrap_err();
+    fn error_does_not_quote_an_invalid_proxy_url() {
+        let error =
+            choose_proxy_url("https://api.example", None, &[("HTTPS_PROXY", "ftp://me:hunter2@proxy")]).unwrap_err();
         assert!(error.contains("HTTPS_PROXY") && !error.contains("hunter2"), "{error}");
     }
 }

@@ -15,7 +15,7 @@ use super::error::Problem;
 
 /// Credentials count as expired this much early, so that they last through a request.
 const MARGIN: SignedDuration = SignedDuration::from_secs(10);
-/// Refused credentials younger than this are not renewed: a plugin would prompt again for each request.
+/// Refused credentials younger than this are not renewed, because a plugin would then prompt for each request.
 const FRESH: SignedDuration = SignedDuration::from_mins(1);
 
 /// Returns a client that obtains credentials now, and again when they expire or are refused.
@@ -30,7 +30,8 @@ pub(super) async fn client(endpoint: Endpoint, source: Source) -> Result<Client,
     Ok(Client::new(tower::service_fn(move |request| Arc::clone(&renewing).send(request)), namespace))
 }
 
-/// A client with one set of credentials. A new certificate needs new connections, so each login has its own.
+/// A client with one set of credentials. Each login has its own client, because a new certificate needs new
+/// connections.
 struct Login {
     client: Client,
     obtained: Timestamp,

@@ -1,5 +1,6 @@
-//! The keys under which a workload or an external Service is indexed, and those that a review asks for. Only their hashes are kept: a hit is
-//! fetched and read anyway, so a false one costs a request and nothing else.
+//! The keys under which workloads and external Services are indexed, and the queries that a review matches against
+//! them. Only hashes of the keys are stored. Every match is fetched and read anyway, so a collision costs only a
+//! request.
 
 use std::hash::{DefaultHasher, Hash, Hasher as _};
 
@@ -8,7 +9,7 @@ use serde_json::Value;
 use crate::kubernetes::capacity::{Pods, count_updated};
 use crate::kubernetes::{Snapshot, is_external, json, list, referenced_deployment, text};
 
-/// The most keys of one workload. One with more is a hit for every review of its namespace.
+/// The maximum number of index keys of one object. An object with more matches every query in its namespace.
 const MAX_KEYS: usize = 128;
 
 #[derive(Hash)]
@@ -16,20 +17,20 @@ enum Key<'a> {
     ConfigMap(&'a str),
     Service(&'a str),
     Claim(&'a str),
-    /// The claims of a claim template, without their ordinal.
+    /// The name prefix of the claims from a `volumeClaimTemplate`, without the ordinal.
     Claims(&'a str),
-    /// A label of its Pods.
+    /// A label of the workload's Pods, as key and value.
     Label(&'a str, &'a str),
-    /// Its own name, with which the names of its Pods begin.
+    /// The workload's name, which is the prefix of its Pods' names.
     Name(&'a str),
     Sentinels,
-    /// Some of its Pods are yet to be made, so a quota has not counted them.
+    /// Some of the workload's Pods are not created yet, so a ResourceQuota has not counted them.
     Waiting,
-    /// It is a Rollout that runs the template of a Deployment.
+    /// The workload is an Argo Rollout that takes its Pod template from a Deployment.
     Reference,
-    /// It is a Service with an address outside the cluster.
+    /// The object is a Service with an address outside the cluster.
     External,
-    /// It is such a Service, and its selector asks for this key of a workload.
+    /// The object is an external Service whose selector requires the workload key with this hash.
     Selects(u64),
 }
 
@@ -41,55 +42,55 @@ impl Key<'_> {
     }
 }
 
-/// The keys of one object.
+/// The index keys of one object.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Keys {
-    /// Sorted.
+    /// The hashes of the keys, sorted for binary search.
     Listed(Box<[u64]>),
-    /// The object is too large to index.
+    /// The object is too large to index, so it matches every query.
     All,
 }
 
 impl Keys {
-    /// Reads the keys of a stored workload.
+    /// Reads the index keys of a workload that the API server has stored.
     pub(super) fn of_stored(object: &Value) -> Self {
         Self::read(object, Pods::read(object, &Snapshot::new()).number > count_updated(object))
     }
 
-    /// Reads the keys of a workload that is about to be stored.
+    /// Reads the index keys of a workload that was just admitted. Its Pods count as not yet created.
     pub(super) fn of_admitted(object: &Value) -> Self {
         Self::read(object, true)
     }
 
-    /// Reads the keys of a Service; `None` if it has no address outside the cluster.
+    /// Reads the index keys of a Service; `None` if the Service has no address outside the cluster.
     pub(super) fn of_service(service: &Value) -> Option<Self> {
         let selects = selector_keys(service).into_iter().map(|key| Key::Selects(key).digest());
         is_external(service).then(|| Self::new(selects.chain([Key::External.digest()]).collect()))
     }
 
-    fn new(mut keys: Vec<u64>) -> Self {
-        keys.sort_unstable();
-        keys.dedup();
-        if keys.len() > MAX_KEYS { Self::All } else { Self::Listed(keys.into()) }
+    fn new(mut key_hashes: Vec<u64>) -> Self {
+        key_hashes.sort_unstable();
+        key_hashes.dedup();
+        if key_hashes.len() > MAX_KEYS { Self::All } else { Self::Listed(key_hashes.into()) }
     }
 
-    fn read(object: &Value, is_waiting: bool) -> Self {
-        let mut keys = pod_keys(object);
-        keys.push(Key::Service(text(object, "/spec/serviceName")).digest());
-        for template in list(object, "/spec/volumeClaimTemplates") {
-            let claims = format!("{}-{}", text(template, "/metadata/name"), text(object, "/metadata/name"));
+    fn read(workload: &Value, has_pending_pods: bool) -> Self {
+        let mut keys = pod_keys(workload);
+        keys.push(Key::Service(text(workload, "/spec/serviceName")).digest());
+        for template in list(workload, "/spec/volumeClaimTemplates") {
+            let claims = format!("{}-{}", text(template, "/metadata/name"), text(workload, "/metadata/name"));
             keys.push(Key::Claims(&claims).digest());
         }
-        if let Some(spec) = json::at(object, "/spec/template/spec") {
+        if let Some(spec) = json::at(workload, "/spec/template/spec") {
             add_named_objects(spec, &mut keys);
         }
-        if mentions_sentinels(object) {
+        if mentions_sentinels(workload) {
             keys.push(Key::Sentinels.digest());
         }
-        if is_waiting {
+        if has_pending_pods {
             keys.push(Key::Waiting.digest());
         }
-        if referenced_deployment(object).is_some() {
+        if referenced_deployment(workload).is_some() {
             keys.push(Key::Reference.digest());
         }
         Self::new(keys)
@@ -102,25 +103,25 @@ impl Keys {
     }
 }
 
-/// Adds the ConfigMaps and claims that a Pod names.
-fn add_named_objects(spec: &Value, keys: &mut Vec<u64>) {
-    for volume in list(spec, "/volumes") {
-        keys.push(Key::Claim(text(volume, "/persistentVolumeClaim/claimName")).digest());
+/// Appends the hashed keys of the ConfigMaps and claims that a Pod spec references.
+fn add_named_objects(pod_spec: &Value, key_hashes: &mut Vec<u64>) {
+    for volume in list(pod_spec, "/volumes") {
+        key_hashes.push(Key::Claim(text(volume, "/persistentVolumeClaim/claimName")).digest());
         for source in list(volume, "/projected/sources").iter().chain([volume]) {
-            keys.push(Key::ConfigMap(text(source, "/configMap/name")).digest());
+            key_hashes.push(Key::ConfigMap(text(source, "/configMap/name")).digest());
         }
     }
-    for container in list(spec, "/containers").iter().chain(list(spec, "/initContainers")) {
+    for container in list(pod_spec, "/containers").iter().chain(list(pod_spec, "/initContainers")) {
         for source in list(container, "/envFrom") {
-            keys.push(Key::ConfigMap(text(source, "/configMapRef/name")).digest());
+            key_hashes.push(Key::ConfigMap(text(source, "/configMapRef/name")).digest());
         }
         for variable in list(container, "/env") {
-            keys.push(Key::ConfigMap(text(variable, "/valueFrom/configMapKeyRef/name")).digest());
+            key_hashes.push(Key::ConfigMap(text(variable, "/valueFrom/configMapKeyRef/name")).digest());
         }
     }
 }
 
-/// Returns the keys by which a Service can select the Pods of a workload.
+/// Returns the hashed keys by which a Service can select a workload's Pods: the workload's name and the Pod labels.
 fn pod_keys(workload: &Value) -> Vec<u64> {
     let mut keys = vec![Key::Name(text(workload, "/metadata/name")).digest()];
     for (key, value) in
@@ -131,7 +132,7 @@ fn pod_keys(workload: &Value) -> Vec<u64> {
     keys
 }
 
-/// Returns the keys that a workload has if a Service selects its Pods.
+/// Returns the hashed keys that a workload must have for this Service to select its Pods.
 fn selector_keys(service: &Value) -> Vec<u64> {
     let mut keys = Vec::new();
     for (key, value) in json::at(service, "/spec/selector").and_then(Value::as_object).into_iter().flatten() {
@@ -147,23 +148,24 @@ fn selector_keys(service: &Value) -> Vec<u64> {
     keys
 }
 
-/// Misses Sentinels that only a script in a ConfigMap tells of.
+/// Returns true if the object's name or spec contains "sentinel", or its spec the port 26379. This misses a Sentinel
+/// that appears only in a script in a ConfigMap.
 fn mentions_sentinels(object: &Value) -> bool {
     let spec = object.get("spec").map(Value::to_string).unwrap_or_default().to_ascii_lowercase();
     spec.contains("sentinel") || spec.contains("26379") || text(object, "/metadata/name").contains("sentinel")
 }
 
-/// The objects that one review has to read.
+/// An index query for the objects that one review has to read.
 #[derive(Debug, Default)]
 pub(super) struct Query {
-    /// An object with one of these keys is a hit.
+    /// An object matches if it has any of these key hashes.
     any: Vec<u64>,
-    /// So is one with all of these, if there are any.
+    /// An object also matches if it has all of these key hashes, unless the list is empty.
     selector: Vec<u64>,
 }
 
 impl Query {
-    /// Returns the query for a ConfigMap, Service or claim; `None` for an object of another kind.
+    /// Returns the query for the workloads that use a ConfigMap, Service or claim; `None` for any other kind.
     pub(super) fn of_neighbour(object: &Value) -> Option<Self> {
         let name = text(object, "/metadata/name");
         let mut query = Self::default();
@@ -184,8 +186,8 @@ impl Query {
         Some(query)
     }
 
-    /// Returns the query for a workload, or for an operator's resource.
-    pub(super) fn of_workload(object: &Value, has_quota: bool) -> Self {
+    /// Returns the query for the objects that can affect the review of a workload or of an operator's resource.
+    pub(super) fn of_workload(object: &Value, namespace_has_quota: bool) -> Self {
         let mut query = Self::default();
         if json::at(object, "/spec/template").is_some() {
             query.any.extend(pod_keys(object).into_iter().map(|key| Key::Selects(key).digest()));
@@ -195,7 +197,7 @@ impl Query {
         if mentions_sentinels(object) {
             query.any.push(Key::Sentinels.digest());
         }
-        if has_quota {
+        if namespace_has_quota {
             query.any.push(Key::Waiting.digest());
         }
         if text(object, "/kind") == "Deployment" {
@@ -211,7 +213,7 @@ mod tests {
 
     use super::*;
 
-    fn set(container: &Value) -> Value {
+    fn build_stateful_set(container: &Value) -> Value {
         json!({
             "apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "cart", "generation": 2},
             "spec": {
@@ -233,7 +235,7 @@ mod tests {
     #[test]
     fn a_workload_is_found_by_each_object_that_it_names() {
         let variables = json!([{"valueFrom": {"configMapKeyRef": {"name": "key"}}}, {"value": "mentioned"}]);
-        let keys = Keys::of_stored(&set(&json!({"env": variables})));
+        let keys = Keys::of_stored(&build_stateful_set(&json!({"env": variables})));
         for (kind, named, others) in [
             ("ConfigMap", &["volume", "projected", "from", "key"][..], ["mentioned", "pods"]),
             ("Service", &["pods"], ["cart", "volume"]),
@@ -248,7 +250,7 @@ mod tests {
 
     #[test]
     fn a_workload_and_an_external_service_find_each_other() {
-        let set = set(&json!({}));
+        let set = build_stateful_set(&json!({}));
         for (selector, is_hit) in [
             (json!({"app": "cart"}), true),
             (json!({"statefulset.kubernetes.io/pod-name": "cart-1"}), true),
@@ -265,7 +267,8 @@ mod tests {
 
     #[test]
     fn a_workload_finds_other_sentinels_and_pods_that_a_quota_has_not_counted() {
-        let (server, sentinel) = (set(&json!({})), set(&json!({"command": ["redis-sentinel"]})));
+        let (server, sentinel) =
+            (build_stateful_set(&json!({})), build_stateful_set(&json!({"command": ["redis-sentinel"]})));
         let mut grown = server.clone();
         grown["spec"]["replicas"] = json!(3);
         let stored = [&server, &sentinel, &grown].map(Keys::of_stored);
@@ -280,9 +283,9 @@ mod tests {
     }
 
     #[test]
-    fn a_workload_that_names_too_much_keeps_no_keys() {
-        let sources: Vec<Value> = (0..500).map(|at| json!({"configMapRef": {"name": at.to_string()}})).collect();
-        let keys = Keys::of_stored(&set(&json!({"envFrom": sources})));
+    fn workload_with_too_many_keys_matches_every_query() {
+        let sources: Vec<Value> = (0..500).map(|index| json!({"configMapRef": {"name": index.to_string()}})).collect();
+        let keys = Keys::of_stored(&build_stateful_set(&json!({"envFrom": sources})));
         assert_eq!(keys, Keys::All);
         assert!(keys.matches(&Query::default()));
     }

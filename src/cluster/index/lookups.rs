@@ -1,4 +1,4 @@
-//! The look-ups of one review, with the lists of workloads answered from the index: each hit is fetched by its name.
+//! Serves one review's list look-ups from the workload index, and fetches each matching object by name.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -12,20 +12,22 @@ use super::workloads::WorkloadIndex;
 use crate::kubernetes::capacity::ResourceQuota;
 use crate::kubernetes::{Kind, Lookup, LookupFuture, Lookups, ObjectRef, Seen, json};
 
-/// The most hits of one kind that are fetched one by one. Beyond that a list takes less.
+/// The maximum number of index matches of one kind that are fetched by name. For more, a list request is cheaper.
 const MAX_HITS: usize = 48;
-/// Hits that are fetched together: they are in memory before they are counted.
+/// The number of objects that are fetched concurrently. It is small, because they are in memory before their size is
+/// checked.
 const AT_ONCE: usize = 4;
-/// Bytes that the hits of one kind may take, as those of a list may.
+/// The maximum memory, in bytes, for the fetched objects of one kind. A list request has the same limit.
 const MAX_BYTES: usize = 16 << 20;
 
-/// Answers a list of workloads or Services with those that matter to one object. It may lack one that was stored a moment ago.
+/// Serves a list look-up of workloads or Services with only the objects that are relevant to the object under review.
+/// The result may lack an object that was stored a moment ago.
 pub(crate) struct IndexedLookups {
     index: Arc<WorkloadIndex>,
     cluster: Arc<dyn Lookups>,
     /// The object under review.
     object: Arc<Value>,
-    /// `None` if every workload matters.
+    /// The index query, built on first use; `None` if every workload is relevant.
     query: OnceCell<Option<Query>>,
 }
 
@@ -44,12 +46,12 @@ impl IndexedLookups {
             Seen::Unknown(_) => return None,
         };
         let quotas: Vec<ResourceQuota> = quotas.iter().filter_map(|quota| ResourceQuota::read(quota)).collect();
-        // Until a quota says what it has given out, that is added up from all workloads.
+        // Until a ResourceQuota reports `status.used`, its usage has to be summed from all workloads.
         let is_counted = quotas.iter().flat_map(|quota| &quota.bounds).all(|bound| bound.used.is_some());
         is_counted.then(|| Query::of_workload(&self.object, !quotas.is_empty()))
     }
 
-    /// Returns the names of the hits; `None` if the list has to be asked for.
+    /// Returns the names of the objects that match the query; `None` if the API server has to list the kind instead.
     async fn find(&self, kind: &Kind, namespace: &str) -> Option<BTreeSet<String>> {
         if self.index.is_missing(kind) {
             return Some(BTreeSet::new());
@@ -69,10 +71,10 @@ impl IndexedLookups {
     async fn fetch(&self, kind: &Kind, namespace: &str, names: &BTreeSet<String>) -> Seen<Vec<Arc<Value>>> {
         let hits: Vec<ObjectRef> =
             names.iter().map(|name| ObjectRef::new(kind.api_version, kind.name, namespace, name)).collect();
-        let (mut objects, mut room) = (Vec::new(), MAX_BYTES);
-        for some in hits.chunks(AT_ONCE) {
-            let flights: Vec<_> = some.iter().map(|hit| self.cluster.look(Lookup::Object(hit.clone()))).collect();
-            for seen in join_all(flights).await {
+        let (mut objects, mut remaining_bytes) = (Vec::new(), MAX_BYTES);
+        for batch in hits.chunks(AT_ONCE) {
+            let requests: Vec<_> = batch.iter().map(|hit| self.cluster.look(Lookup::Object(hit.clone()))).collect();
+            for seen in join_all(requests).await {
                 let Seen::Found(found) = seen else {
                     if seen == Seen::Absent {
                         continue;
@@ -80,10 +82,10 @@ impl IndexedLookups {
                     return seen;
                 };
                 for object in found {
-                    let Some(left) = json::left_after(&object, room) else {
+                    let Some(bytes_after) = json::left_after(&object, remaining_bytes) else {
                         return Seen::Unknown(format!("smaller {} in {namespace}", kind.plural));
                     };
-                    room = left;
+                    remaining_bytes = bytes_after;
                     objects.push(object);
                 }
             }

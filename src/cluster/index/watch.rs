@@ -1,4 +1,5 @@
-//! The watch of one kind. Most objects of a cluster are neither Redis nor external, and are passed over as text.
+//! Watches one kind for the workload index. Objects that are neither Redis workloads nor external Services, which is
+//! most of them, are skipped by a text search.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,14 +25,15 @@ use crate::cluster::resources::{SMALL_PAGE, resource_in_table};
 use crate::cluster::watched_object::WatchedObject;
 use crate::kubernetes::{Kind, may_be_external, tree_bytes};
 
-/// The pause after a failure. Each new watch lists the whole cluster.
+/// The delay before a failed watch restarts. It is long, because each restart lists the kind in the whole cluster.
 const AFTER_FAILURE: Duration = Duration::from_secs(5);
-/// The pause before it is checked again whether a kind is installed, and may be watched.
+/// The delay before checking again whether a kind is installed and RBAC allows watching it.
 const RECHECK: Duration = Duration::from_mins(1);
-/// The largest tree that is built for the keys of an object, in bytes.
+/// The maximum size of the JSON tree that is parsed to read an object's index keys, in bytes.
 const MAX_TREE_BYTES: usize = 2 << 20;
 
-/// Keeps `observed` up to date for ever. `admitted` tells that an object of the kind was reviewed, so that it is installed.
+/// Keeps the index keys in `observed` up to date, and never returns. `admitted` is notified when an object of the kind
+/// is admitted, which shows that the kind is installed.
 pub(super) async fn watch_keys(
     client: Client,
     kind: &'static Kind,
@@ -43,42 +45,42 @@ pub(super) async fn watch_keys(
     loop {
         if !is_installed(&client, kind).await {
             observed.send_replace(Observed { objects: Some(Arc::default()), trouble: None, refusal: Some(404) });
-            // Either way it is checked again.
+            // Check again after the timeout, or as soon as an object of this kind is admitted.
             let _ = timeout(RECHECK, admitted.notified()).await;
             continue;
         }
-        let earlier = observed.send_replace(Observed { objects: None, trouble: None, refusal: None });
+        let previous = observed.send_replace(Observed { objects: None, trouble: None, refusal: None });
         if is_forbidden(&client, kind).await {
-            if !earlier.is_forbidden() {
+            if !previous.is_forbidden() {
                 tracing::warn!(kind = kind.plural, "reviews list these objects, for want of the right to watch them");
             }
             observed.send_replace(Observed { objects: None, trouble: None, refusal: Some(403) });
             sleep(RECHECK).await;
             continue;
         }
-        drop(earlier);
+        drop(previous);
         watch_until_failure(&api, &config, &observed, &|WatchedObject(_, text)| read_keys(kind, text.get())).await;
         sleep(AFTER_FAILURE).await;
     }
 }
 
-fn read_keys(kind: &Kind, text: &str) -> Option<Keys> {
+fn read_keys(kind: &Kind, object_json: &str) -> Option<Keys> {
     let is_service = *kind == Kind::SERVICE;
-    let may_matter = if is_service { may_be_external(text) } else { may_run_redis(text) };
+    let may_matter = if is_service { may_be_external(object_json) } else { may_run_redis(object_json) };
     if !may_matter {
         return None;
     }
-    if tree_bytes(text) > MAX_TREE_BYTES {
+    if tree_bytes(object_json) > MAX_TREE_BYTES {
         return Some(Keys::All);
     }
-    match item_of_list(kind, text) {
+    match item_of_list(kind, object_json) {
         Some(service) if is_service => Keys::of_service(&service),
         Some(workload) => Some(Keys::of_stored(&workload)),
         None => Some(Keys::All),
     }
 }
 
-/// Returns false only if the API server says that it lacks the kind's group and version.
+/// Returns false only if API discovery shows that the cluster does not serve this optional kind.
 async fn is_installed(client: &Client, kind: &Kind) -> bool {
     if !kind.is_optional() {
         return true;
@@ -87,21 +89,22 @@ async fn is_installed(client: &Client, kind: &Kind) -> bool {
     if !served.groups.iter().flat_map(|group| &group.versions).any(|served| served.group_version == kind.api_version) {
         return false;
     }
-    // Argo CD and Argo Rollouts share a group.
+    // Check the resource too, because Argo CD and Argo Rollouts share an API group.
     let Ok(served) = client.list_api_group_resources(kind.api_version).await else { return true };
     served.resources.iter().any(|resource| resource.name == kind.plural)
 }
 
-/// Begins a watch of nothing: a real one would list the whole cluster before it is refused.
+/// Returns true if RBAC forbids watching the kind. The probe is a watch that matches no object, because a real watcher
+/// would list the whole cluster before it is refused.
 async fn is_forbidden(client: &Client, kind: &Kind) -> bool {
     let params = WatchParams::default().fields("metadata.name=-").timeout(1);
     let Some(Ok(request)) = collection(kind, kind.api_version, "").map(|all| all.watch(&params, "0")) else {
         return false;
     };
-    client.send(request.map(Body::from)).await.is_ok_and(|answer| answer.status() == StatusCode::FORBIDDEN)
+    client.send(request.map(Body::from)).await.is_ok_and(|response| response.status() == StatusCode::FORBIDDEN)
 }
 
-/// A watched object as text, with the metadata that a watch needs.
+/// A watched object as unparsed JSON, with the metadata that a watch needs.
 type RawObject = WatchedObject<Box<RawValue>>;
 
 #[derive(Deserialize)]

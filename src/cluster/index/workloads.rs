@@ -1,4 +1,4 @@
-//! The index itself: the keys of the workloads that were watched, or admitted a moment ago.
+//! The workload index, which stores the keys of watched workloads and of those that were admitted a moment ago.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -17,18 +17,19 @@ use crate::cluster::missing_kinds::MissingKinds;
 use crate::cluster::observed::{Observed, observed_channel};
 use crate::kubernetes::{Kind, ObjectRef};
 
-/// How long an admitted workload is remembered. By then its watch has told of it.
+/// The time for which an admitted workload is remembered. By then the watch has reported the workload.
 const RECENT_AGE: Duration = Duration::from_secs(10);
 const MAX_RECENT: usize = 256;
 
-/// Knows which Redis workloads of a cluster name a ConfigMap, Service or claim, run Sentinels, or wait for Pods; and which
-/// Services may expose one.
+/// An index of the Redis workloads that reference a ConfigMap, Service or claim, run Sentinels, or have Pods still to
+/// create. It also indexes the Services that may expose a workload outside the cluster.
 pub(crate) struct WorkloadIndex {
     kinds: Vec<WatchedKind>,
-    /// A set and its Service are sent milliseconds apart, which a watch may not keep up with.
+    /// The recently admitted objects. A StatefulSet and its Service arrive milliseconds apart, faster than a watch
+    /// reports them.
     recent: Mutex<VecDeque<Admitted>>,
     missing_kinds: Arc<MissingKinds>,
-    /// Ended when dropped.
+    /// The watch tasks, which are aborted on drop.
     _tasks: JoinSet<()>,
 }
 
@@ -45,7 +46,7 @@ struct Admitted {
 }
 
 impl WorkloadIndex {
-    /// Starts to watch the workloads of all namespaces, and waits for nothing. To be called on a tokio runtime.
+    /// Starts to watch the workloads of all namespaces, and returns at once. Must be called within a tokio runtime.
     pub(crate) fn start(client: &Client, missing_kinds: Arc<MissingKinds>) -> Self {
         let (mut kinds, mut tasks) = (Vec::new(), JoinSet::new());
         for kind in Kind::with_template().chain([&Kind::SERVICE]) {
@@ -58,7 +59,7 @@ impl WorkloadIndex {
         Self { kinds, recent: Mutex::default(), missing_kinds, _tasks: tasks }
     }
 
-    /// Remembers a workload or an external Service that is about to be stored. Other objects are passed over.
+    /// Remembers a workload or an external Service that is about to be stored. Other objects are ignored.
     pub(crate) fn note_admitted(&self, object: &Value) {
         let name = ObjectRef::of(object);
         let Some(watched) = self.kinds.iter().find(|watched| Kind::of(&name) == Some(watched.kind)) else { return };
@@ -74,7 +75,7 @@ impl WorkloadIndex {
         recent.push_back(admitted);
     }
 
-    /// Counts the indexed objects; `None` while reviews have to list any of the kinds.
+    /// Counts the indexed objects; `None` while the watch of any kind is failing or has not listed it yet.
     pub(crate) fn count_objects(&self) -> Option<usize> {
         let mut count = 0;
         for watched in &self.kinds {
@@ -91,20 +92,22 @@ impl WorkloadIndex {
         self.kinds.iter().any(|watched| watched.kind == kind)
     }
 
-    /// Returns true for a kind that is not watched, and was not installed a moment ago.
+    /// Returns true for a kind that the index does not watch, and whose list recently returned 404.
     pub(super) fn is_missing(&self, kind: &Kind) -> bool {
         !self.covers(kind) && self.missing_kinds.has(kind)
     }
 
-    /// Returns the names of the hits; `None` while the watch of the kind does not hold.
+    /// Returns the names of the objects that match `query`; `None` while the kind's watch is failing or not ready.
     pub(super) fn find(&self, kind: &Kind, namespace: &str, query: &Query) -> Option<BTreeSet<String>> {
         let observed = self.kinds.iter().find(|watched| watched.kind == kind)?.observed.borrow();
         if observed.trouble.is_some() {
             return None;
         }
         let mut names = BTreeSet::new();
-        for ((of, name), keys) in observed.objects.as_ref()?.range((namespace.to_owned(), String::new())..) {
-            if of != namespace {
+        for ((object_namespace, name), keys) in
+            observed.objects.as_ref()?.range((namespace.to_owned(), String::new())..)
+        {
+            if object_namespace != namespace {
                 break;
             }
             if keys.matches(query) {
@@ -121,10 +124,10 @@ impl WorkloadIndex {
     }
 }
 
-async fn log_when_ready(kinds: Vec<Receiver<Observed<Keys>>>) {
+async fn log_when_ready(watches: Vec<Receiver<Observed<Keys>>>) {
     let mut objects = 0;
-    for mut kind in kinds {
-        let Ok(observed) = kind.wait_for(|observed| observed.objects.is_some()).await else { return };
+    for mut watch in watches {
+        let Ok(observed) = watch.wait_for(|observed| observed.objects.is_some()).await else { return };
         objects += observed.objects.as_ref().map_or(0, |indexed| indexed.len());
     }
     tracing::info!(objects, "indexed");

@@ -1,7 +1,8 @@
 //! Look-ups in a live cluster: plain GETs and LISTs, read into JSON trees without typed decoding.
 //!
-//! Every answer is a quorum read that began after it was asked for. No cache: one that lags would override a maxmemory
-//! that was written a millisecond ago. Only the nodes come from a watch, and the quotas while theirs holds.
+//! Every result comes from a quorum read that began after the look-up was requested. There is no cache, because a stale
+//! one could make Plimsoll override a maxmemory that was just written. Only nodes come from a watch, and so do
+//! ResourceQuotas while their watch is healthy.
 
 #[cfg(test)]
 mod tests;
@@ -23,17 +24,18 @@ use super::quota_watch::QuotaWatch;
 use crate::kubernetes::capacity::reduce_pod;
 use crate::kubernetes::{self, Kind, Lookup, LookupFuture, Lookups, ObjectRef, Seen, json, tree_bytes};
 
-/// Items per page of a list: what the API server's own clients ask for.
+/// The number of items per page of a list, as in the standard Kubernetes clients.
 const PAGE: usize = 500;
-/// How many Pods of a workload are requested: enough to see whether any stays.
+/// The number of Pods that are requested for a workload; enough to see whether any Pod keeps running.
 const PODS: usize = 100;
-/// Pages of one list, begun anew where one was too large. A namespace with more is not judged by its neighbours.
+/// The maximum number of page requests for one list, including retries with smaller pages. A longer list gives
+/// `Seen::Unknown`.
 const PAGES: usize = 40;
-/// Bytes that the trees of one look-up may take.
+/// The maximum memory for the parsed JSON of one look-up, in bytes.
 const MAX_TREE_BYTES: usize = 16 << 20;
-/// Objects whole, as they are stored.
+/// The `Accept` header that requests whole objects.
 const WHOLE: &str = "application/json";
-/// The metadata of each object in a list: all that it takes to know that there is one.
+/// The `Accept` header that requests only the metadata of list items, which is enough to see that an object exists.
 const METADATA_LIST: &str = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1";
 
 const FORBIDDEN: &str = "forbidden; deploy/manifests/rbac.yaml grants the right";
@@ -47,12 +49,13 @@ pub struct ClusterLookups {
     quotas: Option<Arc<QuotaWatch>>,
     nodes: Option<Arc<NodeWatch>>,
     singleflight: Arc<Singleflight>,
-    /// Only the index answers from these, so that a denial can be checked without them.
+    /// The optional kinds that recently returned 404. Only the index reads this cache, so a denial can be rechecked
+    /// without it.
     pub(crate) missing_kinds: Arc<MissingKinds>,
 }
 
 impl ClusterLookups {
-    /// Looks up with this client's rights.
+    /// Creates look-ups that use `client`, and so have its permissions.
     #[must_use]
     pub fn new(client: Client) -> Self {
         Self {
@@ -64,19 +67,19 @@ impl ClusterLookups {
         }
     }
 
-    /// The same, with quotas as they are watched.
+    /// Serves look-ups of ResourceQuotas from this watch.
     #[must_use]
     pub fn with_quotas(mut self, quotas: Arc<QuotaWatch>) -> Self {
         self.quotas = Some(quotas);
         self
     }
 
-    /// The same, with the nodes as they are watched. Without that there are none.
+    /// Serves look-ups of nodes from this watch. Without a watch, nodes are reported as absent.
     pub(crate) fn with_nodes(self, nodes: NodeWatch) -> Self {
         Self { nodes: Some(Arc::new(nodes)), ..self }
     }
 
-    /// What needs no question, since it is watched.
+    /// Serves a look-up of quotas or nodes from a watch; `None` if the look-up needs an API request.
     fn watched(&self, lookup: &Lookup) -> Option<Objects> {
         match lookup {
             Lookup::All(kind, namespace) if **kind == Kind::RESOURCE_QUOTA => self.quotas.as_ref()?.look(namespace),
@@ -87,9 +90,10 @@ impl ClusterLookups {
         }
     }
 
-    /// Nothing is asked of all namespaces at once: whoever reaches the webhook may send a review that names none.
-    async fn fetch(&self, sought: &Sought) -> Objects {
-        let lookup = &sought.lookup;
+    /// Sends a look-up to the API server. A namespaced kind is never read across all namespaces, because any caller of
+    /// the webhook can send a review without a namespace.
+    async fn fetch(&self, request: &Sought) -> Objects {
+        let lookup = &request.lookup;
         if lookup.namespace().is_empty() && lookup.kind().is_none_or(|kind| kind.namespaced) {
             return Seen::Unknown(format!("{}: the object names no namespace", lookup.needs()));
         }
@@ -97,14 +101,14 @@ impl ClusterLookups {
             Lookup::Object(name) => self.get(name).await,
             Lookup::All(kind, namespace) => {
                 let list = List { kind, namespace, selector: String::new(), page: PAGE, accept: WHOLE };
-                self.list(sought, &list).await
+                self.list(request, &list).await
             }
             Lookup::Pods(namespace, labels) => {
                 let (Some(kind), Some(selector)) = (lookup.kind(), selector(labels)) else {
                     return Seen::Unknown("labels that the API server would accept".to_owned());
                 };
                 let list = List { kind, namespace, selector, page: PODS, accept: METADATA_LIST };
-                self.list(sought, &list).await
+                self.list(request, &list).await
             }
         }
     }
@@ -115,8 +119,8 @@ impl ClusterLookups {
         if !is_name(&name.name) {
             return Seen::Unknown(format!("a {} with a name that the API server would accept", name.kind));
         }
-        let mut reading = self.answers.begin(&name.namespace).await;
-        let text = reading.read(requests.get(&name.name, &GetParams::default()), WHOLE).await;
+        let mut reader = self.answers.begin(&name.namespace).await;
+        let text = reader.read(requests.get(&name.name, &GetParams::default()), WHOLE).await;
         match text.and_then(|text| parse_object(&text)) {
             Ok(object) => Seen::Found(vec![Arc::new(set_version_and_kind(object, &name.api_version, &name.kind))]),
             Err(AnswerError::NotFound) => Seen::Absent,
@@ -126,23 +130,23 @@ impl ClusterLookups {
         }
     }
 
-    /// All pages; of Pods by their labels the first page that holds one. Of workloads those are kept that may concern Redis
-    /// and hold the name that is sought.
-    async fn list(&self, sought: &Sought, list: &List<'_>) -> Objects {
-        let needs = sought.lookup.needs();
+    /// Reads all pages of a list, but for Pods by label only up to the first non-empty page. Workloads are kept only if
+    /// they may concern Redis and contain the request's name filter.
+    async fn list(&self, request: &Sought, list: &List<'_>) -> Objects {
+        let needs = request.lookup.needs();
         let List { kind, namespace, selector, accept, .. } = list;
         let is_of_node = **kind == Kind::PODS_OF_NODE;
         let is_reduced = is_of_node || **kind == Kind::PODS_OF_NAMESPACE;
         let requests = collection(kind, kind.api_version, if is_of_node { "" } else { namespace });
         let Some(requests) = requests else { return Seen::Unknown(needs) };
-        // The lists of all nodes share the turns of one namespace.
-        let mut reading = self.answers.begin(if is_of_node { "" } else { namespace }).await;
-        let (mut objects, mut room) = (Vec::new(), MAX_TREE_BYTES);
+        // The Pod lists of all nodes share the concurrency limit of a single namespace.
+        let mut reader = self.answers.begin(if is_of_node { "" } else { namespace }).await;
+        let (mut objects, mut remaining_bytes) = (Vec::new(), MAX_TREE_BYTES);
         let (mut page, mut token) = (list.page, String::new());
         for _ in 0..PAGES {
             let mut params = page_params(selector, page, &token);
             params.field_selector = is_of_node.then(|| format!("spec.nodeName={namespace}"));
-            let text = match reading.read(requests.list(&params), accept).await {
+            let text = match reader.read(requests.list(&params), accept).await {
                 Ok(text) => text,
                 Err(AnswerError::TooLarge) if page > 1 => {
                     page = (page / 10).max(1);
@@ -152,35 +156,39 @@ impl ClusterLookups {
                     self.missing_kinds.add(kind);
                     return Seen::Absent;
                 }
-                // An installation from before these kinds has neither rights nor webhooks for them.
+                // An installation older than the support for this optional kind has neither RBAC rules nor webhooks for
+                // it.
                 Err(AnswerError::Forbidden) if kind.is_optional() && kind.is_judged() => return Seen::Absent,
-                // The right to read these is optional.
+                // The permission to read VerticalPodAutoscalers is optional.
                 Err(AnswerError::Forbidden) if **kind == Kind::VERTICAL_POD_AUTOSCALER => return Seen::Absent,
                 Err(AnswerError::Forbidden) => return Seen::Unknown(format!("{needs}: {FORBIDDEN}")),
                 Err(AnswerError::TooLarge) => return Seen::Unknown(format!("{needs}: one is too large")),
-                Err(AnswerError::Other(why)) => return Seen::Unknown(format!("{needs}: {why}")),
+                Err(AnswerError::Other(reason)) => return Seen::Unknown(format!("{needs}: {reason}")),
             };
-            let Ok(answer) = serde_json::from_slice::<Page>(&text) else {
+            let Ok(response) = serde_json::from_slice::<Page>(&text) else {
                 return Seen::Unknown(format!("{needs}: the answer holds no items"));
             };
-            for item in answer.items.iter().flatten().map(|item| item.get()) {
-                if !sought.wants(kind, item) {
+            for item in response.items.iter().flatten().map(|item| item.get()) {
+                if !request.wants(kind, item) {
                     continue;
                 }
-                let Some(left) = room.checked_sub(tree_bytes(item)) else {
+                let Some(bytes_after) = remaining_bytes.checked_sub(tree_bytes(item)) else {
                     return Seen::Unknown(format!("{needs}: they are too large"));
                 };
                 let mut object = item_of_list(kind, item);
                 if is_reduced {
                     object = object.as_ref().and_then(reduce_pod);
-                    room = object.iter().try_fold(room, |room, pod| json::left_after(pod, room)).unwrap_or(0);
+                    remaining_bytes = object
+                        .iter()
+                        .try_fold(remaining_bytes, |remaining_bytes, pod| json::left_after(pod, remaining_bytes))
+                        .unwrap_or(0);
                 } else {
-                    room = left;
+                    remaining_bytes = bytes_after;
                 }
                 objects.extend(object.map(Arc::new));
             }
             let is_enough = list.page == PODS && !objects.is_empty();
-            match answer.metadata.token.as_str() {
+            match response.metadata.token.as_str() {
                 next if !next.is_empty() && !is_enough => next.clone_into(&mut token),
                 _ if objects.is_empty() => return Seen::Absent,
                 _ => return Seen::Found(objects),
@@ -190,18 +198,18 @@ impl ClusterLookups {
     }
 }
 
-/// One list of an API server.
+/// The parameters of one list request to the API server.
 struct List<'a> {
     kind: &'static Kind,
     namespace: &'a str,
     /// A label selector; empty for all.
     selector: String,
-    /// Items of a page, where these are no larger than one answer may be.
+    /// The initial number of items per page. It is reduced if a response is too large.
     page: usize,
     accept: &'static str,
 }
 
-/// Builds no tree that would be too large: an object of small values takes a hundred times its text.
+/// Parses an object, unless its JSON tree would be too large. A tree of small values takes a hundred times its text.
 fn parse_object(text: &[u8]) -> Result<Value, AnswerError> {
     let text = std::str::from_utf8(text).map_err(|_| no_json())?;
     if tree_bytes(text) > MAX_TREE_BYTES {
@@ -223,12 +231,12 @@ impl Lookups for ClusterLookups {
         if let Some(objects) = self.watched(&lookup) {
             return Box::pin(std::future::ready(objects));
         }
-        let sought = Sought { lookup, name: name.to_owned() };
-        Box::pin(async move { self.singleflight.join(&sought, || self.fetch(&sought)).await })
+        let request = Sought { lookup, name: name.to_owned() };
+        Box::pin(async move { self.singleflight.join(&request, || self.fetch(&request)).await })
     }
 }
 
-/// What is looked up, and the name that workloads of a list have to hold; empty for all.
+/// A look-up, with a name that each listed workload's JSON must contain; an empty name matches all workloads.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 struct Sought {
     lookup: Lookup,
@@ -236,15 +244,15 @@ struct Sought {
 }
 
 impl Sought {
-    /// Whether an item of a list is asked for.
-    fn wants(&self, kind: &Kind, item: &str) -> bool {
+    /// Returns true if a list item is kept: any item but a workload that is not Redis or lacks the name filter.
+    fn wants(&self, kind: &Kind, item_json: &str) -> bool {
         let is_any_workload = matches!(self.lookup, Lookup::All(..)) && kind.template.is_some();
-        !is_any_workload || may_run_redis(item) && item.contains(&self.name)
+        !is_any_workload || may_run_redis(item_json) && item_json.contains(&self.name)
     }
 }
 
-/// One request per object at a time. Who asks while one is under way waits for the **next**, and shares that: the
-/// running one may have read the object before it was written a moment ago.
+/// Allows one request per look-up at a time. Callers that arrive during a request share the **next** request, because
+/// the running one may have read the object before a recent write.
 #[derive(Default)]
 struct Singleflight {
     clock: AtomicU64,
@@ -254,13 +262,13 @@ struct Singleflight {
 type Slot = tokio::sync::Mutex<Option<(u64, Objects)>>;
 
 impl Singleflight {
-    async fn join<F: Future<Output = Objects>>(&self, sought: &Sought, fetch: impl FnOnce() -> F) -> Objects {
-        let asked = self.clock.fetch_add(1, Ordering::SeqCst);
-        let slot = Arc::clone(self.slots().entry(sought.clone()).or_default());
-        let waiter = Waiter { singleflight: self, sought, slot };
+    async fn join<F: Future<Output = Objects>>(&self, request: &Sought, fetch: impl FnOnce() -> F) -> Objects {
+        let requested = self.clock.fetch_add(1, Ordering::SeqCst);
+        let slot = Arc::clone(self.lock_slots().entry(request.clone()).or_default());
+        let waiter = Waiter { singleflight: self, sought: request, slot };
         let mut last = waiter.slot.lock().await;
         if let Some((began, objects)) = &*last
-            && *began > asked
+            && *began > requested
         {
             return objects.clone();
         }
@@ -270,12 +278,12 @@ impl Singleflight {
         objects
     }
 
-    fn slots(&self) -> std::sync::MutexGuard<'_, HashMap<Sought, Arc<Slot>>> {
+    fn lock_slots(&self) -> std::sync::MutexGuard<'_, HashMap<Sought, Arc<Slot>>> {
         self.slots.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// A place in the queue; the last to leave, however it leaves, takes the slot away.
+/// A caller's registration in a `Singleflight` slot. Dropping the last one removes the slot, also on cancellation.
 struct Waiter<'a> {
     singleflight: &'a Singleflight,
     sought: &'a Sought,
@@ -284,14 +292,14 @@ struct Waiter<'a> {
 
 impl Drop for Waiter<'_> {
     fn drop(&mut self) {
-        let mut slots = self.singleflight.slots();
+        let mut slots = self.singleflight.lock_slots();
         if Arc::strong_count(&self.slot) <= 2 {
             slots.remove(self.sought);
         }
     }
 }
 
-/// Metadata alone carries the version and kind of metadata.
+/// Sets an object's `apiVersion` and `kind`. A metadata-only response has those of `PartialObjectMetadata` instead.
 fn set_version_and_kind(mut object: Value, version: &str, kind: &str) -> Value {
     if let Some(fields) = object.as_object_mut() {
         fields.insert("apiVersion".to_owned(), version.into());

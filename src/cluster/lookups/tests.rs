@@ -1,4 +1,4 @@
-//! Look-ups against an API server that is a function.
+//! Tests look-ups against a mock API server.
 
 use super::*;
 use hyper::{Request, Response, StatusCode};
@@ -6,21 +6,21 @@ use kube::client::Body;
 use serde_json::json;
 use std::sync::atomic::AtomicUsize;
 
-/// A client whose API server is a function from path and query to status and body.
-fn lookups(answer: impl Fn(&str) -> (u16, Value) + Clone + Send + Sync + 'static) -> ClusterLookups {
+/// Builds look-ups on a mock API server. `respond` maps the path with query to a status and a body.
+fn build_mock_lookups(respond: impl Fn(&str) -> (u16, Value) + Clone + Send + Sync + 'static) -> ClusterLookups {
     let service = tower::service_fn(move |request: Request<Body>| {
         let uri = request.uri();
         let path = uri.path_and_query().map_or("", |path| path.as_str());
-        let (code, body) = answer(path);
+        let (code, body) = respond(path);
         let response = Response::builder().status(StatusCode::from_u16(code).unwrap());
         std::future::ready(response.body(Body::from(body.to_string().into_bytes())))
     });
     ClusterLookups::new(Client::new(service, "default"))
 }
 
-/// As a real API server writes an empty list of metadata.
-fn lookups_of_nothing() -> ClusterLookups {
-    lookups(|_| (200, json!({"kind": "PartialObjectMetadataList", "metadata": {}, "items": null})))
+/// Builds look-ups whose every response is an empty metadata list, with `items: null` as from a real API server.
+fn build_lookups_with_empty_lists() -> ClusterLookups {
+    build_mock_lookups(|_| (200, json!({"kind": "PartialObjectMetadataList", "metadata": {}, "items": null})))
 }
 
 fn status(code: u16) -> (u16, Value) {
@@ -32,8 +32,8 @@ fn config_map(name: &str) -> Lookup {
 }
 
 #[tokio::test]
-async fn only_a_404_is_absence() {
-    let lookups = lookups(|path| match path {
+async fn only_a_404_means_absent() {
+    let lookups = build_mock_lookups(|path| match path {
         "/api/v1/namespaces/shop/configmaps/there" => (200, json!({"kind": "ConfigMap", "apiVersion": "v1"})),
         "/api/v1/namespaces/shop/configmaps/forbidden" => status(403),
         "/api/v1/namespaces/shop/configmaps/broken" => status(500),
@@ -46,8 +46,8 @@ async fn only_a_404_is_absence() {
 }
 
 #[tokio::test]
-async fn no_path_is_made_of_what_is_no_name() {
-    let lookups = lookups(|path| panic!("asked for {path}"));
+async fn sends_no_request_for_an_invalid_name_or_label() {
+    let lookups = build_mock_lookups(|path| panic!("asked for {path}"));
     for name in ["../secrets/x", "..", "a?watch=1", "", "A"] {
         assert!(matches!(lookups.look(config_map(name)).await, Seen::Unknown(_)), "{name}");
     }
@@ -61,7 +61,7 @@ async fn lists_any_kind_of_the_table_page_by_page_and_names_the_items() {
         let root = if kind.group().is_empty() { "api" } else { "apis" };
         let first = format!("/{root}/{}/namespaces/shop/{}?&limit=500", kind.api_version, kind.plural);
         let second = format!("{first}&continue=a%2Bb");
-        let lookups = lookups(move |path| match path {
+        let lookups = build_mock_lookups(move |path| match path {
             path if path == first => {
                 (200, json!({"metadata": {"continue": "a+b"}, "items": [{"metadata": {"name": "redis-0"}}]}))
             }
@@ -76,9 +76,9 @@ async fn lists_any_kind_of_the_table_page_by_page_and_names_the_items() {
 }
 
 #[tokio::test]
-async fn of_workloads_only_what_may_matter_is_kept() {
+async fn keeps_only_redis_workloads_that_contain_the_name() {
     let item = |name: &str, image: &str, map: &str| json!({"metadata": {"name": name, "managedFields": [{}]}, "spec": {"image": image, "map": map}});
-    let lookups = lookups(move |_| {
+    let lookups = build_mock_lookups(move |_| {
         let items = [item("a", "redis", "conf"), item("b", "nginx", "conf"), item("c", "redis", "other")];
         (200, json!({"metadata": {}, "items": items}))
     });
@@ -92,10 +92,10 @@ async fn of_workloads_only_what_may_matter_is_kept() {
 }
 
 #[tokio::test]
-async fn large_workloads_come_in_small_pages_and_too_many_of_them_not_at_all() {
+async fn shrinks_pages_for_large_workloads_and_rejects_oversized_lists() {
     let set = |bytes: usize| json!({"metadata": {"name": "redis"}, "spec": "x".repeat(bytes)});
     let answer = move |bytes: usize| {
-        lookups(move |path| {
+        build_mock_lookups(move |path| {
             let limit: usize = path.split("limit=").nth(1).unwrap().split('&').next().unwrap().parse().unwrap();
             let metadata = if limit == 1 { json!({"continue": "more"}) } else { json!({}) };
             (200, json!({"metadata": metadata, "items": vec![set(bytes); limit.min(5_000_000 / bytes + 1)]}))
@@ -108,8 +108,8 @@ async fn large_workloads_come_in_small_pages_and_too_many_of_them_not_at_all() {
 }
 
 #[tokio::test]
-async fn of_pods_by_labels_the_first_page_is_enough() {
-    let lookups = lookups(|path| match path {
+async fn reads_only_the_first_page_of_pods_by_label() {
+    let lookups = build_mock_lookups(|path| match path {
         "/api/v1/namespaces/shop/pods?&labelSelector=app%3Dredis&limit=100" => {
             (200, json!({"metadata": {"continue": "more"}, "items": [{"metadata": {"name": "r-0"}}]}))
         }
@@ -119,13 +119,13 @@ async fn of_pods_by_labels_the_first_page_is_enough() {
     let found = lookups.look(Lookup::Pods("shop".to_owned(), labels)).await.found().unwrap();
     let names: Vec<String> = found.iter().map(|pod| ObjectRef::of(pod).to_string()).collect();
     assert_eq!(names, ["Pod r-0"]);
-    let none = lookups_of_nothing().look(Lookup::Pods("shop".to_owned(), Vec::new())).await;
+    let none = build_lookups_with_empty_lists().look(Lookup::Pods("shop".to_owned(), Vec::new())).await;
     assert_eq!(none, Seen::Absent);
 }
 
 #[tokio::test]
 async fn a_pod_is_found_by_its_name() {
-    let lookups = lookups(|path| match path {
+    let lookups = build_mock_lookups(|path| match path {
         "/api/v1/namespaces/shop/pods/r-0" => {
             let metadata = json!({"name": "r-0", "namespace": "shop"});
             (200, json!({"apiVersion": "meta.k8s.io/v1", "kind": "PartialObjectMetadata", "metadata": metadata}))
@@ -140,7 +140,7 @@ async fn a_pod_is_found_by_its_name() {
 
 #[tokio::test]
 async fn a_forbidden_list_is_unknown() {
-    let lookups = lookups(|path| match path {
+    let lookups = build_mock_lookups(|path| match path {
         "/apis/apps/v1/namespaces/shop/daemonsets?&limit=500" => status(403),
         _ => (200, json!({"items": []})),
     });
@@ -154,7 +154,7 @@ async fn a_forbidden_list_is_unknown() {
 }
 
 #[tokio::test]
-async fn who_comes_during_a_flight_shares_the_next() {
+async fn callers_during_a_request_share_the_next_request() {
     let singleflight = Singleflight::default();
     let fetched = AtomicUsize::new(0);
     let (open, gate) = tokio::sync::watch::channel(false);
@@ -171,12 +171,12 @@ async fn who_comes_during_a_flight_shares_the_next() {
     let (first, second, third, ()) = tokio::join!(ask(), ask(), ask(), opened);
     assert_eq!(first, Seen::Unknown("0".to_owned()));
     assert_eq!((second, third), (Seen::Unknown("1".to_owned()), Seen::Unknown("1".to_owned())));
-    assert!(singleflight.slots().is_empty());
+    assert!(singleflight.lock_slots().is_empty());
 }
 
 #[tokio::test]
-async fn nothing_is_asked_of_all_namespaces() {
-    let lookups = lookups(|path| panic!("asked for {path}"));
+async fn never_lists_across_all_namespaces() {
+    let lookups = build_mock_lookups(|path| panic!("asked for {path}"));
     for kind in Kind::all().iter().filter(|kind| kind.namespaced) {
         let seen = lookups.look(Lookup::All(kind, String::new())).await;
         assert!(matches!(seen, Seen::Unknown(_)), "{kind:?}");
@@ -185,7 +185,7 @@ async fn nothing_is_asked_of_all_namespaces() {
 
 #[tokio::test]
 async fn only_kinds_of_the_table_are_looked_up() {
-    let lookups = lookups(|path| panic!("asked for {path}"));
+    let lookups = build_mock_lookups(|path| panic!("asked for {path}"));
     for (version, kind) in [("v1", "Secret"), ("v1", "Event"), ("apps/v1", "Pod"), ("batch/v1", "Job")] {
         let seen = lookups.look(Lookup::Object(ObjectRef::new(version, kind, "shop", "redis"))).await;
         assert!(matches!(seen, Seen::Unknown(_)), "{kind}");
@@ -193,8 +193,8 @@ async fn only_kinds_of_the_table_are_looked_up() {
 }
 
 #[tokio::test]
-async fn an_object_of_too_many_values_gets_no_tree() {
-    let lookups = lookups(|_| (200, json!({"data": vec![0; 100_000]})));
+async fn does_not_parse_an_object_with_too_many_values() {
+    let lookups = build_mock_lookups(|_| (200, json!({"data": vec![0; 100_000]})));
     let seen = lookups.look(config_map("a")).await;
     assert!(matches!(seen, Seen::Unknown(needs) if needs.contains("too large")));
 }
