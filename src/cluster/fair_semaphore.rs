@@ -39,7 +39,10 @@ impl FairSemaphore {
 
     /// Waits for permits. Returns `None` at once if `permits` exceeds the limit of one namespace.
     pub(crate) async fn acquire(&self, namespace: &str, permits: usize) -> Option<FairPermit> {
-        let permits = u32::try_from(permits).ok().filter(|_| permits <= self.permits_per_namespace)?;
+        if permits > self.permits_per_namespace {
+            return None;
+        }
+        let permits = u32::try_from(permits).ok()?;
         let namespace_permit = self.find_share(namespace).acquire_many_owned(permits).await.ok()?;
         let global_permit = Arc::clone(&self.all).acquire_many_owned(permits).await.ok()?;
         Some(FairPermit { _of_all: global_permit, _of_share: namespace_permit })

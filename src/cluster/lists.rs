@@ -95,8 +95,10 @@ impl ClusterReader {
     /// # Errors
     /// Fails if the object does not exist, or can't be read.
     pub async fn get(&self, kind: &Kind, namespace: &str, name: &str) -> Result<Value, ReadError> {
-        let requests =
-            collection(kind, kind.api_version, namespace).filter(|_| is_name(name)).ok_or(ReadError::NotFound)?;
+        if !is_name(name) {
+            return Err(ReadError::NotFound);
+        }
+        let requests = collection(kind, kind.api_version, namespace).ok_or(ReadError::NotFound)?;
         let text = self.read(requests.get(name, &GetParams::default())).await?;
         parse_object(&text).map_err(|error| ReadError::Unreachable(error.to_string()))
     }

@@ -40,14 +40,14 @@ fn exception_state(policies: &Policies, exception: &Exception, now: Timestamp, i
         let namespace = &exception.namespace;
         let message =
             format!("{title} has no effect yet: list {namespace} under spec.exceptions.namespaces in a RedisPolicy");
-        return Some(build_finding(exception, EXCEPTION_UNUSED, Severity::Low, ("/metadata/namespace", message)));
+        return Some(build_finding(exception, EXCEPTION_UNUSED, Severity::Low, "/metadata/namespace", message));
     };
     let ends = exception.ends(max_days, now);
     let cap_note = if ends < exception.expires { format!(" (a policy allows {max_days} days)") } else { String::new() };
     if ends <= now {
         let message =
             format!("{title} ended on {}{cap_note}: its findings count again; delete it", exception.format_end(ends));
-        return Some(build_finding(exception, EXCEPTION_EXPIRED, Severity::Low, ("/spec/expires", message)));
+        return Some(build_finding(exception, EXCEPTION_EXPIRED, Severity::Low, "/spec/expires", message));
     }
     if is_unused {
         let (workload, namespace) = (&exception.workload, &exception.namespace);
@@ -55,12 +55,12 @@ fn exception_state(policies: &Policies, exception: &Exception, now: Timestamp, i
             "{title} lets nothing through: {workload} breaks none of its rules, or has a policy that honours no \
              exceptions of namespace {namespace}"
         );
-        return Some(build_finding(exception, EXCEPTION_UNUSED, Severity::Low, ("/spec/rules", message)));
+        return Some(build_finding(exception, EXCEPTION_UNUSED, Severity::Low, "/spec/rules", message));
     }
     if ends.duration_since(now) <= NOTICE {
         let message =
             format!("{title} ends on {}{cap_note}: then its findings count again", exception.format_end(ends));
-        return Some(build_finding(exception, EXCEPTION_EXPIRING, Severity::Info, ("/spec/expires", message)));
+        return Some(build_finding(exception, EXCEPTION_EXPIRING, Severity::Info, "/spec/expires", message));
     }
     None
 }
@@ -69,7 +69,8 @@ fn build_finding(
     exception: &Exception,
     rule: &'static str,
     severity: Severity,
-    (pointer, message): (&str, String),
+    pointer: &str,
+    message: String,
 ) -> Finding {
     let subject = format!("{}/{}", exception.namespace, exception.name);
     let identity = Identity { rule: rule.into(), workload: exception.workload.clone(), subject };

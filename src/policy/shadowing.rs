@@ -16,7 +16,10 @@ pub(super) fn warn_of_lost_rules(winner: &Policy, other: &Policy) -> Option<Diag
             lost.push(rule.name.as_str());
         }
     }
-    let namespaces = winner.matches.find_overlap(&other.matches).filter(|_| !lost.is_empty())?;
+    if lost.is_empty() {
+        return None;
+    }
+    let namespaces = winner.matches.find_overlap(&other.matches)?;
     let place = match namespaces.as_slice() {
         [] => "where both match".to_owned(),
         [name] => format!("in namespace {name}"),

@@ -85,7 +85,7 @@ impl Endpoint {
         let mut tls = config.rustls_client_config()?;
         // In a Pod, kube reloads the CA file when it is rotated, so kube's own verifier is kept.
         let is_verified_here = !config.accept_invalid_certs && config.root_cert_file.is_none();
-        if let Some(authorities) = self.config.root_cert.clone().filter(|_| is_verified_here) {
+        if is_verified_here && let Some(authorities) = self.config.root_cert.clone() {
             let verifier = trust::Verifier::new(authorities.into_iter().map(CertificateDer::from).collect());
             let verifier = verifier.map_err(|error| Problem::Other(error.to_string()))?;
             tls.dangerous().set_certificate_verifier(Arc::new(verifier));
