@@ -1,4 +1,4 @@
-//! Paths of an API server. Names come from users' manifests, so only what can be a name gets into a path.
+//! Builds request paths for the API server. Names come from users' manifests, so only valid names get into a path.
 
 use kube::Resource as _;
 use kube::api::{ApiResource, DynamicObject, ListParams};
@@ -6,11 +6,12 @@ use kube::core::{GroupVersion, Request};
 
 use crate::kubernetes::Kind;
 
-/// A request as kube builds it.
+/// The result of building an HTTP request with kube.
 pub(super) type BuiltRequest = Result<hyper::Request<Vec<u8>>, kube::core::request::Error>;
 
-/// Requests for a kind, in any version of its group, in a namespace; without one, in all. Nothing for what is not a
-/// name. (Secrets are not in the table of kinds, so this never leads to one.)
+/// Returns kube's request builder for the objects of `kind` in `namespace`, or in all namespaces if it is empty.
+/// Returns `None` if `version` or `namespace` is not a valid name. Secrets have no [`Kind`], so the path never leads to
+/// a Secret.
 pub(crate) fn collection(kind: &Kind, version: &str, namespace: &str) -> Option<Request> {
     let is_version = version.split('/').count() <= 2 && version.split('/').all(is_name);
     let namespace = (!namespace.is_empty()).then_some(namespace);
@@ -22,15 +23,16 @@ pub(crate) fn collection(kind: &Kind, version: &str, namespace: &str) -> Option<
     Some(Request::new(DynamicObject::url_path(&resource, namespace)))
 }
 
-/// A DNS subdomain (RFC 1123), as names of objects are.
+/// Returns true if `name` is a DNS subdomain (RFC 1123), as the name of an object must be.
 pub(crate) fn is_name(name: &str) -> bool {
-    let outer = |byte: Option<&u8>| byte.is_some_and(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit());
+    let is_alphanumeric =
+        |byte: Option<&u8>| byte.is_some_and(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit());
     let bytes = name.as_bytes();
-    let inner = bytes.iter().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-' | b'.'));
-    name.len() <= 253 && inner && outer(bytes.first()) && outer(bytes.last())
+    let has_valid_bytes = bytes.iter().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-' | b'.'));
+    name.len() <= 253 && has_valid_bytes && is_alphanumeric(bytes.first()) && is_alphanumeric(bytes.last())
 }
 
-/// `key=value,…`; nothing where a key or value is not valid in a label.
+/// Formats `labels` as the selector `key=value,…`; `None` if a key or value is not valid in a label.
 pub(crate) fn selector(labels: &[(String, String)]) -> Option<String> {
     let is_label = |text: &str| text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_./".contains(&byte));
     let mut pairs = Vec::new();
@@ -43,12 +45,13 @@ pub(crate) fn selector(labels: &[(String, String)]) -> Option<String> {
     Some(pairs.join(","))
 }
 
-/// One page of a list; an empty selector or token is left out. It names no `resourceVersion`, so it is a quorum read.
-pub(crate) fn page_params(selector: &str, limit: usize, token: &str) -> ListParams {
+/// Returns the parameters for one page of a list, and omits `selector` and `continue_token` if they are empty. The
+/// request has no `resourceVersion`, so it is a quorum read.
+pub(crate) fn page_params(selector: &str, limit: usize, continue_token: &str) -> ListParams {
     ListParams {
         label_selector: (!selector.is_empty()).then(|| selector.to_owned()),
         limit: u32::try_from(limit).ok(),
-        continue_token: (!token.is_empty()).then(|| token.to_owned()),
+        continue_token: (!continue_token.is_empty()).then(|| continue_token.to_owned()),
         ..ListParams::default()
     }
 }

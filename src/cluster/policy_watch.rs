@@ -1,7 +1,8 @@
-//! The policies, exceptions and namespaces of a cluster, watched: a change is in force within a second, in every replica.
+//! Watches the policies, exceptions and namespaces of a cluster, so that every replica applies a change within a
+//! second.
 //!
-//! A set of policies with an error keeps the last good one in force, as does an API server that is away. Where our kinds
-//! are not installed the profile holds alone, until they appear.
+//! If the policies have an error or the API server is unreachable, the last valid set stays in force. Until Plimsoll's
+//! CRDs are installed, only the built-in profile applies.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,28 +25,28 @@ use super::status_writer::StatusWriter;
 use super::watched_object::WatchedObject;
 use crate::policy::{Labels, Policies};
 
-/// How long a server waits at its start for the first lists; then it goes on with the profile.
+/// The time that the webhook waits at startup for the first lists. After that it starts with the built-in profile.
 const START_TIMEOUT: Duration = Duration::from_secs(10);
-/// How often the ends of exceptions are looked at, for their status.
+/// The interval between checks for expired exceptions, whose status must be updated.
 const EXPIRY_INTERVAL: Duration = Duration::from_mins(1);
 
 type Objects = Receiver<Observed<Arc<Value>>>;
 
-/// The policies of a cluster as they change.
+/// A watch of the policies, exceptions and namespace labels of a cluster.
 pub struct PolicyWatch {
     client: Client,
     base: Policies,
-    /// Policies and exceptions; nothing where policies come from files.
+    /// The watches of the policies and of the exceptions; `None` if the policies come from files.
     own: Option<(Objects, Objects)>,
     namespaces: Receiver<Observed<Labels>>,
-    /// Only its errors are reported here: a quota is not a policy.
+    /// The watch of resource quotas. It is kept here only to report its errors, because a quota is not a policy.
     quotas: Option<Arc<QuotaWatch>>,
-    /// Ended when dropped.
+    /// The background tasks, which are aborted when this struct is dropped.
     tasks: JoinSet<()>,
 }
 
 impl PolicyWatch {
-    /// Watches all policies and exceptions of the cluster, over a profile.
+    /// Starts to watch all policies and exceptions of the cluster, which apply on top of `profile`.
     pub async fn start_for_cluster(client: Client, profile: Policies) -> Self {
         let mut tasks = JoinSet::new();
         let policies = watch_own_kind(&mut tasks, &client, "RedisPolicy");
@@ -58,24 +59,30 @@ impl PolicyWatch {
         Self::start(client, policies, None, JoinSet::new()).await
     }
 
-    async fn start(client: Client, base: Policies, own: Option<(Objects, Objects)>, mut tasks: JoinSet<()>) -> Self {
+    async fn start(
+        client: Client,
+        base_policies: Policies,
+        policies_and_exceptions: Option<(Objects, Objects)>,
+        mut tasks: JoinSet<()>,
+    ) -> Self {
         let api: Api<PartialObjectMeta<Namespace>> = Api::all(client.clone());
         let (sender, namespaces) = observed_channel();
         tasks.spawn(watch_kind(api, watcher::Config::default(), sender, |namespace| Some(namespace.labels().clone())));
-        let mut watch = Self { client, base, own, namespaces, quotas: None, tasks };
-        // What has not answered by then is watched all the same.
+        let mut watch =
+            Self { client, base: base_policies, own: policies_and_exceptions, namespaces, quotas: None, tasks };
+        // After the timeout, the kinds that are not listed yet are still watched in the background.
         let _ = timeout(START_TIMEOUT, watch.wait_until_listed()).await;
         watch
     }
 
-    /// The same, telling of the troubles of another watch among its own.
+    /// Makes this watch also report the errors of the quota watch `quotas`.
     #[must_use]
     pub fn beside(mut self, quotas: Arc<QuotaWatch>) -> Self {
         self.quotas = Some(quotas);
         self
     }
 
-    /// Waits until every kind was listed, or could not be.
+    /// Waits until the first list of each watched kind has succeeded or failed.
     async fn wait_until_listed(&mut self) {
         if let Some((policies, exceptions)) = &mut self.own {
             let _ = policies.wait_for(Observed::is_decided).await;
@@ -84,7 +91,7 @@ impl PolicyWatch {
         let _ = self.namespaces.wait_for(Observed::is_decided).await;
     }
 
-    /// The policies as they are now.
+    /// Returns the policies that result from the current state of the cluster.
     #[must_use]
     pub fn policies(&mut self) -> Policies {
         let state = self.current_state();
@@ -111,7 +118,7 @@ impl PolicyWatch {
         ClusterState { own, namespaces, troubles }
     }
 
-    /// Puts every change into force, for ever, and says after each how many policies there are.
+    /// Stores each new set of policies in `in_force`, and passes the policy counts to `report`. Never returns.
     pub async fn run(mut self, in_force: Arc<ArcSwap<Policies>>, report: impl Fn(PolicyCounts)) {
         let mut active = ActivePolicies::new(self.base.clone(), in_force);
         let (statuses, states) = watch::channel(None);

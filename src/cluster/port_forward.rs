@@ -15,25 +15,25 @@ use super::lists::{ClusterReader, ReadError, innermost};
 
 /// The time that a node gets to close a finished port-forward.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
-/// Characters of the node's error that are shown.
+/// The maximum number of characters that are shown of the node's error message.
 const MAX_SHOWN: usize = 300;
 
-/// A forwarded port. The node connects to it only after the API server has accepted the request, and reports a failure on a
-/// separate channel: reading returns that error.
+/// A port-forward to a Pod. The node connects to the port only after the API server has accepted the request, and
+/// reports a failure on a separate channel. A read from this stream returns that failure.
 struct ForwardedPort {
     port: u16,
     stream: DuplexStream,
-    /// `None` once the channel has been read.
+    /// The channel on which the node reports a failure; `None` once the channel has been read.
     error: Option<Pin<Box<dyn Future<Output = Option<String>> + Send>>>,
-    /// `None` only while it is dropped.
+    /// The handle of the forwarding task; `None` only during `drop`.
     forwarder: Option<Portforwarder>,
 }
 
 impl ClusterReader {
-    /// Opens a connection to a port of a Pod. Nothing is decoded of the Pod itself.
+    /// Opens a port-forward to a port of a Pod, without reading the Pod object.
     ///
     /// # Errors
-    /// When the right is missing, or the API server or the node does not answer.
+    /// Fails if RBAC forbids the port-forward, or if the API server or the node does not answer.
     pub async fn forward(
         &self,
         namespace: &str,
@@ -65,7 +65,7 @@ impl ForwardedPort {
     }
 }
 
-/// Shortens the usual errors, in which container runtimes bury the cause under sandbox ids.
+/// Converts the node's error message to a short `io::Error`. Container runtimes put long sandbox IDs before the cause.
 fn read_node_error(message: &str, port: u16) -> io::Error {
     let lower = message.to_ascii_lowercase();
     if lower.contains("connection refused") {
@@ -98,7 +98,8 @@ impl AsyncRead for ForwardedPort {
 
 impl AsyncWrite for ForwardedPort {
     fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        // A failed write is left to the next read, which may still find the server's last words or the node's error.
+        // A failed write is ignored, because the next read may still return the server's last reply or the node's
+        // error.
         match Pin::new(&mut self.stream).poll_write(context, bytes) {
             Poll::Ready(Err(_)) if self.error.is_some() => Poll::Ready(Ok(bytes.len())),
             written => written,
@@ -115,7 +116,8 @@ impl AsyncWrite for ForwardedPort {
 }
 
 impl Drop for ForwardedPort {
-    /// Ends the forwarding task even if the node hangs: a continuous audit would otherwise collect connections.
+    /// Aborts the forwarding task after a delay, even if the node hangs. Otherwise a continuous audit would leak
+    /// connections.
     fn drop(&mut self) {
         if let (Some(forwarder), Ok(runtime)) = (self.forwarder.take(), tokio::runtime::Handle::try_current()) {
             runtime.spawn(async move {

@@ -1,7 +1,7 @@
-//! The quotas of a cluster, watched: each create in a namespace with one depends on them, and they are few.
+//! Watches a cluster's resource quotas. They are few, and each create in a namespace with a quota depends on them.
 //!
-//! Quota usage changes with every Pod. While the watch works, it is as fresh as the API server's events; otherwise
-//! nothing is served, and callers ask the API server.
+//! Quota usage changes with every Pod. While the watch works, the cache is as fresh as the API server's events.
+//! Otherwise the cache is not used, and callers read from the API server.
 
 use std::sync::Arc;
 
@@ -16,15 +16,15 @@ use super::resources::{SMALL_PAGE, resource_in_table, to_lean_json};
 use super::watched_object::WatchedObject;
 use crate::kubernetes::{Kind, Seen};
 
-/// The quotas of all namespaces as they change.
+/// A cache of the resource quotas of all namespaces, kept current by a watch.
 pub struct QuotaWatch {
     quotas: Receiver<Observed<Arc<Value>>>,
-    /// Ended when dropped.
+    /// The watch task, which is aborted when this struct is dropped.
     _tasks: JoinSet<()>,
 }
 
 impl QuotaWatch {
-    /// Starts to watch them, and waits for nothing. To be called on a tokio runtime.
+    /// Starts the watch and returns without waiting for the first list. Must be called on a tokio runtime.
     #[must_use]
     pub fn start(client: Client) -> Self {
         let resource = resource_in_table(&Kind::RESOURCE_QUOTA);
@@ -38,17 +38,18 @@ impl QuotaWatch {
         Self { quotas, _tasks: tasks }
     }
 
-    /// The quotas of a namespace; nothing where what is known of them may be stale.
+    /// Returns the cached resource quotas of `namespace`; `None` if the cache may be stale.
     pub(crate) fn look(&self, namespace: &str) -> Option<Seen<Vec<Arc<Value>>>> {
         let observed = self.quotas.borrow();
         let quotas = observed.objects.as_ref().filter(|_| observed.trouble.is_none())?;
-        let from = (namespace.to_owned(), String::new());
-        let here = quotas.range(from..).take_while(|((of, _), _)| of == namespace);
-        let here: Vec<Arc<Value>> = here.map(|(_, quota)| Arc::clone(quota)).collect();
-        Some(if here.is_empty() { Seen::Absent } else { Seen::Found(here) })
+        let first_key = (namespace.to_owned(), String::new());
+        let in_namespace =
+            quotas.range(first_key..).take_while(|((quota_namespace, _), _)| quota_namespace == namespace);
+        let in_namespace: Vec<Arc<Value>> = in_namespace.map(|(_, quota)| Arc::clone(quota)).collect();
+        Some(if in_namespace.is_empty() { Seen::Absent } else { Seen::Found(in_namespace) })
     }
 
-    /// Why they can't be watched now.
+    /// Returns the error with which the watch currently fails; `None` if it has no error.
     pub(crate) fn trouble(&self) -> Option<String> {
         self.quotas.borrow().trouble.clone()
     }
@@ -61,14 +62,16 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn what_may_be_stale_is_not_reported() {
+    async fn does_not_serve_quotas_that_may_be_stale() {
         let (sender, quotas) = observed_channel();
         let watch = QuotaWatch { quotas, _tasks: JoinSet::new() };
         assert_eq!(watch.look("shop"), None, "nothing was listed yet");
         let quota = |name: &str| Arc::new(Value::from(name));
         let named = [("shop", "a"), ("shop", "b"), ("shop-2", "c"), ("a", "d")];
-        let objects: BTreeMap<_, _> =
-            named.iter().map(|(of, name)| (((*of).to_owned(), (*name).to_owned()), quota(name))).collect();
+        let objects: BTreeMap<_, _> = named
+            .iter()
+            .map(|(namespace, name)| (((*namespace).to_owned(), (*name).to_owned()), quota(name)))
+            .collect();
         let objects = Some(Arc::new(objects));
         sender.send_replace(Observed { objects: objects.clone(), trouble: None, refusal: None });
         assert_eq!(watch.look("shop"), Some(Seen::Found(vec![quota("a"), quota("b")])));

@@ -1,4 +1,4 @@
-//! How the kinds that are watched are reached, and how their objects are read.
+//! Builds the `ApiResource` of each watched kind, and converts watched objects to JSON.
 
 use kube::api::{ApiResource, DynamicObject, ObjectMeta};
 use serde_json::Value;
@@ -8,10 +8,11 @@ use crate::policy::GROUP;
 
 const VERSION: &str = "v1alpha1";
 
-/// Objects in a page of a list that the webhook watches. A tenant can fill each with a megabyte of metadata.
+/// The page size of the lists that the webhook watches. It is small because a tenant can put a megabyte of metadata
+/// into each object.
 pub(super) const SMALL_PAGE: u32 = 10;
 
-/// The resource of one of our kinds.
+/// Returns the `ApiResource` for `kind`, which is `RedisPolicy` or `RedisPolicyException`.
 pub(crate) fn resource_of(kind: &str) -> ApiResource {
     let plural = if kind == "RedisPolicy" { "redispolicies" } else { "redispolicyexceptions" };
     ApiResource {
@@ -23,7 +24,6 @@ pub(crate) fn resource_of(kind: &str) -> ApiResource {
     }
 }
 
-/// The resource of a kind of the table.
 pub(crate) fn resource_in_table(kind: &Kind) -> ApiResource {
     let version = kind.api_version.rsplit('/').next().unwrap_or_default();
     ApiResource {
@@ -35,7 +35,7 @@ pub(crate) fn resource_in_table(kind: &Kind) -> ApiResource {
     }
 }
 
-/// An object as JSON. Items of a list carry no version and kind of their own.
+/// Converts `object` to JSON and adds `apiVersion` and `kind`, which the items of a list lack.
 pub(crate) fn to_json(object: &DynamicObject, resource: &ApiResource) -> Value {
     let mut tree = serde_json::to_value(object).unwrap_or_default();
     if let Some(fields) = tree.as_object_mut() {
@@ -45,7 +45,8 @@ pub(crate) fn to_json(object: &DynamicObject, resource: &ApiResource) -> Value {
     tree
 }
 
-/// The same without the metadata that has no bound, for objects that are kept as long as they exist.
+/// Converts `object` to JSON without the metadata of unbounded size, for objects that stay cached as long as they
+/// exist.
 pub(super) fn to_lean_json(object: &DynamicObject, resource: &ApiResource) -> Value {
     let metadata = ObjectMeta {
         annotations: None,
@@ -65,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn padding_of_a_watched_object_is_not_kept() {
+    fn drops_annotations_and_labels_of_a_watched_object() {
         let metadata = json!({"name": "a", "generation": 2, "annotations": {"a": "b"}, "labels": {"a": "b"}});
         let object = serde_json::from_value(json!({"metadata": metadata, "spec": {}})).unwrap();
         let kept = to_lean_json(&object, &resource_of("RedisPolicyException"));

@@ -1,4 +1,5 @@
-//! One key of a Secret, for `--live-secrets`. Secrets are not in the table of kinds, so no look-up or list reaches them.
+//! Reads one key of a Secret, for `--live-secrets`. Secrets have no `Kind` constant, so no look-up or list can read
+//! them.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -10,10 +11,10 @@ use super::paths::is_name;
 use crate::kubernetes::{field, parse_object};
 
 impl ClusterReader {
-    /// Returns the value of a key. No error quotes the Secret.
+    /// Returns the decoded value of `key` in the Secret `name`. No error message quotes the Secret.
     ///
     /// # Errors
-    /// When the Secret can't be read. An absent key counts as not found.
+    /// Fails if the Secret can't be read. A missing key is reported as `ReadError::NotFound`.
     pub(crate) async fn secret_value(&self, namespace: &str, name: &str, key: &str) -> Result<Vec<u8>, ReadError> {
         if !is_name(namespace) || !is_name(name) {
             return Err(ReadError::NotFound);

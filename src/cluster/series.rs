@@ -1,10 +1,12 @@
-//! How many series a metric may have that counts findings: a cluster has any number of namespaces, and its policies any number
-//! of rules.
+//! Limits the number of series in a metric that counts findings, because a cluster can have any number of namespaces
+//! and rules.
 
-/// Rules and namespaces that are counted apart. The rest counts under [`others_of`] its rule.
+/// The maximum number of rule and namespace pairs with a series of their own. Further findings are counted under
+/// [`overflow_metric_labels`].
 pub(crate) const MAX_SERIES: usize = 2000;
 
-/// The labels `rule` and `namespace` of what is not counted apart. No namespace can be called so.
+/// Returns the labels `rule` and `namespace` for a finding that gets no series of its own. The namespace label is
+/// `_others`, which is not a valid name of a namespace.
 pub(crate) fn others_of(rule: &str) -> (String, String) {
     let rule = if rule.contains('/') { "custom" } else { rule };
     (rule.to_owned(), "_others".to_owned())

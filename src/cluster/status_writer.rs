@@ -1,5 +1,5 @@
-//! Writes the status of our objects, in a task of its own: a slow API server delays a status, never a
-//! policy.
+//! Writes the status of policies and exceptions in a separate task, so that a slow API server never delays a policy
+//! change.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,23 +15,23 @@ use super::conditions::{PolicyState, Status, as_written, exception_status, gener
 use super::resources::resource_of;
 use crate::kubernetes::ObjectRef;
 
-/// For one write.
+/// The timeout of one status patch.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
-/// Between two tries of writes that fail: the first pause and the longest.
+/// The first and the longest pause before a failed write is retried.
 const PAUSES: (Duration, Duration) = (Duration::from_millis(500), Duration::from_mins(1));
 
-/// What was written to an object last: its uid and generation.
+/// The UID and the generation of an object, which identify it in the cache of written statuses.
 type Key = (String, i64);
 
-/// Writes statuses, only where they change.
+/// A task that patches the status of a policy or exception whenever that status changes.
 pub(crate) struct StatusWriter {
     client: Client,
-    /// What was written last: replicas that disagree must not take turns for ever.
+    /// The status last written to each object. Without it, replicas that disagree would overwrite each other forever.
     written: BTreeMap<Key, Status>,
     is_forbidden_logged: bool,
 }
 
-/// A status that could not be written; the next try may.
+/// The error of a status patch that failed and should be retried.
 #[derive(Debug)]
 struct WriteError;
 
@@ -40,8 +40,8 @@ impl StatusWriter {
         Self { client, written: BTreeMap::new(), is_forbidden_logged: false }
     }
 
-    /// Writes the latest state whenever there is one, until nobody can send any more. A write that fails is tried again,
-    /// with longer and longer pauses, until a newer state takes its place.
+    /// Writes the statuses for each new state until the channel closes. A failed write is retried with exponential
+    /// backoff, until a newer state replaces it.
     pub(crate) async fn run(mut self, mut states: Receiver<Option<Arc<PolicyState>>>) {
         while states.changed().await.is_ok() {
             let mut pause = PAUSES.0;
@@ -60,7 +60,7 @@ impl StatusWriter {
         }
     }
 
-    /// Writes what is not yet as it should be. False where a write failed.
+    /// Writes each status that is out of date. Returns false if a write failed.
     async fn write_all(&mut self, state: &PolicyState) -> bool {
         let mut written = BTreeMap::new();
         let mut is_complete = true;
@@ -90,7 +90,7 @@ impl StatusWriter {
         let params = PatchParams::default();
         match timeout(WRITE_TIMEOUT, api.patch_status(&name.name, &params, &patch)).await {
             Ok(Ok(_)) => Ok(()),
-            Ok(Err(kube::Error::Api(status))) if status.code == 404 => Ok(()), // It is gone.
+            Ok(Err(kube::Error::Api(status))) if status.code == 404 => Ok(()), // The object was deleted.
             Ok(Err(kube::Error::Api(status))) if status.code == 403 => {
                 if !std::mem::replace(&mut self.is_forbidden_logged, true) {
                     tracing::warn!(object = %name, "the status can't be written: forbidden");
@@ -119,18 +119,18 @@ mod tests {
     use super::*;
     use crate::policy::{Mode, Policies};
 
-    /// The status of each write that an API server which takes everything was asked for.
+    /// The statuses that the mock API server received.
     type Writes = Arc<Mutex<Vec<Value>>>;
 
     fn writer() -> (StatusWriter, Writes) {
         let writes = Writes::default();
-        let seen = Arc::clone(&writes);
+        let received = Arc::clone(&writes);
         let service = tower::service_fn(move |request: Request<Body>| {
-            let seen = Arc::clone(&seen);
+            let received = Arc::clone(&received);
             async move {
                 assert!(request.uri().path().ends_with("/redispolicies/p/status"), "{}", request.uri());
                 let body: Value = serde_json::from_slice(&request.into_body().collect_bytes().await?).unwrap();
-                seen.lock().unwrap().push(body["status"].clone());
+                received.lock().unwrap().push(body["status"].clone());
                 let object =
                     json!({"apiVersion": "plimsoll.dev/v1alpha1", "kind": "RedisPolicy", "metadata": {"name": "p"}});
                 Ok::<_, kube::Error>(Response::new(Body::from(object.to_string().into_bytes())))
@@ -139,7 +139,7 @@ mod tests {
         (StatusWriter::new(Client::new(service, "default")), writes)
     }
 
-    fn wanted(object: &Value, in_force: &[(&str, i64)]) -> PolicyState {
+    fn policy_state(object: &Value, in_force: &[(&str, i64)]) -> PolicyState {
         let (set, refused) = Policies::profile("baseline").unwrap().of_objects([object]);
         PolicyState {
             policies: vec![Arc::new(object.clone())],
@@ -156,51 +156,54 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_status_is_written_only_when_it_changes() {
+    async fn writes_a_status_only_when_it_changes() {
         let (mut writer, writes) = writer();
         let mut object = policy(1, &json!({}));
         for _ in 0..2 {
-            writer.write_all(&wanted(&object, &[("p", 1)])).await;
+            writer.write_all(&policy_state(&object, &[("p", 1)])).await;
         }
         assert_eq!(writes.lock().unwrap().len(), 1, "what was written is not yet seen, and not written again");
         object["status"] = writes.lock().unwrap()[0].clone();
         let (mut others, others_writes) = self::writer();
-        others.write_all(&wanted(&object, &[("p", 1)])).await;
+        others.write_all(&policy_state(&object, &[("p", 1)])).await;
         assert_eq!(others_writes.lock().unwrap().len(), 0, "another replica sees that it is so");
     }
 
     #[tokio::test]
-    async fn a_status_says_what_is_wrong_and_what_is_in_force() {
+    async fn status_reports_the_error_and_the_generation_in_force() {
         let (mut writer, writes) = writer();
         let broken = policy(2, &json!({"mode": "strict"}));
-        writer.write_all(&wanted(&broken, &[("p", 1)])).await;
+        writer.write_all(&policy_state(&broken, &[("p", 1)])).await;
         let written = writes.lock().unwrap()[0]["conditions"].clone();
-        let of = |index: usize, key: &str| written[index][key].as_str().unwrap().to_owned();
+        let field = |index: usize, key: &str| written[index][key].as_str().unwrap().to_owned();
         assert_eq!(
-            (of(0, "type"), of(0, "status"), of(0, "reason")),
+            (field(0, "type"), field(0, "status"), field(0, "reason")),
             ("Accepted".into(), "False".into(), "Invalid".into())
         );
-        assert!(of(0, "message").starts_with("spec.mode: `strict` is not allowed"), "{written}");
-        assert_eq!((of(1, "status"), of(1, "message")), ("True".into(), "generation 1 of it stays in force".into()));
+        assert!(field(0, "message").starts_with("spec.mode: `strict` is not allowed"), "{written}");
+        assert_eq!(
+            (field(1, "status"), field(1, "message")),
+            ("True".into(), "generation 1 of it stays in force".into())
+        );
         assert_eq!(written[0]["observedGeneration"], 2);
     }
 
     #[tokio::test]
-    async fn a_status_says_which_mode_holds() {
+    async fn status_reports_the_effective_mode() {
         let (mut writer, writes) = writer();
         let enforcing = policy(1, &json!({"mode": "enforce"}));
-        let mut state = wanted(&enforcing, &[("p", 1)]);
+        let mut state = policy_state(&enforcing, &[("p", 1)]);
         state.set = state.set.capped(Mode::Warn);
         writer.write_all(&state).await;
         assert_eq!(writes.lock().unwrap()[0]["mode"], "warn");
     }
 
-    /// An API server that answers 500 this many times, then takes everything.
+    /// Returns a writer whose mock API server answers the first `failures` requests with 500, and the request counter.
     fn failing_writer(failures: usize) -> (StatusWriter, Arc<AtomicUsize>) {
-        let asked = Arc::new(AtomicUsize::new(0));
-        let seen = Arc::clone(&asked);
+        let request_count = Arc::new(AtomicUsize::new(0));
+        let counter = Arc::clone(&request_count);
         let service = tower::service_fn(move |_: Request<Body>| {
-            let number = seen.fetch_add(1, Ordering::SeqCst);
+            let number = counter.fetch_add(1, Ordering::SeqCst);
             async move {
                 let status = if number < failures { 500 } else { 200 };
                 let body = json!({"apiVersion": "plimsoll.dev/v1alpha1", "kind": "RedisPolicy", "metadata": {"name": "p"},
@@ -209,38 +212,38 @@ mod tests {
                 Ok::<_, kube::Error>(answer.unwrap())
             }
         });
-        (StatusWriter::new(Client::new(service, "default")), asked)
+        (StatusWriter::new(Client::new(service, "default")), request_count)
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_write_that_fails_is_tried_again_with_longer_pauses() {
-        let (writer, asked) = failing_writer(3);
+    async fn retries_a_failed_write_with_backoff() {
+        let (writer, request_count) = failing_writer(3);
         let (states, receiver) = watch::channel(None);
         let began = tokio::time::Instant::now();
         let running = tokio::spawn(writer.run(receiver));
-        states.send_replace(Some(Arc::new(wanted(&policy(1, &json!({})), &[("p", 1)]))));
-        while asked.load(Ordering::SeqCst) < 4 {
+        states.send_replace(Some(Arc::new(policy_state(&policy(1, &json!({})), &[("p", 1)]))));
+        while request_count.load(Ordering::SeqCst) < 4 {
             tokio::time::advance(Duration::from_millis(50)).await;
             tokio::task::yield_now().await;
         }
         assert!(began.elapsed() >= PAUSES.0 * 7, "{:?}", began.elapsed());
         drop(states);
         running.await.unwrap();
-        assert_eq!(asked.load(Ordering::SeqCst), 4, "once written, it is left alone");
+        assert_eq!(request_count.load(Ordering::SeqCst), 4, "once written, it is left alone");
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_newer_state_takes_the_place_of_one_that_can_not_be_written() {
-        let (writer, asked) = failing_writer(usize::MAX);
+    async fn a_newer_state_replaces_a_state_whose_write_fails() {
+        let (writer, request_count) = failing_writer(usize::MAX);
         let (states, receiver) = watch::channel(None);
         let running = tokio::spawn(writer.run(receiver));
-        states.send_replace(Some(Arc::new(wanted(&policy(1, &json!({})), &[("p", 1)]))));
-        while asked.load(Ordering::SeqCst) == 0 {
+        states.send_replace(Some(Arc::new(policy_state(&policy(1, &json!({})), &[("p", 1)]))));
+        while request_count.load(Ordering::SeqCst) == 0 {
             tokio::task::yield_now().await;
         }
         let (set, refused) = Policies::profile("baseline").unwrap().of_objects([]);
-        let nothing = PolicyState { policies: vec![], exceptions: vec![], in_force: BTreeMap::new(), refused, set };
-        states.send_replace(Some(Arc::new(nothing)));
+        let empty_state = PolicyState { policies: vec![], exceptions: vec![], in_force: BTreeMap::new(), refused, set };
+        states.send_replace(Some(Arc::new(empty_state)));
         drop(states);
         running.await.unwrap();
     }

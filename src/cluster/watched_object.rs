@@ -1,5 +1,5 @@
-//! An object of any kind in a watch. One that can't be decoded would stop the watch of all, and a tenant can write one that
-//! kube's `DynamicObject` fails on: see `kubernetes/parse.rs`.
+//! Decodes watched objects of any kind. A tenant can write an object that kube's `DynamicObject` fails to decode, which
+//! would stop the whole watch. See `kubernetes/parse.rs`.
 
 use std::borrow::Cow;
 
@@ -10,7 +10,8 @@ use serde::de::{Deserialize, Deserializer, Error as _};
 
 use crate::kubernetes::deserialize_object;
 
-/// A `DynamicObject` that is decoded by [`deserialize_object`], or only its metadata beside its `Text`.
+/// A `DynamicObject` decoded by [`deserialize_object`]. If `Text` is not `()`, the first field has only the metadata,
+/// and the second has the raw JSON.
 #[derive(Debug, Clone)]
 pub(crate) struct WatchedObject<Text = ()>(pub(crate) DynamicObject, pub(crate) Text);
 
@@ -58,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_private_key_of_serde_json_stops_no_watch() {
+    fn decodes_an_object_with_the_raw_value_key_of_serde_json() {
         let event =
             r#"{"type":"ADDED","object":{"metadata":{"name":"a"},"spec":{"$serde_json::private::RawValue":"x"}}}"#;
         assert!(serde_json::from_str::<WatchEvent<DynamicObject>>(event).is_err());
